@@ -82,7 +82,7 @@ cdef class RedisChannel(Channel):
 
     def send_commands(self, bytes commands not None, Py_ssize_t count):
         if not self.is_open:
-            raise self.errors.lost("connection_lost", "the connection was closed", False)
+            raise self.errors.make_connection_lost_error("connection_lost", "the connection was closed", False)
         cdef RedisRequest request = RedisRequest.__new__(RedisRequest)
         request._loop = self.loop
         request.commands = commands
@@ -153,7 +153,7 @@ cdef class RedisChannel(Channel):
         else:
             value = PyBytes_FromStringAndSize(self.parser.text.data(), self.parser.text.size())
             if kind == ReplyKind.error:
-                value = self.errors.reply_error(value)
+                value = self.errors.parse_error_reply(value)
                 request.has_errors = True
             elif kind == ReplyKind.text:
                 request.bytes_read += self.parser.text.size()
@@ -187,9 +187,9 @@ cdef class RedisChannel(Channel):
             request.value = request.replies
             request.end(None)
         for request in self.waiting:
-            request.end(self.errors.lost(error, detail, True))
+            request.end(self.errors.make_connection_lost_error(error, detail, True))
             if error == "result_too_large":  # this error applies only to the oldest call
                 error, detail = "connection_lost", f"the connection was closed for another call: {detail}"
         for request in self.unsent:
-            request.end(self.errors.lost("connection_lost", detail, False))
+            request.end(self.errors.make_connection_lost_error("connection_lost", detail, False))
         self.unsent, self.waiting, self.completed, self.arrays = [], _deque(), [], []

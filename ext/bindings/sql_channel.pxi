@@ -153,11 +153,11 @@ cdef class SqlChannel(Channel):
         if request.guard is not None and request.guard.failure is not None:
             return request.end(request.guard.failure)
         if not self.is_open:
-            return request.fail(self.errors.lost("connection_lost", self.problem, True))
+            return request.fail(self.errors.make_connection_lost_error("connection_lost", self.problem, True))
         if request.is_done:  # it was cancelled
             return request.fail(request.error)
         if request.guard is not None and not codec.reply.is_in_transaction and statement.effect != CONTROLS_TRANSACTION:
-            return request.fail(self.errors.outside_of_transaction())
+            return request.fail(self.errors.make_transaction_ended_error())
         self.current = request
         self.was_in_transaction = codec.reply.is_in_transaction
         self.sent_ns = now_ns()
@@ -172,7 +172,7 @@ cdef class SqlChannel(Channel):
 
     cdef wait_for_type_lookup(self, types):
         """Delay the current statement while another connection asks the server for the SQL types of its parameters."""
-        seconds = min(types.max_wait_s, self.timeout_ns / 1e9 / 4)
+        seconds = min(types.type_lookup_timeout_s, self.timeout_ns / 1e9 / 4)
         resume = _partial(self._resume_after_type_lookup, self.current)
         self.lookup_timer = self.loop.call_later(seconds, resume, None)
         types.lookup.add_done_callback(resume)
@@ -338,7 +338,7 @@ cdef class SqlChannel(Channel):
         cdef SqlRequest request = self.current
         self.problem = detail
         if request is not None:
-            failure = self.errors.lost(error, detail, self.cannot_commit)
+            failure = self.errors.make_connection_lost_error(error, detail, self.cannot_commit)
             self.finish_current_statement(request, failure)
             request.end(failure)
         while self.queued:

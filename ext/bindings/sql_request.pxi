@@ -100,7 +100,7 @@ cdef class SqlStatement:
         cdef SqlRequest request
         if (
             self.rewriter is not None and has_non_basic_value_type(values)
-            and (shaped := self.rewriter.fit(values)) is not None
+            and (shaped := self.rewriter.rewrite_for_values(values)) is not None
         ):
             request = (<SqlStatement?> shaped[0]).request(shaped[1], timeout_ns, guard)
             request.origin = self
@@ -233,7 +233,7 @@ cdef class SqlRequest(_Future):
         kinds = [
             (statement.origins[position], self.parameters[position].kind) for position in range(self.parameters.size())
         ]
-        return statement.types.choose(kinds, is_in_transaction)
+        return statement.types.resolve_and_cache_types(kinds, is_in_transaction)
 
     cdef object keep_alive(self, value):
         if self.converted is None:

@@ -149,7 +149,7 @@ cdef class TransactionSender(SqlSender):
         if self._has_begun and not self.has_ended:
             return
         is_usual = not self.has_ended and self._key_value_transaction is None and not self.isolation
-        texts = ("BEGIN",) if is_usual else self._begin_statements()
+        texts = ("BEGIN",) if is_usual else self._sql_to_begin_transaction()
         self._has_begun = True
         if self._outer_session._channel is not None and self._outer_session._channel.is_reusable():
             self._channel = self._outer_session.detach_channel()

@@ -121,7 +121,7 @@ cdef class RecordLoadLoop(_DelegatingCoroutine):
     def __init__(self, DbCalls db not None, function, DrawSource source not None, records, blocks):
         self.db, self.function, self.source, self.blocks = db, function, source, blocks
         self.end_record = db._calls.end_record
-        db._try_merge, db._merged_result = db._calls.try_merge, db._calls.merged_result()
+        db._try_merge, db._merged_result = db._calls.try_merge, db._calls.result_for_buffered_insert()
         self.first, self.size = records.start, len(records)
 
     cdef object begin(self):

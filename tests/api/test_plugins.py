@@ -150,13 +150,13 @@ def test_the_hooks_of_a_database_are_called_in_the_order_of_the_steps(monkeypatc
         def __init__(self, driver):
             self.driver = driver
 
-        async def begin(self, *, reads):
+        async def read_baseline_stats(self, *, reads):
             self.driver.events.append("begin")
 
         async def stop(self):
             pass
 
-        async def end(self, summary):
+        async def add_stats_to_summary(self, summary):
             self.driver.events.append(summary.accounting.ok)
             return summary
 

@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 from planted_causes import recorded
 
-from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler, SessionGroup
+from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler, SessionsInSameState
 from ycsbpy.databases.common.watcher import CounterSample, ServerStatsSnapshot, ServerWatcher
 from ycsbpy.measure.dataclass_json import to_json_value
 from ycsbpy.measure.diagnosis import get_server_counters
@@ -40,7 +40,8 @@ def result_of(summary, *looks, apart_s=0.1):
 )
 def test_a_statement_is_recognised_although_it_is_cut_or_rewritten(summary, shown):
     look = ActivitySample(
-        [SessionGroup(Activity.ROW_LOCK, shown, 3), SessionGroup(Activity.IDLE, "", 5)], blocker_activity=Activity.SYNC
+        [SessionsInSameState(Activity.ROW_LOCK, shown, 3), SessionsInSameState(Activity.IDLE, "", 5)],
+        blocker_activity=Activity.SYNC,
     )
     waits = result_of(summary, look, look)
     assert waits.waits == (Wait("row_lock", TELLERS, hits=6, seconds=0.6),)
@@ -48,7 +49,10 @@ def test_a_statement_is_recognised_although_it_is_cut_or_rewritten(summary, show
 
 
 def test_no_text_is_kept_that_is_not_the_scenarios(summary):
-    looks = (ActivitySample([SessionGroup(Activity.RUNNING, f"SELECT 'secret {number}'", 1)]) for number in range(3000))
+    looks = (
+        ActivitySample([SessionsInSameState(Activity.RUNNING, f"SELECT 'secret {number}'", 1)])
+        for number in range(3000)
+    )
     waits = result_of(summary, *looks)
     assert [(wait.statement, wait.hits) for wait in waits.waits] == [("", 3000)]
     assert "secret" not in str(to_json_value(waits))
@@ -56,7 +60,7 @@ def test_no_text_is_kept_that_is_not_the_scenarios(summary):
 
 def test_the_time_line_of_a_long_run_stays_small(summary):
     an_hour = replace(summary, elapsed_ns=3600 * 10**9)
-    waits = result_of(an_hour, *[ActivitySample([SessionGroup(Activity.LOG, "", 4)])] * 36_000)
+    waits = result_of(an_hour, *[ActivitySample([SessionsInSameState(Activity.LOG, "", 4)])] * 36_000)
     assert 120 <= len(waits.times_s) <= 240
     assert set(waits.over_time["log"]) == {4.0}
 
@@ -78,12 +82,12 @@ def test_a_server_that_refuses_or_hangs_costs_only_the_samples(summary, hangs):
             )
 
         watcher = ServerWatcher(read)
-        await watcher.begin(reads=True)
+        await watcher.read_baseline_stats(reads=True)
         await asked.wait()
         await watcher.stop()
         assert closed == [True]
         assert asyncio.all_tasks() == {asyncio.current_task()}
-        return (await watcher.end(summary)).diagnosis
+        return (await watcher.add_stats_to_summary(summary)).diagnosis
 
     diagnosis = asyncio.run(watch())
     assert get_server_counters(diagnosis).waits.samples == 0
@@ -102,8 +106,8 @@ def test_only_large_tables_that_our_statements_can_have_scanned_are_named(summar
             return ServerStatsSnapshot({"db:1": CounterSample(next(readings))})
 
         watcher = ServerWatcher(read)
-        await watcher.begin(reads=True)
-        return get_server_counters((await watcher.end(summary)).diagnosis)
+        await watcher.read_baseline_stats(reads=True)
+        return get_server_counters((await watcher.add_stats_to_summary(summary)).diagnosis)
 
     counters = asyncio.run(watch())
     assert counters.increase_by_table_or_command("scanned_rows") == {"tpcb_accounts": 20_000, "": 5000, "child": 10**6}

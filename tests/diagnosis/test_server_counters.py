@@ -33,8 +33,8 @@ def watched(*readings):
 
     async def around():
         watcher = ServerWatcher(read)
-        await watcher.begin(reads=True)
-        return await watcher.end(RUN)
+        await watcher.read_baseline_stats(reads=True)
+        return await watcher.add_stats_to_summary(RUN)
 
     return asyncio.run(around()).diagnosis
 
@@ -106,7 +106,9 @@ def test_counters_that_cannot_be_compared_cost_one_note(last, reason):
 )
 def test_the_line_about_writes_holds_for_the_whole_phase(first, last, text):
     assert (
-        describe_durability(watched(ServerStatsSnapshot(setup=first), ServerStatsSnapshot(setup=last)).setup)
+        describe_durability(
+            watched(ServerStatsSnapshot(server_settings=first), ServerStatsSnapshot(server_settings=last)).setup
+        )
         == f"acknowledged {text}"
     )
 

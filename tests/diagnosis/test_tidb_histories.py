@@ -54,8 +54,8 @@ def watched(statement=SCAN, digest=DIGEST, *, jobs=((), ()), refuses=False, time
 
     async def watch():
         watcher = ServerWatcher(read)
-        await watcher.begin(reads=True)
-        return await watcher.end(summary)
+        await watcher.read_baseline_stats(reads=True)
+        return await watcher.add_stats_to_summary(summary)
 
     return replace(summary, diagnosis=diagnose_from_recorded_metrics(summary, asyncio.run(watch()).diagnosis))
 

@@ -103,23 +103,23 @@ class Watcher(Protocol):
     Each method has a timeout, and does not raise if a server fails.
     """
 
-    async def begin(self, *, reads: bool) -> None:
+    async def read_baseline_stats(self, *, reads: bool) -> None:
         """Read the servers' settings and counters before the phase, as a baseline.
 
         Pass ``reads=False`` to skip all queries, if the user has turned off the bottleneck diagnosis.
         """
 
     @property
-    def servers(self) -> int:
+    def server_count(self) -> int:
         """The number of servers that responded before the benchmark phase."""
 
     async def unresponsive_servers(self) -> tuple[str, ...]:
         """Return the addresses of the servers that responded before the benchmark phase, but do not respond now."""
 
     async def stop(self) -> None:
-        """Stop the background work that ``begin`` started. This is called even if the phase has failed."""
+        """Stop the background work that ``read_baseline_stats`` started. This is called even if the phase has failed."""
 
-    async def end(self, summary: Summary) -> Summary:
+    async def add_stats_to_summary(self, summary: Summary) -> Summary:
         """Read the servers' counters after the phase, and return the summary with their settings and counter deltas
         attached for later diagnosis."""
 

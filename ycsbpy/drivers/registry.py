@@ -39,11 +39,11 @@ __all__ = [
     "ENTRY_POINT_GROUP",
     "DriverChoice",
     "choose_driver",
+    "credential_files",
     "driver_class",
     "driver_names",
     "driver_properties",
     "driver_specific_properties",
-    "login_files",
 ]
 
 ENTRY_POINT_GROUP = "ycsbpy.drivers"
@@ -151,7 +151,7 @@ def driver_specific_properties(driver: DriverBase | type[DriverBase]) -> list[Pr
     return [*declared, _DROPDATA_PROPERTY] if capabilities.has_catalog and not capabilities.needs_tikv else [*declared]
 
 
-def login_files() -> list[tuple[str, Path | str]]:
+def credential_files() -> list[tuple[str, Path | str]]:
     """Return a label and path for each credentials file that database clients read by convention."""
     return [file for server in SERVERS for file in server.login_files()]
 

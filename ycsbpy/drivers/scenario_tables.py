@@ -250,7 +250,7 @@ class ScenarioTableManager(ABC):
         such as its OID, and ``present`` the current one."""
         return [name for name, identity in present.items() if recorded.get(name) == identity]
 
-    def stable_identity(self, identity: str) -> str:
+    def table_id_unaffected_by_ddl(self, identity: str) -> str:
         """Strip from a table's composite id the parts that ``ALTER`` or ``TRUNCATE`` can change, so that the table is
         still recognised afterwards.
 
@@ -282,7 +282,7 @@ class ScenarioTableManager(ABC):
     def create_schema_guard(self, permissions: HookPermissions) -> SchemaGuard:
         return SchemaGuard(permissions)
 
-    async def verified_objects(self, recorded: Sequence[DatabaseObject]) -> list[DatabaseObject]:
+    async def objects_that_still_exist(self, recorded: Sequence[DatabaseObject]) -> list[DatabaseObject]:
         """Return those of the given database objects that still exist."""
         return []
 

@@ -9,7 +9,7 @@ from urllib.parse import unquote
 
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.values import Kind
-from ycsbpy.drivers.registry import login_files
+from ycsbpy.drivers.registry import credential_files
 from ycsbpy.measure.summary import INTENDED
 from ycsbpy.ops import TOTAL, Outcome
 from ycsbpy.report.export.go_ycsb_styles import go_ycsb_name, to_java_ycsb_series_name
@@ -37,7 +37,7 @@ _CREDENTIAL_FILE_VARIABLES = (
 def input_files(config: Config) -> list[FileWithRole]:
     """Return a job's input files: its property files, and the files named by properties or environment variables."""
     files = files_with_role("the file of the settings", *config.files)
-    for role, path in login_files():
+    for role, path in credential_files():
         files += files_with_role(role, path)
     for variable in _CREDENTIAL_FILE_VARIABLES:
         files += files_with_role(f"the file of {variable}", os.environ.get(variable, "").removeprefix("FILE:"))

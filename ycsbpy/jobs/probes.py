@@ -65,7 +65,7 @@ class LivenessProber(NullObserver):
 
     async def _probe(self) -> None:
         sent_wall_ns, has_response = time.time_ns(), False
-        servers, silent = self._watcher.servers, list[str]()
+        servers, silent = self._watcher.server_count, list[str]()
 
         async def all_answer() -> bool:
             silent.extend(await self._watcher.unresponsive_servers())

@@ -66,7 +66,7 @@ def with_server_monitoring(job: Job, database: DatabaseUnderTest, driver: Driver
         finally:
             await watcher.stop()
             probes = await prober.finish()
-        summary = await watcher.end(summary)
+        summary = await watcher.add_stats_to_summary(summary)
         if summary.diagnosis is None:
             return summary
         return _with_diagnosis(summary, summary.diagnosis, job, probes)
@@ -77,7 +77,7 @@ def with_server_monitoring(job: Job, database: DatabaseUnderTest, driver: Driver
 async def _start_watcher_and_run(watcher: Watcher, job: Job, request: PhaseRequest) -> Summary:
     """Start the server monitoring and run the phase. If ``--start-at`` delays the phase, monitoring starts shortly
     before that time."""
-    begin = partial(watcher.begin, reads=job.config.boolean("diagnosis"))
+    begin = partial(watcher.read_baseline_stats, reads=job.config.boolean("diagnosis"))
     pause_s = ((job.settings.start_at_ns or 0) - time.time_ns()) / NS_PER_SECOND - _MONITORING_HEAD_START_S
     if pause_s <= 0:
         await begin()

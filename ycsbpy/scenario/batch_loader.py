@@ -57,9 +57,9 @@ def batch_size_for(recordcount: int) -> int:
 class _BulkInsertSession(Protocol):
     """A session that can combine inserts into bulk writes without a transaction, such as MongoDB's."""
 
-    def merge_inserts(self) -> None: ...
+    def start_buffering_inserts(self) -> None: ...
 
-    async def send_merged(self) -> None: ...
+    async def flush_buffered_inserts(self) -> None: ...
 
 
 def _with_merged_inserts(load_batch: Function) -> Function:
@@ -69,9 +69,9 @@ def _with_merged_inserts(load_batch: Function) -> Function:
         if not isinstance(session := db._calls, _BulkInsertSession):
             await load_batch(db, draw)
             return
-        session.merge_inserts()
+        session.start_buffering_inserts()
         await load_batch(db, draw)
-        await db._track_command(session.send_merged())
+        await db._track_command(session.flush_buffered_inserts())
 
     return with_merged_inserts
 

@@ -266,7 +266,11 @@ class Db(DbCalls):
 
     async def _prepare_retry(self, error: BaseException, conflicts: int, seconds: float) -> None:
         """Roll back after an exception, then back off before a retry. Raises the error if there will be no retry."""
-        if self._table.has_sessions and hasattr(self._calls, "checked_rollback") and _is_intended_rollback(self, error):
+        if (
+            self._table.has_sessions
+            and hasattr(self._calls, "roll_back_and_explain_failure")
+            and _is_intended_rollback(self, error)
+        ):
             await _roll_back_and_verify(self, error)
         elif isinstance(error, Exception | asyncio.CancelledError | SystemExit):
             await self._calls.rollback()
@@ -343,7 +347,7 @@ def _is_intended_rollback(db: Db, error: BaseException) -> bool:
 async def _roll_back_and_verify(db: Db, error: BaseException) -> None:
     """Roll back an SQL transaction, and raise ``UsageError`` if the server could not undo all changes. The operation
     then fails even if the scenario's code catches the exception."""
-    if reason := await db._calls.checked_rollback():
+    if reason := await db._calls.roll_back_and_explain_failure():
         failure = UsageError(f"the transaction was not rolled back: {reason}").with_traceback(error.__traceback__)
         (db._outer or db)._unawaited_error = failure
         raise failure

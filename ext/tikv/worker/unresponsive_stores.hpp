@@ -88,7 +88,7 @@ class UnresponsiveStores {
                 const bool is_unapplied = unsent || !connection->is_ready();
                 self().on_attempt_failed(
                     self()._clients[index], index, name, connection->detail(),
-                    {is_unapplied ? tikv::ApplyGuarantee::not_applied : tikv::ApplyGuarantee::nothing,
+                    {is_unapplied ? tikv::NotAppliedGuarantee::not_applied : tikv::NotAppliedGuarantee::nothing,
                      tikv::RetryAction::pause},
                     now);
             }
@@ -108,7 +108,7 @@ class UnresponsiveStores {
         ++client.attempts;
         const auto [name, detail] = _stores.reason(client.store_id);
         self().on_attempt_failed(client, index, name, detail,
-                                 {tikv::ApplyGuarantee::not_applied, tikv::RetryAction::pause}, now);
+                                 {tikv::NotAppliedGuarantee::not_applied, tikv::RetryAction::pause}, now);
     }
 
   private:
@@ -151,11 +151,11 @@ class UnresponsiveStores {
                 continue;
             }
             const bool may_be_sent = connection.abandon_command(client.slot);
-            self().on_attempt_failed(client, index, "store_silent",
-                                     "the store did not respond, and another one is now the leader",
-                                     {may_be_sent ? tikv::ApplyGuarantee::nothing : tikv::ApplyGuarantee::not_applied,
-                                      tikv::RetryAction::at_once},
-                                     now);
+            self().on_attempt_failed(
+                client, index, "store_silent", "the store did not respond, and another one is now the leader",
+                {may_be_sent ? tikv::NotAppliedGuarantee::nothing : tikv::NotAppliedGuarantee::not_applied,
+                 tikv::RetryAction::at_once},
+                now);
         }
     }
 

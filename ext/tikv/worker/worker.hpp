@@ -120,7 +120,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
     /// Handle a unary call that failed although its connection is still open.
     void on_unary_rpc_failed(std::uint32_t index, std::string_view detail, bool is_unapplied) {
         on_attempt_failed(_clients[index], index, "call_failed", detail,
-                          {is_unapplied ? tikv::ApplyGuarantee::not_applied : tikv::ApplyGuarantee::nothing,
+                          {is_unapplied ? tikv::NotAppliedGuarantee::not_applied : tikv::NotAppliedGuarantee::nothing,
                            tikv::RetryAction::pause},
                           loop::now_ns());
     }
@@ -131,7 +131,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
         _times.on_response(client.times, response, sent_ns, now);
         if (response.command == 0) {
             on_attempt_failed(client, index, "not_supported", "the store does not know this command",
-                              {tikv::ApplyGuarantee::not_applied, tikv::RetryAction::give_up}, now);
+                              {tikv::NotAppliedGuarantee::not_applied, tikv::RetryAction::give_up}, now);
         } else if (response.has_region_error) {
             region_error(client, index, response, now);
         } else if (_plan.transactions.enabled) {
@@ -379,12 +379,12 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
         _times.failed(client.times, client.sent_ns);
         client.last_error = name;
         client.last_detail = detail;
-        if (client.is_write_request() && verdict.guarantee == tikv::ApplyGuarantee::nothing) {
+        if (client.is_write_request() && verdict.not_applied_guarantee == tikv::NotAppliedGuarantee::nothing) {
             client.uncertain = true;
         }
         if (verdict.next == tikv::RetryAction::give_up || (client.uncertain && !is_safe_to_resend(client))) {
             const bool certain = !client.is_write_request() || !client.uncertain ||
-                                 verdict.guarantee == tikv::ApplyGuarantee::always_rejected;
+                                 verdict.not_applied_guarantee == tikv::NotAppliedGuarantee::always_rejected;
             finish(client, index, certain ? Outcome::failed : Outcome::unknown, name, detail, now);
             return;
         }

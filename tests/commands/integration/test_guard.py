@@ -18,7 +18,7 @@ from ycsbpy.databases.tikv.errors import PD_UNREACHABLE_FAILURE
 from ycsbpy.databases.tikv.find_cluster import Cluster
 from ycsbpy.databases.tikv.guard import OWN_CLUSTERS_ENV_VAR, ClusterSafetyChecker
 from ycsbpy.databases.tikv.keyspace import is_tidb_key
-from ycsbpy.databases.tikv.pd_client import PdCallGroup, PdClient
+from ycsbpy.databases.tikv.pd_client import CancellablePdCalls, PdClient
 from ycsbpy.databases.tikv.pd_directory import Disk, PdDirectory
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.databases.tikv.region_client import CallFailed
@@ -133,7 +133,7 @@ def test_the_other_signs_and_a_new_cluster():
 
         with closing(PdClient(TikvSettings.from_config(config_of(pd)))) as client:
             request = pdpb.UpdateGCSafePointRequest(safe_point=7)
-            client.call(PdCallGroup(), "UpdateGCSafePoint", request, pdpb.UpdateGCSafePointResponse)
+            client.call(CancellablePdCalls(), "UpdateGCSafePoint", request, pdpb.UpdateGCSafePointResponse)
         with pytest.raises(UsageError, match="GC safe point is 7"):
             load(pd)
         load(pd, presplit=2, **txn)
@@ -155,7 +155,7 @@ def test_the_other_signs_and_a_new_cluster():
     ],
 )
 def test_only_bounds_that_a_dropped_table_can_leave_are_no_sign(key, is_sign):
-    assert signs._boundary_implies_txn_data(memcomparable(key)) == is_sign
+    assert signs._region_bound_implies_txn_data(memcomparable(key)) == is_sign
 
 
 def test_the_schema_of_tidb_is_neither_written_nor_dropped():
@@ -201,7 +201,7 @@ def test_only_whole_keys_of_tidb_are_kept_from_a_drop(key, expected):
 
 def test_data_behind_many_empty_regions_and_notes_are_found(monkeypatch):
     bounds = [memcomparable(b"a:user%02d" % number) for number in range(12)]
-    monkeypatch.setattr(signs, "_MAX_OPTIONAL_SCANS", 2)
+    monkeypatch.setattr(signs, "_MAX_REGIONS_TO_SPOT_CHECK", 2)
     with MiniCluster(stores=1, split_keys=bounds, store_flags=["--keep-versions=9000"]) as cluster:
         pd, txn = cluster.pd_address, "shell -p tikv.type=txn --table"
         assert command(pd, f"{txn} ycsbpy.tables -c", "insert a:user-1 field0=x").exit_code == 0
@@ -243,7 +243,7 @@ def test_real_stores_crash_on_a_playground_too(monkeypatch):
     embedded = Cluster({"version": "v8.5.0+ycsbpy.0"}, config, TikvSettings.from_config(config))
     ClusterSafetyChecker(embedded, print).check_writes_are_safe()
     with pytest.raises(UsageError, match="crash"):
-        ClusterSafetyChecker(replace(embedded, info={"version": "v8.5.0"}), print).check_writes_are_safe()
+        ClusterSafetyChecker(replace(embedded, discovery_details={"version": "v8.5.0"}), print).check_writes_are_safe()
 
 
 def test_a_load_that_cannot_fit_is_refused(cluster):

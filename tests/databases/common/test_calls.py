@@ -196,7 +196,7 @@ class Demoted(Objects):
 
     def __init__(self):
         super().__init__()
-        self.reconnects = ReconnectTracker(["refused"], clock=lambda: 0.0)
+        self.reconnect_tracker = ReconnectTracker(["refused"], clock=lambda: 0.0)
 
 
 @pytest.mark.parametrize("kind", [Pool, SharedConnection])

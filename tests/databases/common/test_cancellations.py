@@ -66,7 +66,7 @@ def test_all_that_are_not_cancelled_make_one_warning():
 
 
 def test_a_silent_server_gets_few_attempts_and_the_wait_ends(monkeypatch):
-    monkeypatch.setattr(cancellations, "_FINISH_TIMEOUT_S", 0.01)
+    monkeypatch.setattr(cancellations, "_PENDING_CANCELS_TIMEOUT_S", 0.01)
     monkeypatch.setattr(cancellations, "_ATTEMPT_TIMEOUT_S", 600)
     silent = [Scripted(None) for _ in range(100)]
     assert finish(*silent).text.startswith("100 calls")

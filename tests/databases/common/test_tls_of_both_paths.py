@@ -14,7 +14,7 @@ import pytest
 
 from ycsbpy._native.engine import HAS_TLS
 from ycsbpy.config import make_config
-from ycsbpy.databases.common.wire import Wire
+from ycsbpy.databases.common.wire import LoginSocket
 from ycsbpy.databases.etcd.members import MemberConnections
 from ycsbpy.drivers.capabilities import engine_adapter_of
 from ycsbpy.drivers.registry import driver_class, driver_properties
@@ -116,9 +116,9 @@ async def in_python(driver):
 
 
 async def in_the_engine(driver):
-    path, wire = engine_adapter_of(driver), Wire()
+    path, wire = engine_adapter_of(driver), LoginSocket()
     with contextlib.closing(wire):
-        await path.prepare()
+        await path.prepare_to_connect()
         await path.log_in_with_timeout(wire, 0, 0)
         await wire.send(b"etcd's login has no message")
 

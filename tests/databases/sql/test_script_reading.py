@@ -4,7 +4,7 @@ import pytest
 
 from ycsbpy.databases.sql.schema.objects import SessionState
 from ycsbpy.databases.sql.schema.script_analyzer import ScriptAnalyzer
-from ycsbpy.databases.sql.statements.parsing import MYSQL, POSTGRES
+from ycsbpy.databases.sql.statements.parsing import MYSQL_SYNTAX, POSTGRES_SYNTAX
 from ycsbpy.databases.sql.statements.scripts import ScriptStatement, split_script
 from ycsbpy.errors import UsageError
 
@@ -17,7 +17,7 @@ def read(script, syntax, unusual_quotes=""):
 def actions(script, syntax):
     """Those of the last statement, each as a text such as ``drops table a.b``."""
     return {
-        f"{each.action_kind.value} {each.object_family} "
+        f"{each.action_kind.value} {each.object_type} "
         f"{'.'.join(filter(None, (each.schema, each.table, each.name)))}".strip()
         for each in read(script, syntax)[-1].actions
     }
@@ -57,7 +57,7 @@ def actions(script, syntax):
     ],
 )
 def test_statements_of_postgresql(script, expected):
-    assert actions(script, POSTGRES) == expected
+    assert actions(script, POSTGRES_SYNTAX) == expected
 
 
 @pytest.mark.parametrize(
@@ -95,21 +95,21 @@ def test_statements_of_postgresql(script, expected):
     ],
 )
 def test_statements_of_mysql(script, expected):
-    assert actions(script, MYSQL) == expected
+    assert actions(script, MYSQL_SYNTAX) == expected
 
 
 @pytest.mark.parametrize(
     ("script", "syntax", "builds_removal"),
     [
-        ("DO $$ BEGIN EXECUTE 'DROP TABLE ' || 't'; END $$", POSTGRES, True),
+        ("DO $$ BEGIN EXECUTE 'DROP TABLE ' || 't'; END $$", POSTGRES_SYNTAX, True),
         (
             "DO $$ BEGIN EXECUTE format('CREATE TABLE t%s (a int REFERENCES u ON DELETE CASCADE)', 1); END $$",
-            POSTGRES,
+            POSTGRES_SYNTAX,
             False,
         ),
-        ("SET @text = 'truncate t'; PREPARE s FROM @text", MYSQL, True),
-        ("EXECUTE IMMEDIATE 'DROP TABLE t'", MYSQL, True),
-        ("INSERT INTO t VALUES ('drop')", MYSQL, False),
+        ("SET @text = 'truncate t'; PREPARE s FROM @text", MYSQL_SYNTAX, True),
+        ("EXECUTE IMMEDIATE 'DROP TABLE t'", MYSQL_SYNTAX, True),
+        ("INSERT INTO t VALUES ('drop')", MYSQL_SYNTAX, False),
     ],
 )
 def test_a_statement_that_is_built_from_texts_is_noticed(script, syntax, builds_removal):
@@ -130,19 +130,19 @@ def test_a_statement_that_is_built_from_texts_is_noticed(script, syntax, builds_
     ],
 )
 def test_the_search_path_is_followed_or_unknown(setting, path):
-    assert read(f"{setting}; DROP TABLE t", POSTGRES)[-1].search_path == path
+    assert read(f"{setting}; DROP TABLE t", POSTGRES_SYNTAX)[-1].search_path == path
 
 
 @pytest.mark.parametrize(
     ("script", "syntax", "unusual_quotes", "is_refused"),
     [
-        (r"SELECT 'a\'; SELECT 1 --'", POSTGRES, "", False),
-        (r"SELECT 'a\''; DROP TABLE t; --'; SELECT 1", POSTGRES, "'", True),
-        (r"SET standard_conforming_strings = off; SELECT 'a\''; DROP TABLE t; --'", POSTGRES, "", True),
-        (r"SET standard_conforming_strings = off; SELECT 'a\\', '\d'", POSTGRES, "", False),
-        (r"SET sql_mode = 'NO_BACKSLASH_ESCAPES'; DO 'a\'; DO '", MYSQL, "", True),
-        ("SET @@GLOBAL.GTID_PURGED=/*!80000 '+'*/ 'a:1'; DO 1", MYSQL, "", False),
-        ("SET sql_log_bin = 0, unique_checks = 0; DO 1", MYSQL, "", True),
+        (r"SELECT 'a\'; SELECT 1 --'", POSTGRES_SYNTAX, "", False),
+        (r"SELECT 'a\''; DROP TABLE t; --'; SELECT 1", POSTGRES_SYNTAX, "'", True),
+        (r"SET standard_conforming_strings = off; SELECT 'a\''; DROP TABLE t; --'", POSTGRES_SYNTAX, "", True),
+        (r"SET standard_conforming_strings = off; SELECT 'a\\', '\d'", POSTGRES_SYNTAX, "", False),
+        (r"SET sql_mode = 'NO_BACKSLASH_ESCAPES'; DO 'a\'; DO '", MYSQL_SYNTAX, "", True),
+        ("SET @@GLOBAL.GTID_PURGED=/*!80000 '+'*/ 'a:1'; DO 1", MYSQL_SYNTAX, "", False),
+        ("SET sql_log_bin = 0, unique_checks = 0; DO 1", MYSQL_SYNTAX, "", True),
     ],
 )
 def test_some_statements_are_refused_whatever_exists(script, syntax, unusual_quotes, is_refused):
@@ -150,7 +150,8 @@ def test_some_statements_are_refused_whatever_exists(script, syntax, unusual_quo
 
 
 @pytest.mark.parametrize(
-    ("text", "syntax"), [("/* a /* b */", POSTGRES), ("$a$ b $$", POSTGRES), ("'a", POSTGRES), ("`a", MYSQL)]
+    ("text", "syntax"),
+    [("/* a /* b */", POSTGRES_SYNTAX), ("$a$ b $$", POSTGRES_SYNTAX), ("'a", POSTGRES_SYNTAX), ("`a", MYSQL_SYNTAX)],
 )
 def test_a_text_without_an_end_is_refused_with_its_line(text, syntax):
     with pytest.raises(UsageError, match="line 2 "):
@@ -159,4 +160,4 @@ def test_a_text_without_an_end_is_refused_with_its_line(text, syntax):
 
 @pytest.mark.parametrize("statement", ["/*T![placement] CREATE PLACEMENT POLICY p FOLLOWERS=2 */", "DO 1"])
 def test_the_only_statement_of_a_file_is_sent(statement):
-    assert split_script(f"\ufeff{statement};\n", MYSQL) == [ScriptStatement(statement, 1)]
+    assert split_script(f"\ufeff{statement};\n", MYSQL_SYNTAX) == [ScriptStatement(statement, 1)]

@@ -5,7 +5,13 @@ import datetime as dt
 import pytest
 
 from ycsbpy.databases.sql.multi_row_statements import parse_mergeable_insert
-from ycsbpy.databases.sql.statements.parsing import MYSQL, POSTGRES, PlaceholderContext, find_placeholders, parse
+from ycsbpy.databases.sql.statements.parsing import (
+    MYSQL_SYNTAX,
+    POSTGRES_SYNTAX,
+    PlaceholderContext,
+    find_placeholders,
+    parse,
+)
 from ycsbpy.databases.sql.statements.scripts import split_script
 from ycsbpy.databases.sql.statements.session_changes import changes_session
 from ycsbpy.databases.sql.statements.values import encode_postgres_parameter
@@ -15,9 +21,9 @@ from ycsbpy.errors import NotSupportedError
 @pytest.mark.parametrize(
     ("text", "syntax"),
     [
-        ("COPY item (id) FROM STDIN", POSTGRES),
-        ("/* all */ copy (SELECT 1) to\nstdout", POSTGRES),
-        ("LOAD DATA LOCAL INFILE 'items.csv' INTO TABLE item", MYSQL),
+        ("COPY item (id) FROM STDIN", POSTGRES_SYNTAX),
+        ("/* all */ copy (SELECT 1) to\nstdout", POSTGRES_SYNTAX),
+        ("LOAD DATA LOCAL INFILE 'items.csv' INTO TABLE item", MYSQL_SYNTAX),
     ],
 )
 def test_a_statement_with_a_stream_is_refused(text, syntax):
@@ -26,8 +32,8 @@ def test_a_statement_with_a_stream_is_refused(text, syntax):
 
 
 def test_a_file_of_the_server_is_no_stream():
-    assert parse("COPY item FROM '/from stdin'", POSTGRES).text
-    assert parse("LOAD DATA INFILE 'local infile' INTO TABLE item", MYSQL).text
+    assert parse("COPY item FROM '/from stdin'", POSTGRES_SYNTAX).text
+    assert parse("LOAD DATA INFILE 'local infile' INTO TABLE item", MYSQL_SYNTAX).text
 
 
 @pytest.mark.parametrize(
@@ -37,19 +43,19 @@ def test_a_file_of_the_server_is_no_stream():
         ("$1 < id", PlaceholderContext.COMPARISON_OPERAND, 0),
         ("id BETWEEN 1 AND $1", PlaceholderContext.COMPARISON_OPERAND, 0),
         ("id IN (1, $1)", PlaceholderContext.COMPARISON_OPERAND, 0),
-        ("id = $1 / 2", PlaceholderContext.ELSEWHERE, 0),
-        ("id / $1 = 2", PlaceholderContext.ELSEWHERE, 0),
+        ("id = $1 / 2", PlaceholderContext.OTHER, 0),
+        ("id / $1 = 2", PlaceholderContext.OTHER, 0),
         ("at > now() - $1", PlaceholderContext.ADDED_OR_SUBTRACTED, 0),
         ("at > date_sub(now(), $1)", PlaceholderContext.ADDED_OR_SUBTRACTED, 0),
         ("id IN /* ( */ ($1)", PlaceholderContext.IN_LIST, 1),
         ("f(a, b) NOT IN ($1)", PlaceholderContext.NOT_IN_LIST, 1),
         ("(a, f(b, c), ',') IN ($1)", PlaceholderContext.IN_LIST, 3),
-        ("name = 'IN ($1)' OR f($1)", PlaceholderContext.ELSEWHERE, 0),
+        ("name = 'IN ($1)' OR f($1)", PlaceholderContext.OTHER, 0),
     ],
 )
 def test_the_neighbours_of_a_mark_give_its_place(condition, place, width):
-    [mark] = find_placeholders(f"SELECT 1 FROM item WHERE {condition}", POSTGRES)
-    assert (mark.context, mark.in_list_columns) == (place, width)
+    [mark] = find_placeholders(f"SELECT 1 FROM item WHERE {condition}", POSTGRES_SYNTAX)
+    assert (mark.context, mark.in_clause_column_count) == (place, width)
 
 
 def test_an_interval_is_written_in_hours():
@@ -88,16 +94,20 @@ TRIGGER = "/*!50003 CREATE*/ /*!50003 TRIGGER g BEFORE INSERT ON t FOR EACH ROW 
 @pytest.mark.parametrize(
     ("script", "syntax", "statements"),
     [
-        ("SELECT ';'; -- one; two", POSTGRES, None),
-        (f"{ATOMIC};", POSTGRES, None),
-        (f"{PROCEDURE};", MYSQL, None),
-        ("BEGIN NOT ATOMIC SELECT 1; END", MYSQL, None),
-        ("CREATE TABLE t (\ndelimiter int)", MYSQL, None),
-        ("\ufeff\\restrict k\nSELECT 1;;\n\\unrestrict k\n", POSTGRES, ["SELECT 1"]),
-        (f"{QUOTED};{ATOMIC};/*;*/{RULE};END", POSTGRES, [QUOTED, ATOMIC, RULE, "END"]),
-        (f"{PROCEDURE};DO 1;{PROCEDURE};#;\nDO `;`", MYSQL, [PROCEDURE, "DO 1", PROCEDURE, "DO `;`"]),
-        (f"delimiter $$\n{PROCEDURE}$$\nDELIMITER ;\n--\nDO 1;\n--", MYSQL, [PROCEDURE, "DO 1"]),
-        (f"/*M!999999\\- sandbox */\n/*!4 SET a=1 */;\nDELIMITER ;;\n{TRIGGER};;", MYSQL, ["/*!4 SET a=1 */", TRIGGER]),
+        ("SELECT ';'; -- one; two", POSTGRES_SYNTAX, None),
+        (f"{ATOMIC};", POSTGRES_SYNTAX, None),
+        (f"{PROCEDURE};", MYSQL_SYNTAX, None),
+        ("BEGIN NOT ATOMIC SELECT 1; END", MYSQL_SYNTAX, None),
+        ("CREATE TABLE t (\ndelimiter int)", MYSQL_SYNTAX, None),
+        ("\ufeff\\restrict k\nSELECT 1;;\n\\unrestrict k\n", POSTGRES_SYNTAX, ["SELECT 1"]),
+        (f"{QUOTED};{ATOMIC};/*;*/{RULE};END", POSTGRES_SYNTAX, [QUOTED, ATOMIC, RULE, "END"]),
+        (f"{PROCEDURE};DO 1;{PROCEDURE};#;\nDO `;`", MYSQL_SYNTAX, [PROCEDURE, "DO 1", PROCEDURE, "DO `;`"]),
+        (f"delimiter $$\n{PROCEDURE}$$\nDELIMITER ;\n--\nDO 1;\n--", MYSQL_SYNTAX, [PROCEDURE, "DO 1"]),
+        (
+            f"/*M!999999\\- sandbox */\n/*!4 SET a=1 */;\nDELIMITER ;;\n{TRIGGER};;",
+            MYSQL_SYNTAX,
+            ["/*!4 SET a=1 */", TRIGGER],
+        ),
     ],
 )
 def test_a_script_is_divided_into_its_statements(script, syntax, statements):
@@ -107,7 +117,7 @@ def test_a_script_is_divided_into_its_statements(script, syntax, statements):
 
 def test_a_command_of_psql_is_refused():
     with pytest.raises(NotSupportedError, match=r"\\connect"):
-        split_script("\\connect other\nSELECT 1;", POSTGRES)
+        split_script("\\connect other\nSELECT 1;", POSTGRES_SYNTAX)
 
 
 @pytest.mark.parametrize(
@@ -127,4 +137,4 @@ def test_a_command_of_psql_is_refused():
     ],
 )
 def test_which_statements_change_only_their_session(text, on_postgres, on_mysql):
-    assert (changes_session(text, POSTGRES), changes_session(text, MYSQL)) == (on_postgres, on_mysql)
+    assert (changes_session(text, POSTGRES_SYNTAX), changes_session(text, MYSQL_SYNTAX)) == (on_postgres, on_mysql)

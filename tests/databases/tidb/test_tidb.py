@@ -7,11 +7,11 @@ from unittest import mock
 import pytest
 
 from ycsbpy.config import load_config
-from ycsbpy.databases.mysql.table_design import parse_table_features
+from ycsbpy.databases.mysql.table_design import parse_table_ddl_options
 from ycsbpy.databases.sql.layout import TableLayout, TableName
-from ycsbpy.databases.sql.statements.parsing import MYSQL, StatementEffect, parse
+from ycsbpy.databases.sql.statements.parsing import MYSQL_SYNTAX, StatementEffect, parse
 from ycsbpy.databases.tidb import pre_split
-from ycsbpy.databases.tidb.clustered_index import KeyClustering
+from ycsbpy.databases.tidb.clustered_index import ClusteredIndexSetting
 from ycsbpy.drivers.database_names import split_database
 from ycsbpy.drivers.registry import driver_class, driver_properties
 
@@ -112,13 +112,13 @@ def test_a_commit_that_fails_leaves_no_transaction_open():
     [("ADMIN CHECK TABLE t", True), ("admin checksum table t", True), ("ADMIN RECOVER INDEX t i", False)],
 )
 def test_a_check_may_inspect_a_table(text, reads):
-    assert (parse(text, MYSQL).effect is StatementEffect.READS) == reads
+    assert (parse(text, MYSQL_SYNTAX).effect is StatementEffect.READS) == reads
 
 
 def design(kind, options=""):
     definition = TABLE.format(kind, options)
-    return KeyClustering(wants_clustered=True, is_set_by_user=False).add_to_table_features(
-        parse_table_features(definition, "InnoDB"), definition
+    return ClusteredIndexSetting(wants_clustered=True, is_set_by_user=False).add_to_table_ddl_options(
+        parse_table_ddl_options(definition, "InnoDB"), definition
     )
 
 
@@ -134,8 +134,8 @@ def design(kind, options=""):
     ],
 )
 def test_a_kind_of_key_that_the_table_lacks_is_named(wants_clustered, server_clusters, kind, warns):
-    choice = KeyClustering(wants_clustered, is_set_by_user=True, is_clustered_by_default=server_clusters)
-    assert bool(choice.mismatch_warning(kind and design(kind))) == warns
+    choice = ClusteredIndexSetting(wants_clustered, is_set_by_user=True, is_clustered_by_default=server_clusters)
+    assert bool(choice.warning_if_table_differs(kind and design(kind))) == warns
 
 
 @pytest.mark.parametrize(
@@ -148,6 +148,6 @@ def test_a_kind_of_key_that_the_table_lacks_is_named(wants_clustered, server_clu
 )
 def test_each_part_of_a_table_is_split(kind, options, splits):
     assert (
-        pre_split._build_split_clauses(TableLayout(TableName("t"), features=design(kind, options)), [b"a"], 100)
+        pre_split._build_split_clauses(TableLayout(TableName("t"), ddl_options=design(kind, options)), [b"a"], 100)
         == splits
     )

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 __all__ = ["LOST_READ_OUTCOME", "LOST_WRITE_OUTCOME", "CallRunner", "take_connection"]
 
-C = TypeVar("C")
+ConnectionT = TypeVar("ConnectionT")
 T = TypeVar("T")
 
 LOST_READ_OUTCOME, LOST_WRITE_OUTCOME = Outcome.FAILED, Outcome.UNKNOWN
@@ -44,7 +44,7 @@ class _FailoverRejectionError(ClusterError):
     """The server rejected a call with an error such as "read only", so the call was not applied."""
 
 
-async def take_connection(connections: ConnectionSource[C], seconds: float) -> C:
+async def take_connection(connections: ConnectionSource[ConnectionT], seconds: float) -> ConnectionT:
     """Acquire a connection, retrying while the server is down. Raises ``ClusterError`` after ``seconds``."""
     pause, reason = _INITIAL_BACKOFF_S, f"no connection within {seconds:g} s"
     with suppress(TimeoutError):
@@ -80,7 +80,7 @@ class CallRunner:
 
     async def run(
         self,
-        connections: ConnectionSource[C],
+        connections: ConnectionSource[ConnectionT],
         outcome_if_lost: Outcome,
         work: Callable[..., Awaitable[T]],
         *arguments: Any,
@@ -124,7 +124,11 @@ class CallRunner:
             self._start_times.pop(task, None)
 
     async def run_admin_call(
-        self, connections: ConnectionSource[C], work: Callable[..., Awaitable[T]], *arguments: Any, seconds: float = 0.0
+        self,
+        connections: ConnectionSource[ConnectionT],
+        work: Callable[..., Awaitable[T]],
+        *arguments: Any,
+        seconds: float = 0.0,
     ) -> T:
         """Run an administrative call, such as a catalog query, and raise ``ClusterError`` if it fails.
 
@@ -135,13 +139,13 @@ class CallRunner:
         a new connection.
         """
         try:
-            return await self._run_admin_once(connections, work, arguments, seconds or self.timeout_s)
+            return await self._attempt_admin_call(connections, work, arguments, seconds or self.timeout_s)
         except _FailoverRejectionError:
-            return await self._run_admin_once(connections, work, arguments, seconds or self.timeout_s)
+            return await self._attempt_admin_call(connections, work, arguments, seconds or self.timeout_s)
 
-    async def _run_admin_once(
+    async def _attempt_admin_call(
         self,
-        connections: ConnectionSource[C],
+        connections: ConnectionSource[ConnectionT],
         work: Callable[..., Awaitable[T]],
         arguments: Sequence[Any],
         seconds: float,
@@ -164,8 +168,12 @@ class CallRunner:
             raise ClusterError(f"{server_label}: no response within {seconds:g} s") from None
         except Exception as error:
             rejection = self._classify_error(error)
-            if connection is not None and rejection is not None and connector.reconnects.is_failover_error(rejection):
-                connector.reconnects.record_failover_error(server_label, rejection.detail)
+            if (
+                connection is not None
+                and rejection is not None
+                and connector.reconnect_tracker.is_failover_error(rejection)
+            ):
+                connector.reconnect_tracker.record_failover_error(server_label, rejection.detail)
                 connections.close_after_failover(connection)
                 connection = None
                 kind = _FailoverRejectionError if rejection.outcome is Outcome.FAILED else ClusterError
@@ -186,7 +194,9 @@ class CallRunner:
             self._timer.cancel()
             self._timer = None
 
-    async def _acquire_connection(self, connections: ConnectionSource[C], task: asyncio.Task[Any]) -> C:
+    async def _acquire_connection(
+        self, connections: ConnectionSource[ConnectionT], task: asyncio.Task[Any]
+    ) -> ConnectionT:
         """Acquire a connection, retrying until the task is cancelled.
 
         Client libraries connect with ``asyncio.wait_for``, which can swallow a cancellation in Python 3.11. This method
@@ -208,19 +218,25 @@ class CallRunner:
         raise asyncio.CancelledError
 
     def _handle_failure(
-        self, connections: ConnectionSource[C], connection: C, error: Exception, outcome_if_lost: Outcome
+        self,
+        connections: ConnectionSource[ConnectionT],
+        connection: ConnectionT,
+        error: Exception,
+        outcome_if_lost: Outcome,
     ) -> Result:
         rejection = self._classify_error(error)
         if rejection is None:
             connections.cancel_and_discard(connection)
             return Result(outcome_if_lost, error="connection_lost", detail=one_line_message(error))
         connector = connections.connector
-        if connector.reconnects.is_failover_error(rejection):
-            connector.reconnects.record_failover_error(connector.server_label_of(connection), rejection.detail)
+        if connector.reconnect_tracker.is_failover_error(rejection):
+            connector.reconnect_tracker.record_failover_error(connector.server_label_of(connection), rejection.detail)
         connections.give_back(connection)
         return rejection._replace(outcome=min(rejection.outcome, outcome_if_lost))
 
-    def _timeout_result(self, connections: ConnectionSource[C], outcome_if_lost: Outcome, *, was_sent: bool) -> Result:
+    def _timeout_result(
+        self, connections: ConnectionSource[ConnectionT], outcome_if_lost: Outcome, *, was_sent: bool
+    ) -> Result:
         if was_sent:
             return Result(outcome_if_lost, error="timeout", detail=f"no response within {self.timeout_s:g} s")
         detail = self._connect_errors.get(connections) or f"no connection within {self.timeout_s:g} s"

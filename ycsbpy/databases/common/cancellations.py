@@ -38,7 +38,7 @@ A request can have no effect for two reasons:
 _ATTEMPT_TIMEOUT_S = 5.0
 _INITIAL_BACKOFF_S, _MAX_BACKOFF_S = 0.05, 0.5
 _EXPEDITED_CANCEL_DELAY_S = 0.005
-_FINISH_TIMEOUT_S = 3.0
+_PENDING_CANCELS_TIMEOUT_S = 3.0
 """The timeout for pending statement cancellations. If none completes within this time, ``wait_for_cancellations`` gives
 up."""
 
@@ -105,7 +105,7 @@ class CallCanceller:
         try:
             while self._pending:
                 ended, _ = await asyncio.wait(
-                    self._pending.values(), timeout=_FINISH_TIMEOUT_S, return_when=asyncio.FIRST_COMPLETED
+                    self._pending.values(), timeout=_PENDING_CANCELS_TIMEOUT_S, return_when=asyncio.FIRST_COMPLETED
                 )
                 if not ended:
                     break

@@ -16,7 +16,7 @@ from ycsbpy.processes.shared_limits import max_concurrent_logins
 
 __all__ = ["ConnectionSource", "Connector", "Pool", "SharedConnection", "one_line_message"]
 
-C = TypeVar("C")
+ConnectionT = TypeVar("ConnectionT")
 
 _MIN_POOL_SIZE = 8
 """The minimum capacity of a connection pool. It applies when no benchmark clients run, as in ``verify data``."""
@@ -27,7 +27,7 @@ def one_line_message(error: BaseException) -> str:
     return sanitize_for_output(" ".join(str(error).split())) or type(error).__name__
 
 
-class Connector(ABC, Generic[C]):
+class Connector(ABC, Generic[ConnectionT]):
     """Opens and closes connections to one database through its client library."""
 
     address: str
@@ -35,36 +35,36 @@ class Connector(ABC, Generic[C]):
     """The server's label in messages, such as ``mysql at 127.0.0.1:3306``."""
     connect_timeout_s: float = 10.0
     """The timeout of ``connect``."""
-    reconnects = ReconnectTracker()
+    reconnect_tracker = ReconnectTracker()
     """Decides which connections to reopen after a failover. Subclasses replace this default with a tracker configured
     with their database's failover errors, such as "read only"."""
 
     @abstractmethod
-    async def connect(self) -> C:
+    async def connect(self) -> ConnectionT:
         """Connect and log in. If this fails or is cancelled, it leaves nothing open."""
 
     @abstractmethod
-    def abort(self, connection: C) -> None:
+    def abort(self, connection: ConnectionT) -> None:
         """Close a connection at once, without waiting for the server. It may be closed already."""
 
-    def cancel_call(self, connection: C) -> None:
+    def cancel_call(self, connection: ConnectionT) -> None:
         """Ask the server to cancel the statement that still runs on this connection. The caller then closes the
         connection with ``abort``."""
 
-    def close_when_idle(self, connection: C) -> None:
+    def close_when_idle(self, connection: ConnectionT) -> None:
         """Close a shared connection as soon as the calls on it have ended."""
         self.abort(connection)
 
-    def is_open(self, connection: C) -> bool:
+    def is_open(self, connection: ConnectionT) -> bool:
         """Return false if the server has closed the connection, so that a call can take a new one instead of
         failing."""
         return True
 
-    def server_label_of(self, connection: C) -> str:
+    def server_label_of(self, connection: ConnectionT) -> str:
         """Return the label of this connection's server. The connector's own label may list several servers."""
         return self.server_label
 
-    def lost_server_label(self, connection: C) -> str:
+    def server_label_for_disconnect(self, connection: ConnectionT) -> str:
         """Return the server name to show in the warning about a lost connection. Override this if the client library
         selects servers itself."""
         return self.server_label_of(connection)
@@ -73,7 +73,7 @@ class Connector(ABC, Generic[C]):
         """Return the message for the user about an exception from ``connect``."""
         return one_line_message(error)
 
-    async def connect_with_timeout(self) -> C:
+    async def connect_with_timeout(self) -> ConnectionT:
         """Call ``connect`` with a timeout. Raises ``ClusterError`` on any failure."""
         try:
             async with asyncio.timeout(self.connect_timeout_s):
@@ -91,36 +91,36 @@ class Connector(ABC, Generic[C]):
             raise ClusterError(f"cannot connect to {self.server_label}: {self.explain_connect_error(error)}") from error
 
 
-class ConnectionSource(ABC, Generic[C]):
+class ConnectionSource(ABC, Generic[ConnectionT]):
     """A source of connections. Each acquired connection must be passed to ``give_back``, ``cancel_and_discard`` or
     ``discard``."""
 
-    def __init__(self, connector: Connector[C]) -> None:
+    def __init__(self, connector: Connector[ConnectionT]) -> None:
         self.connector = connector
 
     @abstractmethod
-    def take_idle(self) -> C | None:
+    def take_idle(self) -> ConnectionT | None:
         """Return a connection if one is available immediately, otherwise ``None``."""
 
     @abstractmethod
-    async def take(self) -> C:
+    async def take(self) -> ConnectionT:
         """Wait for a connection, or try once to make one. Raises ``ClusterError``."""
 
     @abstractmethod
-    def give_back(self, connection: C) -> None:
+    def give_back(self, connection: ConnectionT) -> None:
         """Release a connection for reuse after its call has completed."""
 
     @abstractmethod
-    def discard(self, connection: C, *, is_lost: bool = True) -> None:
+    def discard(self, connection: ConnectionT, *, is_lost: bool = True) -> None:
         """Close a connection that no call can use any more. Pass ``is_lost=False`` if we end the connection ourselves;
         the report then does not count it."""
 
-    def cancel_and_discard(self, connection: C, *, is_lost: bool = True) -> None:
+    def cancel_and_discard(self, connection: ConnectionT, *, is_lost: bool = True) -> None:
         """Cancel the connection's call on the server, then discard the connection."""
         self.connector.cancel_call(connection)
         self.discard(connection, is_lost=is_lost)
 
-    def close_after_failover(self, connection: C) -> None:
+    def close_after_failover(self, connection: ConnectionT) -> None:
         """Close a connection to a former primary after a failover. Other calls in flight on the connection still get
         their responses."""
         self.discard(connection, is_lost=False)
@@ -134,17 +134,17 @@ class ConnectionSource(ABC, Generic[C]):
         self.give_back(await self.take())
 
 
-class Pool(ConnectionSource[C]):
+class Pool(ConnectionSource[ConnectionT]):
     """A connection pool that connects on demand. When ``size`` calls are in flight, further calls queue.
 
     Idle connections are used round-robin, which spreads the load evenly over connections and servers at any rate.
     """
 
-    def __init__(self, connector: Connector[C], size: int = _MIN_POOL_SIZE) -> None:
+    def __init__(self, connector: Connector[ConnectionT], size: int = _MIN_POOL_SIZE) -> None:
         super().__init__(connector)
         self.size = size
-        self._idle: deque[C] = deque()
-        self._connections: dict[int, C] = {}
+        self._idle: deque[ConnectionT] = deque()
+        self._connections: dict[int, ConnectionT] = {}
         self._round_at_connect: dict[int, int] = {}
         """The number of failover reconnect rounds that had started when each connection was opened, by connection
         id."""
@@ -152,7 +152,7 @@ class Pool(ConnectionSource[C]):
         """The server label of each lost connection that has not been replaced yet."""
         self._connecting = 0
         self._login_semaphore = asyncio.Semaphore(max_concurrent_logins())
-        self._waiting: deque[asyncio.Future[C | None]] = deque()
+        self._waiting: deque[asyncio.Future[ConnectionT | None]] = deque()
         """The queue of waiting calls. Each receives a connection, or ``None`` with a slot reserved in ``_connecting``,
         so later calls cannot overtake it."""
 
@@ -183,10 +183,10 @@ class Pool(ConnectionSource[C]):
         self._connecting += 1
         self.give_back(await self._connect())
 
-    def take_idle(self) -> C | None:
+    def take_idle(self) -> ConnectionT | None:
         while self._idle:
             connection = self._idle.popleft()
-            if self.connector.reconnects.rounds and self._needs_reconnect(connection):
+            if self.connector.reconnect_tracker.rounds and self._needs_reconnect(connection):
                 self.close_after_failover(connection)
             elif self.connector.is_open(connection):
                 return connection
@@ -194,13 +194,13 @@ class Pool(ConnectionSource[C]):
                 self.discard(connection)
         return None
 
-    def _needs_reconnect(self, connection: C) -> bool:
+    def _needs_reconnect(self, connection: ConnectionT) -> bool:
         connector = self.connector
-        return connector.reconnects.needs_reconnect(
+        return connector.reconnect_tracker.needs_reconnect(
             connector.server_label_of(connection), self._round_at_connect.get(id(connection), 0)
         )
 
-    async def take(self) -> C:
+    async def take(self) -> ConnectionT:
         if (connection := self.take_idle()) is not None:
             return connection
         if len(self._connections) + self._connecting < self.size:
@@ -209,8 +209,8 @@ class Pool(ConnectionSource[C]):
             return connection
         return await self._connect()
 
-    async def _wait_for_connection(self) -> C | None:
-        waiter: asyncio.Future[C | None] = asyncio.get_running_loop().create_future()
+    async def _wait_for_connection(self) -> ConnectionT | None:
+        waiter: asyncio.Future[ConnectionT | None] = asyncio.get_running_loop().create_future()
         self._waiting.append(waiter)
         try:
             return await waiter
@@ -223,10 +223,10 @@ class Pool(ConnectionSource[C]):
                     self._wake_waiter_to_connect()
             raise
 
-    async def _connect(self) -> C:
+    async def _connect(self) -> ConnectionT:
         """Open a connection for the pool. The caller must already have counted it in ``_connecting``, so that the pool
         cannot exceed its size."""
-        rounds_before = self.connector.reconnects.rounds
+        rounds_before = self.connector.reconnect_tracker.rounds
         try:
             async with self._login_semaphore:
                 connection = await self.connector.connect_with_timeout()
@@ -241,13 +241,13 @@ class Pool(ConnectionSource[C]):
             connection_log().record_connect(self._unreplaced_losses.pop())
         return connection
 
-    def give_back(self, connection: C) -> None:
-        if self.connector.reconnects.rounds and self._needs_reconnect(connection):
+    def give_back(self, connection: ConnectionT) -> None:
+        if self.connector.reconnect_tracker.rounds and self._needs_reconnect(connection):
             self.close_after_failover(connection)
         elif not (self._waiting and self._pass_to_waiter(connection)):
             self._idle.append(connection)
 
-    def discard(self, connection: C, *, is_lost: bool = True) -> None:
+    def discard(self, connection: ConnectionT, *, is_lost: bool = True) -> None:
         self.connector.abort(connection)
         if self._connections.pop(id(connection), None) is not None:
             del self._round_at_connect[id(connection)]
@@ -255,13 +255,13 @@ class Pool(ConnectionSource[C]):
                 self._log_lost_connection(connection)
             self._wake_waiter_to_connect()
 
-    def _log_lost_connection(self, connection: C) -> None:
+    def _log_lost_connection(self, connection: ConnectionT) -> None:
         """Log a lost connection for the report.
 
         If it was the last connection to one of several servers, also log that this server gets no load. At a low
         request rate, the outage might otherwise go unnoticed.
         """
-        log, lost_server = connection_log(), self.connector.lost_server_label(connection)
+        log, lost_server = connection_log(), self.connector.server_label_for_disconnect(connection)
         log.record_lost_connection(lost_server)
         self._unreplaced_losses.append(lost_server)
         server = self.connector.server_label_of(connection)
@@ -274,7 +274,7 @@ class Pool(ConnectionSource[C]):
         if self._pass_to_waiter(None):
             self._connecting += 1
 
-    def _pass_to_waiter(self, connection: C | None) -> bool:
+    def _pass_to_waiter(self, connection: ConnectionT | None) -> bool:
         while self._waiting:
             waiter = self._waiting.popleft()
             if not waiter.done():
@@ -288,20 +288,20 @@ class Pool(ConnectionSource[C]):
             self.discard(connection, is_lost=False)
 
 
-class SharedConnection(ConnectionSource[C]):
+class SharedConnection(ConnectionSource[ConnectionT]):
     """A single connection shared by all concurrent calls. If one call discards it, the others lose it too."""
 
-    def __init__(self, connector: Connector[C]) -> None:
+    def __init__(self, connector: Connector[ConnectionT]) -> None:
         super().__init__(connector)
-        self._current: C | None = None
+        self._current: ConnectionT | None = None
         self._round_at_connect = 0
         self._connecting = asyncio.Lock()
 
-    def take_idle(self) -> C | None:
+    def take_idle(self) -> ConnectionT | None:
         connection, connector = self._current, self.connector
         if connection is None:
             return None
-        if connector.reconnects.rounds and connector.reconnects.needs_reconnect(
+        if connector.reconnect_tracker.rounds and connector.reconnect_tracker.needs_reconnect(
             connector.server_label, self._round_at_connect
         ):
             self.close_after_failover(connection)
@@ -309,26 +309,26 @@ class SharedConnection(ConnectionSource[C]):
             self.discard(connection)
         return self._current
 
-    async def take(self) -> C:
+    async def take(self) -> ConnectionT:
         async with self._connecting:
             connection = self.take_idle()
             if connection is None:
-                self._round_at_connect = self.connector.reconnects.rounds
+                self._round_at_connect = self.connector.reconnect_tracker.rounds
                 connection = self._current = await self.connector.connect_with_timeout()
                 connection_log().record_connect(self.connector.server_label)
             return connection
 
-    def give_back(self, connection: C) -> None:
+    def give_back(self, connection: ConnectionT) -> None:
         pass
 
-    def discard(self, connection: C, *, is_lost: bool = True) -> None:
+    def discard(self, connection: ConnectionT, *, is_lost: bool = True) -> None:
         if connection is self._current:
             self._current = None
             self.connector.abort(connection)
             if is_lost:
                 connection_log().record_lost_connection(self.connector.server_label)
 
-    def close_after_failover(self, connection: C) -> None:
+    def close_after_failover(self, connection: ConnectionT) -> None:
         if connection is self._current:
             self._current = None
             self.connector.close_when_idle(connection)

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Protocol
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.databases.common.wire import Wire
+from ycsbpy.databases.common.wire import LoginSocket
 from ycsbpy.drivers.connection_log import connection_log, use_connection_log
 from ycsbpy.drivers.engine_adapter import NativeEngine, NeedsPythonError
 from ycsbpy.errors import ClusterError
@@ -30,17 +30,17 @@ _MIN_BACKOFF_S, _MAX_BACKOFF_S = 0.01, 0.5
 
 
 class _LoginProvider(Protocol):
-    """The interface for logging in to a database and sizing its connection pools. ``ServerAdapter`` implements it."""
+    """The interface for logging in to a database and sizing its connection pools. ``NativeProtocolAdapter`` implements it."""
 
-    reconnects: ReconnectTracker
-    ready_timeout_s: float
+    reconnect_tracker: ReconnectTracker
+    connection_setup_timeout_s: float
 
     @property
-    def needs_all_connections(self) -> bool: ...
+    def fails_on_any_connect_error(self) -> bool: ...
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]: ...
-    async def prepare(self) -> None: ...
-    async def log_in_with_timeout(self, wire: Wire, pool: int, number: int) -> CodecArgs: ...
-    def server_label_of(self, wire: Wire) -> str: ...
+    async def prepare_to_connect(self) -> None: ...
+    async def log_in_with_timeout(self, login_socket: LoginSocket, pool: int, connection_index: int) -> CodecArgs: ...
+    def server_label_of(self, login_socket: LoginSocket) -> str: ...
     def on_connection_lost(self, pool: int) -> None: ...
 
 
@@ -93,7 +93,9 @@ class EngineConnections(NativeEngine):
         except BaseException:
             self.close()
             raise
-        self.engine.connect(time.monotonic_ns() + round(max(seconds, self._server.ready_timeout_s) * NS_PER_SECOND))
+        self.engine.connect(
+            time.monotonic_ns() + round(max(seconds, self._server.connection_setup_timeout_s) * NS_PER_SECOND)
+        )
 
     def start(self) -> None:
         pass
@@ -108,7 +110,7 @@ class EngineConnections(NativeEngine):
     def connection_ids_to_reopen(self, slot_id: int, message: str) -> list[int]:
         """Return the ids of the connections that an engine thread must reopen after a failover error, such as "read
         only", on connection ``slot_id``."""
-        failed_slot, reconnects = self._slots[slot_id], self._server.reconnects
+        failed_slot, reconnects = self._slots[slot_id], self._server.reconnect_tracker
         if reconnects.try_mark_for_reconnect(failed_slot.server_label):
             self._loop.call_soon_threadsafe(self._log.record_reconnect_round, failed_slot.server_label, message)
         slot_ids = []
@@ -156,7 +158,7 @@ class EngineConnections(NativeEngine):
             self._opening.result()
 
     async def _connect_all(self) -> None:
-        await self._server.prepare()
+        await self._server.prepare_to_connect()
         self._add_pools(self._server.pool_sizes(self.clients, self.threads))
         failure: BaseException | None = None
         slots = list(self._slots)
@@ -166,7 +168,7 @@ class EngineConnections(NativeEngine):
                 failure = failure or error
                 if not isinstance(error, ClusterError):
                     raise error
-            if failure and self._server.needs_all_connections:
+            if failure and self._server.fails_on_any_connect_error:
                 got = sum(slot.is_open for slot in slots)
                 raise ClusterError(f"{failure} ({len(slots):,} clients need a connection each, and {got:,} got one)")
         served = {(slot.pool_id, slot.thread_index) for slot in slots if slot.is_open}
@@ -177,16 +179,16 @@ class EngineConnections(NativeEngine):
             self._schedule_reconnect(slot)
 
     async def _connect_slot(self, slot: _ConnectionSlot) -> None:
-        with closing(Wire()) as wire, use_connection_log(self._log):
-            rounds_before = self._server.reconnects.rounds
-            login = await self._server.log_in_with_timeout(wire, slot.pool_id, slot.index_in_pool)
+        with closing(LoginSocket()) as login_socket, use_connection_log(self._log):
+            rounds_before = self._server.reconnect_tracker.rounds
+            login = await self._server.log_in_with_timeout(login_socket, slot.pool_id, slot.index_in_pool)
             slot.server_label, slot.failover_count_at_connect, slot.is_being_replaced = (
-                self._server.server_label_of(wire),
+                self._server.server_label_of(login_socket),
                 rounds_before,
                 False,
             )
-            slot.cancel_call = wire.cancel_call
-            self.engine.add(slot.thread_index, slot.pool_id, slot.slot_id, wire.native, login)
+            slot.cancel_call = login_socket.cancel_call
+            self.engine.add(slot.thread_index, slot.pool_id, slot.slot_id, login_socket.native_socket, login)
         slot.is_open = True
 
     def _handle_lost_connections(self) -> None:

@@ -31,20 +31,20 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["ActivitySample", "ActivitySampler", "SessionGroup", "mask_literals", "session_application_name"]
+__all__ = ["ActivitySample", "ActivitySampler", "SessionsInSameState", "mask_literals", "session_application_name"]
 
 _POLL_TIMEOUT_S = 3.0
 _STOP_TIMEOUT_S = 0.2
 _PAUSE_AFTER_FAILURE_S = 2.0
 _INITIAL_SAMPLE_COUNT, _INITIAL_INTERVAL_S = 15, 0.1
 """The number and interval of the faster initial samples, which give a short phase enough data."""
-_MAX_SESSIONS_AT_FULL_RATE = 64
+_SLOW_SAMPLING_ABOVE_SESSIONS = 64
 """The session count above which the sampling interval grows proportionally, to limit the cost to the server."""
 _MAX_STATEMENT_TEXTS = 2000
 _MAX_STATEMENT_CHARS = 300
 _MAX_TIME_BUCKETS = 240
 _LITERAL_PATTERN = re.compile(r"""\$\d+|(?:\b_\w+ ?)?'(?:[^'\\]|\\.)*'?|-?\b\d[\w.]*""")
-_MIN_PREFIX_MATCH_FRACTION = 0.6
+_MIN_SQL_TEXT_MATCH_FRACTION = 0.6
 """The fraction of a benchmark statement, counted from its start, that must match the SQL shown by the server.
 
 An exact match is not required, because a driver may rewrite the rest of the statement.
@@ -57,7 +57,7 @@ def session_application_name(config: Config) -> str:
     return f"ycsbpy {config.text('table')}".encode("ascii", "replace").decode()[:63]
 
 
-class SessionGroup(NamedTuple):
+class SessionsInSameState(NamedTuple):
     """The server sessions that were running the same statement in the same state, such as a lock wait, when sampled."""
 
     activity: Activity
@@ -72,7 +72,7 @@ class ActivitySample(NamedTuple):
     another application, ``external_blocker`` identifies it.
     """
 
-    session_groups: Sequence[SessionGroup]
+    session_groups: Sequence[SessionsInSameState]
     blocker_activity: Activity | None = None
     external_blocker: str = ""
 
@@ -86,13 +86,13 @@ class _TimeBucket:
     """
 
     sample_count: int = 0
-    timestamp_sum_s: float = 0.0
+    timestamp_sum_for_mean_s: float = 0.0
     sessions_by_activity: Counter[str] = field(default_factory=Counter)
 
     def __add__(self, other: _TimeBucket) -> _TimeBucket:
         return _TimeBucket(
             self.sample_count + other.sample_count,
-            self.timestamp_sum_s + other.timestamp_sum_s,
+            self.timestamp_sum_for_mean_s + other.timestamp_sum_for_mean_s,
             self.sessions_by_activity + other.sessions_by_activity,
         )
 
@@ -162,7 +162,7 @@ class ActivitySampler:
                 pause_s = (
                     self._pause_s if self._samples >= _INITIAL_SAMPLE_COUNT else min(self._pause_s, _INITIAL_INTERVAL_S)
                 )
-                pause_s *= max(1.0, self._max_sessions / _MAX_SESSIONS_AT_FULL_RATE)
+                pause_s *= max(1.0, self._max_sessions / _SLOW_SAMPLING_ABOVE_SESSIONS)
             last_s = now_s
 
     async def _poll_with_timeout(self) -> ActivitySample | None:
@@ -188,7 +188,7 @@ class ActivitySampler:
             self._foreign_session = sample.external_blocker or self._foreign_session
         period = self._current_time_bucket()
         period.sample_count += 1
-        period.timestamp_sum_s += wall_s
+        period.timestamp_sum_for_mean_s += wall_s
         for activity, text, sessions in sample.session_groups:
             if activity is Activity.IDLE:
                 continue
@@ -235,7 +235,9 @@ class ActivitySampler:
     def _build_time_series(self, summary: Summary) -> tuple[tuple[float, ...], Mapping[str, tuple[float, ...]]]:
         origin_s = summary.started_wall_ns / NS_PER_SECOND
         timed = [
-            (each.timestamp_sum_s / each.sample_count - origin_s, each) for each in self._periods if each.sample_count
+            (each.timestamp_sum_for_mean_s / each.sample_count - origin_s, each)
+            for each in self._periods
+            if each.sample_count
         ]
         periods = {round(at_s, 1): each for at_s, each in timed if 0 <= at_s <= summary.seconds}
         activities = sorted({activity for each in periods.values() for activity in each.sessions_by_activity})
@@ -266,6 +268,6 @@ def _match_statement(sampled_text: str, statements: Mapping[str, str]) -> str:
     text, best, longest = mask_literals(text), "", 0
     for statement, form in statements.items() if text else ():
         common = len(commonprefix([text, form]))  # noqa: RUF071  these are no paths
-        if common > longest and common >= min(len(text), _MIN_PREFIX_MATCH_FRACTION * len(form)):
+        if common > longest and common >= min(len(text), _MIN_SQL_TEXT_MATCH_FRACTION * len(form)):
             best, longest = statement, common
     return best

@@ -22,23 +22,23 @@ if TYPE_CHECKING:
     from ycsbpy._native.engine import OperationQueue
     from ycsbpy._native.workload import OperationSource
     from ycsbpy.databases.common.engine_connections import EngineConnections
-    from ycsbpy.databases.common.wire import Wire
+    from ycsbpy.databases.common.wire import LoginSocket
     from ycsbpy.drivers.engine_adapter import EngineRequirements, NativeEngine
 
     CodecArgs = Sequence[bytes | str | int]
 
-__all__ = ["ServerAdapter"]
+__all__ = ["NativeProtocolAdapter"]
 
 _MIN_CLIENTS_PER_THREAD = 16
 """The minimum number of clients that share one native engine thread. With fewer, the thread would sleep and wake up for
 most operations, which wastes CPU time."""
-_MAX_DEDICATED_THREADS = 64
+_MAX_CLIENTS_WITH_OWN_THREAD = 64
 """The maximum number of clients that get a thread each. Every thread has its own histograms and file descriptors."""
 _KEEP_CONNECTION, _CLOSE_CONNECTION, _RECONNECT = range(3)
 """The actions on a connection after an error, matching the enum in ``ext/servers/worker/context.hpp``."""
 
 
-class ServerAdapter(EngineAdapter):
+class NativeProtocolAdapter(EngineAdapter):
     """The database-specific Python code that supports the native (C++) engine. A subclass:
 
     - opens and authenticates the engine's connections;
@@ -51,7 +51,7 @@ class ServerAdapter(EngineAdapter):
     codec: str
     max_message_bytes = 1 << 30
     """The size limit of a reply message in bytes. A larger message closes the connection."""
-    needs_all_connections: ClassVar[bool] = True
+    fails_on_any_connect_error: ClassVar[bool] = True
     """Whether all connections must be open before the phase starts. If false, the phase starts once each engine thread
     has one open connection in each connection pool."""
     failover_errors: ClassVar[frozenset[str]] = frozenset()
@@ -65,12 +65,12 @@ class ServerAdapter(EngineAdapter):
     call_timeout_s: float
     """The timeout of a call."""
     connect_timeout_s = 10.0
-    ready_timeout_s = 0.0
+    connection_setup_timeout_s = 0.0
     """The timeout for initialising connections after login, for subclasses that prepare many statements on each
     connection. It applies only if it is longer than the normal connect timeout."""
-    reconnects = ReconnectTracker()
+    reconnect_tracker = ReconnectTracker()
     """The failover state, shared with the Python driver's connections."""
-    dedicated_threads_per_core = 0
+    max_client_threads_per_core = 0
     """The threshold, in clients per CPU core, up to which each client gets its own engine thread. With more clients,
     sharing threads is faster. 0 disables dedicated threads."""
 
@@ -83,7 +83,7 @@ class ServerAdapter(EngineAdapter):
     def unsupported_reason(self, work: EngineRequirements) -> str:
         return "strict checks need TiKV" if work.has_strict_checks else ""
 
-    def shared_thread_count(self, clients: int) -> int:
+    def thread_count_for_clients(self, clients: int) -> int:
         """Return the number of native engine threads to spread ``clients`` over: about one per 16 clients, limited by
         the available CPU cores."""
         return max(1, min(max_engine_threads(), clients // _MIN_CLIENTS_PER_THREAD))
@@ -100,21 +100,21 @@ class ServerAdapter(EngineAdapter):
         The kernel can then keep each client on the same core as the server thread that serves it. In other cases, the
         extra threads would only cost CPU time.
         """
-        max_dedicated = min(self.dedicated_threads_per_core * max_engine_threads(), _MAX_DEDICATED_THREADS)
+        max_dedicated = min(self.max_client_threads_per_core * max_engine_threads(), _MAX_CLIENTS_WITH_OWN_THREAD)
         if is_closed_loop_run and clients <= max_dedicated and can_use_all_cores():
             return clients
-        return self.shared_thread_count(clients)
+        return self.thread_count_for_clients(clients)
 
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
         """Return the number of connections to open, by pool id. Each pool is divided among the engine threads, and each
         thread gets at least one connection."""
         return {0: clients}
 
-    async def prepare(self) -> None:
+    async def prepare_to_connect(self) -> None:
         """Do any setup that is needed before the phase's first connection."""
 
     @abstractmethod
-    async def log_in(self, wire: Wire, pool: int, number: int) -> CodecArgs:
+    async def log_in(self, login_socket: LoginSocket, pool: int, connection_index: int) -> CodecArgs:
         """Connect and log in, at the start or after a lost connection. Return the values that the C++ protocol code
         needs to take over the connection.
 
@@ -135,9 +135,9 @@ class ServerAdapter(EngineAdapter):
         """Return data that the native engine's protocol codec requests from Python, such as its settings or an SQL
         text."""
 
-    def server_label_of(self, wire: Wire) -> str:
+    def server_label_of(self, login_socket: LoginSocket) -> str:
         """Return the name of the server that a socket is connected to, such as ``mysql at 127.0.0.1:3306``."""
-        return f"{self.product_name} at {wire.address}" if wire.address else self.server_label
+        return f"{self.product_name} at {login_socket.address}" if login_socket.address else self.server_label
 
     def on_connection_lost(self, pool: int) -> None:
         """Handle a lost connection or a failed reconnect in this pool."""
@@ -166,11 +166,11 @@ class ServerAdapter(EngineAdapter):
         self.connections = EngineConnections(engine, self, plan["clients"], threads)
         return self.connections
 
-    async def log_in_with_timeout(self, wire: Wire, pool: int, number: int) -> CodecArgs:
+    async def log_in_with_timeout(self, login_socket: LoginSocket, pool: int, connection_index: int) -> CodecArgs:
         """Call ``log_in`` with the connect timeout. Raises ``ClusterError`` or ``NeedsPythonError``."""
         try:
             async with asyncio.timeout(self.connect_timeout_s):
-                return await self.log_in(wire, pool, number)
+                return await self.log_in(login_socket, pool, connection_index)
         except YcsbpyError:
             raise
         except TimeoutError:
@@ -179,7 +179,7 @@ class ServerAdapter(EngineAdapter):
             reason = "nothing listens there"
         except Exception as error:  # noqa: BLE001  the server's messages are not trusted
             reason = one_line_message(error)
-        raise ClusterError(f"cannot connect to {self.server_label_of(wire)}: {reason}")
+        raise ClusterError(f"cannot connect to {self.server_label_of(login_socket)}: {reason}")
 
     def _connection_ids_to_reopen(self, slot_id: bytes, message: bytes) -> CodecArgs:
         return self.connections.connection_ids_to_reopen(int(slot_id), message.decode(errors="replace"))
@@ -197,6 +197,6 @@ class ServerAdapter(EngineAdapter):
                 Result(Outcome.UNKNOWN, error="connection_lost", detail=sanitize_for_output(message)),
                 _CLOSE_CONNECTION,
             )
-        elif self.reconnects.is_failover_error(result) or result.error in self.failover_errors:
+        elif self.reconnect_tracker.is_failover_error(result) or result.error in self.failover_errors:
             after = _RECONNECT
         return result.error, result.detail, result.outcome, after

@@ -26,13 +26,13 @@ class TlsContext(ssl.SSLContext):
 
     files: Mapping[str, Path]
     """The paths of the TLS files, keyed by ``ca``, ``cert`` and ``key``."""
-    _cached_engine_tls: NativeTlsContext | None = None
+    _cached_native_context: NativeTlsContext | None = None
 
-    def to_engine_tls(self, *, http2: bool) -> NativeTlsContext:
+    def to_native_context(self, *, http2: bool) -> NativeTlsContext:
         """Return the equivalent TLS configuration for the native engine. Raises ``OSError`` or ``RuntimeError``."""
         from ycsbpy._native.engine import NativeTlsContext
 
-        if self._cached_engine_tls is None:
+        if self._cached_native_context is None:
             files, folder = dict(self.files), None
             check = verification_level(self)
             if check != "nothing" and "ca" not in files:
@@ -41,10 +41,10 @@ class TlsContext(ssl.SSLContext):
                 if system.cafile:
                     files["ca"] = Path(system.cafile)
             ca, cert, key = (files[role].read_bytes() if role in files else b"" for role in ("ca", "cert", "key"))
-            self._cached_engine_tls = NativeTlsContext(
+            self._cached_native_context = NativeTlsContext(
                 ca=ca, ca_folder=os.fsencode(folder or ""), cert=cert, key=key, check=check, http2=http2
             )
-        return self._cached_engine_tls
+        return self._cached_native_context
 
 
 def verification_level(context: ssl.SSLContext) -> Literal["nothing", "issuer", "name"]:

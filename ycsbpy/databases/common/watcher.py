@@ -61,7 +61,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "SETTINGS_AND_COUNTERS_LABEL",
-    "CounterMapping",
+    "CounterNameAndScaleMap",
     "CounterSample",
     "ServerStatsSnapshot",
     "ServerWatcher",
@@ -73,7 +73,7 @@ __all__ = [
 SETTINGS_AND_COUNTERS_LABEL = "the server's settings and counters"
 """The phrase that names the missing data in a warning, if no server statistics could be read."""
 
-CounterMapping = Mapping[str, tuple[str, float]]
+CounterNameAndScaleMap = Mapping[str, tuple[str, float]]
 """Maps each server counter to the ycsbpy counter that it is added to, and a scale factor."""
 
 ResultT = TypeVar("ResultT")
@@ -81,7 +81,7 @@ ResultT = TypeVar("ResultT")
 _READ_TIMEOUT_S = 3.0
 _COLLECTOR_TIMEOUT_S = 10.0
 _MIN_PINGS, _MAX_PINGS, _PING_BUDGET_S = 4, 20, 0.1
-_ROUND_TRIPS_PER_READING = 30
+_ROUND_TRIPS_TO_FETCH_STATS = 30
 _UPTIME_TOLERANCE_S = 2.0
 """The tolerance for comparing uptimes, which some servers report in whole seconds."""
 _COMMAND_COUNTER_PREFIXES = ("commands:", "command_s:")
@@ -104,13 +104,13 @@ class CounterSample(NamedTuple):
 
 
 class StatsCollector(Protocol):
-    """Collects server statistics that are not simple counters, such as per-statement times. ``before_phase`` and
-    ``after_phase`` may raise ``ClusterError``."""
+    """Collects server statistics that are not simple counters, such as per-statement times. ``read_baseline_stats`` and
+    ``collect_phase_stats`` may raise ``ClusterError``."""
 
-    async def before_phase(self) -> None: ...
+    async def read_baseline_stats(self) -> None: ...
 
-    async def after_phase(self, phase: Summary, counters: ServerCounters) -> tuple[ServerCounters, str]:
-        """Return ``counters`` extended by the statistics since ``before_phase``, and the reason for any missing
+    async def collect_phase_stats(self, phase: Summary, counters: ServerCounters) -> tuple[ServerCounters, str]:
+        """Return ``counters`` extended by the statistics since ``read_baseline_stats``, and the reason for any missing
         data."""
 
 
@@ -125,29 +125,29 @@ class ServerStatsSnapshot:
 
     The driver also uses this object to pass on its optional monitoring helpers:
 
-    - ``confirm_durability``: checks the configured durability against the phase's counters.
+    - ``durability_verifier``: checks the configured durability against the phase's counters.
     - ``sampler``: polls session activity during the phase.
-    - ``collectors``: gather further statistics during the phase. Each key is a label for warnings.
+    - ``extra_stats_collectors``: gather further statistics during the phase. Each key is a label for warnings.
 
     The last two are used only if supplied before the phase. ``ServerCounters`` documents the other fields.
     """
 
     samples: Mapping[str, CounterSample] = field(default_factory=dict)
-    setup: Setup | None = None
+    server_settings: Setup | None = None
     missing_data_reason: str = ""
     counter_lag_s: float = 0.0
     requests_per_record: Mapping[str, int] = field(default_factory=dict)
     cache_size_setting: str = ""
-    confirm_durability: Callable[[Setup, Mapping[str, float]], Setup] | None = None
+    durability_verifier: Callable[[Setup, Mapping[str, float]], Setup] | None = None
     sampler: ActivitySampler | None = None
-    collectors: Mapping[str, StatsCollector] = field(default_factory=dict)
+    extra_stats_collectors: Mapping[str, StatsCollector] = field(default_factory=dict)
     is_tidb: bool = False
     unresponsive_server: str = ""
     """The address of the server that ``missing_data_reason`` reports as unresponsive, or an empty string. It is used to
     avoid a second warning about the same server."""
 
 
-def translate_counters(mapping: CounterMapping, values: Mapping[str, object]) -> dict[str, float]:
+def translate_counters(mapping: CounterNameAndScaleMap, values: Mapping[str, object]) -> dict[str, float]:
     """Convert a server's counters to ycsbpy's names and units. Missing and non-numeric values are skipped."""
     counters: dict[str, float] = {}
     for theirs, (ours, factor) in mapping.items():
@@ -199,13 +199,13 @@ class ServerWatcher:
         self._first_reading: _TimestampedSnapshot | None = None
         self._collector_errors: dict[str, str] = {}
 
-    async def begin(self, *, reads: bool) -> None:
+    async def read_baseline_stats(self, *, reads: bool) -> None:
         if reads:
             self._round_trip_s = await self._fastest_ping_s()
-            self._first_reading = await self._read_with_times()
-            for topic, collector in self._first_reading.reading.collectors.items():
+            self._first_reading = await self._take_timestamped_snapshot()
+            for topic, collector in self._first_reading.reading.extra_stats_collectors.items():
                 _, self._collector_errors[topic] = await self._try_request(
-                    collector.before_phase(), _COLLECTOR_TIMEOUT_S
+                    collector.read_baseline_stats(), _COLLECTOR_TIMEOUT_S
                 )
             if self._first_reading.reading.sampler is not None:
                 self._first_reading.reading.sampler.start()
@@ -215,31 +215,31 @@ class ServerWatcher:
             await self._first_reading.reading.sampler.stop()
 
     @property
-    def servers(self) -> int:
+    def server_count(self) -> int:
         return len(self._first_reading.reading.samples) if self._first_reading else 0
 
     async def unresponsive_servers(self) -> tuple[str, ...]:
         expected = self._first_reading.reading.samples if self._first_reading else {}
-        found = (await self._read_with_times()).reading.samples if expected else {}
+        found = (await self._take_timestamped_snapshot()).reading.samples if expected else {}
         if len(found) >= len(expected):  # after a failover, other servers may have replaced them
             return ()
         return tuple(address for address in expected if address not in found)
 
-    async def end(self, summary: Summary) -> Summary:
+    async def add_stats_to_summary(self, summary: Summary) -> Summary:
         if self._first_reading is None:
             return summary
-        first, last = self._first_reading, await self._read_with_times()
+        first, last = self._first_reading, await self._take_timestamped_snapshot()
         counters, gap = _counter_deltas(first, last)
-        setup = _merge_server_settings(first.reading.setup, last.reading.setup)
-        if setup is not None and (confirm := last.reading.confirm_durability or first.reading.confirm_durability):
+        setup = _merge_server_settings(first.reading.server_settings, last.reading.server_settings)
+        if setup is not None and (confirm := last.reading.durability_verifier or first.reading.durability_verifier):
             setup = confirm(setup, counters.growth)
         gaps = [last.reading.missing_data_reason or first.reading.missing_data_reason, gap]
         growth = _filter_relevant_counters(counters.growth, summary)
         counters = replace(counters, growth=growth, round_trip_s=round(self._round_trip_s, 6))
-        for topic, collector in first.reading.collectors.items() if last.reading.samples else ():
+        for topic, collector in first.reading.extra_stats_collectors.items() if last.reading.samples else ():
             if not (why_not := self._collector_errors[topic]):
                 result, why_not = await self._try_request(
-                    collector.after_phase(summary, counters), _COLLECTOR_TIMEOUT_S
+                    collector.collect_phase_stats(summary, counters), _COLLECTOR_TIMEOUT_S
                 )
                 counters, why_not = result or (counters, why_not)
             gaps.append(why_not and f"{topic} ({why_not})")
@@ -264,7 +264,7 @@ class ServerWatcher:
                     times_s.append(monotonic() - requested_s)
         return min(times_s[1:], default=0.0)
 
-    async def _read_with_times(self) -> _TimestampedSnapshot:
+    async def _take_timestamped_snapshot(self) -> _TimestampedSnapshot:
         requested_s = monotonic()
         reading, why_not = await self._try_request(self._read(), _READ_TIMEOUT_S)
         return _TimestampedSnapshot(
@@ -277,7 +277,7 @@ class ServerWatcher:
     async def _try_request(self, request: Awaitable[ResultT], seconds: float) -> tuple[ResultT | None, str]:
         """Await a request with a timeout. Return its result and an empty string, or ``None`` and the error message."""
         try:
-            async with asyncio.timeout(seconds + _ROUND_TRIPS_PER_READING * self._round_trip_s):
+            async with asyncio.timeout(seconds + _ROUND_TRIPS_TO_FETCH_STATS * self._round_trip_s):
                 return await request, ""
         except TimeoutError:
             return None, f"no response within {seconds:g} s"

@@ -17,16 +17,16 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.common.tls import TlsContext
 
-__all__ = ["Wire"]
+__all__ = ["LoginSocket"]
 
 _MAX_MESSAGE_BYTES = 1 << 20
 
 
-class Wire:
+class LoginSocket:
     """A socket on which Python performs the database login, before the native engine takes the socket over. Its methods
     raise ``OSError``, and have no timeout."""
 
-    native: engine.NativeSocket
+    native_socket: engine.NativeSocket
 
     def __init__(self) -> None:
         self.address = ""
@@ -64,13 +64,13 @@ class Wire:
                 "install OpenSSL's headers, and then ycsbpy again",
             )
         with _as_os_error():
-            self.native.start_tls(context.to_engine_tls(http2=http2), host)
-            while not self.native.handshake():
-                await self._wait_until_ready(to_write=self.native.has_unsent())
+            self.native_socket.start_tls(context.to_native_context(http2=http2), host)
+            while not self.native_socket.handshake():
+                await self._wait_until_ready(to_write=self.native_socket.has_unsent())
 
     async def send(self, data: bytes) -> None:
         with _as_os_error():
-            while (data := data[self.native.write(data) :]) or self.native.has_unsent():
+            while (data := data[self.native_socket.write(data) :]) or self.native_socket.has_unsent():
                 await self._wait_until_ready(to_write=True)
 
     async def receive(self, count: int) -> bytes:
@@ -81,14 +81,14 @@ class Wire:
         data = b""
         with _as_os_error():
             while len(data) < count:
-                if not (more := self.native.read(count - len(data))):
+                if not (more := self.native_socket.read(count - len(data))):
                     await self._wait_until_ready(to_write=False)
                 data += more
         return data
 
     def close(self) -> None:
         if self._fd >= 0:
-            self.native.close()
+            self.native_socket.close()
             self._fd = -1
 
     async def _connect(self, family: int, socket_address: Any) -> None:
@@ -100,7 +100,7 @@ class Wire:
                 sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             await asyncio.get_running_loop().sock_connect(sock, socket_address)
             self._fd = sock.detach()
-        self.native = engine.NativeSocket(self._fd)
+        self.native_socket = engine.NativeSocket(self._fd)
 
     async def _wait_until_ready(self, *, to_write: bool) -> None:
         loop, is_ready = asyncio.get_running_loop(), asyncio.Event()

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.common.connections import one_line_message
 from ycsbpy.databases.common.watcher import (
-    CounterMapping,
+    CounterNameAndScaleMap,
     CounterSample,
     ServerStatsSnapshot,
     format_byte_size,
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 __all__ = ["read_etcd_stats"]
 
-_COUNTER_BY_ETCD_METRIC: CounterMapping = {
+_COUNTER_BY_ETCD_METRIC: CounterNameAndScaleMap = {
     "process_start_time_seconds": ("uptime_s", -1),
     "etcd_disk_wal_fsync_duration_seconds_count": ("syncs", 1),
     "etcd_disk_wal_fsync_duration_seconds_sum": ("sync_s", 1),

@@ -234,7 +234,7 @@ class MemberConnections(ConnectionSource[Channel]):
         self.connectors = connectors
         self.renewals = ReconnectTracker(_ERRORS_REQUIRING_RECONNECT)
         for connector in connectors:
-            connector.reconnects = self.renewals
+            connector.reconnect_tracker = self.renewals
         self._members = {connector: SharedConnection(connector) for connector in connectors}
         self._round_robin = cycle(self._members.values())
         self._reconnect_tasks: dict[SharedConnection[Channel], asyncio.Task[None]] = {}

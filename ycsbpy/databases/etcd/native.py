@@ -11,7 +11,7 @@ import grpc
 
 from ycsbpy.databases.common.connections import one_line_message
 from ycsbpy.databases.common.records import is_json_safe_name, json_unsupported_reason
-from ycsbpy.databases.common.server_adapter import ServerAdapter
+from ycsbpy.databases.common.server_adapter import NativeProtocolAdapter
 from ycsbpy.databases.etcd.catalog import MAX_TXN_BYTES, MAX_TXN_REQUESTS
 from ycsbpy.databases.etcd.members import KEY_NOT_FOUND_MESSAGE, STALE_TOKEN_ERRORS, classify_status
 from ycsbpy.drivers.engine_adapter import RecordConstraints
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.databases.common.server_adapter import CodecArgs
-    from ycsbpy.databases.common.wire import Wire
+    from ycsbpy.databases.common.wire import LoginSocket
     from ycsbpy.databases.etcd.members import MemberConnections
     from ycsbpy.drivers.engine_adapter import EngineRequirements
     from ycsbpy.ops import Result
@@ -36,9 +36,9 @@ _MIN_CLIENTS_PER_THREAD = 256
 clients uses more CPU per operation."""
 
 
-class EtcdAdapter(ServerAdapter):
+class EtcdAdapter(NativeProtocolAdapter):
     codec = "etcd"
-    needs_all_connections = False
+    fails_on_any_connect_error = False
 
     def __init__(self, members: MemberConnections, config: Config) -> None:
         self._members = members
@@ -57,19 +57,19 @@ class EtcdAdapter(ServerAdapter):
     def record_constraints(self) -> RecordConstraints:
         return RecordConstraints(fields=field_names(self._config), is_supported_field_name=is_json_safe_name)
 
-    def shared_thread_count(self, clients: int) -> int:
-        return max(1, min(super().shared_thread_count(clients), clients // _MIN_CLIENTS_PER_THREAD))
+    def thread_count_for_clients(self, clients: int) -> int:
+        return max(1, min(super().thread_count_for_clients(clients), clients // _MIN_CLIENTS_PER_THREAD))
 
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
         return {0: threads * len(self._members.connectors)}
 
-    async def log_in(self, wire: Wire, pool: int, number: int) -> CodecArgs:
-        member = self._members.connectors[number % len(self._members.connectors)]
+    async def log_in(self, login_socket: LoginSocket, pool: int, connection_index: int) -> CodecArgs:
+        member = self._members.connectors[connection_index % len(self._members.connectors)]
         token = await self._members.fetch_auth_token(member)
         try:
-            await wire.connect((member.host, member.port))
+            await login_socket.connect((member.host, member.port))
             if member.tls is not None:
-                await wire.start_tls(member.tls, member.host, http2=True)
+                await login_socket.start_tls(member.tls, member.host, http2=True)
         except OSError as error:
             member.connect_error = f"cannot connect to {member.server_label}: {one_line_message(error)}"
             raise ClusterError(member.connect_error) from None

@@ -81,9 +81,9 @@ class _TableClient:
         self._calls, self._members = calls, members
         self.prefix, self._end = table_range(name, b"")
 
-    async def call(self, if_lost: Outcome, request: object) -> Any:
+    async def send_request(self, outcome_if_no_response: Outcome, request: object) -> Any:
         """Send one request and return the response. Raises ``AccessError``."""
-        response = await self._calls.run(self._members, if_lost, Channel.call, request)
+        response = await self._calls.run(self._members, outcome_if_no_response, Channel.call, request)
         if not isinstance(response, Result):
             return response
         if response.detail == _REVISION_COMPACTED_MESSAGE:  # another attempt gets a new snapshot
@@ -102,10 +102,10 @@ class _TableClient:
                 for key in keys[first : first + MAX_TXN_REQUESTS]
             ]
             if len(requests) == 1:
-                response = await self.call(LOST_READ_OUTCOME, requests[0])
+                response = await self.send_request(LOST_READ_OUTCOME, requests[0])
                 stored |= self._index_by_key(response.kvs)
             else:
-                response = await self.call(
+                response = await self.send_request(
                     LOST_READ_OUTCOME, TxnRequest(success=[RequestOp(range=each) for each in requests])
                 )
                 stored |= self._index_by_key(pair for each in response.responses for pair in each.range.kvs)
@@ -123,7 +123,7 @@ class _TableClient:
             sort_order=RangeRequest.DESCEND if reverse else RangeRequest.NONE,
             **options,
         )
-        response = await self.call(LOST_READ_OUTCOME, request)
+        response = await self.send_request(LOST_READ_OUTCOME, request)
         return _ReadResponse(request.revision or response.header.revision, self._index_by_key(response.kvs))
 
     def build_put_or_delete(self, key: bytes, value: bytes | None, lease: int = 0) -> RequestOp:
@@ -158,7 +158,7 @@ class EtcdAccess(AutoCommitKeyValueApi):
         """The etcd lease that new puts reuse, for each TTL in seconds."""
 
     @property
-    def _may_be_stale(self) -> bool:
+    def _uses_serializable_reads(self) -> bool:
         return self._allows_stale_reads and not must_read_leader()
 
     def begin(self, *, pessimistic: bool = False) -> Transaction:
@@ -168,13 +168,15 @@ class EtcdAccess(AutoCommitKeyValueApi):
         return (await self.get_many([key])).get(key)
 
     async def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> dict[bytes, bytes]:
-        return (await self._table.read(validate_and_sort_keys(keys), 0, may_be_stale=self._may_be_stale)).values
+        return (
+            await self._table.read(validate_and_sort_keys(keys), 0, may_be_stale=self._uses_serializable_reads)
+        ).values
 
     async def scan(
         self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
     ) -> list[Pair]:
         found = await self._table.scan(
-            start, end, count, reverse=reverse, keys_only=keys_only, serializable=self._may_be_stale
+            start, end, count, reverse=reverse, keys_only=keys_only, serializable=self._uses_serializable_reads
         )
         return list(found.values.items())
 
@@ -198,7 +200,7 @@ class EtcdAccess(AutoCommitKeyValueApi):
             condition = Compare(key=table.prefix + key, target=Compare.VALUE, value=expected)
         write = table.build_put_or_delete(key, value, await self._lease_id_for(ttl))
         read = RequestOp(range=RangeRequest(key=table.prefix + key))
-        response = await table.call(
+        response = await table.send_request(
             LOST_WRITE_OUTCOME, TxnRequest(compare=[condition], success=[write], failure=[read])
         )
         if response.succeeded:
@@ -214,7 +216,7 @@ class EtcdAccess(AutoCommitKeyValueApi):
         parts = split_into_transactions(writes) if self._is_raw or not writes else [writes]
         for number, part in enumerate(parts):
             try:
-                await self._table.call(LOST_WRITE_OUTCOME, TxnRequest(success=part))
+                await self._table.send_request(LOST_WRITE_OUTCOME, TxnRequest(success=part))
             except AccessError as error:
                 outcome = Outcome.UNKNOWN if number else error.result.outcome
                 raise AccessError(outcome, error.result.error, error.result.detail) from None
@@ -228,7 +230,7 @@ class EtcdAccess(AutoCommitKeyValueApi):
         now = time.monotonic()
         if ttl in self._leases and now < self._leases[ttl].reusable_until:
             return self._leases[ttl].id
-        granted = await self._table.call(
+        granted = await self._table.send_request(
             LOST_READ_OUTCOME, LeaseGrantRequest(ttl=ttl + _LEASE_REUSE_S)
         )  # it writes no key
         self._leases = {seconds: lease for seconds, lease in self._leases.items() if now < lease.reusable_until}
@@ -290,5 +292,7 @@ class _Transaction(BufferedTransaction):
             compare=[self._table.build_revision_condition(key, self._mod_revisions[key]) for key in compared],
             success=[self._table.build_put_or_delete(key, value) for key, value in self._writes.items()],
         )
-        if not (await self._table.call(LOST_WRITE_OUTCOME if self._writes else LOST_READ_OUTCOME, request)).succeeded:
+        if not (
+            await self._table.send_request(LOST_WRITE_OUTCOME if self._writes else LOST_READ_OUTCOME, request)
+        ).succeeded:
             raise write_conflict_error()

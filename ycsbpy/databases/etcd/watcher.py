@@ -26,15 +26,15 @@ class MemberWatcher(ServerWatcher):
         super().__init__(lambda: read_etcd_stats(members.connectors, send), lambda: send(MemberListRequest()))
         self._members = members
 
-    async def begin(self, *, reads: bool) -> None:
+    async def read_baseline_stats(self, *, reads: bool) -> None:
         for member in self._members.connected_members():
             member.connect_error = ""
-        await super().begin(reads=reads)
+        await super().read_baseline_stats(reads=reads)
 
-    async def end(self, summary: Summary) -> Summary:
+    async def add_stats_to_summary(self, summary: Summary) -> Summary:
         members = self._members.connectors
         reasons = [member.connect_error for member in members if member.connect_error]
-        summary = await super().end(summary)
+        summary = await super().add_stats_to_summary(summary)
         if not reasons or len(members) == 1:
             return summary
         text = f"{len(reasons)} of {len(members)} in etcd.endpoints got no calls for some or all of the time: "

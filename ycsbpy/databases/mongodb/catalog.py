@@ -105,7 +105,7 @@ class MongoCatalog(Catalog):
             await self.run_command_if_allowed(self._databases.database_of(table).name, _list_collection_command(table))
         )
 
-    def keep_layout_on_drop(self, table: str) -> None:
+    def prefer_truncate_to_drop(self, table: str) -> None:
         """Make a later ``drop`` of this table preserve the collection's sharding, indexes and options.
 
         Used when the table is dropped only to be loaded again (the ``dropdata`` property).

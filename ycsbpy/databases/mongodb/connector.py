@@ -168,7 +168,7 @@ class MongoConnector(Connector[AsyncClientSession]):
         _check_url_options(config)
         make_waits_safe_to_cancel()
         self.options = _client_options(config)
-        self.reconnects = ReconnectTracker(NOT_PRIMARY_CODES.values())
+        self.reconnect_tracker = ReconnectTracker(NOT_PRIMARY_CODES.values())
         self.cancellations = CallCanceller()
         self._socket_generation = 0
         self._open_sessions: set[AsyncClientSession] = set()
@@ -208,8 +208,8 @@ class MongoConnector(Connector[AsyncClientSession]):
         This is needed if the same address now leads to the new primary, for example through a proxy. The old sockets
         would stay connected to the former primary.
         """
-        if self._socket_generation != self.reconnects.rounds:
-            self._socket_generation = self.reconnects.rounds
+        if self._socket_generation != self.reconnect_tracker.rounds:
+            self._socket_generation = self.reconnect_tracker.rounds
             try:
                 for address in self.client.topology_description.server_descriptions():
                     if server := self.client._topology.get_server_by_address(address):  # noqa: SLF001  no public way
@@ -217,7 +217,7 @@ class MongoConnector(Connector[AsyncClientSession]):
             except AttributeError:
                 connection_log().no_reconnect_reason = "this version of PyMongo keeps its old sockets"
 
-    def lost_server_label(self, connection: AsyncClientSession) -> str:
+    def server_label_for_disconnect(self, connection: AsyncClientSession) -> str:
         known = self.client.topology_description.server_descriptions()
         failed = [
             format_address(host, port) if port else host for (host, port), server in known.items() if server.error

@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.databases.common.watcher import (
-    CounterMapping,
+    CounterNameAndScaleMap,
     CounterSample,
     ServerStatsSnapshot,
     format_byte_size,
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 __all__ = ["read_mongodb_stats"]
 
 _CACHE_SIZE_SETTING = "wiredTigerCacheSizeGB"
-_COUNTER_BY_STATUS_FIELD: CounterMapping = {
+_COUNTER_BY_STATUS_FIELD: CounterNameAndScaleMap = {
     "uptimeMillis": ("uptime_s", 1e-3),
     **{f"opcounters.{name}": ("requests", 1) for name in ("query", "insert", "update", "delete")},
     "wiredTiger.log.log sync operations": ("syncs", 1),
@@ -65,7 +65,7 @@ async def read_mongodb_stats(
         gap = "the server's counters (serverStatus needs the role clusterMonitor)"
         if "setName" in hello:
             gap = "the server's counters and the replica set's settings (they need the role clusterMonitor)"
-        return ServerStatsSnapshot(setup=setup, missing_data_reason=gap)
+        return ServerStatsSnapshot(server_settings=setup, missing_data_reason=gap)
     counters = translate_counters(_COUNTER_BY_STATUS_FIELD, status)
     if "scanned_rows:" in counters:  # it includes the documents that were found by an index
         counters["scanned_rows:"] -= counters.get("indexed_rows", 0.0)

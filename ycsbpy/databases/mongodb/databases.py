@@ -61,7 +61,7 @@ class DatabaseLocator:
     Normally, the property ``mongodb.db`` names the database. But tables that an older ycsbpy version loaded may be in
     ``admin``.
 
-    If ``must_search_admin_db`` is true, call ``find_tables_in_admin_db`` before ``database_of``. The constructor raises
+    If ``must_search_admin_db`` is true, call ``cache_admin_db_table_names`` before ``database_of``. The constructor raises
     ``PropertyError`` for an invalid database name.
     """
 
@@ -80,7 +80,7 @@ class DatabaseLocator:
         self._privileges: list[Document] = []
         self._by_table: dict[str, MongoDatabaseHandles] = {}
 
-    async def find_tables_in_admin_db(self) -> None:
+    async def cache_admin_db_table_names(self) -> None:
         """Find and remember the tables in the ``admin`` database, so that ``database_of`` can locate them.
 
         A table counts if it has a collection or ycsbpy metadata there. A killed load may have written only the
@@ -105,11 +105,11 @@ class DatabaseLocator:
 
     def database_of(self, table: str) -> MongoDatabaseHandles:
         if table not in self._by_table:
-            is_in_admin = table in self._tables_in_admin or self._is_allowed_only_in_admin(table)
+            is_in_admin = table in self._tables_in_admin or self._can_insert_only_in_admin_db(table)
             self._by_table[table] = self._admin if is_in_admin else self.default
         return self._by_table[table]
 
-    def _is_allowed_only_in_admin(self, table: str) -> bool:
+    def _can_insert_only_in_admin_db(self, table: str) -> bool:
         may_insert_in_admin = "insert" in granted_actions(self._privileges, ADMIN_DB, table)
         return may_insert_in_admin and "insert" not in granted_actions(self._privileges, self.default.name, table)
 
@@ -122,12 +122,12 @@ class DatabaseLocator:
             f"for that of mongodb.url, write -p mongodb.db={printable(self._url_database)}"
         )
 
-    def admin_table_warning(self, table: str) -> str:
+    def warning_if_in_admin_db(self, table: str) -> str:
         """Return a warning if the table is in ``admin`` instead of ``mongodb.db``, otherwise an empty string."""
         if self.database_of(table) is self.default:
             return ""
         warning = f"the table {printable(table)} is in the database admin, which MongoDB never shards"
-        if self._is_allowed_only_in_admin(table):
+        if self._can_insert_only_in_admin_db(table):
             return f"{warning}, because the user may not write to {self.default.name}"
         return f"{warning}; for one in {self.default.name}, write /{self.default.name}?authSource=admin in the URL"
 

@@ -26,7 +26,7 @@ from ycsbpy.databases.mongodb.connector import PROPERTIES, MongoConnector, class
 from ycsbpy.databases.mongodb.counters import read_mongodb_stats
 from ycsbpy.databases.mongodb.databases import ADMIN_DB, DatabaseLocator, parse_privileges
 from ycsbpy.databases.mongodb.native import MongoAdapter, is_plain_field_name
-from ycsbpy.databases.mongodb.scenario_sessions import MongoSessions, SharedSessionState
+from ycsbpy.databases.mongodb.scenario_sessions import MongoSessions, SessionPoolAndTimeouts
 from ycsbpy.databases.mongodb.scenario_tables import MongoTables
 from ycsbpy.databases.mongodb.unused_settings import unused_settings
 from ycsbpy.databases.mongodb.waits import create_activity_sampler
@@ -102,7 +102,7 @@ class MongoDriver(Driver):
         self._catalog = MongoCatalog(self.databases, self._calls, self._sessions)
         self._scenario_tables: Sequence[str] = ()
         self._layout = ""
-        self._scenario_state = SharedSessionState(self._sessions, self._calls.timeout_s, self.expect_clients)
+        self._scenario_state = SessionPoolAndTimeouts(self._sessions, self._calls.timeout_s, self.expect_clients)
         self._write_concern = _optional_command_field("writeConcern", self._client.write_concern.document)
         self._version = "unknown"
 
@@ -113,7 +113,7 @@ class MongoDriver(Driver):
     async def open(self) -> None:
         self._version = (await self._run_command({"buildInfo": 1}))["version"]
         if self.databases.must_search_admin_db:
-            await self._calls.run_admin_call(self._sessions, lambda _: self.databases.find_tables_in_admin_db())
+            await self._calls.run_admin_call(self._sessions, lambda _: self.databases.cache_admin_db_table_names())
 
     def check_job(self, intent: JobIntent) -> None:
         checks.check_record_size(intent)
@@ -128,7 +128,7 @@ class MongoDriver(Driver):
     async def check_server(self, intent: JobIntent) -> None:
         self._table = table = intent.table
         database = self.databases.database_of(table).name
-        if warning := self.databases.admin_table_warning(table):
+        if warning := self.databases.warning_if_in_admin_db(table):
             intent.warn(warning)
         if intent.is_scenario:  # its required privileges are not known in advance
             self._scenario_state.resumes_load, self._scenario_tables = intent.resumes_load, intent.scenario_tables
@@ -144,7 +144,7 @@ class MongoDriver(Driver):
         if intent.writes_data:
             await self._check_writes_possible(intent, database)
         if intent.drops_table:
-            self._catalog.keep_layout_on_drop(table)
+            self._catalog.prefer_truncate_to_drop(table)
 
     async def _check_writes_possible(self, intent: JobIntent, database: str) -> None:
         run_command, copies = self._catalog.run_command_if_allowed, self._client.write_concern.document.get("w")
@@ -168,7 +168,7 @@ class MongoDriver(Driver):
         run_command = partial(self._catalog.run_command_if_allowed, ADMIN_DB)
         concern, database = self._client.write_concern.document, self.databases.database_of(self._table).name
         reading = await read_mongodb_stats(run_command, self.connector.address, concern, database, self._layout)
-        return replace(reading, sampler=create_activity_sampler(self._client, reading.setup))
+        return replace(reading, sampler=create_activity_sampler(self._client, reading.server_settings))
 
     async def _describe_collection_layouts(self) -> str:
         if not self._scenario_tables:

@@ -73,7 +73,7 @@ class _ShardPlacement(NamedTuple):
     """How a collection is distributed over shards."""
 
     description: str = ""
-    is_default: bool = True
+    has_default_sharding: bool = True
     is_sharded: bool = False
 
 
@@ -95,7 +95,7 @@ async def read_collection_layout(run_command: RunCommand, database: str, table: 
         options=collections[0].get("options", {}) if collections else {},
         indexes=tuple(index["name"] for index in indexes if dict(index["key"]) not in id_indexes),
         sharding_description=placement.description,
-        has_default_sharding=placement.is_default,
+        has_default_sharding=placement.has_default_sharding,
     )
 
 
@@ -108,13 +108,15 @@ async def _describe_sharding(run_command: RunCommand, database: str, table: str)
     )
     entry = entries[0] if entries else {}
     if entry.get("unsplittable"):
-        return _ShardPlacement("not sharded, but placed on one shard, which gets all operations", is_default=False)
+        return _ShardPlacement(
+            "not sharded, but placed on one shard, which gets all operations", has_default_sharding=False
+        )
     if "sharded" not in statistics and not entry:
-        return _ShardPlacement("behind a router that does not say whether it is sharded", is_default=False)
+        return _ShardPlacement("behind a router that does not say whether it is sharded", has_default_sharding=False)
     if not statistics.get("sharded", True):
         return _ShardPlacement("not sharded, so one shard gets all operations")
     key = [f"a hashed {name}" if kind == "hashed" else name for name, kind in entry.get("key", {}).items()]
     text = f"sharded by {' and '.join(key)}" if key else "sharded"
     if "shards" in statistics:
         text += f", on {format_count(len(statistics['shards']), 'shard')}"
-    return _ShardPlacement(text, is_default=False, is_sharded=True)
+    return _ShardPlacement(text, has_default_sharding=False, is_sharded=True)

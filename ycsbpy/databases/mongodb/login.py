@@ -16,7 +16,7 @@ from ycsbpy.drivers.server_entry import install_command
 from ycsbpy.version import __version__
 
 if TYPE_CHECKING:
-    from ycsbpy.databases.common.wire import Wire
+    from ycsbpy.databases.common.wire import LoginSocket
     from ycsbpy.databases.mongodb.connector import Document
 
 __all__ = ["SCRAM_MECHANISMS", "Credentials", "handshake", "log_in"]
@@ -32,24 +32,24 @@ class Credentials(NamedTuple):
     """The credentials for a MongoDB login. If ``mechanism`` is empty, SCRAM-SHA-256 is used if the server offers it for
     this account, and otherwise SCRAM-SHA-1."""
 
-    name: str
+    username: str
     password: str
     database: str
     mechanism: str
 
 
-async def handshake(wire: Wire, user: Credentials | None, application: str) -> Document:
+async def handshake(login_socket: LoginSocket, user: Credentials | None, application: str) -> Document:
     """Send the ``isMaster`` handshake and return the server's response."""
     client: Document = {"driver": {"name": "ycsbpy", "version": __version__}, "os": {"type": platform.system()}}
     if application:
         client["application"] = {"name": application}
     hello: Document = {"isMaster": 1, "client": client}
     if user is not None:
-        hello["saslSupportedMechs"] = f"{user.database}.{user.name}"
-    return await _run_command(wire, "admin", hello)
+        hello["saslSupportedMechs"] = f"{user.database}.{user.username}"
+    return await _run_command(login_socket, "admin", hello)
 
 
-async def log_in(wire: Wire, user: Credentials, hello: Document) -> None:
+async def log_in(login_socket: LoginSocket, user: Credentials, hello: Document) -> None:
     """Authenticate one of the native engine's connections with SCRAM.
 
     If the login fails, raise ``NeedsPythonError``. The benchmark can then fall back to PyMongo, which has already
@@ -65,34 +65,34 @@ async def log_in(wire: Wire, user: Credentials, hello: Document) -> None:
     if not mechanism:
         mechanism = _SHA_256 if _SHA_256 in hello.get("saslSupportedMechs", ()) else _SHA_1
     if mechanism == _SHA_1:
-        password = hashlib.md5(f"{user.name}:mongo:{password}".encode(), usedforsecurity=False).hexdigest()
+        password = hashlib.md5(f"{user.username}:mongo:{password}".encode(), usedforsecurity=False).hexdigest()
     try:
-        await _run_scram_exchange(wire, user, ScramClient([mechanism], user.name, password))
+        await _run_scram_exchange(login_socket, user, ScramClient([mechanism], user.username, password))
     except (ScramException, PermissionError) as error:
         raise NeedsPythonError(f"the engine cannot log in: {one_line_message(error)}") from None
 
 
-async def _run_scram_exchange(wire: Wire, user: Credentials, scram: Any) -> None:
+async def _run_scram_exchange(login_socket: LoginSocket, user: Credentials, scram: Any) -> None:
     start = {"saslStart": 1, "mechanism": scram.mechanism_name, "options": {"skipEmptyExchange": True}}
-    response = await _run_command(wire, user.database, {**start, "payload": scram.get_client_first().encode()})
+    response = await _run_command(login_socket, user.database, {**start, "payload": scram.get_client_first().encode()})
     scram.set_server_first(response["payload"].decode())
     proof = await asyncio.to_thread(scram.get_client_final)  # it takes milliseconds
     further = {"saslContinue": 1, "conversationId": response["conversationId"]}
-    response = await _run_command(wire, user.database, {**further, "payload": proof.encode()})
+    response = await _run_command(login_socket, user.database, {**further, "payload": proof.encode()})
     scram.set_server_final(response["payload"].decode())
     if not response["done"]:  # before MongoDB 4.4
-        response = await _run_command(wire, user.database, {**further, "payload": b""})
+        response = await _run_command(login_socket, user.database, {**further, "payload": b""})
     if not response["done"]:
         raise ConnectionError("the login does not end")
 
 
-async def _run_command(wire: Wire, database: str, command: Document) -> Document:
+async def _run_command(login_socket: LoginSocket, database: str, command: Document) -> Document:
     body = bson.encode({**command, "$db": database})
-    await wire.send(_OP_MSG_HEADER.pack(_OP_MSG_HEADER.size + len(body), 1, 0, _OP_MSG, 0, 0) + body)
-    length, _, *rest = _OP_MSG_HEADER.unpack(await wire.receive(_OP_MSG_HEADER.size))
+    await login_socket.send(_OP_MSG_HEADER.pack(_OP_MSG_HEADER.size + len(body), 1, 0, _OP_MSG, 0, 0) + body)
+    length, _, *rest = _OP_MSG_HEADER.unpack(await login_socket.receive(_OP_MSG_HEADER.size))
     if rest != [1, _OP_MSG, 0, 0]:
         raise ConnectionError("it speaks another protocol")
-    response: Document = bson.decode(await wire.receive(length - _OP_MSG_HEADER.size))
+    response: Document = bson.decode(await login_socket.receive(length - _OP_MSG_HEADER.size))
     if response.get("code") == _AUTHENTICATION_FAILED_CODE:
         raise PermissionError(response.get("errmsg"))
     if not response.get("ok"):

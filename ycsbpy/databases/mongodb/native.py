@@ -16,7 +16,7 @@ from pymongo.errors import PyMongoError
 from pymongo.uri_parser import parse_uri
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.common.server_adapter import ServerAdapter
+from ycsbpy.databases.common.server_adapter import NativeProtocolAdapter
 from ycsbpy.databases.common.tls import tls_context, verification_level
 from ycsbpy.databases.mongodb.connector import (
     LOCAL_READ_CONCERN,
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.databases.common.server_adapter import CodecArgs
     from ycsbpy.databases.common.tls import TlsContext
-    from ycsbpy.databases.common.wire import Wire
+    from ycsbpy.databases.common.wire import LoginSocket
     from ycsbpy.databases.mongodb.connector import Document, MongoConnector
     from ycsbpy.databases.mongodb.databases import DatabaseLocator
     from ycsbpy.drivers.engine_adapter import EngineRequirements
@@ -66,7 +66,7 @@ def is_plain_field_name(field: str) -> bool:
     return field != "_id" and "." not in field and not field.startswith("$")
 
 
-class MongoAdapter(ServerAdapter):
+class MongoAdapter(NativeProtocolAdapter):
     codec = "mongodb"
     max_message_bytes = 48_000_000
     failover_errors = frozenset(NOT_PRIMARY_CODES.values())
@@ -97,7 +97,7 @@ class MongoAdapter(ServerAdapter):
     def record_constraints(self) -> RecordConstraints:
         return RecordConstraints(fields=field_names(self._config), is_supported_field_name=is_plain_field_name)
 
-    async def prepare(self) -> None:
+    async def prepare_to_connect(self) -> None:
         url = self._config.text("mongodb.url")
         parts = await asyncio.to_thread(parse_uri, url if "://" in url else f"mongodb://{url}")  # may query DNS
         options = {name.lower(): value for name, value in parts["options"].items()}
@@ -123,13 +123,13 @@ class MongoAdapter(ServerAdapter):
             context.files = {**context.files, "cert": Path(both), "key": Path(both)}
         return context
 
-    async def log_in(self, wire: Wire, pool: int, number: int) -> CodecArgs:
+    async def log_in(self, login_socket: LoginSocket, pool: int, connection_index: int) -> CodecArgs:
         servers = await self._writable_servers()
-        host, port = servers[number % len(servers)]
-        await wire.connect(host if host.endswith(".sock") else (host, port))
+        host, port = servers[connection_index % len(servers)]
+        await login_socket.connect(host if host.endswith(".sock") else (host, port))
         if self._tls is not None:
-            await wire.start_tls(self._tls, host)
-        hello = await handshake(wire, self._user, self._application)
+            await login_socket.start_tls(self._tls, host)
+        hello = await handshake(login_socket, self._user, self._application)
         if hello.get("maxWireVersion", 0) < _WIRE_VERSION_OF_4_2:
             raise NeedsPythonError("the engine needs MongoDB 4.2 or newer")
         reading: Document = {}
@@ -140,12 +140,12 @@ class MongoAdapter(ServerAdapter):
         elif not hello.get("ismaster"):
             raise ConnectionError(f"{host}:{port} is no longer the primary")
         if self._user is not None:
-            await log_in(wire, self._user, hello)
+            await log_in(login_socket, self._user, hello)
         writing: Document = {}
         if self._client.write_concern.document:
             writing["writeConcern"] = self._client.write_concern.document
         session = {"id": Binary.from_uuid(uuid4())} if "logicalSessionTimeoutMinutes" in hello else None
-        wire.cancel_call = partial(self._cancel_call, session)
+        login_socket.cancel_call = partial(self._cancel_call, session)
         options = (reading, writing, {"lsid": session} if session else {})
         return self.table, self._databases.database_of(self.table).name, *map(_encode_bson_elements, options)
 

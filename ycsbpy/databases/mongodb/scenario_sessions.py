@@ -56,7 +56,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.mongodb.databases import MongoDatabaseHandles
     from ycsbpy.drivers.access import Transaction
 
-__all__ = ["MongoSessions", "SharedSessionState"]
+__all__ = ["MongoSessions", "SessionPoolAndTimeouts"]
 
 _MAX_RESULT_BYTES = 64 * 2**20
 """The maximum BSON size of a result. The decoded Python objects need several times as much memory."""
@@ -64,7 +64,7 @@ _ABORT_TIMEOUT_S = 1.0
 _COMMIT_COMMAND = Command("commitTransaction", {"commitTransaction": 1}, "", CommandEffect.WRITES)
 
 
-class SharedSessionState:
+class SessionPoolAndTimeouts:
     """The MongoDB connection pool and timeouts that all clients of a scenario share.
 
     The constructor's ``open_sockets`` argument is a callback that opens connections for a given number of clients.
@@ -86,7 +86,7 @@ class SharedSessionState:
 
 
 class MongoSessions(SessionFactory):
-    def __init__(self, shared: SharedSessionState, table_database: MongoDatabaseHandles) -> None:
+    def __init__(self, shared: SessionPoolAndTimeouts, table_database: MongoDatabaseHandles) -> None:
         self.shared, self._table_database = shared, table_database
         self.database = table_database.workload_handle
         self.calls, self.seconds = shared.measured_calls, shared.measured_calls.timeout_s
@@ -148,14 +148,14 @@ class _MongoSession(Session):
             return _as_awaitable({"n": len(command.document["documents"]), "ok": 1.0})
         return self._flush_and_execute(command)
 
-    def merge_inserts(self) -> None:
+    def start_buffering_inserts(self) -> None:
         """Start buffering ``insert`` commands, so that several can be sent as one.
 
-        The buffer is flushed by ``send_merged``, and before any command that cannot be buffered.
+        The buffer is flushed by ``flush_buffered_inserts``, and before any command that cannot be buffered.
         """
         self._insert_buffer = InsertBuffer(self._sessions.database.codec_options)
 
-    async def send_merged(self) -> None:
+    async def flush_buffered_inserts(self) -> None:
         async with self._send_lock:
             for insert in self._insert_buffer.take_all() if self._insert_buffer else ():
                 try:
@@ -165,7 +165,7 @@ class _MongoSession(Session):
                     raise
 
     async def _flush_and_execute(self, command: Command) -> Document:
-        await self.send_merged()
+        await self.flush_buffered_inserts()
         return await self._execute(command)
 
     def _execute(self, command: Command) -> Awaitable[Document]:
@@ -315,7 +315,7 @@ class _MongoTransaction(_MongoSession):
 
     async def _send(self, command: Command) -> Document:
         async with self._send_lock:
-            await self._outer.send_merged()  # the transaction may need these documents
+            await self._outer.flush_buffered_inserts()  # the transaction may need these documents
             if self._error is not None:  # the server has rolled the transaction back, and would hide the reason
                 raise self._error
             if self.has_ended:

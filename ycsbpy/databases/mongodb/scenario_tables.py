@@ -48,8 +48,8 @@ class MongoTables(ScenarioTableManager):
 
         A view has no UUID, so a hash of its definition is used. A time series uses the UUID of its buckets.
         """
-        listed = await self._list_by_name([self._collection(name).name for name in names])
-        buckets = await self._list_by_name(
+        listed = await self._list_collections_by_name([self._collection(name).name for name in names])
+        buckets = await self._list_collections_by_name(
             [_TIME_SERIES_BUCKETS_PREFIX + name for name, found in listed.items() if not _uuid_of(found)]
         )
         return {
@@ -123,7 +123,7 @@ class MongoTables(ScenarioTableManager):
         database = f"db.getSiblingDB({json.dumps(self._database.name)})"
         return "; ".join(f"{database}.getCollection({json.dumps(name)}).drop()" for name in names)
 
-    async def _list_by_name(self, names: Sequence[str]) -> dict[str, Document]:
+    async def _list_collections_by_name(self, names: Sequence[str]) -> dict[str, Document]:
         if not names:
             return {}
         return await self._list_collections({"name": {"$in": list(names)}})

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from pymongo.read_preferences import Primary, Secondary
 
-from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler, SessionGroup
+from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler, SessionsInSameState
 from ycsbpy.measure.waits import Activity
 
 if TYPE_CHECKING:
@@ -44,7 +44,7 @@ def create_activity_sampler(client: AsyncMongoClient[Document], setup: Setup | N
     return ActivitySampler(poll, _SAMPLE_INTERVAL_S)
 
 
-async def _sample_secondaries(client: AsyncMongoClient[Document], command: Document) -> list[SessionGroup]:
+async def _sample_secondaries(client: AsyncMongoClient[Document], command: Document) -> list[SessionsInSameState]:
     """Estimate the activity on all readable secondaries: run ``$currentOp`` on a random one, and multiply its session
     counts by the number of secondaries."""
     preference = Secondary(client.read_preference.tag_sets, client.read_preference.max_staleness)
@@ -93,7 +93,7 @@ def _field_names_expression(document: object) -> Document:
     return {"$map": {"input": fields, "in": "$$this.k"}}
 
 
-def _parse_current_op_response(response: Document, *, waits_for_replicas: bool) -> list[SessionGroup]:
+def _parse_current_op_response(response: Document, *, waits_for_replicas: bool) -> list[SessionsInSameState]:
     """Parse the response to ``current_op_command`` into session counts by activity."""
     seen = []
     for group in response["cursor"]["firstBatch"]:
@@ -111,7 +111,7 @@ def _parse_current_op_response(response: Document, *, waits_for_replicas: bool) 
                 _classify_activity(fields, waits_for_replicas=waits_for_replicas),
                 _command_label(name, collection, fields),
             )
-        seen.append(SessionGroup(activity, text, group["count"]))
+        seen.append(SessionsInSameState(activity, text, group["count"]))
     return seen
 
 

@@ -18,10 +18,10 @@ if TYPE_CHECKING:
 __all__ = ["AsyncmyConnection", "MysqlConnection", "int_or_zero", "query_text_rows"]
 
 
-def _transport_of(library: Connection) -> Any:
+def _transport_of(connection: Connection) -> Any:
     """Return the private asyncio transport of an asyncmy connection, or ``None``. It allows closing without waiting for
     the server."""
-    return getattr(library, "_transport", None)
+    return getattr(connection, "_transport", None)
 
 
 class AsyncmyConnection(Connection):

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.common.watcher import (
     SETTINGS_AND_COUNTERS_LABEL,
-    CounterMapping,
+    CounterNameAndScaleMap,
     CounterSample,
     ServerStatsSnapshot,
     format_byte_size,
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 __all__ = ["fetch_variables", "read_mysql_stats"]
 
-_COUNTER_BY_STATUS_VARIABLE: CounterMapping = {
+_COUNTER_BY_STATUS_VARIABLE: CounterNameAndScaleMap = {
     "Uptime": ("uptime_s", 1),
     **{f"Com_{name}": ("requests", 1) for name in ("select", "insert", "replace", "update", "delete")},
     "Innodb_buffer_pool_read_requests": ("pages", 1),
@@ -91,7 +91,7 @@ async def read_mysql_stats(query: Query, address: str, engine: str) -> ServerSta
         setup,
         gap,
         cache_size_setting=_CACHE_SIZE_VARIABLE,
-        confirm_durability=writes.confirm_durability,
+        durability_verifier=writes.drop_unconfirmed_guarantees,
     )
 
 

@@ -37,9 +37,9 @@ from ycsbpy.databases.mysql.session_setup import (
     session_fix_statements,
     set_up_session,
 )
-from ycsbpy.databases.mysql.table_design import parse_table_features
+from ycsbpy.databases.mysql.table_design import parse_table_ddl_options
 from ycsbpy.databases.mysql.variables import session_variables, set_and_verify_variable
-from ycsbpy.databases.mysql.waits import mysql_sampler
+from ycsbpy.databases.mysql.waits import create_mysql_wait_sampler
 from ycsbpy.databases.sql.dialect import (
     NO_PRIVILEGE_ERROR,
     NO_TABLE_ERROR,
@@ -49,14 +49,14 @@ from ycsbpy.databases.sql.dialect import (
     proves_not_applied,
 )
 from ycsbpy.databases.sql.driver import SqlDriver
-from ycsbpy.databases.sql.layout import Column, KeyIndexInfo, TableFeatures
+from ycsbpy.databases.sql.layout import Column, KeyIndexInfo, TableDdlOptions
 from ycsbpy.databases.sql.native import SqlAdapter
 from ycsbpy.databases.sql.sampler_connection import SamplerConnection
 from ycsbpy.databases.sql.settings import KEY_COLUMN, Login, login_properties
-from ycsbpy.databases.sql.statements.parsing import MYSQL
+from ycsbpy.databases.sql.statements.parsing import MYSQL_SYNTAX
 from ycsbpy.databases.tidb import errors as tidb_errors
 from ycsbpy.databases.tidb.cancel import CLUSTER_SESSION_IDENTITY_QUERY, TidbAbandonedCall
-from ycsbpy.databases.tidb.clustered_index import KeyClustering
+from ycsbpy.databases.tidb.clustered_index import ClusteredIndexSetting
 from ycsbpy.databases.tidb.limits import parse_table_limits
 from ycsbpy.drivers.leader_reads import force_leader_reads, must_read_leader
 from ycsbpy.errors import NotSupportedError
@@ -69,7 +69,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.databases.common.server_adapter import CodecArgs
     from ycsbpy.databases.common.watcher import ServerStatsSnapshot
-    from ycsbpy.databases.common.wire import Wire
+    from ycsbpy.databases.common.wire import LoginSocket
     from ycsbpy.databases.sql.job_checks import SqlJobChecks
     from ycsbpy.databases.sql.layout import TableName
     from ycsbpy.drivers.capabilities import JobIntent
@@ -118,9 +118,9 @@ _INNODB_INLINE_VARCHAR_BYTES = 255
 
 class _MysqlDialect(Dialect):
     client_library_name = "asyncmy"
-    syntax = MYSQL
+    syntax = MYSQL_SYNTAX
     max_parameters = 65535
-    analyze_command = "ANALYZE TABLE"
+    analyze_table_sql = "ANALYZE TABLE"
     metadata_column_type = "MEDIUMTEXT CHARACTER SET utf8mb4"
     schema_exists_query = "SELECT 1 FROM information_schema.schemata WHERE schema_name = ?"
     session_setup_statements = DEFAULT_SESSION_SETUP
@@ -139,8 +139,10 @@ class _MysqlDialect(Dialect):
             raise config.error("mysql.socket", "names another server than tidb.instances; set only one")
         super().__init__("mysql", Login.from_config(config, "mysql", socket), instances)
         self.variables = session_variables(config)
-        self._key_clustering = KeyClustering(config.boolean("tidb.cluster_index"), config.was_set("tidb.cluster_index"))
-        self.reconnects = ReconnectTracker(_FAILOVER_ERRORS.values())
+        self._key_clustering = ClusteredIndexSetting(
+            config.boolean("tidb.cluster_index"), config.was_set("tidb.cluster_index")
+        )
+        self.reconnect_tracker = ReconnectTracker(_FAILOVER_ERRORS.values())
         self._version = ""
         self._default_engine = "InnoDB"
         self._ignores_case = False
@@ -241,7 +243,7 @@ class _MysqlDialect(Dialect):
 
         await set_up_session(status_after, statements)
 
-    async def fix_session_defaults(self, connection: SqlConnection) -> None:
+    async def override_session_defaults(self, connection: SqlConnection) -> None:
         """Override server defaults that would distort the benchmark, such as a ``sql_select_limit`` that cuts results
         short. This applies to this connection and all later ones."""
         assert isinstance(connection, MysqlConnection)
@@ -259,8 +261,10 @@ class _MysqlDialect(Dialect):
         return "; ".join(shown)
 
     def set_variables_sql(self) -> str:
-        is_client_of_run = self.is_run_command and not must_read_leader()
-        assignments = [each.assignment_sql for each in self.variables if is_client_of_run or not each.is_only_for_runs]
+        is_client_of_run = self.is_used_for_run_phase and not must_read_leader()
+        assignments = [
+            each.assignment_sql for each in self.variables if is_client_of_run or not each.applies_only_to_run_phase
+        ]
         return "SET " + ", ".join(assignments) if assignments and self._are_variables_checked else ""
 
     def error_message(self, error: Exception) -> str:
@@ -283,7 +287,7 @@ class _MysqlDialect(Dialect):
             return Result(Outcome.FAILED, error=_FAILOVER_ERRORS[number], detail=detail)
         if sqlstate.startswith("08") or number in _DISCONNECT_ERROR_CODES:
             return None
-        if self.is_tidb and (name := tidb_errors.not_applied_error_name(number, message)):
+        if self.is_tidb and (name := tidb_errors.error_name_if_write_not_applied(number, message)):
             return Result(Outcome.FAILED, error=name, detail=detail)
         outcome = (
             Outcome.FAILED if proves_not_applied(sqlstate) or number in _NOT_APPLIED_ERROR_CODES else Outcome.UNKNOWN
@@ -311,7 +315,7 @@ class _MysqlDialect(Dialect):
         self._default_engine = variables.get("default_storage_engine", "InnoDB")
         if self.is_tidb:
             self.set_display_name("TiDB")
-            self.lost_on_truncate = "Regions from SPLIT TABLE"
+            self.truncate_side_effect_text = "Regions from SPLIT TABLE"
             self._key_clustering = replace(
                 self._key_clustering, is_clustered_by_default=variables.get("tidb_enable_clustered_index") == "ON"
             )
@@ -322,7 +326,7 @@ class _MysqlDialect(Dialect):
             self._is_strict = variables.get("innodb_strict_mode") == "ON"
             self._character_bytes = _CHAR_BYTES_BY_CHARSET.get(variables.get("character_set_database", ""), 1)
 
-    def begin_statements(self, level: str) -> Sequence[str]:
+    def sql_to_begin_transaction(self, level: str) -> Sequence[str]:
         return [f"SET TRANSACTION ISOLATION LEVEL {level}", "BEGIN"]
 
     def fold_case(self, table: str) -> str:
@@ -331,7 +335,7 @@ class _MysqlDialect(Dialect):
     def fold_column_case(self, name: str) -> str:
         return name.lower()
 
-    def strip_padding_sql(self, column: str) -> str:
+    def sql_to_trim_padding(self, column: str) -> str:
         return f"TRIM(TRAILING x'00' FROM {column})"
 
     def quoted(self, name: str) -> str:
@@ -366,16 +370,20 @@ class _MysqlDialect(Dialect):
             is_unique=[KEY_COLUMN] in unique.values(), is_primary=unique.get("PRIMARY", [])[:1] == [KEY_COLUMN]
         )
 
-    async def fetch_table_features(self, connection: SqlConnection, table: TableName) -> TableFeatures:
+    async def fetch_table_ddl_options(self, connection: SqlConnection, table: TableName) -> TableDdlOptions:
         ((_, definition, *_),) = await query_text_rows(connection, f"SHOW CREATE TABLE {self.qualified_name(table)}")
-        design = parse_table_features(definition, self._default_engine)
+        design = parse_table_ddl_options(definition, self._default_engine)
         if not self.is_tidb:  # TiDB has no triggers
             has_trigger = await connection.fetch_rows(_HAS_TRIGGER_QUERY, [table.schema or None, table.name])
-            return replace(design, custom_features=(*design.custom_features, "triggers")) if has_trigger else design
-        return self._key_clustering.add_to_table_features(design, definition)
+            return (
+                replace(design, non_default_options=(*design.non_default_options, "triggers"))
+                if has_trigger
+                else design
+            )
+        return self._key_clustering.add_to_table_ddl_options(design, definition)
 
-    def table_mismatch_warning(self, design: TableFeatures | None) -> str:
-        return self._key_clustering.mismatch_warning(design) if self.is_tidb else ""
+    def table_mismatch_warning(self, design: TableDdlOptions | None) -> str:
+        return self._key_clustering.warning_if_table_differs(design) if self.is_tidb else ""
 
     async def explain(self, connection: SqlConnection, sql: str, parameters: int) -> None:
         """Run EXPLAIN on a statement, to test the user's privileges. It is sent unprepared, because TiDB 6.0 to 6.4
@@ -384,17 +392,17 @@ class _MysqlDialect(Dialect):
             "EXPLAIN " + _PLACEHOLDER_OR_NAME_PATTERN.sub(lambda found: found[1] or "''", sql)
         )
 
-    def table_too_wide_reason(self, count: int, length: int) -> str:
-        if count >= self._max_columns:
+    def table_too_wide_reason(self, field_count: int, field_bytes: int) -> str:
+        if field_count >= self._max_columns:
             return f"a table has at most {self._max_columns - 1:,} fields"
-        if not self._fits_in_row(count, min(length + 1, _INNODB_POINTER_BYTES)):
+        if not self._fits_in_row(field_count, min(field_bytes + 1, _INNODB_POINTER_BYTES)):
             return "InnoDB keeps a part of each field in the row, which must fit into half a page"
         return ""
 
-    def too_wide_for_defaults_reason(self, count: int, length: int) -> str:
+    def predict_row_size_error(self, field_count: int, field_bytes: int) -> str:
         usual = copy.copy(self)
         usual.apply_server_info("", {"default_storage_engine": "InnoDB", "innodb_page_size": "16384"})
-        return usual.table_too_wide_reason(count, length)
+        return usual.table_too_wide_reason(field_count, field_bytes)
 
     def write_too_large_reason(self, size: int) -> str:
         if 0 < self._tidb_row_bytes < size:
@@ -405,11 +413,11 @@ class _MysqlDialect(Dialect):
             )
         return ""
 
-    def wide_row_warning(self, count: int, length: int) -> str:
-        if self._fits_in_row(count, length + 1) or length * 10 > self._page_bytes:
+    def wide_row_warning(self, field_count: int, field_bytes: int) -> str:
+        if self._fits_in_row(field_count, field_bytes + 1) or field_bytes * 10 > self._page_bytes:
             return ""
         return (
-            f"{count:,} fields of {length:,} bytes do not fit into a row of InnoDB, which moves some to pages of their "
+            f"{field_count:,} fields of {field_bytes:,} bytes do not fit into a row of InnoDB, which moves some to pages of their "
             f"own: each of these takes {self._page_bytes:,} bytes"
         )
 
@@ -420,7 +428,7 @@ class _MysqlDialect(Dialect):
         """
         return not self._page_bytes or count * (field_bytes + 1 / 8) + 50 < min(self._page_bytes // 2 - 66, 2**14)
 
-    async def check_wide_table_privilege(self, connection: SqlConnection, count: int, length: int) -> None:
+    async def check_may_create_many_columns(self, connection: SqlConnection, count: int, length: int) -> None:
         """Raise ``NotSupportedError`` if creating the table requires disabling ``innodb_strict_mode``, and the user may
         not do so.
 
@@ -521,21 +529,21 @@ class MysqlAdapter(SqlAdapter):
         super().__init__(driver)
         self._failures: Counter[int] = Counter()
 
-    async def log_in(self, wire: Wire, pool: int, number: int) -> CodecArgs:
+    async def log_in(self, login_socket: LoginSocket, pool: int, connection_index: int) -> CodecArgs:
         """Connect and log in for the native engine. After a failure, the next attempt goes to the next server."""
-        host, port = self._dialect.address_for_connection(number, self._failures[number])
-        self._failures[number] += 1
+        host, port = self._dialect.address_for_connection(connection_index, self._failures[connection_index])
+        self._failures[connection_index] += 1
         with self._dialect.log_connect_failure(host, port):
-            await wire.connect(self._dialect.socket or (host, port))
-            session = await log_in(wire, self._dialect, host, identity_query=self._dialect.identity_query)
-        del self._failures[number]
+            await login_socket.connect(self._dialect.socket or (host, port))
+            session = await log_in(login_socket, self._dialect, host, identity_query=self._dialect.identity_query)
+        del self._failures[connection_index]
 
         def cancel_call(duplicate: socket.socket | None) -> None:
             if duplicate is not None:
                 duplicate.close()
             self._dialect.kill_session(host, port, session)
 
-        wire.cancel_call = cancel_call
+        login_socket.cancel_call = cancel_call
         return ()
 
 
@@ -549,7 +557,7 @@ class MysqlDriver(SqlDriver):
     )
     dialect: _MysqlDialect
     name: ClassVar[str] = "mysql"
-    scenario_tables_class = "ycsbpy.databases.mysql.scenario_tables:MysqlTables"
+    table_manager_class_path = "ycsbpy.databases.mysql.scenario_tables:MysqlTables"
     _session_variables_text = ""
     properties: ClassVar[Sequence[Property]] = (
         *login_properties(
@@ -610,7 +618,9 @@ class MysqlDriver(SqlDriver):
 
     async def check_server(self, intent: JobIntent) -> None:
         await self.create_job_checks(intent).check_server()
-        if self.dialect.is_run_command and (seconds := sum(each.read_staleness_s for each in self.dialect.variables)):
+        if self.dialect.is_used_for_run_phase and (
+            seconds := sum(each.stale_read_lag_s for each in self.dialect.variables)
+        ):
             intent.warn(f"tidb_read_staleness: the run first waits {seconds} s, so that it sees all loaded rows")
             await asyncio.sleep(seconds)
 
@@ -626,7 +636,7 @@ class MysqlDriver(SqlDriver):
 
     async def _detect_server(self) -> str:
         dialect, try_query = self.dialect, self._catalog.optional_queries.try_query
-        await try_query("the session's state", dialect.fix_session_defaults)
+        await try_query("the session's state", dialect.override_session_defaults)
         server = await super()._detect_server()
         await try_query("the session's number", dialect.identify_session)
         self._session_variables_text = await self._calls.run_admin_call(self._admin_pool, dialect.set_session_variables)
@@ -651,8 +661,8 @@ class MysqlDriver(SqlDriver):
             samples = SamplerConnection(self._calls, self._admin_pool)
             return await read_tidb_stats(query, strict_query, self.dialect.address, table, samples)
         reading = await read_mysql_stats(
-            query, self.dialect.address, (await self._fetch_workload_table_layout()).features.storage_engine
+            query, self.dialect.address, (await self._fetch_workload_table_layout()).ddl_options.storage_engine
         )
-        if reading.setup is None:  # it is neither MySQL nor MariaDB
+        if reading.server_settings is None:  # it is neither MySQL nor MariaDB
             return reading
-        return replace(reading, sampler=mysql_sampler(self._calls, self._admin_pool))
+        return replace(reading, sampler=create_mysql_wait_sampler(self._calls, self._admin_pool))

@@ -13,7 +13,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.databases.common.watcher import CounterMapping, select_settings
+from ycsbpy.databases.common.watcher import CounterNameAndScaleMap, select_settings
 from ycsbpy.measure.server_info import Setup
 
 if TYPE_CHECKING:
@@ -34,7 +34,7 @@ _CLOUD_VERSION_SUFFIXES = ("-google", "-azure")
 """The server version suffixes that identify Cloud SQL and Azure. Like RDS, these services may mirror the disk to
 another zone, so the number of copies of a write is unknown."""
 
-DURABILITY_COUNTERS: CounterMapping = {
+DURABILITY_COUNTERS: CounterNameAndScaleMap = {
     **dict.fromkeys(("Binlog_cache_use", "Binlog_stmt_cache_use", "Binlog_bytes_written"), ("binlog_use", 1)),
     **{f"Rpl_semi_sync_{role}_yes_tx": ("commits_with_replica", 1) for role in _REPLICA_COUNT_VARIABLES},
     **{f"Rpl_semi_sync_{role}_no_tx": ("commits_without_replica", 1) for role in _REPLICA_COUNT_VARIABLES},
@@ -92,7 +92,7 @@ class DurabilitySettings:
             only_leader_syncs=copies.acknowledged_copies > 1,
         )
 
-    def confirm_durability(self, setup: Setup, counter_deltas: Mapping[str, float]) -> Setup:
+    def drop_unconfirmed_guarantees(self, setup: Setup, counter_deltas: Mapping[str, float]) -> Setup:
         """Check the configured durability (``setup``) against the server's counters, and return it without the
         unconfirmed guarantees.
 
@@ -101,7 +101,7 @@ class DurabilitySettings:
         if setup.syncs and not self._engine_sync_policy().waits_for_sync and not counter_deltas.get("binlog_use"):
             setup = replace(setup, syncs=None)
         role = self._semi_sync_role()
-        if not role or self._may_use_other_replication():
+        if not role or self._is_replica_count_unknown():
             return setup
         with_replica, alone = counter_deltas.get("commits_with_replica"), counter_deltas.get("commits_without_replica")
         if setup.copies == 1:
@@ -134,7 +134,7 @@ class DurabilitySettings:
         )
 
     def _replication_policy(self) -> _ReplicationPolicy:
-        if self._may_use_other_replication():
+        if self._is_replica_count_unknown():
             return _ReplicationPolicy(0, {})
         if not (role := self._semi_sync_role()):
             return _ReplicationPolicy(1, {})
@@ -143,7 +143,7 @@ class DurabilitySettings:
             return _ReplicationPolicy(1, {**settings, clients: "0"})
         return _ReplicationPolicy(1 + int(self.variables.get(_REPLICA_COUNT_VARIABLES[role], 1)), settings)
 
-    def _may_use_other_replication(self) -> bool:
+    def _is_replica_count_unknown(self) -> bool:
         """Return whether writes may be replicated by means other than semi-synchronous replication."""
         is_galera = self.status_variables.get("wsrep_cluster_size", "0") != "0"
         is_group = bool(self.variables.get("group_replication_group_name"))

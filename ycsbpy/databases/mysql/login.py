@@ -15,7 +15,7 @@ from ycsbpy.drivers.engine_adapter import NeedsPythonError
 from ycsbpy.drivers.server_entry import install_command
 
 if TYPE_CHECKING:
-    from ycsbpy.databases.common.wire import Wire
+    from ycsbpy.databases.common.wire import LoginSocket
     from ycsbpy.databases.sql.dialect import Dialect
 
 __all__ = ["explain_login_error", "log_in"]
@@ -48,8 +48,8 @@ class _ServerError(ConnectionError):
 
 
 class _PacketStream:
-    def __init__(self, wire: Wire) -> None:
-        self._wire = wire
+    def __init__(self, login_socket: LoginSocket) -> None:
+        self._wire = login_socket
         self._sequence = 0
 
     async def receive(self) -> bytes:
@@ -80,10 +80,12 @@ class _PacketStream:
         return row[3 if row.startswith(_TWO_BYTE_LENGTH_PREFIX) else 1 :].decode(errors="replace")
 
 
-async def log_in(wire: Wire, dialect: Dialect, host: str, *, identity_query: str) -> SessionIdentity | None:
+async def log_in(
+    login_socket: LoginSocket, dialect: Dialect, host: str, *, identity_query: str
+) -> SessionIdentity | None:
     """Log in to MySQL and set up the session. If ``identity_query`` is given, run it and return the session's identity,
     which a later ``KILL`` needs."""
-    login, packets = dialect.login, _PacketStream(wire)
+    login, packets = dialect.login, _PacketStream(login_socket)
     number, offered, salt, plugin = _read_greeting(await packets.receive())
     if offered & _REQUIRED_CAPABILITIES != _REQUIRED_CAPABILITIES:
         raise NeedsPythonError("the server's protocol is older than that of MySQL 5.5")
@@ -93,7 +95,7 @@ async def log_in(wire: Wire, dialect: Dialect, host: str, *, identity_query: str
         if not offered & CLIENT.SSL:
             raise ConnectionError("it does not use TLS")
         await packets.send(head)
-        await wire.start_tls(dialect.tls, host)
+        await login_socket.start_tls(dialect.tls, host)
 
     password = login.password.encode()
     if plugin not in _SCRAMBLER_BY_PLUGIN:  # it is only the server's default, and the user may have another one

@@ -24,7 +24,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.databases.sql.dialect import NO_PRIVILEGE_ERROR
 from ycsbpy.databases.sql.schema.objects import (
-    SHARED_OBJECT_KINDS,
+    OBJECT_KINDS_KEPT_IF_IN_USE,
     DependentObject,
     SchemaObjects,
     SessionState,
@@ -42,7 +42,7 @@ if TYPE_CHECKING:
 __all__ = ["MysqlObjects"]
 
 _OWNERSHIP_MARKER_PATTERN = re.compile(r"\(ycsbpy [0-9a-f]{12}\)$")
-_VIEW_IDENTITY_PREFIX = "a view"
+_VIEW_TYPE_MARKER = "a view"
 _FROM_TABLES_SQL = "FROM information_schema.tables"
 _TABLE_ID_QUERIES = (
     "SELECT name, table_id FROM information_schema.innodb_tables WHERE name LIKE CONCAT(?, '/%')",  # MySQL 8
@@ -80,7 +80,7 @@ class _TableIdentity(NamedTuple):
 
     ownership_marker: str
     table_id: str = ""
-    created_s: str = ""
+    creation_time: str = ""
 
     @classmethod
     def parse(cls, identity: str) -> _TableIdentity:
@@ -95,7 +95,7 @@ class _ForeignKey(NamedTuple):
 
 
 class MysqlObjects(SchemaObjects):
-    listable_object_families = frozenset({"table", *_OBJECT_LIST_QUERIES})
+    listable_object_types = frozenset({"table", *_OBJECT_LIST_QUERIES})
     _table_id_queries: Sequence[str] = _TABLE_ID_QUERIES
     """The candidate queries for reading the storage engine's table ids, one per server type. A query is removed once
     the server rejects it."""
@@ -126,20 +126,20 @@ class MysqlObjects(SchemaObjects):
         return {name: found[key] for name, key in keys.items() if key in found}
 
     async def find(
-        self, families: Collection[str], names: Collection[str], schemas: Collection[str]
+        self, object_types: Collection[str], names: Collection[str], schemas: Collection[str]
     ) -> list[DatabaseObject]:
         found, wanted = [], {name.lower() for name in names}
         for schema in schemas:
-            found += await self._fetch_tables_in_schema(schema, names) if "table" in families else []
-            for family in sorted(_OBJECT_LIST_QUERIES.keys() & families & self.listable_object_families):
+            found += await self._fetch_tables_in_schema(schema, names) if "table" in object_types else []
+            for family in sorted(_OBJECT_LIST_QUERIES.keys() & object_types & self.listable_object_types):
                 rows = await self.try_fetch_text_rows(f"each {family}", _OBJECT_LIST_QUERIES[family], schema)
-                self.listable_object_families -= {family} if rows is None else set()
+                self.listable_object_types -= {family} if rows is None else set()
                 found += [self._non_table_object(schema, *row) for row in rows or ()]
         return [each for each in found if "" in wanted or each.name.lower() in wanted]
 
     def _non_table_object(self, schema: str, kind: str, name: str, table: str, *identity_parts: str) -> DatabaseObject:
         parent = self._qualified_name(schema, table) if table else ""
-        if kind in SHARED_OBJECT_KINDS:
+        if kind in OBJECT_KINDS_KEPT_IF_IN_USE:
             schema, reference = "", self.dialect.quoted(name)
         else:
             reference = (
@@ -168,7 +168,7 @@ class MysqlObjects(SchemaObjects):
                 marker[0] if marker else "", numbers.get(f"{found_in}/{name}", ""), _whole_seconds(created_s)
             )
             if kind == "view":
-                identity_parts = _TableIdentity(_VIEW_IDENTITY_PREFIX, _checksum(queries.get(name, "")))
+                identity_parts = _TableIdentity(_VIEW_TYPE_MARKER, _checksum(queries.get(name, "")))
             found.append(
                 DatabaseObject(kind, found_in, name, self._qualified_name(found_in, name), "/".join(identity_parts))
             )
@@ -186,8 +186,8 @@ class MysqlObjects(SchemaObjects):
     def _qualified_name(self, schema: str, name: str) -> str:
         return f"{self.dialect.quoted(schema)}.{self.dialect.quoted(name)}"
 
-    def is_same_name(self, family: str, first: str, second: str) -> bool:
-        if family in ("table", "schema"):
+    def is_same_name(self, object_type: str, first: str, second: str) -> bool:
+        if object_type in ("table", "schema"):
             return self.dialect.fold_case(first) == self.dialect.fold_case(second)
         return first.lower() == second.lower()
 
@@ -202,9 +202,9 @@ class MysqlObjects(SchemaObjects):
 
     def table_id_of(self, identity: str) -> str:
         identity_parts = _TableIdentity.parse(identity)
-        return "" if identity_parts.ownership_marker == _VIEW_IDENTITY_PREFIX else identity_parts.table_id
+        return "" if identity_parts.ownership_marker == _VIEW_TYPE_MARKER else identity_parts.table_id
 
-    def stable_identity(self, identity: str) -> str:
+    def table_id_unaffected_by_ddl(self, identity: str) -> str:
         """Return an identifier for a table that does not change with ``ALTER TABLE``.
 
         ``identity`` combines the table's id, its creation time, and a random tag that ycsbpy put into its comment.
@@ -217,7 +217,7 @@ class MysqlObjects(SchemaObjects):
         rows = await self.fetch_text_rows(_OBJECT_LIST_QUERIES["function"], routine.schema)
         return next((body for kind, name, *_, body in rows if (kind.lower(), name) == (routine.kind, routine.name)), "")
 
-    async def keys_with_same_identity(self, recorded: Mapping[Any, str], present: Mapping[Any, str]) -> list[Any]:
+    async def objects_not_recreated(self, recorded: Mapping[Any, str], present: Mapping[Any, str]) -> list[Any]:
         same, doubtful = set(), {}
         for key in present.keys() & recorded.keys():
             then, now = _TableIdentity.parse(recorded[key]), _TableIdentity.parse(present[key])
@@ -225,10 +225,12 @@ class MysqlObjects(SchemaObjects):
             if then.ownership_marker != now.ownership_marker:
                 continue
             if (then.table_id and then.table_id == now.table_id) or (
-                now.ownership_marker == _VIEW_IDENTITY_PREFIX and has_only_mark
+                now.ownership_marker == _VIEW_TYPE_MARKER and has_only_mark
             ):
                 same.add(key)
-            elif now.ownership_marker != _VIEW_IDENTITY_PREFIX and (has_only_mark or then.created_s == now.created_s):
+            elif now.ownership_marker != _VIEW_TYPE_MARKER and (
+                has_only_mark or then.creation_time == now.creation_time
+            ):
                 doubtful[key] = now
         copies = await self._find_possible_table_copies(doubtful.values())
         return [key for key in present if key in same or (key in doubtful and doubtful[key] not in copies)]
@@ -255,7 +257,7 @@ class MysqlObjects(SchemaObjects):
         return {
             each
             for each in marked
-            if sum(time <= int(each.created_s) for time in times.get(each.ownership_marker, ())) > 1
+            if sum(time <= int(each.creation_time) for time in times.get(each.ownership_marker, ())) > 1
         }
 
     async def add_ownership_markers(self, objects: Iterable[DatabaseObject]) -> bool:
@@ -320,7 +322,7 @@ class MysqlObjects(SchemaObjects):
             return True
 
         rest = await drop_until_no_progress(
-            [each for each in objects if each.kind not in SHARED_OBJECT_KINDS], try_to_drop
+            [each for each in objects if each.kind not in OBJECT_KINDS_KEPT_IF_IN_USE], try_to_drop
         )
         tables = {each.reference for each in rest}
         keys = await self._foreign_keys_to(tables)
@@ -332,7 +334,9 @@ class MysqlObjects(SchemaObjects):
         if rest:
             raise errors[-1]
         for each in sorted(objects, key=lambda each: each.kind != "schema"):  # a database can have a policy
-            if each.kind in SHARED_OBJECT_KINDS and not await self.dependents([each]):  # they would be dropped too
+            if each.kind in OBJECT_KINDS_KEPT_IF_IN_USE and not await self.dependents(
+                [each]
+            ):  # they would be dropped too
                 await try_to_drop([each])
 
 

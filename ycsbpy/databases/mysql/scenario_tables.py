@@ -36,7 +36,7 @@ class MysqlTables(SqlScenarioTableManager):
                 return f"the table {printable(name)} has the engine {engine}, which has no transactions"
         return ""
 
-    async def have_same_storage(self, names: Sequence[str]) -> bool:
+    async def tables_share_storage_engine(self, names: Sequence[str]) -> bool:
         engines = await self._fetch_storage_engines(names)
         return len(engines) == len(names) and len(set(engines.values())) == 1
 

@@ -7,10 +7,10 @@ from __future__ import annotations
 
 import re
 
-from ycsbpy.databases.sql.layout import TableFeatures
+from ycsbpy.databases.sql.layout import TableDdlOptions
 from ycsbpy.wording import format_count
 
-__all__ = ["NONCLUSTERED_KEY_LABEL", "parse_table_features"]
+__all__ = ["NONCLUSTERED_KEY_LABEL", "parse_table_ddl_options"]
 
 NONCLUSTERED_KEY_LABEL = "a NONCLUSTERED primary key"
 
@@ -22,7 +22,7 @@ _STANDARD_OPTION_PATTERN = re.compile(r"\b(?:ENGINE|DEFAULT CHARSET|COLLATE|AUTO
 _SECONDARY_INDEX_PATTERN = re.compile(r"^\s+(?:\w+ )?(?<!PRIMARY )KEY (`(?:[^`]|``)+`|\S+)", re.MULTILINE)
 
 
-def parse_table_features(definition: str, default_engine: str) -> TableFeatures:
+def parse_table_ddl_options(definition: str, default_engine: str) -> TableDdlOptions:
     """Parse a table's customisations from its ``CREATE TABLE`` text. The storage engine counts only if it is not the
     default."""
     plain = _VERSION_COMMENT_PATTERN.sub("", _FREE_TEXT_OPTION_PATTERN.sub("", definition))
@@ -46,7 +46,7 @@ def parse_table_features(definition: str, default_engine: str) -> TableFeatures:
     if re.search(r"\bCOMMENT[ =]'", definition):
         admin_attributes.append("comments")
     why_not_emptied = "its history cannot be emptied" if "SYSTEM VERSIONING" in options else ""
-    return TableFeatures(tuple(traits), tuple(admin_attributes), engine, why_not_emptied)
+    return TableDdlOptions(tuple(traits), tuple(admin_attributes), engine, why_not_emptied)
 
 
 def _describe_partitions(clause: str) -> str:

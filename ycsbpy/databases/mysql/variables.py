@@ -48,7 +48,7 @@ _RESTRICTED_VARIABLES = (
 )
 """The session variables that users may set only to certain values, because other values would distort the results. Each
 entry is (name pattern, allowed value pattern, reason)."""
-_RUN_ONLY_VARIABLE_PATTERN = re.compile(
+_RUN_PHASE_VARIABLES_PATTERN = re.compile(
     "tidb_(read_staleness|read_consistency|low_resolution_tso|enable_external_ts_read|isolation_read_engines)"
     "|max_(execution|statement)_time|max_join_size|sql_big_selects|sql_safe_updates"
 )
@@ -58,7 +58,7 @@ would break loads and metadata queries, by causing stale reads or rejecting vali
 Do not add ``transaction_read_only`` here. It must apply to all connections, because users may set it to protect their
 data.
 """
-_MAX_STALENESS_WAIT_S = 30
+_MAX_STALE_READ_LAG_S = 30
 """The maximum delay before a run with stale reads (``tidb_read_staleness``), so that freshly loaded rows become
 visible.
 
@@ -82,16 +82,16 @@ class SessionVariable(NamedTuple):
         return f"@@SESSION.{self.name} = {self.value_sql}"
 
     @property
-    def is_only_for_runs(self) -> bool:
+    def applies_only_to_run_phase(self) -> bool:
         """Whether the variable is set only for the clients of ``ycsbpy run``, because it would break loads and metadata
         queries."""
-        return _RUN_ONLY_VARIABLE_PATTERN.fullmatch(self.name) is not None
+        return _RUN_PHASE_VARIABLES_PATTERN.fullmatch(self.name) is not None
 
     @property
-    def read_staleness_s(self) -> int:
+    def stale_read_lag_s(self) -> int:
         """The seconds by which this variable makes reads lag behind writes; 0 except for ``tidb_read_staleness``."""
         seconds = int_or_zero(self.value_sql.strip("'-")) if self.name == "tidb_read_staleness" else 0
-        return min(seconds, _MAX_STALENESS_WAIT_S)
+        return min(seconds, _MAX_STALE_READ_LAG_S)
 
     def build_error(self, reason: str) -> PropertyError:
         return PropertyError(_PROPERTY_PREFIX + printable(self.name), sanitize_for_output(reason), self.origin)
@@ -142,7 +142,7 @@ async def set_and_verify_variable(connection: SqlConnection, variable: SessionVa
         await connection.execute_unprepared(f"SET {variable.assignment_sql}")
         warnings = {code: message for _, code, message in await query_text_rows(connection, "SHOW WARNINGS")}
         ((value,),) = await query_text_rows(connection, f"SELECT @@{variable.name}")
-        if variable.is_only_for_runs:
+        if variable.applies_only_to_run_phase:
             await connection.execute_unprepared(f"SET @@SESSION.{variable.name} = DEFAULT")
             remarks.append("only in runs")
     except MySQLError as error:

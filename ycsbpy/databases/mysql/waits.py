@@ -18,7 +18,7 @@ import re
 from collections import Counter
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler, SessionGroup, mask_literals
+from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler, SessionsInSameState, mask_literals
 from ycsbpy.databases.sql.sampler_connection import SamplerConnection
 from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.errors import ClusterError
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.connections import Pool
     from ycsbpy.databases.sql.dialect import SqlConnection
 
-__all__ = ["SESSIONS_QUERY", "SESSION_TAG_COLUMN", "mysql_sampler", "parse_activity_sample"]
+__all__ = ["IS_BENCHMARK_SESSION_SQL", "SESSIONS_QUERY", "create_mysql_wait_sampler", "parse_activity_sample"]
 
 _SAMPLE_INTERVAL_S = 0.25
 _MIN_SAMPLE_INTERVAL_S = 0.105
@@ -40,8 +40,8 @@ without a read."""
 _MAX_SESSIONS_FOR_LOCK_SAMPLING = 64
 """The number of active sessions above which row lock waits are not sampled. InnoDB grants no locks while it lists the
 waits, so with more sessions the query would slow down the benchmark."""
-SESSION_TAG_COLUMN = ", IS_USED_LOCK(CONCAT('ycsbpy ', id))"
-SESSIONS_QUERY = f"""SELECT id, command, state, LEFT(info, 300){SESSION_TAG_COLUMN}
+IS_BENCHMARK_SESSION_SQL = ", IS_USED_LOCK(CONCAT('ycsbpy ', id))"
+SESSIONS_QUERY = f"""SELECT id, command, state, LEFT(info, 300){IS_BENCHMARK_SESSION_SQL}
 FROM information_schema.processlist
 WHERE user = SUBSTRING_INDEX(USER(), '@', 1) AND db <=> DATABASE() AND id <> CONNECTION_ID()"""  # noqa: S608  constants
 _ROW_LOCKS_QUERY = """SELECT trx_mysql_thread_id, trx_state = 'LOCK WAIT' FROM information_schema.innodb_trx
@@ -64,7 +64,7 @@ _ENGINE_TABLE_LOCK_STATE = b"table level lock"
 _UNPREPARED_SQL_PATTERN = re.compile(r"COMMIT|LOCK TABLE", re.IGNORECASE)
 
 
-def mysql_sampler(calls: CallRunner, admin_pool: Pool[SqlConnection]) -> ActivitySampler:
+def create_mysql_wait_sampler(calls: CallRunner, admin_pool: Pool[SqlConnection]) -> ActivitySampler:
     connection = SamplerConnection(calls, admin_pool)
     benchmark_sessions: set[int] = set()
     lock_queries = [_ROW_LOCKS_QUERY.format(blocking=blocking) for blocking in _LOCK_HOLDER_QUERIES]
@@ -104,7 +104,7 @@ def parse_activity_sample(
         if (number in benchmark_sessions or _UNPREPARED_SQL_PATTERN.match(text)) and NOTES not in text:
             activities[number] = _classify_activity(state.lower(), text, waits_for_row=number in waiting)
             found[activities[number], mask_literals(text)] += 1
-    seen = [SessionGroup(activity, text, count) for (activity, text), count in found.items()]
+    seen = [SessionsInSameState(activity, text, count) for (activity, text), count in found.items()]
     holder = next((number for number, waits in row_locks if not waits), None)
     if Activity.RUNNING in activities.values() and any(
         _ENGINE_TABLE_LOCK_STATE in (state or b"") for _, _, state, _ in sessions

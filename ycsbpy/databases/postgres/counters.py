@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.common.watcher import (
     SETTINGS_AND_COUNTERS_LABEL,
-    CounterMapping,
+    CounterNameAndScaleMap,
     CounterSample,
     ServerStatsSnapshot,
     select_settings,
@@ -31,7 +31,7 @@ __all__ = ["FLUSH_STATS_SQL", "read_postgres_stats"]
 FLUSH_STATS_SQL = "SELECT pg_stat_force_next_flush()"
 """Makes a session flush its statistics. Available since PostgreSQL 15."""
 
-_COUNTER_BY_STATS_COLUMN: CounterMapping = {
+_COUNTER_BY_STATS_COLUMN: CounterNameAndScaleMap = {
     "uptime": ("uptime_s", 1),
     "transactions": ("requests", 1),
     "next_xid": ("writes", 1),
@@ -47,7 +47,7 @@ _COUNTER_BY_STATS_COLUMN: CounterMapping = {
 }
 _CACHE_SIZE_SETTING = "shared_buffers"
 _REPORTED_SETTINGS = (_CACHE_SIZE_SETTING, "max_wal_size", "wal_level", "full_page_writes", "autovacuum")
-_OTHER_SETTINGS_TO_FETCH = (
+_DURABILITY_AND_STATS_SETTINGS = (
     *("fsync", "synchronous_commit", "synchronous_standby_names", "max_wal_senders", "server_version_num"),
     *("track_io_timing", "track_wal_io_timing"),
 )
@@ -97,7 +97,7 @@ async def read_postgres_stats(
         return ServerStatsSnapshot(
             missing_data_reason=f"{SETTINGS_AND_COUNTERS_LABEL} (only those of PostgreSQL itself are known)"
         )
-    rows = await query(_SETTINGS_QUERY, " ".join((*_REPORTED_SETTINGS, *_OTHER_SETTINGS_TO_FETCH)))
+    rows = await query(_SETTINGS_QUERY, " ".join((*_REPORTED_SETTINGS, *_DURABILITY_AND_STATS_SETTINGS)))
     settings = {name.decode(): value.decode(errors="replace") for name, value in rows}
     if "fsync" not in settings:
         return ServerStatsSnapshot(
@@ -107,7 +107,7 @@ async def read_postgres_stats(
     values = await _fetch_row(query, _DATABASE_STATS_QUERY)
     gap = "" if values else "the server's counters (the user may not read pg_stat_database)"
     storage = (await _fetch_row(query, _PERSISTENCE_QUERY, table)).get("storage") or ()
-    setup = _derive_durability(settings, set(storage))
+    setup = _summarize_server_setup(settings, set(storage))
     if "track_wal_io_timing" in settings:  # since 14
         values |= await _fetch_row(query, _WAL_STATS_QUERY if version < 18 else _WAL_STATS_QUERY_SINCE_18)
     counters = translate_counters(_COUNTER_BY_STATS_COLUMN, values | await _fetch_row(query, _INDEX_STATS_QUERY))
@@ -132,7 +132,7 @@ async def _fetch_row(query: Query, sql: str, *parameters: str) -> dict[str, Any]
     return dict(json.loads(rows[0][0])) if rows else {}
 
 
-def _derive_durability(settings: Mapping[str, str], storage: set[str]) -> Setup:
+def _summarize_server_setup(settings: Mapping[str, str], storage: set[str]) -> Setup:
     """Determine the durability of acknowledged writes.
 
     ``settings`` come from a session configured like the clients', so they include overrides from the role, the database

@@ -26,8 +26,8 @@ from ycsbpy.databases.postgres.login_stream import LoginStream, connect_asyncpg
 from ycsbpy.databases.postgres.properties import PROPERTIES
 from ycsbpy.databases.postgres.session_timeouts import describe_timeouts, disable_timeouts
 from ycsbpy.databases.postgres.settings import PostgresSettings
-from ycsbpy.databases.postgres.table_design import read_table_features
-from ycsbpy.databases.postgres.waits import postgres_sampler
+from ycsbpy.databases.postgres.table_design import read_table_ddl_options
+from ycsbpy.databases.postgres.waits import create_postgres_wait_sampler
 from ycsbpy.databases.sql.dialect import (
     NO_PRIVILEGE_ERROR,
     NO_TABLE_ERROR,
@@ -37,10 +37,10 @@ from ycsbpy.databases.sql.dialect import (
     proves_not_applied,
 )
 from ycsbpy.databases.sql.driver import SqlDriver
-from ycsbpy.databases.sql.layout import Column, KeyIndexInfo, TableFeatures
+from ycsbpy.databases.sql.layout import Column, KeyIndexInfo, TableDdlOptions
 from ycsbpy.databases.sql.native import SqlAdapter
 from ycsbpy.databases.sql.settings import KEY_COLUMN
-from ycsbpy.databases.sql.statements.parsing import POSTGRES
+from ycsbpy.databases.sql.statements.parsing import POSTGRES_SYNTAX
 from ycsbpy.drivers.engine_adapter import NeedsPythonError
 from ycsbpy.drivers.leader_reads import force_leader_reads, must_read_leader
 from ycsbpy.errors import ClusterError
@@ -53,7 +53,7 @@ if TYPE_CHECKING:
     from ycsbpy.config.property_class import Property
     from ycsbpy.databases.common.server_adapter import CodecArgs
     from ycsbpy.databases.common.watcher import ServerStatsSnapshot
-    from ycsbpy.databases.common.wire import Wire
+    from ycsbpy.databases.common.wire import LoginSocket
     from ycsbpy.databases.postgres.login import ConnectAttempt
     from ycsbpy.databases.sql.layout import TableName
 
@@ -87,7 +87,7 @@ _UNIQUE_KEYS_QUERY = (
 _CREATE_PRIVILEGE_QUERY = (
     "SELECT has_schema_privilege(coalesce(nullif($1::text, ''), current_schema()::text), 'CREATE')"
 )
-_FORCE_PRIMARY_CTE = "WITH unused AS (SELECT 1 FROM pg_catalog.pg_attribute) "
+_ROUTE_TO_PRIMARY_SERVER_CTE = "WITH unused AS (SELECT 1 FROM pg_catalog.pg_attribute) "
 _ERROR_NAMES = {"42P01": NO_TABLE_ERROR, "3F000": NO_TABLE_ERROR, "42501": NO_PRIVILEGE_ERROR}
 _DISCONNECT_SQLSTATES = ("08", "57P")
 """The SQLSTATE prefixes after which the server closes the connection."""
@@ -166,16 +166,18 @@ class _Connection(SqlConnection):
 
 class PostgresDialect(Dialect):
     client_library_name = "asyncpg"
-    syntax = POSTGRES
+    syntax = POSTGRES_SYNTAX
     max_parameters = 32767
-    analyze_command = "ANALYZE"
+    analyze_table_sql = "ANALYZE"
     metadata_column_type = "TEXT"
     schema_exists_query = "SELECT 1 FROM pg_catalog.pg_namespace WHERE nspname::text = $1"
 
     def __init__(self, config: Config) -> None:
         self.settings = PostgresSettings.from_config(config)
         super().__init__("pg", self.settings.login)
-        self.reconnects = ReconnectTracker(["read_only_sqltransaction"])  # the name that error_result gives 25006
+        self.reconnect_tracker = ReconnectTracker(
+            ["read_only_sqltransaction"]
+        )  # the name that error_result gives 25006
         self.hosts = HostSelector(self.settings, self.explain_connect_error)
         self.connect_timeout_s = self.hosts.timeout_s
         self.address = ",".join(map(str, self.settings.servers))
@@ -212,7 +214,7 @@ class PostgresDialect(Dialect):
         Loads and metadata queries get these timeouts set to 0.
         """
         startup = self.settings.startup_parameters
-        if "options" not in startup or (self.is_run_command and not must_read_leader()):
+        if "options" not in startup or (self.is_used_for_run_phase and not must_read_leader()):
             return self.settings
         return replace(self.settings, startup_parameters={**startup, "options": disable_timeouts(startup["options"])})
 
@@ -264,7 +266,7 @@ class PostgresDialect(Dialect):
         name = self.settings.startup_parameters.get("application_name", "")
         return await _does_proxy_forward_login(connection, name) or await _is_pgpool(connection)
 
-    def begin_statements(self, level: str) -> Sequence[str]:
+    def sql_to_begin_transaction(self, level: str) -> Sequence[str]:
         return [f"BEGIN ISOLATION LEVEL {level}"]
 
     def fold_case(self, table: str) -> str:
@@ -274,7 +276,7 @@ class PostgresDialect(Dialect):
     def fold_column_case(self, name: str) -> str:
         return self.fold_case(name)
 
-    def strip_padding_sql(self, column: str) -> str:
+    def sql_to_trim_padding(self, column: str) -> str:
         """Return an SQL expression that strips a column's trailing spaces.
 
         A cast is avoided, because its result keeps the column's name. ``ORDER BY`` would then sort by that result,
@@ -304,17 +306,18 @@ class PostgresDialect(Dialect):
         rows = await connection.fetch_rows(_UNIQUE_KEYS_QUERY, [self.qualified_name(table), KEY_COLUMN.lower()])
         return KeyIndexInfo(is_unique=bool(rows), is_primary=any(is_primary for (is_primary,) in rows))
 
-    async def fetch_table_features(self, connection: SqlConnection, table: TableName) -> TableFeatures:
-        return await read_table_features(connection, self.qualified_name(table))
+    async def fetch_table_ddl_options(self, connection: SqlConnection, table: TableName) -> TableDdlOptions:
+        return await read_table_ddl_options(connection, self.qualified_name(table))
 
-    def table_too_wide_reason(self, count: int, length: int) -> str:
+    def table_too_wide_reason(self, field_count: int, field_bytes: int) -> str:
         if self._is_cockroach:
             return ""
-        if count >= _MAX_COLUMNS:
+        if field_count >= _MAX_COLUMNS:
             return f"a table has at most {_MAX_COLUMNS - 1:,} fields"
         if (
             self._has_pages
-            and count * (length + 1 if length <= _MAX_UNTOASTED_BYTES else _TOAST_POINTER_BYTES) > _MAX_ROW_BYTES
+            and field_count * (field_bytes + 1 if field_bytes <= _MAX_UNTOASTED_BYTES else _TOAST_POINTER_BYTES)
+            > _MAX_ROW_BYTES
         ):
             return "PostgreSQL keeps a part of each field in the row, which must fit into a page"
         return ""
@@ -371,7 +374,7 @@ def _route_to_primary(sql: str) -> str:
     always go to the primary. The server does not evaluate the CTE.
     """
     if sql.startswith("SELECT"):
-        return ROUTE_TO_PRIMARY_HINT + _FORCE_PRIMARY_CTE + sql
+        return ROUTE_TO_PRIMARY_HINT + _ROUTE_TO_PRIMARY_SERVER_CTE + sql
     return ROUTE_TO_PRIMARY_HINT + sql if sql.startswith("EXPLAIN") else sql
 
 
@@ -408,23 +411,24 @@ class PostgresAdapter(SqlAdapter):
         response = super().handle_engine_request(topic, args)
         if self._must_read_leader and topic in ("read", "read_many"):
             (query,) = response
-            return (f"SELECT * FROM ({_FORCE_PRIMARY_CTE}{query!s}) AS found",)  # noqa: S608  it is our own statement
+            return (f"SELECT * FROM ({_ROUTE_TO_PRIMARY_SERVER_CTE}{query!s}) AS found",)  # noqa: S608  it is our own statement
         return response
 
-    async def log_in(self, wire: Wire, pool: int, number: int) -> CodecArgs:
+    async def log_in(self, login_socket: LoginSocket, pool: int, connection_index: int) -> CodecArgs:
         settings = self._dialect.settings
 
         async def log_in_by(attempt: ConnectAttempt) -> None:
-            if attempt.tls is not None and settings.python_only_property:
+            if attempt.tls is not None and settings.tls_option_unsupported_natively:
                 raise NeedsPythonError(
-                    f"the engine's TLS cannot honour {settings.python_only_property}", "leave that setting out"
+                    f"the engine's TLS cannot honour {settings.tls_option_unsupported_natively}",
+                    "leave that setting out",
                 )
-            handshake = Handshake(wire, self._dialect.session_settings(), attempt)
+            handshake = Handshake(login_socket, self._dialect.session_settings(), attempt)
             request = await handshake.start_login()
-            await handshake.authenticate(request, wire.native.peer_certificate)
+            await handshake.authenticate(request, login_socket.native_socket.peer_certificate)
             await handshake.wait_until_ready()
             abandoned = partial(PostgresAbandonedCall, settings, attempt, handshake.cancel_key)
-            wire.cancel_call = lambda duplicate: self._dialect.cancellations.add(abandoned(duplicate))
+            login_socket.cancel_call = lambda duplicate: self._dialect.cancellations.add(abandoned(duplicate))
 
         with force_leader_reads() if self._must_read_leader else nullcontext():
             await self._dialect.log_in(log_in_by)
@@ -434,7 +438,7 @@ class PostgresAdapter(SqlAdapter):
 class PostgresDriver(SqlDriver):
     _ycsbpy_capabilities = replace(SqlDriver._ycsbpy_capabilities, create_engine_adapter=PostgresAdapter)
     name: ClassVar[str] = "pg"
-    scenario_tables_class = "ycsbpy.databases.postgres.scenario_tables:PostgresTables"
+    table_manager_class_path = "ycsbpy.databases.postgres.scenario_tables:PostgresTables"
     properties: ClassVar[Sequence[Property]] = PROPERTIES
     dialect: PostgresDialect
 
@@ -468,10 +472,12 @@ class PostgresDriver(SqlDriver):
         )
         if not is_postgres:
             return reading
-        if reading.setup is not None:
+        if reading.server_settings is not None:
             markers = [name.decode(errors="replace") for (name,) in await query(HOSTED_SERVICE_QUERY)]
-            reading = replace(reading, setup=adjust_for_hosted_service(reading.setup, markers))
-        return replace(reading, sampler=postgres_sampler(self._calls, self._admin_pool, has_pooler=has_pooler))
+            reading = replace(reading, server_settings=adjust_for_hosted_service(reading.server_settings, markers))
+        return replace(
+            reading, sampler=create_postgres_wait_sampler(self._calls, self._admin_pool, has_pooler=has_pooler)
+        )
 
     async def _flush_stats(self) -> None:
         """Make the clients' idle sessions flush their pending statistics."""

@@ -50,5 +50,5 @@ POSTGRESQL = DatabaseRegistryEntry(
         "yugabyte",
         "yugabytedb",
     ),
-    login_files=libpq.login_files,
+    login_files=libpq.credential_files,
 )

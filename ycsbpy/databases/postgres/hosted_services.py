@@ -15,14 +15,14 @@ __all__ = ["HOSTED_SERVICE_QUERY", "adjust_for_hosted_service"]
 _REMOTE_STORAGE_SETTING_PREFIXES = ("aurora", "apg_", "neon.", "alloydb.", "polar_")
 """The setting prefixes of Aurora, Neon, AlloyDB and PolarDB, which send the WAL to storage servers regardless of
 ``fsync``."""
-_MIRRORED_DISK_SETTING_PREFIXES = ("rds.", "cloudsql.", "azure.", "citus.")
+_MANAGED_CLOUD_SETTING_PREFIXES = ("rds.", "cloudsql.", "azure.", "citus.")
 """The prefixes of the server settings that identify RDS, Cloud SQL, Azure and Citus.
 
 On these services, the replica count is unknown. The first three can mirror the disk to another zone, and Citus forwards
 writes to other servers.
 """
 
-_HOSTED_SETTING_PREFIX_PATTERN = "|".join((*_REMOTE_STORAGE_SETTING_PREFIXES, *_MIRRORED_DISK_SETTING_PREFIXES))
+_HOSTED_SETTING_PREFIX_PATTERN = "|".join((*_REMOTE_STORAGE_SETTING_PREFIXES, *_MANAGED_CLOUD_SETTING_PREFIXES))
 HOSTED_SERVICE_QUERY = f"""SELECT name FROM pg_catalog.pg_settings WHERE name ~ '^({_HOSTED_SETTING_PREFIX_PATTERN})'
 UNION ALL SELECT proname::text FROM pg_catalog.pg_proc WHERE proname = 'aurora_version'"""  # noqa: S608  constants
 """The query for setting and function names that reveal a hosted service."""
@@ -36,6 +36,6 @@ def adjust_for_hosted_service(setup: Setup, markers: Collection[str]) -> Setup:
     """
     if any(marker.startswith(_REMOTE_STORAGE_SETTING_PREFIXES) for marker in markers):
         return Setup(settings=setup.settings)
-    if setup.copies == 1 and any(marker.startswith(_MIRRORED_DISK_SETTING_PREFIXES) for marker in markers):
+    if setup.copies == 1 and any(marker.startswith(_MANAGED_CLOUD_SETTING_PREFIXES) for marker in markers):
         return replace(setup, copies=0)
     return setup

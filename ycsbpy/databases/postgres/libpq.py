@@ -28,8 +28,8 @@ if TYPE_CHECKING:
 
 __all__ = [
     "apply_libpq_defaults",
+    "credential_files",
     "is_socket_folder",
-    "login_files",
     "merge_ports_into_hosts",
     "password_file",
 ]
@@ -95,7 +95,7 @@ def apply_libpq_defaults(config: Config, *, is_url: bool) -> Config:
     for variable, option in _OPTION_BY_ENV_VARIABLE.items():
         if not (text := os.environ.get(variable)) or config.was_set(f"pg.{option}"):
             continue
-        if not (condition := _why_env_var_is_ignored(variable, is_url=is_url, has_host=has_host)):
+        if not (condition := _unmet_env_var_requirement(variable, is_url=is_url, has_host=has_host)):
             values[option] = _OptionValue(text, variable)
         elif text != format_value(config.value(f"pg.{option}") or ""):
             config = config.with_warning(f"{variable}: has no effect: it applies only to {condition}; set pg.{option}")
@@ -109,7 +109,7 @@ def apply_libpq_defaults(config: Config, *, is_url: bool) -> Config:
     return config
 
 
-def _why_env_var_is_ignored(variable: str, *, is_url: bool, has_host: bool) -> str:
+def _unmet_env_var_requirement(variable: str, *, is_url: bool, has_host: bool) -> str:
     """Return the unmet requirement for using a libpq environment variable, or an empty string if the variable can be
     used.
 
@@ -185,7 +185,7 @@ def _service_files() -> list[Path]:
     return [Path(own), Path(os.environ.get("PGSYSCONFDIR") or _SYSTEM_CONFIG_DIR, "pg_service.conf")]
 
 
-def login_files() -> Iterator[tuple[str, Path | str]]:
+def credential_files() -> Iterator[tuple[str, Path | str]]:
     """Yield a label and path for each file that libpq reads implicitly, such as ``~/.pgpass``."""
     for path in (Path(os.path.expanduser("~/.pgpass")), *_service_files()):  # noqa: PTH111
         yield "a file of PostgreSQL's clients", path

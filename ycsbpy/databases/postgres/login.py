@@ -98,7 +98,7 @@ class AuthRequest(NamedTuple):
 
 
 class _ByteStream(Protocol):
-    """The byte stream for a login: a ``Wire`` for the native engine, or a ``LoginStream`` for asyncpg."""
+    """The byte stream for a login: a ``LoginSocket`` for the native engine, or a ``LoginStream`` for asyncpg."""
 
     async def connect(self, address: tuple[str, int] | str) -> None: ...
     async def start_tls(self, context: TlsContext, host: str) -> None: ...

@@ -74,12 +74,12 @@ async def connect_asyncpg(settings: PostgresSettings, attempt: ConnectAttempt) -
 
 
 class LoginStream(asyncio.Protocol):
-    """The byte stream of a connection until asyncpg takes it over. The native engine's equivalent is ``Wire``."""
+    """The byte stream of a connection until asyncpg takes it over. The native engine's equivalent is ``LoginSocket``."""
 
     def __init__(self) -> None:
         self._loop = asyncio.get_running_loop()
         self._transport: Any = None
-        self.handed_over: _StartupSkippingTransport | None = None
+        self.handed_over: _AsyncpgHandoverTransport | None = None
         self._unread = b""
         self._readable = asyncio.Event()
         self._close_error: Exception | None = None
@@ -132,7 +132,7 @@ class LoginStream(asyncio.Protocol):
     def hand_over_to_asyncpg(self, protocol: asyncio.Protocol, replayed_message: bytes) -> Any:
         """Transfer the connection to asyncpg's ``protocol`` in the middle of the login, and return the transport. The
         protocol receives ``replayed_message`` as the response to its startup message."""
-        transport: Any = _StartupSkippingTransport(self._transport)
+        transport: Any = _AsyncpgHandoverTransport(self._transport)
         self.handed_over = transport
         protocol.connection_made(transport)
         if self._close_error is None:
@@ -151,7 +151,7 @@ class LoginStream(asyncio.Protocol):
         return self.handed_over.detach_socket()
 
 
-class _StartupSkippingTransport:
+class _AsyncpgHandoverTransport:
     """A transport wrapper that drops asyncpg's startup message, which was already sent, and forwards all later
     writes."""
 

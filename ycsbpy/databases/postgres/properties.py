@@ -24,7 +24,7 @@ class _PostgresHostProperty(ServerHostProperty):
         return libpq.apply_libpq_defaults(config, is_url=is_url)
 
 
-def _adapt_login_property(shared: Property) -> Property:
+def _customize_property_for_postgres(shared: Property) -> Property:
     """Return the PostgreSQL version of a login property that MySQL has too. For example, ``pg.sslmode`` also accepts
     ``allow``."""
     if shared.name == "pg.host":
@@ -54,7 +54,7 @@ def _ignored_properties(reason: str, *options: str, default: str | None = None) 
 
 
 PROPERTIES = (
-    *map(_adapt_login_property, login_properties("pg", 5432, go_ycsb_has_tls=True, host_help=_HOST_HELP)),
+    *map(_customize_property_for_postgres, login_properties("pg", 5432, go_ycsb_has_tls=True, host_help=_HOST_HELP)),
     _choice_property(
         "prepare",
         "Whether to use prepared statements, which each connection prepares once. Otherwise, the SQL is sent with "

@@ -35,7 +35,7 @@ _DEFAULT_TLS_FILES = {
     "pg.sslcrl": "root.crl",
     "pg.sslcrldir": "",
 }
-_PYTHON_ONLY_PROPERTIES = ("pg.sslcrl", "pg.sslcrldir", "pg.sslnegotiation", "pg.ssl_max_protocol_version")
+_TLS_OPTIONS_UNSUPPORTED_NATIVELY = ("pg.sslcrl", "pg.sslcrldir", "pg.sslnegotiation", "pg.ssl_max_protocol_version")
 _PGPASS_LINE_PATTERN = re.compile(r"((?:\\.|[^:\\])*):" * 4 + r"((?:\\.|[^:\\])*)")
 _CONNECT_TIMEOUT_S = 10.0
 
@@ -77,7 +77,7 @@ class PostgresSettings:
     """Whether to use TLS, for each successive connection attempt."""
     starts_with_tls: bool
     """Whether to start TLS without negotiation (``sslnegotiation=direct``)."""
-    python_only_property: str
+    tls_option_unsupported_natively: str
     """The name of a TLS property in use that the native engine does not support, or an empty string."""
     startup_parameters: Mapping[str, str]
     """The parameters of the startup message."""
@@ -131,7 +131,7 @@ class PostgresSettings:
             or min(_CONNECT_TIMEOUT_S, seconds / len(servers)),
             use_tls_per_attempt=_TLS_ATTEMPTS_BY_SSLMODE.get(mode, (True,)),
             starts_with_tls=config.text("pg.sslnegotiation") == "direct",
-            python_only_property=python_only,
+            tls_option_unsupported_natively=python_only,
             startup_parameters={parameter: text for parameter, text in startup.items() if text},
             allowed_auth_methods=_parse_require_auth(config),
             channel_binding=config.text("pg.channel_binding"),
@@ -237,7 +237,7 @@ def _build_tls_context(config: Config, mode: str) -> tuple[TlsContext, str]:
     if check == "nothing":
         config = config.without("pg.sslcrl", "pg.sslcrldir")
     context = tls_context(config, ca="pg.sslrootcert", cert="pg.sslcert", key="pg.sslkey", check=check)
-    python_only = [name for name in _PYTHON_ONLY_PROPERTIES if not config.is_default(name)]
+    python_only = [name for name in _TLS_OPTIONS_UNSUPPORTED_NATIVELY if not config.is_default(name)]
     if config.text("pg.ssl_min_protocol_version") == "TLSv1.3":
         context.minimum_version = ssl.TLSVersion.TLSv1_3
         python_only.append("pg.ssl_min_protocol_version")

@@ -6,7 +6,7 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.databases.sql.layout import TableFeatures
+from ycsbpy.databases.sql.layout import TableDdlOptions
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.sql.dialect import SqlConnection
 
-__all__ = ["read_table_features"]
+__all__ = ["read_table_ddl_options"]
 
 _TABLE_INFO_QUERY = """SELECT row_to_json(facts)::text FROM (SELECT
 (SELECT partstrat FROM pg_catalog.pg_partitioned_table WHERE partrelid = t.oid) AS partitioning,
@@ -44,22 +44,22 @@ obj_description(t.oid, 'pg_class') IS NOT NULL AS "comments"
 FROM pg_catalog.pg_class AS t WHERE t.oid = $1::text::regclass) AS facts"""
 """The query for a table's partitions, indexes and other customisations, as JSON. Boolean columns have readable names,
 such as "row security", because reports print these names."""
-_ADMIN_ATTRIBUTES = ("grants", "its owner", "comments")
+_GRANTS_OWNER_AND_COMMENTS = ("grants", "its owner", "comments")
 _PARTITION_METHOD_BY_CODE = {"h": "hash", "l": "list", "r": "range"}
 
 
-async def read_table_features(connection: SqlConnection, table: str) -> TableFeatures:
+async def read_table_ddl_options(connection: SqlConnection, table: str) -> TableDdlOptions:
     """Fetch a table's partitions, indexes and other customisations. ``table`` must be quoted."""
     ((text,),) = await connection.fetch_rows(_TABLE_INFO_QUERY, [table])
     info = json.loads(text)
-    return TableFeatures(
-        custom_features=tuple(_describe_table_features(info)),
-        admin_attributes=tuple(name for name in _ADMIN_ATTRIBUTES if info[name]),
+    return TableDdlOptions(
+        non_default_options=tuple(_describe_table_ddl_options(info)),
+        grants_owner_and_comments=tuple(name for name in _GRANTS_OWNER_AND_COMMENTS if info[name]),
         has_reliable_insert_count=bool(info["partitioning"]) or not info["children"],
     )
 
 
-def _describe_table_features(info: Mapping[str, Any]) -> Iterator[str]:
+def _describe_table_ddl_options(info: Mapping[str, Any]) -> Iterator[str]:
     if info["partitioning"]:
         yield f"{format_count(info['children'], 'partition')} by {_PARTITION_METHOD_BY_CODE[info['partitioning']]}"
     elif info["children"]:
@@ -67,4 +67,4 @@ def _describe_table_features(info: Mapping[str, Any]) -> Iterator[str]:
     yield from (f"the index {name}" for name in info["indexes"])
     yield from dict.fromkeys(info["options"])
     yield from (f"the {kind} {info[kind]}" for kind in ("tablespace", "access method") if info[kind])
-    yield from (name for name, value in info.items() if value is True and name not in _ADMIN_ATTRIBUTES)
+    yield from (name for name, value in info.items() if value is True and name not in _GRANTS_OWNER_AND_COMMENTS)

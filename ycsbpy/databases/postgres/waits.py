@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler, SessionGroup
+from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler, SessionsInSameState
 from ycsbpy.databases.sql.sampler_connection import SamplerConnection
 from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.measure.waits import LOCK_ACTIVITIES, Activity
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.connections import Pool
     from ycsbpy.databases.sql.dialect import SqlConnection
 
-__all__ = ["ACTIVITY_QUERY", "postgres_sampler"]
+__all__ = ["ACTIVITY_QUERY", "create_postgres_wait_sampler"]
 
 _SAMPLE_INTERVAL_S = 0.25
 
@@ -82,7 +82,9 @@ _ACTIVITY_BY_WAIT_TYPE = {
 }
 
 
-def postgres_sampler(calls: CallRunner, admin_pool: Pool[SqlConnection], *, has_pooler: bool) -> ActivitySampler:
+def create_postgres_wait_sampler(
+    calls: CallRunner, admin_pool: Pool[SqlConnection], *, has_pooler: bool
+) -> ActivitySampler:
     connection = SamplerConnection(calls, admin_pool, has_pooler=has_pooler)
 
     async def poll() -> ActivitySample:
@@ -98,7 +100,7 @@ def _parse_activity_sample(rows: Sequence[Sequence[Any]]) -> ActivitySample:
         state, kind, event, query = ((text or b"").decode(errors="replace") for text in texts)
         activity = _classify_activity(state, kind.lower(), event.lower())
         if sessions:
-            seen.append(SessionGroup(activity, query, sessions))
+            seen.append(SessionsInSameState(activity, query, sessions))
         elif not state:
             return ActivitySample(seen, Activity.FOREIGN, f"pid {query} in pg_stat_activity")
         elif activity not in LOCK_ACTIVITIES:  # else it has got the lock during this sample

@@ -46,8 +46,8 @@ class RedisCatalog(Catalog):
         self.is_cluster = router.is_cluster
         self._notify: Callable[[str], None] = lambda _: None
 
-    def report_waits_to(self, say: Callable[[str], None]) -> None:
-        self._notify = say
+    def set_scan_progress_callback(self, notify: Callable[[str], None]) -> None:
+        self._notify = notify
 
     async def fetch_command_table(self) -> CommandTable:
         """Fetch the server's information about its commands, such as which are read-only."""

@@ -10,7 +10,7 @@ from hiredis import ReplyError
 from ycsbpy._native.channels import RedisChannel
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.databases.common.connections import Connector, SharedConnection, one_line_message
-from ycsbpy.databases.common.wire import Wire
+from ycsbpy.databases.common.wire import LoginSocket
 from ycsbpy.databases.redis.connection import RedisConnector
 from ycsbpy.databases.redis.native import log_in
 from ycsbpy.databases.redis.router import classify_error
@@ -18,7 +18,7 @@ from ycsbpy.drivers.sessions import MAX_RESULT_BYTES, StatementError
 from ycsbpy.ops import Outcome
 
 if TYPE_CHECKING:
-    from ycsbpy.databases.redis.router import Router, Server
+    from ycsbpy.databases.redis.router import Router, ServerConnections
     from ycsbpy.databases.redis.scenario_commands import CommandInfo
 
 __all__ = ["ConnectionSet", "to_statement_error"]
@@ -50,7 +50,7 @@ class ConnectionSet(dict["Server", SharedConnection[RedisChannel]]):
         super().__init__()
         self._router, self._seconds = router, seconds
 
-    def __missing__(self, server: Server) -> SharedConnection[RedisChannel]:
+    def __missing__(self, server: ServerConnections) -> SharedConnection[RedisChannel]:
         assert isinstance(server.connector, RedisConnector)
         self[server] = SharedConnection(_ChannelConnector(server.connector, self._router, self._seconds))
         return self[server]
@@ -63,18 +63,18 @@ class ConnectionSet(dict["Server", SharedConnection[RedisChannel]]):
 class _ChannelConnector(Connector[RedisChannel]):
     def __init__(self, connector: RedisConnector, router: Router, call_seconds: float) -> None:
         self._connector, self._router, self._call_seconds = connector, router, call_seconds
-        self.server_label, self.connect_timeout_s, self.reconnects = (
+        self.server_label, self.connect_timeout_s, self.reconnect_tracker = (
             connector.server_label,
             connector.connect_timeout_s,
-            connector.reconnects,
+            connector.reconnect_tracker,
         )
 
     async def connect(self) -> RedisChannel:
-        wire = Wire()
+        wire = LoginSocket()
         try:
             await log_in(wire, self._connector)
             return RedisChannel(
-                wire.native,
+                wire.native_socket,
                 wire.fd,
                 self.server_label,
                 seconds=self._call_seconds,
@@ -97,10 +97,10 @@ class _ChannelConnector(Connector[RedisChannel]):
 
     # -- called by the connections
 
-    def reply_error(self, text: bytes, /) -> ReplyError:
+    def parse_error_reply(self, text: bytes, /) -> ReplyError:
         return ReplyError(text.decode(errors="replace"))
 
-    def lost(self, error: str, detail: str, was_sent: bool, /) -> StatementError:
+    def make_connection_lost_error(self, error: str, detail: str, was_sent: bool, /) -> StatementError:
         outcome = Outcome.UNKNOWN if was_sent else Outcome.FAILED
         return StatementError(outcome, error, sanitize_for_output(detail), is_script_error=error == "result_too_large")
 

@@ -46,7 +46,7 @@ async def check_job_allowed(router: Router, intent: JobIntent, info: Mapping[str
     """
     config = intent.config
     if not intent.is_scenario:  # a scenario's commands and keys are unknown
-        await _check_record_operations(router, intent)
+        await _check_server_allows_workload(router, intent)
     if intent.writes_data and (master := master_address_of_replica(info)):
         intent.warn(
             f"{router.masters()[0].connector.server_label} is a replica of {master}: "
@@ -63,7 +63,7 @@ async def check_job_allowed(router: Router, intent: JobIntent, info: Mapping[str
             )
 
 
-async def _check_record_operations(router: Router, intent: JobIntent) -> None:
+async def _check_server_allows_workload(router: Router, intent: JobIntent) -> None:
     keyprefix = intent.config.text("keyprefix")
     await _check_value_size(router, intent)
     for command in _commands_used_by_job(intent):

@@ -54,7 +54,7 @@ class Connection(asyncio.Protocol):
         self._pending_replies.append(reply)
         return reply
 
-    def request_all(self, commands: Sequence[bytes]) -> asyncio.Future[list[Any]]:
+    def send_pipeline(self, commands: Sequence[bytes]) -> asyncio.Future[list[Any]]:
         return asyncio.gather(*map(self.request, commands))
 
     async def execute(self, *args: bytes | str | int) -> Any:
@@ -105,7 +105,7 @@ class Connection(asyncio.Protocol):
 class RedisConnector(Connector[Connection]):
     def __init__(self, settings: RedisSettings, address: Address, renewals: ReconnectTracker) -> None:
         self._settings = settings
-        self.reconnects = renewals
+        self.reconnect_tracker = renewals
         self.node, self.tls = address, settings.tls
         self.host, self._port = address
         self.address = format_address(*address) if self._port else self.host

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.databases.common.watcher import (
     SETTINGS_AND_COUNTERS_LABEL,
-    CounterMapping,
+    CounterNameAndScaleMap,
     CounterSample,
     ServerStatsSnapshot,
     format_byte_size,
@@ -22,11 +22,11 @@ from ycsbpy.measure.server_info import Setup
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-    from ycsbpy.databases.redis.router import Router, Server
+    from ycsbpy.databases.redis.router import Router, ServerConnections
 
 __all__ = ["fetch_info", "read_redis_stats"]
 
-_COUNTER_BY_INFO_FIELD: CounterMapping = {
+_COUNTER_BY_INFO_FIELD: CounterNameAndScaleMap = {
     "uptime_in_seconds": ("uptime_s", 1),
     "evicted_keys": ("evictions", 1),
     # Since Redis 7.2. Each pass of the event loop writes the log at most once.
@@ -58,11 +58,11 @@ _NO_FSYNC_ON_REWRITE = "no-appendfsync-on-rewrite"
 
 class _FsyncPolicy(NamedTuple):
     """Whether writes wait for an fsync, and the settings that decide this. If ``waits_for_sync`` is ``None``,
-    ``unknown_reason`` gives the reason."""
+    ``why_policy_is_unknown`` gives the reason."""
 
     waits_for_sync: bool | None
     settings: Mapping[str, str]
-    unknown_reason: str = ""
+    why_policy_is_unknown: str = ""
 
 
 class _MasterInfoAndConfig(NamedTuple):
@@ -72,7 +72,7 @@ class _MasterInfoAndConfig(NamedTuple):
     settings: Mapping[str, str]
 
 
-async def fetch_info(router: Router, server: Server, *sections: str) -> dict[str, str]:
+async def fetch_info(router: Router, server: ServerConnections, *sections: str) -> dict[str, str]:
     """Fetch the fields of ``INFO``. The result is empty if the server fails, or a proxy or ACL rejects the command."""
     try:
         return parse_info_reply(await router.execute(server, "INFO", *sections))
@@ -114,10 +114,10 @@ async def read_redis_stats(
     )
     if "MemoryDB" in replies[0].info.get("os", ""):  # it acknowledges a write when a log in several zones has it
         setup = Setup(settings=setup.settings, layout=setup.layout)
-    return ServerStatsSnapshot(samples, setup, syncs.unknown_reason, requests_per_record=requests)
+    return ServerStatsSnapshot(samples, setup, syncs.why_policy_is_unknown, requests_per_record=requests)
 
 
-async def _fetch_info_with_timeout(router: Router, server: Server) -> _MasterInfoAndConfig:
+async def _fetch_info_with_timeout(router: Router, server: ServerConnections) -> _MasterInfoAndConfig:
     """Read one master's info and settings. With several masters, a timeout keeps a hung one from blocking the rest."""
     try:
         async with asyncio.timeout(_MASTER_TIMEOUT_S if len(router.masters()) > 1 else None):
@@ -126,7 +126,7 @@ async def _fetch_info_with_timeout(router: Router, server: Server) -> _MasterInf
         return _MasterInfoAndConfig({}, {})
 
 
-async def _fetch_info_and_config(router: Router, server: Server) -> _MasterInfoAndConfig:
+async def _fetch_info_and_config(router: Router, server: ServerConnections) -> _MasterInfoAndConfig:
     info, settings = await fetch_info(router, server, "all"), {}
     if not info:
         return _MasterInfoAndConfig({}, {})
@@ -161,14 +161,16 @@ def _fsync_policy(info: Mapping[str, str], settings: Mapping[str, str]) -> _Fsyn
         return _FsyncPolicy(waits_for_sync=False, settings={"appendonly": "no"})
     if "aof_enabled" not in info or "appendfsync" not in settings:
         return _FsyncPolicy(
-            waits_for_sync=None, settings={}, unknown_reason="whether Redis syncs its writes (it rejects CONFIG GET)"
+            waits_for_sync=None,
+            settings={},
+            why_policy_is_unknown="whether Redis syncs its writes (it rejects CONFIG GET)",
         )
     if settings["appendfsync"] == "always" and settings.get(_NO_FSYNC_ON_REWRITE) == "yes":
         missing_reason = "which writes Redis syncs (none while it saves, or rewrites its log)"
         return _FsyncPolicy(
             waits_for_sync=None,
             settings=select_settings(["appendfsync", _NO_FSYNC_ON_REWRITE], settings),
-            unknown_reason=missing_reason,
+            why_policy_is_unknown=missing_reason,
         )
     return _FsyncPolicy(
         waits_for_sync=settings["appendfsync"] == "always", settings=select_settings(["appendfsync"], settings)
@@ -179,7 +181,9 @@ def _merge_fsync_policies(masters: Sequence[_FsyncPolicy]) -> _FsyncPolicy:
     settings = _merge_settings(master.settings for master in masters)
     if len({master.waits_for_sync for master in masters} - {None}) > 1:
         return _FsyncPolicy(
-            waits_for_sync=None, settings=settings, unknown_reason="which writes Redis syncs (its masters differ)"
+            waits_for_sync=None,
+            settings=settings,
+            why_policy_is_unknown="which writes Redis syncs (its masters differ)",
         )
     if unknown := [master for master in masters if master.waits_for_sync is None]:
         return unknown[0]._replace(settings=settings)

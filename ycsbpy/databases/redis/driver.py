@@ -94,7 +94,7 @@ class RedisDriver(Driver):
             raise ClusterError(f"{error} (it is a replica of {master})") from error
 
     async def expect_clients(self, count: int) -> None:
-        await self._router.expect_clients(count)
+        await self._router.open_connections_for_clients(count)
 
     async def close(self) -> None:
         if self._sessions is not None:
@@ -136,7 +136,7 @@ class RedisDriver(Driver):
         reply = await self._router.send(LOST_READ_OUTCOME, key, self._layout.encode_read_command(key, fields))
         if type(reply) is Result:
             return reply
-        return self._layout.parse_read_reply(reply, fields) or await self._empty_row_or_missing(key)
+        return self._layout.parse_read_reply(reply, fields) or await self._check_key_exists(key)
 
     async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
         return _SCAN_UNSUPPORTED_RESULT
@@ -147,7 +147,7 @@ class RedisDriver(Driver):
     async def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
         key = record_key(table, key)
         if not values:
-            return (await self._empty_row_or_missing(key))._replace(row=None)
+            return (await self._check_key_exists(key))._replace(row=None)
         return (await self._layout.update([(key, values)]))[0]
 
     async def delete(self, table: str, key: bytes) -> Result:
@@ -162,7 +162,7 @@ class RedisDriver(Driver):
         results = []
         for key, row, reply in zip(keys, rows, await self._router.send_all(LOST_READ_OUTCOME, commands), strict=True):
             result = reply if type(reply) is Result else self._layout.parse_read_reply(reply, row.fields)
-            results.append(result or await self._empty_row_or_missing(key))
+            results.append(result or await self._check_key_exists(key))
         return results
 
     async def batch_insert(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
@@ -177,7 +177,7 @@ class RedisDriver(Driver):
         commands = [(key, encode_command((b"DEL", key))) for key, _ in _to_record_writes(table, rows)]
         return [_parse_delete_reply(reply) for reply in await self._router.send_all(LOST_WRITE_OUTCOME, commands)]
 
-    async def _empty_row_or_missing(self, key: bytes) -> Result:
+    async def _check_key_exists(self, key: bytes) -> Result:
         """Return an empty row if the key exists, otherwise ``NOT_FOUND_RESULT``. Used when a read finds none of its
         fields."""
         reply = await self._router.send(LOST_READ_OUTCOME, key, encode_command((b"EXISTS", key)))
@@ -198,14 +198,14 @@ class RedisDriver(Driver):
     async def _check_server(self, intent: JobIntent) -> None:
         await check_job_allowed(self._catalog_router, intent, self._info)
 
-    def _watcher(self) -> RedisWatcher:
+    def _create_server_stats_watcher(self) -> RedisWatcher:
         has_hashes = isinstance(self._layout, HashLayout)
         has_info = self._server_version != "unknown"
         return RedisWatcher(
             self._catalog_router, has_info=has_info, has_hashes=has_hashes, is_scenario=self._runs_scenario
         )
 
-    def _engine_adapter(self) -> RedisAdapter:
+    def _create_engine_adapter(self) -> RedisAdapter:
         return RedisAdapter(self._config, self._settings, self._router)
 
     _ycsbpy_capabilities = Capabilities(
@@ -213,14 +213,14 @@ class RedisDriver(Driver):
         batches=True,
         data_limits=DataLimits(scans=False),
         address=_address,
-        set_wait_notifier=lambda driver, notify: driver.catalog().report_waits_to(notify),
+        set_wait_notifier=lambda driver, notify: driver.catalog().set_scan_progress_callback(notify),
         check_job=_check_job,
         check_server=_check_server,
         scenario_apis=frozenset({"command"}),
         check_command=lambda _, arguments: check_command_or_pipeline(arguments),
         scenario_tables=lambda driver: RedisPrefixTables(driver.catalog()),
-        create_server_watcher=_watcher,
-        create_engine_adapter=_engine_adapter,
+        create_server_watcher=_create_server_stats_watcher,
+        create_engine_adapter=_create_engine_adapter,
     )
 
 

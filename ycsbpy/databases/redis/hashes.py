@@ -30,21 +30,21 @@ if TYPE_CHECKING:
 
 __all__ = ["HashLayout", "parse_hash_reply"]
 
-_EXISTENCE_CHECKS_AFTER_MISS = 1000
+_UPDATES_WITH_EXISTENCE_CHECK = 1000
 """The number of updates that take a slower, safer path after an update has hit a missing key.
 
 The safer path checks that the key exists before sending ``HSET``. Otherwise, ``HSET`` would create a partial record,
 which readers could see until the driver deletes it.
 """
-_STRAY_RECORD_CLEANUP_WAIT_S = 0.2
+_HSET_ROLLBACK_TIMEOUT_S = 0.2
 """How long to wait before concluding that an incomplete record really exists.
 
 The record may be temporary. When another client updates a missing key, its ``HSET`` creates the key, and that client
 then deletes the key again.
 """
-_MAX_HSET_UNDO_ATTEMPTS = 3
-_MAX_TRACKED_STRAY_RECORDS = 10_000
-_POLL_INTERVAL_S = 0.002
+_MAX_HSET_ROLLBACK_ATTEMPTS = 3
+_MAX_TRACKED_HSET_ROLLBACKS = 10_000
+_KEY_EXISTENCE_POLL_INTERVAL_S = 0.002
 _NO_FIELDS_RESULT = Result(Outcome.FAILED, error="no_fields", detail="a hash cannot be empty")
 
 
@@ -143,11 +143,11 @@ class HashLayout(RecordLayout):
         Return the result of each update that failed or found no record, by key.
         """
         unsuccessful: dict[bytes, Result] = {}
-        for _ in range(_MAX_HSET_UNDO_ATTEMPTS):
-            self._existence_checks_left = _EXISTENCE_CHECKS_AFTER_MISS
-            if len(self._undo_deadlines) > _MAX_TRACKED_STRAY_RECORDS:
+        for _ in range(_MAX_HSET_ROLLBACK_ATTEMPTS):
+            self._existence_checks_left = _UPDATES_WITH_EXISTENCE_CHECK
+            if len(self._undo_deadlines) > _MAX_TRACKED_HSET_ROLLBACKS:
                 self._undo_deadlines.clear()
-            self._undo_deadlines |= dict.fromkeys(added, monotonic() + _STRAY_RECORD_CLEANUP_WAIT_S)
+            self._undo_deadlines |= dict.fromkeys(added, monotonic() + _HSET_ROLLBACK_TIMEOUT_S)
             commands = [(key, encode_command((b"HDEL", key, *values))) for key, values in added.items()]
             for key, reply in zip(added, await self._write(commands), strict=True):
                 if type(reply) is Result:
@@ -173,7 +173,7 @@ class HashLayout(RecordLayout):
         Polling is turned off once the table proves to have permanently incomplete records.
         """
         unsuccessful: dict[bytes, Result] = {}
-        deadline = monotonic() + _STRAY_RECORD_CLEANUP_WAIT_S
+        deadline = monotonic() + _HSET_ROLLBACK_TIMEOUT_S
         while True:
             lengths = await self._router.send_all(
                 LOST_READ_OUTCOME, [(key, encode_command((b"HLEN", key))) for key in keys]
@@ -184,7 +184,7 @@ class HashLayout(RecordLayout):
                     unsuccessful[key] = length
                 elif not length:
                     unsuccessful[key] = NOT_FOUND_RESULT
-                    self._existence_checks_left = _EXISTENCE_CHECKS_AFTER_MISS
+                    self._existence_checks_left = _UPDATES_WITH_EXISTENCE_CHECK
                 elif length < len(self._field_names) and now > deadline:
                     self._has_partial_records = True
                 elif length < len(self._field_names) or now < self._undo_deadlines.get(key, 0):
@@ -192,7 +192,7 @@ class HashLayout(RecordLayout):
             if not uncertain or self._has_partial_records:
                 return unsuccessful
             keys = uncertain
-            await asyncio.sleep(_POLL_INTERVAL_S)
+            await asyncio.sleep(_KEY_EXISTENCE_POLL_INTERVAL_S)
 
 
 def _encode_hset(write: RecordWrite) -> tuple[bytes, bytes]:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from hiredis import ReplyError
 
 from ycsbpy.databases.common.records import is_json_safe_name, json_unsupported_reason
-from ycsbpy.databases.common.server_adapter import ServerAdapter
+from ycsbpy.databases.common.server_adapter import NativeProtocolAdapter
 from ycsbpy.databases.redis.connection import RedisConnector, check_login_reply
 from ycsbpy.databases.redis.layouts import record_key
 from ycsbpy.databases.redis.router import classify_error, parse_node_address
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.databases.common.server_adapter import CodecArgs
-    from ycsbpy.databases.common.wire import Wire
+    from ycsbpy.databases.common.wire import LoginSocket
     from ycsbpy.databases.redis.properties import Address, RedisSettings
     from ycsbpy.databases.redis.router import Router
     from ycsbpy.drivers.engine_adapter import EngineRequirements
@@ -35,13 +35,13 @@ __all__ = ["RedisAdapter", "log_in"]
 _MAX_LINE_BYTES = 4096
 
 
-class RedisAdapter(ServerAdapter):
+class RedisAdapter(NativeProtocolAdapter):
     codec = "redis"
 
     def __init__(self, config: Config, settings: RedisSettings, router: Router) -> None:
         self.product_name = "redis"
         self.server_label = router.masters()[0].connector.server_label
-        self.reconnects = router.renewals
+        self.reconnect_tracker = router.renewals
         self.call_timeout_s, self.connect_timeout_s = settings.call_timeout_s, settings.connect_timeout_s
         self._config, self._settings, self._router = config, settings, router
         self._is_hash = config.text("redis.datatype") == "hash"
@@ -90,14 +90,14 @@ class RedisAdapter(ServerAdapter):
         with self._lock:
             return dict.fromkeys(self._active_pools, size)
 
-    async def prepare(self) -> None:
+    async def prepare_to_connect(self) -> None:
         self._loop, self._context = asyncio.get_running_loop(), copy_context()
 
-    async def log_in(self, wire: Wire, pool: int, number: int) -> CodecArgs:
-        connector = RedisConnector(self._settings, self._addresses[pool], self.reconnects)
+    async def log_in(self, login_socket: LoginSocket, pool: int, connection_index: int) -> CodecArgs:
+        connector = RedisConnector(self._settings, self._addresses[pool], self.reconnect_tracker)
         if pool not in self._active_pools:
             raise ClusterError(f"{connector.server_label} is no longer a master")
-        await log_in(wire, connector)
+        await log_in(login_socket, connector)
         return [pool]
 
     def classify_error(self, code: str, message: str) -> Result | None:
@@ -150,26 +150,26 @@ class RedisAdapter(ServerAdapter):
         return self._addresses.index(address)
 
 
-async def log_in(wire: Wire, connector: RedisConnector) -> None:
+async def log_in(login_socket: LoginSocket, connector: RedisConnector) -> None:
     """Open a native engine connection to the connector's server, and log in. Raises ``ClusterError``."""
     host, port = connector.node
     try:
-        await wire.connect((host, port) if port else host)
+        await login_socket.connect((host, port) if port else host)
         if connector.tls is not None:
-            await wire.start_tls(connector.tls, host)
+            await login_socket.start_tls(connector.tls, host)
         for command in connector.login_commands():
-            await wire.send(command)
-            check_login_reply(command, await _read_status_reply(wire))
+            await login_socket.send(command)
+            check_login_reply(command, await _read_status_reply(login_socket))
     except (OSError, ReplyError) as error:
         raise ClusterError(
             f"cannot connect to {connector.server_label}: {connector.explain_connect_error(error)}"
         ) from None
 
 
-async def _read_status_reply(wire: Wire) -> bytes | ReplyError:
+async def _read_status_reply(login_socket: LoginSocket) -> bytes | ReplyError:
     line = b""
     while not line.endswith(b"\r\n"):
-        line += await wire.receive(1)
+        line += await login_socket.receive(1)
         if line[:1] not in b"+-" or len(line) > _MAX_LINE_BYTES:
             raise ConnectionError("it does not speak the protocol of Redis")
     if line.startswith(b"-"):

@@ -38,7 +38,7 @@ async def fetch_info_ignoring_login_errors(connector: RedisConnector) -> dict[st
         async with asyncio.timeout(connector.connect_timeout_s):
             connection = await connector.connect_without_login()
             try:
-                replies = await connection.request_all([*connector.login_commands(), encode_command(("INFO",))])
+                replies = await connection.send_pipeline([*connector.login_commands(), encode_command(("INFO",))])
             finally:
                 connection.abort()
     except OSError:

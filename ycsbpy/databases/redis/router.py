@@ -24,9 +24,17 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.reconnects import ReconnectTracker
     from ycsbpy.databases.redis.properties import Address, RedisSettings
 
-__all__ = ["REPLICA_ERRORS", "KeyedCommand", "Router", "Server", "classify_error", "parse_node_address", "slot_of"]
+__all__ = [
+    "REPLICA_ERRORS",
+    "KeyedCommand",
+    "Router",
+    "ServerConnections",
+    "classify_error",
+    "parse_node_address",
+    "slot_of",
+]
 
-Server = ConnectionSource[Connection]
+ServerConnections = ConnectionSource[Connection]
 
 KeyedCommand = tuple[bytes, bytes]
 """A routing key and a RESP-encoded command."""
@@ -79,7 +87,7 @@ def classify_error(error: Exception) -> Result | None:
 
 
 class Redirect(NamedTuple):
-    server: Server
+    server: ServerConnections
     needs_asking: bool
     """Whether ``ASKING`` must precede the command, because the slot is still migrating."""
 
@@ -95,7 +103,7 @@ class Router:
         self._settings = settings
         self._calls = CallRunner(settings.call_timeout_s, classify_error)
         self._clients = _MIN_POOL_SIZE
-        self._servers: dict[Address, Server] = {}
+        self._servers: dict[Address, ServerConnections] = {}
         seeds = [self._get_or_add_server(address) for address in settings.addresses]
         self._slot_owners = [seeds[0]] * _SLOT_COUNT
         self._slot_refresh_task: asyncio.Task[None] | None = None
@@ -107,7 +115,7 @@ class Router:
         for master in self.masters():
             await master.open()
 
-    async def expect_clients(self, count: int) -> None:
+    async def open_connections_for_clients(self, count: int) -> None:
         self._clients = max(self._clients, count)
         for server in self._servers.values():
             if isinstance(server, Pool) and self._settings.pool_size is None:
@@ -137,7 +145,7 @@ class Router:
     def is_cluster(self) -> bool:
         return self._settings.is_cluster
 
-    def masters(self) -> list[Server]:
+    def masters(self) -> list[ServerConnections]:
         return list(dict.fromkeys(self._slot_owners))
 
     def slot_ranges(self) -> Iterator[tuple[int, int, Address]]:
@@ -147,7 +155,7 @@ class Router:
             first, end = end, end + len(list(slots))
             yield first, end, _address_of(master)
 
-    async def execute(self, server: Server, *args: bytes | str | int) -> Any:
+    async def execute(self, server: ServerConnections, *args: bytes | str | int) -> Any:
         """Send a keyless command to one server and return the reply. Raises ``ClusterError``."""
         return await self._calls.run_admin_call(server, Connection.execute, *args)
 
@@ -163,13 +171,13 @@ class Router:
         if len(commands) == 1:
             return [await self.send(if_lost, *commands[0])]
         replies: list[Any] = [None] * len(commands)
-        indexes: dict[Server, list[int]] = {}
+        indexes: dict[ServerConnections, list[int]] = {}
         for index, (key, _) in enumerate(commands):
             indexes.setdefault(self.master_for_key(key), []).append(index)
 
-        async def send_to(server: Server) -> None:
+        async def send_to(server: ServerConnections) -> None:
             pipeline = [commands[index][1] for index in indexes[server]]
-            response = await self._calls.run(server, if_lost, Connection.request_all, pipeline)
+            response = await self._calls.run(server, if_lost, Connection.send_pipeline, pipeline)
             for number, index in enumerate(indexes[server]):
                 replies[index] = response if isinstance(response, Result) else response[number]
                 if type(replies[index]) in _FAILED_REPLY_TYPES:
@@ -181,10 +189,10 @@ class Router:
             await asyncio.gather(*map(send_to, indexes))
         return replies
 
-    def master_for_key(self, key: bytes) -> Server:
+    def master_for_key(self, key: bytes) -> ServerConnections:
         return self._slot_owners[slot_of(key) if self._settings.is_cluster else 0]
 
-    def resolve_redirect(self, server: Server, reply: object) -> Redirect | None:
+    def resolve_redirect(self, server: ServerConnections, reply: object) -> Redirect | None:
         """Parse a ``MOVED`` or ``ASK`` reply, or return ``None`` for other replies. ``MOVED`` also updates the slot
         map."""
         if not isinstance(reply, ReplyError) or not (redirect := _REDIRECT_PATTERN.fullmatch(str(reply))):
@@ -204,7 +212,7 @@ class Router:
         if self._settings.is_cluster:
             self.schedule_slot_refresh()
 
-    def _get_or_add_server(self, address: Address) -> Server:
+    def _get_or_add_server(self, address: Address) -> ServerConnections:
         if address not in self._servers:
             connector, size = RedisConnector(self._settings, address, self.renewals), self._settings.pool_size
             self._servers[address] = (
@@ -212,12 +220,14 @@ class Router:
             )
         return self._servers[address]
 
-    def _resolve_node(self, server: Server, host: str, port: int) -> Server:
+    def _resolve_node(self, server: ServerConnections, host: str, port: int) -> ServerConnections:
         """Return the node at an address that ``server`` reported. An empty host means the host of ``server``."""
         default_host, _ = _address_of(server)
         return self._get_or_add_server((host or default_host, port))
 
-    async def _follow_redirects(self, if_lost: Outcome, command: KeyedCommand, server: Server, reply: Any) -> Any:
+    async def _follow_redirects(
+        self, if_lost: Outcome, command: KeyedCommand, server: ServerConnections, reply: Any
+    ) -> Any:
         """Resend a command until it is no longer redirected. This is safe: a redirecting node has not executed it."""
         _, data = command
         for _ in range(self._settings.max_redirects if self._settings.is_cluster else 0):
@@ -225,7 +235,7 @@ class Router:
                 break
             server = redirect.server
             pipeline = [_ASKING_COMMAND, data] if redirect.needs_asking else [data]
-            response = await self._calls.run(server, if_lost, Connection.request_all, pipeline)
+            response = await self._calls.run(server, if_lost, Connection.send_pipeline, pipeline)
             reply = response if isinstance(response, Result) else response[-1]
         if isinstance(reply, ReplyError) and (failure := classify_error(reply)):
             if self.renewals.is_failover_error(failure):
@@ -274,12 +284,12 @@ class Router:
         raise errors[0]
 
 
-def _address_of(server: Server) -> Address:
+def _address_of(server: ServerConnections) -> Address:
     assert isinstance(server.connector, RedisConnector)
     return server.connector.node
 
 
-def _is_unconnected(server: Server) -> bool:
+def _is_unconnected(server: ServerConnections) -> bool:
     connection = server.take_idle()
     if connection is not None:
         server.give_back(connection)

@@ -19,7 +19,7 @@ from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.databases.redis.router import Server
+    from ycsbpy.databases.redis.router import ServerConnections
 
 __all__ = [
     "ATOMICITY_ADVICE",
@@ -80,7 +80,7 @@ class CommandInfo:
     is_blocking: bool = False
     key_index: int = 0
     """The argument index of the first key. 0 if there is no key, or if the key follows ``keyword_before_key``."""
-    key_count_index: int = 0
+    numkeys_arg_index: int = 0
     """The argument index of ``numkeys``, as in ``EVAL``. 0 if there is no such argument."""
     keyword_before_key: bytes = b""
 
@@ -89,7 +89,7 @@ class CommandInfo:
         return self.name in _SCRIPT_COMMANDS
 
     @property
-    def is_cacheable_by_name(self) -> bool:
+    def is_identified_by_first_word(self) -> bool:
         """Whether the first word alone identifies the command, so that this ``CommandInfo`` can be cached under that
         word.
 
@@ -113,7 +113,7 @@ class CommandInfo:
             index = capitals.index(self.keyword_before_key) + 1 if self.keyword_before_key in capitals else 0
         if not 0 < index < len(args):
             return None
-        if self.key_count_index and encode_argument(args[self.key_count_index]) == b"0":
+        if self.numkeys_arg_index and encode_argument(args[self.numkeys_arg_index]) == b"0":
             return None
         return encode_argument(args[index])
 
@@ -128,11 +128,11 @@ class CommandTable:
         self._with_subcommands = set(_COMMANDS_WITH_SUBCOMMANDS)
 
     @property
-    def is_from_server(self) -> bool:
+    def was_fetched_from_server(self) -> bool:
         """Whether the server has listed its commands. Proxies do not."""
         return bool(self._infos)
 
-    async def load_from_server(self, masters: Sequence[Server]) -> None:
+    async def load_from_server(self, masters: Sequence[ServerConnections]) -> None:
         """Load the table from the first master that responds to ``COMMAND``."""
         for master in masters:
             if not self._infos:
@@ -166,7 +166,7 @@ class CommandTable:
             if info.name in _KEYLESS_READ_COMMANDS:
                 info = replace(info, only_reads=True)
             if info.is_script:
-                info = replace(info, key_index=3, key_count_index=2)
+                info = replace(info, key_index=3, numkeys_arg_index=2)
             elif key_specifications and not key_index:
                 info = _with_key_position_from_spec(info, _flat_pairs_to_dict(key_specifications[0]))
             self._infos[info.name] = info
@@ -204,7 +204,7 @@ def check_multi_exec_pairs(names: Sequence[str]) -> None:
         )
 
 
-async def _fetch_commands(server: Server) -> Sequence[Any]:
+async def _fetch_commands(server: ServerConnections) -> Sequence[Any]:
     """Fetch the reply to ``COMMAND``, or an empty list on failure. Uses a temporary connection, because twemproxy
     disconnects on this command."""
     with suppress(ClusterError, OSError, ReplyError):
@@ -242,7 +242,7 @@ def _guess_command_info(name: str) -> CommandInfo:
     """Guess the properties of a command that ``COMMAND`` did not list. Guessing the key's position wrongly only costs a
     cluster redirect."""
     if name in _SCRIPT_COMMANDS:
-        return CommandInfo(name, only_reads=name.endswith("_RO"), key_index=3, key_count_index=2)
+        return CommandInfo(name, only_reads=name.endswith("_RO"), key_index=3, numkeys_arg_index=2)
     if name in _KEYLESS_READ_COMMANDS:
         return CommandInfo(name, only_reads=True)
     return CommandInfo(name, only_reads=name in _COMMON_READ_COMMANDS, key_index=1)
@@ -255,7 +255,7 @@ def _with_key_position_from_spec(info: CommandInfo, specification: dict[bytes, A
         return replace(info, keyword_before_key=search[b"keyword"].upper())
     if b"index" in search and b"keynumidx" in keys:
         first = search[b"index"]
-        return replace(info, key_index=first + keys[b"firstkey"], key_count_index=first + keys[b"keynumidx"])
+        return replace(info, key_index=first + keys[b"firstkey"], numkeys_arg_index=first + keys[b"keynumidx"])
     return info
 
 

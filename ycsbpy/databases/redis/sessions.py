@@ -46,7 +46,7 @@ if TYPE_CHECKING:
 
     from ycsbpy._native.channels import RedisChannel, RedisRequest, StatementCounter
     from ycsbpy.databases.redis.properties import RedisSettings
-    from ycsbpy.databases.redis.router import Router, Server
+    from ycsbpy.databases.redis.router import Router, ServerConnections
     from ycsbpy.databases.redis.scenario_commands import CommandArgs, CommandInfo
 
 __all__ = ["NO_TRANSACTIONS_MESSAGE", "RedisSessions"]
@@ -90,7 +90,7 @@ class _CommandType:
 class _SubPipeline:
     """The commands of a pipeline that are sent to one server as a unit."""
 
-    server: Server
+    server: ServerConnections
     commands: Sequence[_CommandType]
     encoded_commands: bytes
     routing_key: bytes = b""
@@ -174,7 +174,7 @@ class RedisSessions(SessionFactory):
         elif (
             len(self.command_cache) < _MAX_CACHED_COMMANDS
             and command.stats.count >= MAX_CALL_SITE_SAMPLES  # other source lines may send it too
-            and info.is_cacheable_by_name
+            and info.is_identified_by_first_word
             and not (self.is_cluster and info.name in _BROADCAST_COMMANDS)
         ):
             self.command_cache[args[0]] = command
@@ -286,7 +286,9 @@ class RedisSession(Session):
             return sum(replies)
         return [key for keys in replies for key in keys] if name == "KEYS" else replies[0]
 
-    async def _scan_cluster(self, command: _CommandType, args: CommandArgs, masters: Sequence[Server]) -> Any:
+    async def _scan_cluster(
+        self, command: _CommandType, args: CommandArgs, masters: Sequence[ServerConnections]
+    ) -> Any:
         """Run one step of a cluster-wide ``SCAN``. The user's cursor encodes a master's index and that master's
         cursor."""
         if len(args) < 2 or not encode_argument(args[1]).isdigit():
@@ -329,7 +331,7 @@ class RedisSession(Session):
             else:
                 if exchange.has_errors:
                     response = await self._follow_redirects(part, response)
-                    if _is_tryagain(response) and _is_last_of_its_slot(part, parts):
+                    if _is_tryagain(response) and _is_last_request_to_hash_slot(part, parts):
                         response = await self._retry_after_tryagain(part, response, began_ns)
                     failures += self._record_failed_commands(part, response)
                 part.commands[0].stats.bytes_read += exchange.bytes_read
@@ -403,7 +405,9 @@ class RedisSession(Session):
         for command, result in zip(part.commands, results, strict=True):
             if (error := _first_error(result)) is None:
                 continue
-            failure = to_statement_error(command.info, error, is_from_redis=sessions.command_table.is_from_server)
+            failure = to_statement_error(
+                command.info, error, is_from_redis=sessions.command_table.was_fetched_from_server
+            )
             failures.append(failure)
             command.stats.failed += 1
             if failure.result.outcome is Outcome.FAILED and error is result:  # a nested error means a partial success
@@ -440,7 +444,7 @@ def _is_tryagain(replies: Sequence[Any]) -> bool:
     return _was_rejected(replies) and str(_first_error(replies)) == _TRYAGAIN_ERROR
 
 
-def _is_last_of_its_slot(part: _SubPipeline, parts: Sequence[_SubPipeline]) -> bool:
+def _is_last_request_to_hash_slot(part: _SubPipeline, parts: Sequence[_SubPipeline]) -> bool:
     """Return whether the sub-pipeline ``part`` is the last one in ``parts`` that uses its hash slot.
 
     Only the last one may be retried. Retrying an earlier one could reorder the commands on a key.

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 __all__ = ["RedisWatcher"]
 
-_SLOWER_UPDATES_PROBLEM = make_problem(
+_EXISTENCE_CHECK_COST_WARNING = make_problem(
     ProblemKind.SLOWER_UPDATES,
     "after a miss, updates first ask whether their record exists; -p blindupdates=true writes without asking",
 )
@@ -32,10 +32,10 @@ class RedisWatcher(ServerWatcher):
         super().__init__(read, lambda: router.execute(router.masters()[0], "PING"))
         self._has_hashes = has_hashes and not is_scenario
 
-    async def end(self, summary: Summary) -> Summary:
+    async def add_stats_to_summary(self, summary: Summary) -> Summary:
         if self._has_hashes and _has_updates_of_missing_records(summary):
-            summary = replace(summary, problems=worst_first([*summary.problems, _SLOWER_UPDATES_PROBLEM]))
-        return await super().end(summary)
+            summary = replace(summary, problems=worst_first([*summary.problems, _EXISTENCE_CHECK_COST_WARNING]))
+        return await super().add_stats_to_summary(summary)
 
 
 def _has_updates_of_missing_records(summary: Summary) -> bool:

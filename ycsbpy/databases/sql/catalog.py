@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.dialect import NO_PRIVILEGE_ERROR, NO_TABLE_ERROR
-from ycsbpy.databases.sql.layout import KeyIndexInfo, TableFeatures, TableLayout, TableName
+from ycsbpy.databases.sql.layout import KeyIndexInfo, TableDdlOptions, TableLayout, TableName
 from ycsbpy.databases.sql.optional_queries import BestEffortQueryRunner
 from ycsbpy.databases.sql.settings import KEY_COLUMN, MAX_KEY_LENGTH, MAX_NAME_BYTES, NOTES, schema_and_table
 from ycsbpy.drivers.catalog import UNMEASURED_S, Catalog
@@ -32,8 +32,8 @@ T = TypeVar("T")
 
 _CONCURRENT_CREATE_ERRORS = ("unique_violation", "duplicate_table", "duplicate_object")
 """The errors from PostgreSQL's CREATE TABLE IF NOT EXISTS when two commands create the table concurrently."""
-_UNKNOWN_TABLE_FEATURES = TableFeatures(
-    admin_attributes=("any partitions, indexes or options (they could not be read)",)
+_UNKNOWN_TABLE_DDL_OPTIONS = TableDdlOptions(
+    grants_owner_and_comments=("any partitions, indexes or options (they could not be read)",)
 )
 
 
@@ -126,7 +126,7 @@ class SqlCatalog(Catalog):
         await self.choose_insert_or_upsert(table)
 
     async def analyze(self, table: str) -> None:
-        await self._run_command_on_table(self._dialect.analyze_command, table)
+        await self._run_command_on_table(self._dialect.analyze_table_sql, table)
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
         layout = await self.refresh_layout(table)
@@ -143,8 +143,10 @@ class SqlCatalog(Catalog):
     async def _truncate_or_drop_before_load(self, table: str, selection: Selection, why_replaced: str) -> list[str]:
         """Truncate the table before a load, or drop it if ``why_replaced`` gives a reason. Return messages about the
         indexes, partitions and other options that are kept or lost."""
-        layout, lost_with_rows = self._statements.layout(table), self._dialect.lost_on_truncate
-        parts = printable(", ".join((*layout.custom_features, *layout.features.admin_attributes)), 400)
+        layout, lost_with_rows = self._statements.layout(table), self._dialect.truncate_side_effect_text
+        parts = printable(
+            ", ".join((*layout.non_default_ddl_options, *layout.ddl_options.grants_owner_and_comments)), 400
+        )
         remarks = []
         if why_replaced:
             await self._run_command_on_table("DROP TABLE IF EXISTS", table)
@@ -177,11 +179,11 @@ class SqlCatalog(Catalog):
         """
         layout = self._statements.layout(table)
         reason = self._why_table_is_unusable(layout, writes=True) or self.why_inserts_would_fail(layout, max_key_bytes)
-        why_replaced = f"it {reason}" if reason else layout.features.recreate_reason
+        why_replaced = f"it {reason}" if reason else layout.ddl_options.why_table_must_be_recreated
         if not (
             why_replaced
-            or layout.custom_features
-            or layout.features.admin_attributes
+            or layout.non_default_ddl_options
+            or layout.ddl_options.grants_owner_and_comments
             or self._has_default_columns(layout)
         ):
             why_replaced = "it has other columns"
@@ -241,7 +243,7 @@ class SqlCatalog(Catalog):
         ``NotSupportedError`` if that second privilege is missing.
         """
         width = partial(
-            self._dialect.check_wide_table_privilege, count=len(self._statements.fields), length=self._value_length
+            self._dialect.check_may_create_many_columns, count=len(self._statements.fields), length=self._value_length
         )
         await self.optional_queries.try_query("the width of a row", width)
         query = partial(self._dialect.may_create_table, table=await self._resolve_name_cached(table))
@@ -257,7 +259,7 @@ class SqlCatalog(Catalog):
             return ""
         if KEY_COLUMN.lower() not in layout.columns:
             return f"has no column {KEY_COLUMN}, so it is not a benchmark table"
-        if writes and layout.features.storage_engine == "BLACKHOLE":
+        if writes and layout.ddl_options.storage_engine == "BLACKHOLE":
             return "has the engine BLACKHOLE, which stores nothing"
         return self._why_columns_are_unusable(layout, writes=writes)
 
@@ -314,10 +316,12 @@ class SqlCatalog(Catalog):
         key = await try_query("the table's key", partial(dialect.fetch_key_index, table=name))
         if isinstance(key, Result):
             key = KeyIndexInfo()
-        design = await try_query("the table's layout", partial(dialect.fetch_table_features, table=name))
+        design = await try_query("the table's layout", partial(dialect.fetch_table_ddl_options, table=name))
         if isinstance(design, Result):
-            design = _UNKNOWN_TABLE_FEATURES
-        return TableLayout(name, exists=True, columns=columns, key_index=key, can_upsert=key.is_unique, features=design)
+            design = _UNKNOWN_TABLE_DDL_OPTIONS
+        return TableLayout(
+            name, exists=True, columns=columns, key_index=key, can_upsert=key.is_unique, ddl_options=design
+        )
 
     async def _table_exists(self, name: TableName, failure: Result) -> bool:
         """Return whether a table exists, after the query for its columns has failed with ``failure``."""

@@ -14,7 +14,7 @@ from ycsbpy._native.channels import SqlChannel
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.databases.common.cancellations import duplicate_socket
 from ycsbpy.databases.common.connections import Connector
-from ycsbpy.databases.common.wire import Wire
+from ycsbpy.databases.common.wire import LoginSocket
 from ycsbpy.databases.sql.statements.parsing import StatementEffect, calls_procedure
 from ycsbpy.databases.sql.statements.values import LIST_PARAMETER_HINT
 from ycsbpy.drivers.access import WRITE_CONFLICT
@@ -26,7 +26,7 @@ from ycsbpy.ops import Outcome
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from ycsbpy.databases.common.server_adapter import ServerAdapter
+    from ycsbpy.databases.common.server_adapter import NativeProtocolAdapter
     from ycsbpy.databases.sql.dialect import Dialect
 
 __all__ = ["SqlChannelConnector"]
@@ -34,7 +34,7 @@ __all__ = ["SqlChannelConnector"]
 _MAX_PREPARED_STATEMENTS = 2000
 """The maximum number of prepared statements per connection. One SQL text can need several, for different parameter
 types and list lengths."""
-_PREPARED_LIMIT_FRACTION = 0.9
+_FRACTION_OF_MAX_PREPARED_STMTS = 0.9
 """The fraction of the server-wide prepared statement limit that all clients together may use."""
 
 _CONFLICT_NAME_BY_CODE = {
@@ -45,9 +45,9 @@ _CONFLICT_NAME_BY_CODE = {
 }
 """Maps the codes of transaction conflicts to ycsbpy's error names. The keys are PostgreSQL SQLSTATEs, and MySQL,
 MariaDB or TiDB error numbers."""
-_SCRIPT_ERROR_SQLSTATES = ("0A", "21", "22", "23", "2B", "3F", "42", "44", "45", "P0")
+_INVALID_STATEMENT_SQLSTATES = ("0A", "21", "22", "23", "2B", "3F", "42", "44", "45", "P0")
 """The SQLSTATE classes for invalid statements and constraint violations. Such a statement has changed nothing."""
-_MYSQL_SCRIPT_ERROR_CODES = ("1210/", "1295/", "1364/", "1366/")
+_MYSQL_INVALID_STATEMENT_CODES = ("1210/", "1295/", "1364/", "1366/")
 """The MySQL error numbers that mean an invalid statement, but have the generic SQLSTATE."""
 _UNKNOWN_OUTCOME_SQLSTATE = "40003"
 """The SQLSTATE for a statement that may or may not have committed (``statement_completion_unknown``). It matters even
@@ -68,13 +68,13 @@ class SqlChannelConnector(Connector[SqlChannel]):
     """Whether some pooled connections may have non-default session settings, because the scenario's setup code (such as
     its ``schema`` function) has used them."""
 
-    def __init__(self, dialect: Dialect, adapter: ServerAdapter, clients: int) -> None:
+    def __init__(self, dialect: Dialect, adapter: NativeProtocolAdapter, clients: int) -> None:
         """Create the connector. ``clients`` is the total number of clients over all workers."""
         self._dialect, self._adapter, self._clients = dialect, adapter, clients
-        self.server_label, self.connect_timeout_s, self.reconnects = (
+        self.server_label, self.connect_timeout_s, self.reconnect_tracker = (
             dialect.server_label,
             dialect.connect_timeout_s,
-            dialect.reconnects,
+            dialect.reconnect_tracker,
         )
         self._numbers = itertools.count()
         self._free_numbers: list[int] = []
@@ -82,13 +82,16 @@ class SqlChannelConnector(Connector[SqlChannel]):
         keeps the servers evenly loaded."""
 
     async def connect(self) -> SqlChannel:
-        wire, number = Wire(), heapq.heappop(self._free_numbers) if self._free_numbers else next(self._numbers)
+        login_socket, number = (
+            LoginSocket(),
+            heapq.heappop(self._free_numbers) if self._free_numbers else next(self._numbers),
+        )
         try:
-            login = await self._adapter.log_in_with_timeout(wire, 0, number)
+            login = await self._adapter.log_in_with_timeout(login_socket, 0, number)
             channel = SqlChannel(
-                wire.native,
-                wire.fd,
-                self._adapter.server_label_of(wire),
+                login_socket.native_socket,
+                login_socket.fd,
+                self._adapter.server_label_of(login_socket),
                 codec=self._adapter.codec,
                 login=login,
                 max_prepared=self.statement_cache_size(),
@@ -96,10 +99,10 @@ class SqlChannelConnector(Connector[SqlChannel]):
                 errors=self,
             )
         except BaseException:
-            wire.close()
+            login_socket.close()
             heapq.heappush(self._free_numbers, number)
             raise
-        channel.before_closing = partial(self._on_channel_closing, wire, number)
+        channel.before_closing = partial(self._on_channel_closing, login_socket, number)
         try:
             if self.on_connect is not None:
                 await self.on_connect(channel)
@@ -108,10 +111,10 @@ class SqlChannelConnector(Connector[SqlChannel]):
             raise
         return channel
 
-    def _on_channel_closing(self, wire: Wire, number: int, channel: SqlChannel) -> None:
+    def _on_channel_closing(self, login_socket: LoginSocket, number: int, channel: SqlChannel) -> None:
         heapq.heappush(self._free_numbers, number)
         if channel.is_busy:
-            wire.cancel_call(duplicate_socket(wire.fd))
+            login_socket.cancel_call(duplicate_socket(login_socket.fd))
 
     def statement_cache_size(self) -> int:
         """Return the size of each connection's prepared statement cache; 0 if statements are not prepared."""
@@ -119,7 +122,7 @@ class SqlChannelConnector(Connector[SqlChannel]):
             return 0
         if (limit := self._dialect.max_prepared_statements) is None:
             return _MAX_PREPARED_STATEMENTS
-        return max(1, min(_MAX_PREPARED_STATEMENTS, int(_PREPARED_LIMIT_FRACTION * limit) // self._clients))
+        return max(1, min(_MAX_PREPARED_STATEMENTS, int(_FRACTION_OF_MAX_PREPARED_STMTS * limit) // self._clients))
 
     def warn_if_statement_cache_too_small(self, statements: int) -> None:
         """Warn before a run if each client has more statements than its cache holds."""
@@ -127,7 +130,7 @@ class SqlChannelConnector(Connector[SqlChannel]):
             return
         advice = "use fewer tables"
         if statements <= _MAX_PREPARED_STATEMENTS:
-            needed = math.ceil(statements * self._clients / _PREPARED_LIMIT_FRACTION / 1000) * 1000
+            needed = math.ceil(statements * self._clients / _FRACTION_OF_MAX_PREPARED_STMTS / 1000) * 1000
             advice = f"run SET GLOBAL max_prepared_stmt_count = {needed}"
         prefix = "mysql" if self._dialect.syntax.is_mysql else "pg"
         connection_log().cache_warning = make_problem(
@@ -154,8 +157,8 @@ class SqlChannelConnector(Connector[SqlChannel]):
         """Convert a server error to an exception with ``to_statement_error``, and trigger a reconnect if the error
         indicates a failover."""
         error = self.to_statement_error(code, text, autocommit_effect, is_reversible=is_reversible)
-        if error is not None and self.reconnects.is_failover_error(error.result):
-            self.reconnects.record_failover_error(server, error.result.detail)
+        if error is not None and self.reconnect_tracker.is_failover_error(error.result):
+            self.reconnect_tracker.record_failover_error(server, error.result.detail)
         return error
 
     def to_statement_error(
@@ -172,7 +175,9 @@ class SqlChannelConnector(Connector[SqlChannel]):
             error.is_autocommit_conflict = autocommit_effect in (StatementEffect.READS, StatementEffect.WRITES)
             return error
         is_failed_query = autocommit_effect == StatementEffect.READS and sqlstate != _UNKNOWN_OUTCOME_SQLSTATE
-        is_script_error = sqlstate.startswith(_SCRIPT_ERROR_SQLSTATES) or code.startswith(_MYSQL_SCRIPT_ERROR_CODES)
+        is_script_error = sqlstate.startswith(_INVALID_STATEMENT_SQLSTATES) or code.startswith(
+            _MYSQL_INVALID_STATEMENT_CODES
+        )
         outcome = Outcome.FAILED if is_reversible or is_script_error or is_failed_query else result.outcome
         advice = _ADVICE_TO_CAST if text.startswith(_TYPE_INFERENCE_ERRORS) else ""
         if _LIST_PARAMETER_ERROR_PATTERN.fullmatch(text):
@@ -207,11 +212,11 @@ class SqlChannelConnector(Connector[SqlChannel]):
             advice = f"raise its max_prepared_stmt_count if the clients together need more, or {advice}"
         connection_log().record_statement_evictions(server, count, advice)
 
-    def lost(self, error: str, detail: str, is_reversible: bool, /) -> StatementError:
+    def make_connection_lost_error(self, error: str, detail: str, cannot_have_committed: bool, /) -> StatementError:
         """Build the exception for a statement whose connection was lost or closed."""
-        outcome = Outcome.FAILED if is_reversible else Outcome.UNKNOWN
+        outcome = Outcome.FAILED if cannot_have_committed else Outcome.UNKNOWN
         return StatementError(outcome, error, sanitize_for_output(detail), is_script_error=error == "result_too_large")
 
-    def outside_of_transaction(self) -> StatementError:
+    def make_transaction_ended_error(self) -> StatementError:
         detail = "a statement has ended the transaction early; leave that to ycsbpy, and change no schema in it"
         return StatementError(Outcome.FAILED, "transaction_ended", detail, is_script_error=True)

@@ -24,7 +24,7 @@ from ycsbpy.errors import ClusterError
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ycsbpy.databases.sql.layout import Column, KeyIndexInfo, TableFeatures, TableName
+    from ycsbpy.databases.sql.layout import Column, KeyIndexInfo, TableDdlOptions, TableName
     from ycsbpy.databases.sql.settings import Login
     from ycsbpy.databases.sql.statements.parsing import Syntax
     from ycsbpy.ops import Result
@@ -141,7 +141,7 @@ class Dialect(Connector[SqlConnection]):
     client_library_name: ClassVar[str]
     syntax: ClassVar[Syntax]
     max_parameters: ClassVar[int]
-    analyze_command: ClassVar[str]
+    analyze_table_sql: ClassVar[str]
     """The SQL command that updates a table's statistics, without the table name."""
     metadata_column_type: ClassVar[str]
     """The column type for long metadata texts."""
@@ -149,7 +149,7 @@ class Dialect(Connector[SqlConnection]):
     """A query that returns a row if the schema named by its parameter exists."""
     session_setup_statements: Sequence[str] = ()
     """The statements to run after each login."""
-    lost_on_truncate = ""
+    truncate_side_effect_text = ""
     """A description of what TRUNCATE discards besides rows, for messages."""
     index_hint = ""
     """The index hint that makes a read use the primary key. It follows the table name."""
@@ -157,8 +157,8 @@ class Dialect(Connector[SqlConnection]):
     """Whether a statement is prepared once for a connection. Otherwise its text is sent with each call."""
     max_prepared_statements: int | None = None
     """The server-wide limit on prepared statements, if there is one."""
-    shard = UNSHARDED
-    is_run_command = False
+    worker_shard = UNSHARDED
+    is_used_for_run_phase = False
     has_pooler = False
     is_read_only = False
     """Whether the server is known to refuse all writes."""
@@ -189,7 +189,7 @@ class Dialect(Connector[SqlConnection]):
     def connection_count_for(self, clients: int) -> int:
         """Return the number of connections to open, normally one per client. If one process runs the whole benchmark,
         each server gets at least one connection."""
-        return max(clients, len(self.addresses)) if self.shard.is_unsharded else clients
+        return max(clients, len(self.addresses)) if self.worker_shard.is_unsharded else clients
 
     def address_for_connection(self, number: int, skipped: int = 0) -> tuple[str, int]:
         """Return the server address for a connection, spreading the connections of all processes round-robin.
@@ -197,7 +197,9 @@ class Dialect(Connector[SqlConnection]):
         ``number`` is the connection's index within this process. ``skipped`` is the number of failed attempts so far,
         so that each retry goes to the next server.
         """
-        return self.addresses[(self.shard.index + number * self.shard.count + skipped) % len(self.addresses)]
+        return self.addresses[
+            (self.worker_shard.index + number * self.worker_shard.count + skipped) % len(self.addresses)
+        ]
 
     def assign_servers_to_connections(self, numbers: range) -> None:
         """Plan which servers the next ``connect`` calls use, so that the connections of all processes are spread
@@ -293,7 +295,7 @@ class Dialect(Connector[SqlConnection]):
         """Detect the server product, and return its name and version."""
 
     @abstractmethod
-    def begin_statements(self, level: str) -> Sequence[str]:
+    def sql_to_begin_transaction(self, level: str) -> Sequence[str]:
         """Return the statements that begin a transaction at an isolation level, such as ``READ COMMITTED``."""
 
     @abstractmethod
@@ -311,7 +313,7 @@ class Dialect(Connector[SqlConnection]):
         return ".".join(self.quoted(part) for part in (table.schema, table.name) if part)
 
     @abstractmethod
-    def strip_padding_sql(self, column: str) -> str:
+    def sql_to_trim_padding(self, column: str) -> str:
         """Return an SQL expression for a column's value without its padding."""
 
     @abstractmethod
@@ -334,9 +336,9 @@ class Dialect(Connector[SqlConnection]):
     async def fetch_key_index(self, connection: SqlConnection, table: TableName) -> KeyIndexInfo: ...
 
     @abstractmethod
-    async def fetch_table_features(self, connection: SqlConnection, table: TableName) -> TableFeatures: ...
+    async def fetch_table_ddl_options(self, connection: SqlConnection, table: TableName) -> TableDdlOptions: ...
 
-    def table_mismatch_warning(self, design: TableFeatures | None) -> str:
+    def table_mismatch_warning(self, design: TableDdlOptions | None) -> str:
         """Return a warning if the table's structure contradicts a property such as ``tidb.cluster_index``, or an empty
         string. ``design`` is ``None`` for a table that is yet to be created."""
         return ""
@@ -346,23 +348,23 @@ class Dialect(Connector[SqlConnection]):
         await connection.fetch_rows(f"EXPLAIN {sql}", [""] * parameters)
 
     @abstractmethod
-    def table_too_wide_reason(self, count: int, length: int) -> str:
-        """Return why a table cannot have ``count`` fields of ``length`` bytes, or an empty string if it can."""
+    def table_too_wide_reason(self, field_count: int, field_bytes: int) -> str:
+        """Return why a table cannot have ``field_count`` fields of ``field_bytes`` bytes, or an empty string if it can."""
 
     @abstractmethod
     def write_too_large_reason(self, size: int) -> str:
         """Return why the server would reject a write of ``size`` bytes, with advice; empty if it would accept it."""
 
-    def too_wide_for_defaults_reason(self, count: int, length: int) -> str:
-        """Return why a server with default settings would reject a table of ``count`` fields of ``length`` bytes, or an
+    def predict_row_size_error(self, field_count: int, field_bytes: int) -> str:
+        """Return why a server with default settings would reject a table of ``field_count`` fields of ``field_bytes`` bytes, or an
         empty string. A dry run uses this, because it cannot read the real settings."""
         return ""
 
-    def wide_row_warning(self, count: int, length: int) -> str:
+    def wide_row_warning(self, field_count: int, field_bytes: int) -> str:
         """Return a warning about the storage overhead of records this wide, or an empty string."""
         return ""
 
-    async def check_wide_table_privilege(self, connection: SqlConnection, count: int, length: int) -> None:
+    async def check_may_create_many_columns(self, connection: SqlConnection, count: int, length: int) -> None:
         """Raise ``NotSupportedError`` if the user may not create a table with ``count`` fields of ``length`` bytes.
         Nothing is written.
 

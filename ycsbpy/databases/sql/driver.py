@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 
     from ycsbpy._native.channels import SqlChannel
     from ycsbpy.config import Config
-    from ycsbpy.databases.common.server_adapter import ServerAdapter
+    from ycsbpy.databases.common.server_adapter import NativeProtocolAdapter
     from ycsbpy.databases.sql.dialect import Dialect, SqlConnection
     from ycsbpy.databases.sql.record_statements import FieldNames
     from ycsbpy.databases.sql.schema.scenario_tables import SqlScenarioTableManager
@@ -71,23 +71,23 @@ class SqlDriver(Driver):
         insert_overwrites=lambda driver, table: driver.statements.layout(table).can_upsert,
         data_limits=DataLimits(any_bytes=False, key_bytes=MAX_KEY_LENGTH),
         address=lambda driver: driver.dialect.address,
-        check_job=lambda driver, intent: driver.create_job_checks(intent).check_records(),
+        check_job=lambda driver, intent: driver.create_job_checks(intent).check_record_size_limits(),
         check_server=lambda driver, intent: driver.create_job_checks(intent).check_server(),
-        check_command=lambda driver, arguments: driver.check_sql(*arguments),
+        check_command=lambda driver, arguments: driver.validate_and_split_sql(*arguments),
         scenario_apis=frozenset({"keys", "sql"}),
-        scenario_tables=lambda driver: driver.scenario_tables(driver.catalog()),
+        scenario_tables=lambda driver: driver.create_table_manager(driver.catalog()),
         wait_for_cancellations=lambda driver: driver.dialect.cancellations.wait_for_cancellations(),
-        create_server_watcher=lambda driver: ServerWatcher(driver.read_stats_with_layout, driver.ping),
+        create_server_watcher=lambda driver: ServerWatcher(driver.read_stats_and_table_options, driver.ping),
     )
 
-    scenario_tables_class: ClassVar[str]
+    table_manager_class_path: ClassVar[str]
     """The import path of the ``SqlScenarioTableManager`` subclass, which is imported only for scenarios."""
 
     def __init__(self, dialect: Dialect, config: Config) -> None:
         check_table_and_field_names(config)
         self.dialect = dialect
         if config.value("shard"):
-            dialect.shard = Shard.parse(config.text("shard"))
+            dialect.worker_shard = Shard.parse(config.text("shard"))
         self.statements = RecordStatements(dialect, field_names(config))
         self._calls = CallRunner(dialect.login.timeout_s, self._classify_error)
         self._pool = Pool(dialect)
@@ -176,7 +176,9 @@ class SqlDriver(Driver):
 
         if self._channels is None:
             self._channels = Pool(
-                SqlChannelConnector(self.dialect, cast("ServerAdapter", engine_adapter_of(self)), self._total_clients)
+                SqlChannelConnector(
+                    self.dialect, cast("NativeProtocolAdapter", engine_adapter_of(self)), self._total_clients
+                )
             )
         key_calls = partial(SqlKeyValueApi, table=KeyValueTable(self.dialect, self._catalog, table), atomic=atomic)
         return SqlSessionFactory(
@@ -189,7 +191,7 @@ class SqlDriver(Driver):
             self._types,
         )
 
-    def check_sql(self, text: str, values: Sequence[object]) -> list[str] | None:
+    def validate_and_split_sql(self, text: str, values: Sequence[object]) -> list[str] | None:
         from ycsbpy.databases.sql.statements.builder import validate_sql_call
 
         return validate_sql_call(self.dialect.syntax, text, values)
@@ -197,12 +199,12 @@ class SqlDriver(Driver):
     def catalog(self) -> SqlCatalog:
         return self._catalog
 
-    def scenario_tables(self, catalog: SqlCatalog) -> SqlScenarioTableManager:
-        tables: SqlScenarioTableManager = pkgutil.resolve_name(self.scenario_tables_class)(self.dialect, catalog)
+    def create_table_manager(self, catalog: SqlCatalog) -> SqlScenarioTableManager:
+        tables: SqlScenarioTableManager = pkgutil.resolve_name(self.table_manager_class_path)(self.dialect, catalog)
         return tables
 
     def create_job_checks(self, intent: JobIntent) -> SqlJobChecks:
-        self.dialect.is_run_command = intent.command == "run" and not intent.verifies_data
+        self.dialect.is_used_for_run_phase = intent.command == "run" and not intent.verifies_data
         self._scenario_table_names = intent.scenario_tables
         self._total_clients = max(1, intent.config.integer("threadcount"))
         return SqlJobChecks(self.dialect, self._catalog, self.statements, intent, is_connected=bool(self._server))
@@ -217,11 +219,16 @@ class SqlDriver(Driver):
                 self._admin_pool, lambda connection: connection.execute_unprepared("SELECT 1")
             )
 
-    async def read_stats_with_layout(self) -> ServerStatsSnapshot:
+    async def read_stats_and_table_options(self) -> ServerStatsSnapshot:
         reading = await self.read_server_stats()
         layout = self.statements.layout(self._table)
-        if not self._scenario_table_names and (traits := (*layout.features.default_features, *layout.custom_features)):
-            return replace(reading, setup=replace(reading.setup or Setup(), layout=printable(", ".join(traits), 400)))
+        if not self._scenario_table_names and (
+            traits := (*layout.ddl_options.defaults_to_report, *layout.non_default_ddl_options)
+        ):
+            return replace(
+                reading,
+                server_settings=replace(reading.server_settings or Setup(), layout=printable(", ".join(traits), 400)),
+            )
         return reading
 
     async def _fetch_workload_table_layout(self) -> TableLayout:
@@ -234,7 +241,7 @@ class SqlDriver(Driver):
         if usual.exists and not self._scenario_table_names:
             return usual
         names = self._scenario_table_names or [self._table]
-        if len(names) > 1 and not await self.scenario_tables(self._catalog).have_same_storage(names):
+        if len(names) > 1 and not await self.create_table_manager(self._catalog).tables_share_storage_engine(names):
             return TableLayout(TableName("ycsbpy: several tables"))
         return await self._catalog.refresh_layout(names[0])
 
@@ -297,15 +304,15 @@ class SqlDriver(Driver):
             parameters.append(key.decode())
             parameters += [row[name].decode() if name in row else None for name in names]
         inserted = await connection.execute_write(self.statements.insert(table, names, len(records)), parameters)
-        return _OK_RESULT if inserted >= len(records) else self.partial_insert_result(table)
+        return _OK_RESULT if inserted >= len(records) else self.result_for_incomplete_insert(table)
 
-    def partial_insert_result(self, table: str) -> Result:
+    def result_for_incomplete_insert(self, table: str) -> Result:
         """Return the result for an INSERT whose affected row count is lower than the number of rows sent.
 
         The outcome is normally ``UNKNOWN``, because the server does not report which rows are missing. It is ``OK`` if
         triggers may route rows to child tables, because such rows are stored without being counted.
         """
-        return _NOT_STORED_RESULT if self.statements.layout(table).features.has_reliable_insert_count else _OK_RESULT
+        return _NOT_STORED_RESULT if self.statements.layout(table).ddl_options.has_reliable_insert_count else _OK_RESULT
 
     async def _update(self, connection: SqlConnection, table: str, key: bytes, values: Row) -> Result:
         parameters = [*map(bytes.decode, values.values()), key.decode()]

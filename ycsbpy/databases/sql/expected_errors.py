@@ -13,7 +13,7 @@ import asyncio
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.sql.sessions import SqlSession, SqlTransaction
-from ycsbpy.databases.sql.statements.parsing import POSTGRES, StatementEffect, parse
+from ycsbpy.databases.sql.statements.parsing import POSTGRES_SYNTAX, StatementEffect, parse
 from ycsbpy.drivers.access import aborted_transaction_error, unsupported_call_error
 from ycsbpy.drivers.sessions import StatementError
 
@@ -30,7 +30,7 @@ class RecoverableTransaction(SqlTransaction):
     def __init__(self, outer: SqlSession, isolation: str, is_expected: Callable[[StatementError], object]) -> None:
         super().__init__(outer, isolation)
         self._is_expected = is_expected
-        self._needs_savepoints = self.sessions.dialect.syntax is POSTGRES
+        self._needs_savepoints = self.sessions.dialect.syntax is POSTGRES_SYNTAX
         self._send_lock = asyncio.Lock()
         self._must_recover = False
         self._last_expected_error: StatementError | None = None
@@ -46,7 +46,8 @@ class RecoverableTransaction(SqlTransaction):
 
     async def _send_one_at_a_time(self, text: str, values: Sequence[object]) -> Any:
         can_be_undone = (
-            not self._needs_savepoints or parse(text, POSTGRES).effect is not StatementEffect.CONTROLS_TRANSACTION
+            not self._needs_savepoints
+            or parse(text, POSTGRES_SYNTAX).effect is not StatementEffect.CONTROLS_TRANSACTION
         )
         async with self._send_lock:
             await self._recover_from_expected_error()

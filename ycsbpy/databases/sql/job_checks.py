@@ -37,45 +37,45 @@ _READ_ONLY_ERRORS = ("option_prevents_statement", "mysql_1792", "mysql_1836")
 
 @dataclass(frozen=True, slots=True)
 class SqlJobChecks:
-    """Validates one job before it starts. ``check_records`` works offline, and ``check_server`` queries the server."""
+    """Validates one job before it starts. ``check_record_size_limits`` works offline, and ``check_server`` queries the server."""
 
     dialect: Dialect
     catalog: SqlCatalog
     statements: RecordStatements
-    intent: JobIntent
+    planned_job: JobIntent
     is_connected: bool
     """Whether the driver has connected and fetched the server's limits."""
 
-    def check_records(self) -> None:
+    def check_record_size_limits(self) -> None:
         """Reject the job if its records are too large or its table is too wide.
 
         This can be called before connecting. The server's settings are then unknown, so the job is rejected only if it
         exceeds a limit that no setting can raise.
         """
-        if self.intent.is_scenario:
+        if self.planned_job.is_scenario:
             return
-        operations, config = self._operation_types_to_check(), self.intent.config
+        operations, config = self._operation_types_to_check(), self.planned_job.config
         if "INSERT" in operations or (operations & _UPDATE_OPERATIONS and config.boolean("writeallfields")):
             self._check_record_size()
         if (
-            self.intent.loads_records
+            self.planned_job.loads_records
             and not self.is_connected
-            and self.intent.database not in _DATABASES_WITHOUT_WIDTH_LIMIT
+            and self.planned_job.database not in _DATABASES_WITHOUT_WIDTH_LIMIT
         ):
             self._check_table_width()
-            if self.intent.is_dry_run:
+            if self.planned_job.is_dry_run:
                 self._warn_if_table_too_wide()
 
     def _operation_types_to_check(self) -> set[str]:
-        operations = set() if self.intent.operations >= _ALL_OPERATIONS else set(self.intent.operations)
-        return operations | {"INSERT"} if self.intent.loads_records else operations
+        operations = set() if self.planned_job.operations >= _ALL_OPERATIONS else set(self.planned_job.operations)
+        return operations | {"INSERT"} if self.planned_job.loads_records else operations
 
     async def check_server(self) -> None:
-        if self.intent.is_scenario:
+        if self.planned_job.is_scenario:
             return
         await self._check_table_and_privileges()
         for topic, reason in self.catalog.optional_queries.failed_topics.items():
-            self.intent.warn(f"going on without a check of {topic}: {reason}")
+            self.planned_job.warn(f"going on without a check of {topic}: {reason}")
 
     async def _check_table_and_privileges(self) -> None:
         operations = self._operation_types_to_check()
@@ -83,65 +83,69 @@ class SqlJobChecks:
             raise UsageError(
                 f"{self.dialect.server_label} is read-only, and this workload writes; connect to the primary"
             )
-        layout = await self.catalog.refresh_layout(self.intent.table)
-        is_replaced = self.intent.drops_table and not self.catalog.decide_whether_to_truncate(
-            self.intent.table, self.intent.max_key_bytes
+        layout = await self.catalog.refresh_layout(self.planned_job.table)
+        is_replaced = self.planned_job.drops_table and not self.catalog.decide_whether_to_truncate(
+            self.planned_job.table, self.planned_job.max_key_bytes
         )
         is_new = is_replaced or not layout.exists
-        if unmet := self.dialect.table_mismatch_warning(None if is_new else layout.features):
-            self.intent.warn(unmet)
+        if unmet := self.dialect.table_mismatch_warning(None if is_new else layout.ddl_options):
+            self.planned_job.warn(unmet)
         if is_new:
             await self._check_new_table(layout, operations)
             return
-        if operations or self.intent.writes_data:
-            self.catalog.check_columns(self.intent.table, writes=self.intent.writes_data)
+        if operations or self.planned_job.writes_data:
+            self.catalog.check_columns(self.planned_job.table, writes=self.planned_job.writes_data)
         await self._check_privileges(operations)
         if "INSERT" in operations:
             await self._check_inserts(layout)
 
     def _check_record_size(self) -> None:
         if reason := self.dialect.write_too_large_reason(
-            self.statements.estimate_insert_bytes(self.intent.max_record_bytes)
+            self.statements.estimate_insert_bytes(self.planned_job.max_record_bytes)
         ):
-            raise NotSupportedError(f"records have up to {self.intent.max_record_bytes:,} bytes, and {reason}")
+            raise NotSupportedError(f"records have up to {self.planned_job.max_record_bytes:,} bytes, and {reason}")
 
     def _check_table_width(self) -> None:
-        count, length = len(self.statements.fields), max_value_length(self.intent.config)
+        count, length = len(self.statements.fields), max_value_length(self.planned_job.config)
         if reason := self.dialect.table_too_wide_reason(count, length):
             raise NotSupportedError(f"{count:,} fields of {length:,} bytes are too many: {reason}; lower fieldcount")
 
     def _warn_if_table_too_wide(self) -> None:
-        count, length = len(self.statements.fields), max_value_length(self.intent.config)
-        if reason := self.dialect.too_wide_for_defaults_reason(count, length):
-            self.intent.warn(
+        count, length = len(self.statements.fields), max_value_length(self.planned_job.config)
+        if reason := self.dialect.predict_row_size_error(count, length):
+            self.planned_job.warn(
                 f"a server with the usual settings rejects {count:,} fields of {length:,} bytes: {reason}; lower "
                 "fieldcount"
             )
 
     async def _check_new_table(self, layout: TableLayout, operations: set[str]) -> None:
-        table, parts = printable(self.intent.table), schema_and_table(self.intent.table)
+        table, parts = printable(self.planned_job.table), schema_and_table(self.planned_job.table)
         no_schema = ""
         if parts and not layout.name.schema and not layout.exists:
             no_schema = f"there is no schema {printable(parts.schema)} that the user can see"
-        has_no_records = "INSERT" in operations and not self.intent.config.integer("recordcount")
-        if operations - {"INSERT"} and not (self.intent.loads_records or self.intent.verifies_data or has_no_records):
+        has_no_records = "INSERT" in operations and not self.planned_job.config.integer("recordcount")
+        if operations - {"INSERT"} and not (
+            self.planned_job.loads_records or self.planned_job.verifies_data or has_no_records
+        ):
             advice = no_schema or "load it first, or name another with --table"
             raise RunError(f"no such table: {table}; {advice}")
-        if not self.intent.writes_data:
+        if not self.planned_job.writes_data:
             return
         self._check_table_width()
-        if not await self.catalog.may_create_table(self.intent.table):
+        if not await self.catalog.may_create_table(self.planned_job.table):
             user = printable(self.dialect.login.user)
             raise UsageError(
                 f"the user {user} may not create the table {table}; grant CREATE, or let another user load it"
             )
-        if cost := self.dialect.wide_row_warning(len(self.statements.fields), max_value_length(self.intent.config)):
-            self.intent.warn(cost)
+        if cost := self.dialect.wide_row_warning(
+            len(self.statements.fields), max_value_length(self.planned_job.config)
+        ):
+            self.planned_job.warn(cost)
         if no_schema:
-            self.intent.warn(f"{no_schema}, so the new table has the name {table}, with the dot")
+            self.planned_job.warn(f"{no_schema}, so the new table has the name {table}, with the dot")
 
     async def _check_privileges(self, operations: set[str]) -> None:
-        table, lacking = printable(self.intent.table), []
+        table, lacking = printable(self.planned_job.table), []
         for right, sql, parameters in self._required_privileges(operations):
             rejection = await self.catalog.probe_with_explain(sql, parameters)
             if rejection is not None and rejection.error == NO_PRIVILEGE_ERROR:
@@ -158,7 +162,7 @@ class SqlJobChecks:
 
     def _required_privileges(self, operations: set[str]) -> Iterator[tuple[str, str, int]]:
         """Yield each required privilege, with a statement that tests it and the statement's parameter count."""
-        statements, table, field = self.statements, self.intent.table, self.statements.fields[:1]
+        statements, table, field = self.statements, self.planned_job.table, self.statements.fields[:1]
         if operations - {"INSERT"}:
             query, _ = statements.read(table, None)
             yield "SELECT", query, 1
@@ -170,20 +174,20 @@ class SqlJobChecks:
             yield "DELETE", statements.delete(table, 1), 1
 
     async def _check_inserts(self, layout: TableLayout) -> None:
-        table, catalog = f"the table {printable(self.intent.table)}", self.catalog
-        if reason := catalog.why_inserts_would_fail(layout, self.intent.max_key_bytes):
+        table, catalog = f"the table {printable(self.planned_job.table)}", self.catalog
+        if reason := catalog.why_inserts_would_fail(layout, self.planned_job.max_key_bytes):
             raise UsageError(f"{table} {reason}; change that column, or choose another table with --table")
         if not layout.key_index.is_unique:
             problem = f"{table} has no primary key {KEY_COLUMN}, so a record that is inserted again is there twice"
             if (
-                self.intent.loads_records
-                and not self.intent.drops_table
-                and not self.intent.config.value("shard")
-                and not await catalog.is_empty(self.intent.table)
+                self.planned_job.loads_records
+                and not self.planned_job.drops_table
+                and not self.planned_job.config.value("shard")
+                and not await catalog.is_empty(self.planned_job.table)
             ):
                 raise UsageError(f"{problem}; add the key, or load it again with -p dropdata=true")
-            self.intent.warn(problem)
+            self.planned_job.warn(problem)
             return
-        await catalog.choose_insert_or_upsert(self.intent.table)
-        if not self.statements.layout(self.intent.table).can_upsert:
-            self.intent.warn(f"the user may not update {table}, so an insert fails if its record exists")
+        await catalog.choose_insert_or_upsert(self.planned_job.table)
+        if not self.statements.layout(self.planned_job.table).can_upsert:
+            self.planned_job.warn(f"the user may not update {table}, so an insert fails if its record exists")

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy._native.channels import Rows
 from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.layout import VERSION_COLUMN
-from ycsbpy.databases.sql.statements.parsing import MYSQL, POSTGRES
+from ycsbpy.databases.sql.statements.parsing import MYSQL_SYNTAX, POSTGRES_SYNTAX
 from ycsbpy.drivers.access import AccessError
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.ops import Outcome
@@ -35,8 +35,8 @@ __all__ = ["KeyValueTable", "VersionedRow", "fits_one_statement"]
 _MAX_KEY_BYTES = 2048
 """The maximum key length, which is a little below the index limits of PostgreSQL and InnoDB."""
 _COLUMN_DDL_BY_SYNTAX = {
-    POSTGRES: f"(k BYTEA PRIMARY KEY, v BYTEA, {VERSION_COLUMN} BIGINT NOT NULL)",
-    MYSQL: f"(k VARBINARY({_MAX_KEY_BYTES}) PRIMARY KEY, v LONGBLOB, {VERSION_COLUMN} BIGINT NOT NULL) ENGINE=InnoDB",
+    POSTGRES_SYNTAX: f"(k BYTEA PRIMARY KEY, v BYTEA, {VERSION_COLUMN} BIGINT NOT NULL)",
+    MYSQL_SYNTAX: f"(k VARBINARY({_MAX_KEY_BYTES}) PRIMARY KEY, v LONGBLOB, {VERSION_COLUMN} BIGINT NOT NULL) ENGINE=InnoDB",
 }
 _MAX_ROWS_PER_STATEMENT = 256
 _MAX_BYTES_PER_STATEMENT = 1 << 20
@@ -115,7 +115,9 @@ class KeyValueTable:
         whole = _fill_template(text, self._quoted_name, placeholders)
         statement = session.sessions.known.get(whole)
         if statement is None:
-            statement = session.key_value_statement(whole, report_label=_fill_template(text, self._quoted_name, "(…)"))
+            statement = session.build_statement_for_kv_api(
+                whole, report_label=_fill_template(text, self._quoted_name, "(…)")
+            )
         return await session.submit(statement, values)
 
     # -- reads

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["VERSION_COLUMN", "Column", "KeyIndexInfo", "TableFeatures", "TableLayout", "TableName"]
+__all__ = ["VERSION_COLUMN", "Column", "KeyIndexInfo", "TableDdlOptions", "TableLayout", "TableName"]
 
 VERSION_COLUMN = "ycsbpy_version"
 """The name of the row version column in a scenario's key-value table (``key_value_table.py``)."""
@@ -40,22 +40,22 @@ class KeyIndexInfo(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class TableFeatures:
+class TableDdlOptions:
     """A table's customisations, such as partitions, indexes and grants. The defaults describe a table created by
     ycsbpy."""
 
-    custom_features: tuple[str, ...] = ()
+    non_default_options: tuple[str, ...] = ()
     """The customisations that can affect performance, such as ``4 partitions by key``. Reports list them."""
-    admin_attributes: tuple[str, ...] = ()
+    grants_owner_and_comments: tuple[str, ...] = ()
     """The customisations that do not affect performance, but would be lost if the table were dropped, such as
     ``grants``."""
     storage_engine: str = ""
     """MySQL's storage engine; empty if it is not known."""
-    recreate_reason: str = ""
+    why_table_must_be_recreated: str = ""
     """The reason why ``dropdata`` must recreate the table rather than truncate it, regardless of its columns."""
     has_reliable_insert_count: bool = True
     """Whether an INSERT's affected row count is reliable. It is not if triggers may route rows to child tables."""
-    default_features: tuple[str, ...] = ()
+    defaults_to_report: tuple[str, ...] = ()
     """Features that the table has by default and that reports still mention, such as TiDB's clustered primary key."""
 
 
@@ -71,7 +71,7 @@ class TableLayout:
     key_index: KeyIndexInfo = field(default_factory=KeyIndexInfo)
     can_upsert: bool = True
     """Whether inserts can be upserts, which requires a unique key and the UPDATE privilege."""
-    features: TableFeatures = field(default_factory=TableFeatures)
+    ddl_options: TableDdlOptions = field(default_factory=TableDdlOptions)
 
     @property
     def is_key_value_table(self) -> bool:
@@ -79,12 +79,12 @@ class TableLayout:
         return self.columns.keys() == {"k", "v", VERSION_COLUMN}
 
     @property
-    def custom_features(self) -> tuple[str, ...]:
+    def non_default_ddl_options(self) -> tuple[str, ...]:
         """The differences from a table created by ycsbpy that can affect performance."""
         types = {column.type.partition("(")[0] for column in self.columns.values()} - _DEFAULT_COLUMN_TYPES
         if self.is_key_value_table:
-            return self.features.custom_features
-        features = list(self.features.custom_features)
+            return self.ddl_options.non_default_options
+        features = list(self.ddl_options.non_default_options)
         if not self.key_index.is_primary:
             features.append("another primary key, or none")
         if types:

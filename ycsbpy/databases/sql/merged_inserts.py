@@ -40,7 +40,7 @@ __all__ = ["LoadBatchTransaction"]
 
 _MAX_BUFFERED_BYTES = 4 << 20
 """The maximum size of the buffered rows. This limits the memory use of the client and of the server's parser."""
-_ESTIMATED_NUMBER_BYTES = 8
+_BYTES_PER_NUMERIC_VALUE = 8
 
 
 class LoadBatchTransaction(SqlTransaction):
@@ -80,11 +80,11 @@ class LoadBatchTransaction(SqlTransaction):
         super().release()
 
     @staticmethod
-    def merged_result(size: int = 0) -> Rows:
+    def result_for_buffered_insert(bytes_written: int = 0) -> Rows:
         """Build a provisional result for an INSERT that has been buffered but not yet sent. It reports one changed row
-        and ``size`` bytes written."""
+        and ``bytes_written`` bytes written."""
         rows = Rows()
-        rows.changed, rows._bytes_written = 1, size  # noqa: SLF001  hidden from users
+        rows.changed, rows._bytes_written = 1, bytes_written  # noqa: SLF001  hidden from users
         return rows
 
     def sql(self, text: str, values: Sequence[object] = ()) -> Awaitable[Rows]:
@@ -107,17 +107,15 @@ class LoadBatchTransaction(SqlTransaction):
             return super().sql(text, values)
         size = sum(map(self._estimate_value_bytes, values))
         self._waiting_rows.add(insert, tuple(map(_copy_if_mutable, values)), size)
-        return self._inspect_table_and_flush_if_full(self.merged_result(size), insert, values)
+        return self._finish_buffering_insert(self.result_for_buffered_insert(size), insert, values)
 
     def _estimate_value_bytes(self, value: object) -> int:
         """Estimate a parameter's size in bytes. Raises ``TypeError`` for an unsupported type."""
-        plain = None if value is None else self.sessions.dialect.syntax.plain_value(value)
+        plain = None if value is None else self.sessions.dialect.syntax.encode_parameter(value)
         data = plain.text if isinstance(plain, TextEncodedValue) else plain
-        return len(data) if isinstance(data, str | bytes) else _ESTIMATED_NUMBER_BYTES
+        return len(data) if isinstance(data, str | bytes) else _BYTES_PER_NUMERIC_VALUE
 
-    async def _inspect_table_and_flush_if_full(
-        self, result: Rows, insert: MergeableInsert, values: Sequence[object]
-    ) -> Rows:
+    async def _finish_buffering_insert(self, result: Rows, insert: MergeableInsert, values: Sequence[object]) -> Rows:
         if not insert.has_table_info:
             await self._look_up_table(insert, values)
         if self._waiting_rows.is_full:

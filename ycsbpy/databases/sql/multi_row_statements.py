@@ -133,7 +133,7 @@ class MergeableInsert(BufferedInsert):
             return
         self.table, self.prerequisite_tables = target.table, target.referenced_tables | {target.table}
         columns = _resolve_column_list(self.parts.columns, target.columns)
-        fields = _values_row_to_copy_fields(self.parts.row, columns)
+        fields = _parse_values_row_for_pg_copy(self.parts.row, columns)
         if fields and (self.parts.columns is None or len(fields) == len(columns)):
             names = ", ".join('"' + column.name.replace('"', '""') + '"' for column in columns[: len(fields)])
             statement = self._build_statement(f"COPY {self.parts.table} ({names}) FROM STDIN".encode(), id=0, order=[0])
@@ -184,7 +184,7 @@ class MergeableInsert(BufferedInsert):
         return batch.values[first * self.placeholder_count : (first + rows) * self.placeholder_count]
 
     def _build_statement(self, text: bytes, **options: Any) -> SqlStatement:
-        options |= {"plain_value": self._dialect.syntax.plain_value, "counts": self._counts}
+        options |= {"plain_value": self._dialect.syntax.encode_parameter, "counts": self._counts}
         return SqlStatement(text=text, effect=StatementEffect.WRITES, returns_changed=False, **options)
 
 
@@ -207,7 +207,7 @@ def _resolve_column_list(names: str | None, columns: Sequence[TargetColumn]) -> 
     return [by_name[name] for name in wanted] if by_name.keys() >= set(wanted) else []
 
 
-def _values_row_to_copy_fields(row: str, columns: Sequence[TargetColumn]) -> list[_CopyField]:
+def _parse_values_row_for_pg_copy(row: str, columns: Sequence[TargetColumn]) -> list[_CopyField]:
     """Translate an INSERT's VALUES row into fields for PostgreSQL's ``COPY``.
 
     Return an empty list if ``COPY`` would behave differently. For example, ``COPY`` accepts a value for a GENERATED

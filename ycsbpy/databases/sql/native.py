@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.common.server_adapter import ServerAdapter
+from ycsbpy.databases.common.server_adapter import NativeProtocolAdapter
 from ycsbpy.databases.sql.dialect import NO_TABLE_ERROR, STATEMENT_CACHE_SIZE
 from ycsbpy.drivers.engine_adapter import RecordConstraints
 from ycsbpy.measure.store_info import is_on_this_machine
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 __all__ = ["SqlAdapter"]
 
-_DEDICATED_THREADS_PER_CORE = {"mysql": 8, "postgres": 4}
+_MAX_CLIENT_THREADS_PER_CORE = {"mysql": 8, "postgres": 4}
 """The maximum number of clients per CPU core for running one thread per client, by protocol.
 
 For example, on 2 cores, up to 16 MySQL clients get a thread each. Clients share threads if there are more, or if the
@@ -28,7 +28,7 @@ server is on another machine (``docs/performance.md``).
 """
 
 
-class SqlAdapter(ServerAdapter):
+class SqlAdapter(NativeProtocolAdapter):
     """Adapts an SQL driver to the native (C++) engine. The MySQL and PostgreSQL subclasses implement the login."""
 
     def __init__(self, driver: SqlDriver) -> None:
@@ -36,10 +36,10 @@ class SqlAdapter(ServerAdapter):
         self.product_name = self._dialect.product_name
         self.server_label, self.call_timeout_s = self._dialect.server_label, self._dialect.login.timeout_s
         self.connect_timeout_s = self._dialect.connect_timeout_s
-        self.reconnects = self._dialect.reconnects
+        self.reconnect_tracker = self._dialect.reconnect_tracker
         # With several servers, clients must share their connections to spread the load evenly.
         if "," not in self._dialect.address and is_on_this_machine(self._dialect.address):
-            self.dedicated_threads_per_core = _DEDICATED_THREADS_PER_CORE[self.codec]
+            self.max_client_threads_per_core = _MAX_CLIENT_THREADS_PER_CORE[self.codec]
 
     def record_constraints(self) -> RecordConstraints:
         return RecordConstraints(fields=self._driver.statements.fields, needs_utf8_values=True)
@@ -47,19 +47,19 @@ class SqlAdapter(ServerAdapter):
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
         return {0: self._dialect.connection_count_for(clients)}
 
-    async def prepare(self) -> None:
+    async def prepare_to_connect(self) -> None:
         await self._driver.release_connections()
 
-    def create_statement_adapter(self, work: SingleStatementOperation) -> ServerAdapter:
-        from ycsbpy.databases.sql.native_statements import StatementAdapter
+    def create_statement_adapter(self, work: SingleStatementOperation) -> NativeProtocolAdapter:
+        from ycsbpy.databases.sql.native_statements import CustomSqlAdapter
 
         pool = self._driver.access("").pool
         pool.close()  # the engine makes its own connections
-        return StatementAdapter(work, self, pool.connector, self._dialect.syntax)
+        return CustomSqlAdapter(work, self, pool.connector, self._dialect.syntax)
 
     def classify_error(self, code: str, message: str) -> Result | None:
         if code == "fewer_rows":  # from ``ext/servers/sql/sql_session.hpp``
-            return self._driver.partial_insert_result(self.table)
+            return self._driver.result_for_incomplete_insert(self.table)
         number, _, sqlstate = code.partition("/")
         result = self._dialect.error_result(int(number), sqlstate, message)
         if result is not None and result.error == NO_TABLE_ERROR:

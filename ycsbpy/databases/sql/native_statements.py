@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.databases.common.server_adapter import ServerAdapter
+from ycsbpy.databases.common.server_adapter import NativeProtocolAdapter
 from ycsbpy.databases.sql.statements.parsing import parse
 from ycsbpy.drivers.access import CONFLICT_ERRORS, MAX_BACKOFFS_MS
 from ycsbpy.drivers.engine_adapter import RecordConstraints
@@ -25,14 +25,14 @@ if TYPE_CHECKING:
     from ycsbpy._native.engine import OperationQueue
     from ycsbpy._native.workload import OperationSource
     from ycsbpy.databases.common.server_adapter import CodecArgs
-    from ycsbpy.databases.common.wire import Wire
+    from ycsbpy.databases.common.wire import LoginSocket
     from ycsbpy.databases.sql.channels import SqlChannelConnector
     from ycsbpy.databases.sql.statements.parsing import Syntax
     from ycsbpy.drivers.engine_adapter import NativeEngine, SingleStatementOperation
 
-__all__ = ["StatementAdapter"]
+__all__ = ["CustomSqlAdapter"]
 
-_SAMPLES_PER_STATEMENT = 20
+_SQL_DISCOVERY_SAMPLE_SIZE = 20
 """The sample size for discovering which SQL statements to prepare before a run.
 
 Random statements are generated until each distinct one has appeared this many times on average. A statement that is
@@ -40,16 +40,16 @@ missed is prepared at its first use.
 """
 
 
-class StatementAdapter(ServerAdapter):
+class CustomSqlAdapter(NativeProtocolAdapter):
     """Lets the native engine run a scenario operation that consists of one SQL statement. It reuses the login code of
     the database's regular adapter, ``record_adapter``."""
 
-    ready_timeout_s = 60.0
+    connection_setup_timeout_s = 60.0
 
     def __init__(
         self,
         operation: SingleStatementOperation,
-        record_adapter: ServerAdapter,
+        record_adapter: NativeProtocolAdapter,
         channels: SqlChannelConnector,
         syntax: Syntax,
     ) -> None:
@@ -62,8 +62,11 @@ class StatementAdapter(ServerAdapter):
         self.codec = f"{record_adapter.codec} statements"
         self.product_name = record_adapter.product_name
         self.server_label, self.call_timeout_s = record_adapter.server_label, record_adapter.call_timeout_s
-        self.connect_timeout_s, self.reconnects = record_adapter.connect_timeout_s, record_adapter.reconnects
-        self.dedicated_threads_per_core = record_adapter.dedicated_threads_per_core
+        self.connect_timeout_s, self.reconnect_tracker = (
+            record_adapter.connect_timeout_s,
+            record_adapter.reconnect_tracker,
+        )
+        self.max_client_threads_per_core = record_adapter.max_client_threads_per_core
         self._names = {text: statement_name(text) for text in _discover_sql_texts(operation)}
         self._effect = parse(next(iter(self._names)), syntax).effect
         self._connected: set[int] = set()
@@ -77,19 +80,19 @@ class StatementAdapter(ServerAdapter):
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
         return self._record_adapter.pool_sizes(clients, threads)
 
-    async def prepare(self) -> None:
+    async def prepare_to_connect(self) -> None:
         self._channels.warn_if_statement_cache_too_small(len(self._names))
-        await self._record_adapter.prepare()
+        await self._record_adapter.prepare_to_connect()
 
-    async def log_in(self, wire: Wire, pool: int, number: int) -> CodecArgs:
+    async def log_in(self, login_socket: LoginSocket, pool: int, connection_index: int) -> CodecArgs:
         """Log in, and return the values that the native engine needs to take over the connection.
 
         The last value is a flag that makes the engine prepare all statements before it uses the connection. The flag is
         false for a reconnect during the run, where preparing them all would delay a waiting operation.
         """
-        login = await self._record_adapter.log_in(wire, pool, number)
-        prepares_ahead = number not in self._connected and self._channels.statement_cache_size() > 0
-        self._connected.add(number)
+        login = await self._record_adapter.log_in(login_socket, pool, connection_index)
+        prepares_ahead = connection_index not in self._connected and self._channels.statement_cache_size() > 0
+        self._connected.add(connection_index)
         return *login, prepares_ahead
 
     def create_phase_engine(
@@ -164,11 +167,11 @@ def _discover_sql_texts(operation: SingleStatementOperation) -> list[str]:
     """Return the distinct SQL texts that an operation sends, so that they can be prepared before the run.
 
     The text can vary, for example with a random table name. So this function generates sample statements without
-    sending them, until it has ``_SAMPLES_PER_STATEMENT`` samples per distinct text on average.
+    sending them, until it has ``_SQL_DISCOVERY_SAMPLE_SIZE`` samples per distinct text on average.
     """
     texts: dict[str, None] = {}
     number = 0
-    while number <= _SAMPLES_PER_STATEMENT * len(texts):
+    while number <= _SQL_DISCOVERY_SAMPLE_SIZE * len(texts):
         texts[str(operation.generate_sql_call(Phase.RUN, number)[0])] = None
         number += 1
     return list(texts)

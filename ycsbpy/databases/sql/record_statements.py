@@ -125,7 +125,7 @@ class RecordStatements:
 
     def _column_expression(self, layout: TableLayout, name: str, quoted_name: str) -> str:
         column = layout.columns.get(self._dialect.fold_column_case(name))
-        return self._dialect.strip_padding_sql(quoted_name) if column and column.is_padded else quoted_name
+        return self._dialect.sql_to_trim_padding(quoted_name) if column and column.is_padded else quoted_name
 
     def _qualified_name(self, table: str) -> str:
         return self._dialect.qualified_name(self.layout(table).name)

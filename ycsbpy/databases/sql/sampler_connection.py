@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 __all__ = ["SamplerConnection"]
 
-_VERY_LONG_TIMEOUT_S = 3600.0
+_SAMPLING_QUERY_TIMEOUT_S = 3600.0
 """A practically unlimited timeout, because the sampler applies its own."""
 
 
@@ -43,7 +43,7 @@ class SamplerConnection:
                 pool.give_back(idle)
         with force_leader_reads():
             rows: Sequence[Sequence[Any]] = await self._calls.run_admin_call(
-                pool, lambda connection: connection.fetch_rows(sql, ()), seconds=_VERY_LONG_TIMEOUT_S
+                pool, lambda connection: connection.fetch_rows(sql, ()), seconds=_SAMPLING_QUERY_TIMEOUT_S
             )
         return rows
 

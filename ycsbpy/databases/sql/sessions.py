@@ -241,7 +241,7 @@ class SqlSessionFactory(SessionFactory):
             parsed = parsed._replace(
                 effect=StatementEffect.CONTROLS_TRANSACTION
             )  # so that a lost response is a plain failure
-        self.known[text] = SqlStatement(**parsed._asdict(), plain_value=syntax.plain_value, counts=counts)
+        self.known[text] = SqlStatement(**parsed._asdict(), plain_value=syntax.encode_parameter, counts=counts)
         return self.known[text]
 
 
@@ -253,7 +253,7 @@ class SqlSession(SqlSender, Session):
     """The requests that are waiting for a connection to open."""
     _transaction_class: type[SqlTransaction]
 
-    def key_value_statement(self, text: str, *, report_label: str) -> SqlStatement:
+    def build_statement_for_kv_api(self, text: str, *, report_label: str) -> SqlStatement:
         """Build and cache the executable ``SqlStatement`` for the SQL text that implements a key-value call, such as
         ``db.get``."""
         return self.sessions.statement(text, report_label=report_label, is_key_value=True)
@@ -318,13 +318,13 @@ class SqlTransaction(TransactionSender, SqlSession):
     """
 
     _outer_session: SqlSession
-    _is_rollback_checked = False
+    _must_read_rollback_warnings = False
     _incomplete_rollback_reason = ""
 
-    def key_value_statement(self, text: str, *, report_label: str) -> SqlStatement:
+    def build_statement_for_kv_api(self, text: str, *, report_label: str) -> SqlStatement:
         if not self.has_ended:
             self._ensure_begun()  # so that results list BEGIN first
-        return super().key_value_statement(text, report_label=report_label)
+        return super().build_statement_for_kv_api(text, report_label=report_label)
 
     def _key_value_api(self) -> Access:
         if self.has_ended:
@@ -341,7 +341,7 @@ class SqlTransaction(TransactionSender, SqlSession):
             self._key_value_transaction = single_calls.begin(pessimistic=self.is_pessimistic)
         return cast("Access", self._key_value_transaction)  # a swap goes to the operation's own session
 
-    def _begin_statements(self) -> Sequence[str]:
+    def _sql_to_begin_transaction(self) -> Sequence[str]:
         if self.has_ended:
             raise unsupported_call_error("ended")
         if self._key_value_transaction is not None:
@@ -351,7 +351,7 @@ class SqlTransaction(TransactionSender, SqlSession):
                 f'transaction="{self.isolation}" is for the key-value API; with db.sql, write True or a level such as '
                 '"repeatable read"'
             )
-        return self.sessions.dialect.begin_statements(self.isolation.upper())
+        return self.sessions.dialect.sql_to_begin_transaction(self.isolation.upper())
 
     async def _commit_without_statements(self) -> None:
         if self.has_ended:
@@ -371,14 +371,14 @@ class SqlTransaction(TransactionSender, SqlSession):
             elif channel is not None and channel.is_open and not channel.is_busy and channel.is_in_transaction:
                 with suppress(AccessError):
                     await self._send_transaction_control("ROLLBACK")
-                    if self._is_rollback_checked and self.sessions.dialect.syntax.is_mysql:
+                    if self._must_read_rollback_warnings and self.sessions.dialect.syntax.is_mysql:
                         await self._read_warnings_of_rollback()
         finally:
             self.release()
 
-    async def checked_rollback(self) -> str:
+    async def roll_back_and_explain_failure(self) -> str:
         """Roll back, and return why some changes could not be undone, or an empty string if all were."""
-        self._is_rollback_checked = True
+        self._must_read_rollback_warnings = True
         await self.rollback()
         return (
             _EARLY_COMMIT_MESSAGE
@@ -392,7 +392,7 @@ class SqlTransaction(TransactionSender, SqlSession):
             parsed = parse(_SHOW_WARNINGS_SQL, syntax)._replace(id=0)  # MySQL cannot prepare it
             counts = sessions.statements.counter_for_statement(_SHOW_WARNINGS_SQL)
             sessions.known[_SHOW_WARNINGS_SQL] = SqlStatement(
-                **parsed._asdict(), plain_value=syntax.plain_value, counts=counts
+                **parsed._asdict(), plain_value=syntax.encode_parameter, counts=counts
             )
         if any(
             int(number) == _INCOMPLETE_ROLLBACK_CODE

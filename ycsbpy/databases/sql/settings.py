@@ -33,7 +33,7 @@ __all__ = [
     "sslmode_verification_level",
 ]
 
-VerificationLevel = Literal["nothing", "issuer", "name"]
+TlsVerificationLevel = Literal["nothing", "issuer", "name"]
 
 KEY_COLUMN, MAX_KEY_LENGTH = "YCSB_KEY", 64
 
@@ -150,7 +150,7 @@ def parse_single_address(config: Config, prefix: str, name: str) -> tuple[str, i
     return host, port
 
 
-def sslmode_verification_level(mode: str, *, has_ca: bool) -> VerificationLevel:
+def sslmode_verification_level(mode: str, *, has_ca: bool) -> TlsVerificationLevel:
     """Return the level of certificate verification for an ``sslmode``."""
     if mode == "verify-full":
         return "name"

@@ -44,7 +44,7 @@ _PROCESSLIST_TIMEOUT_MS = 1500
 _PROCESSLIST_TIMEOUT_CODES = (1105, 3024, 9001)
 """The error codes for a process list query that timed out waiting for a node or PD. A retry on another node may
 succeed."""
-_MASKED_HOSTNAME_SUFFIX = " localhost"
+_LOCALHOST_SUFFIX = " localhost"
 
 
 class TidbAbandonedCall(MysqlAbandonedCall):
@@ -66,7 +66,7 @@ class TidbAbandonedCall(MysqlAbandonedCall):
         is_same_address = current_session.port_and_host == session.port_and_host
         if is_same_address and current_session.server_uuid_suffix == session.server_uuid_suffix:
             return await _kill_session(connection, session, _NODE_PROCESSLIST)
-        has_restarted = is_same_address and not session.port_and_host.endswith(_MASKED_HOSTNAME_SUFFIX)
+        has_restarted = is_same_address and not session.port_and_host.endswith(_LOCALHOST_SUFFIX)
         if ":" not in session.client_address:  # the clients of a Unix socket all have the same address
             return has_restarted
         clients_here = await _fetch_client_addresses_on_node(connection, session)

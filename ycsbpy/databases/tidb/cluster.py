@@ -70,8 +70,8 @@ class ClusterWatcher(NullObserver):
         self._metrics_after: Mapping[str, NodeMetrics] = {}
 
     @property
-    def servers(self) -> int:
-        return self._sql.servers
+    def server_count(self) -> int:
+        return self._sql.server_count
 
     async def unresponsive_servers(self) -> tuple[str, ...]:
         return await self._sql.unresponsive_servers()
@@ -80,9 +80,9 @@ class ClusterWatcher(NullObserver):
         if self._stores is not None:
             self._stores.progress(progress)
 
-    async def begin(self, *, reads: bool) -> None:
+    async def read_baseline_stats(self, *, reads: bool) -> None:
         table_ids = await self._table_ids() if reads else ()
-        await self._sql.begin(reads=reads)
+        await self._sql.read_baseline_stats(reads=reads)
         if reads:
             with suppress(ClusterError):  # the scraper reports why PD does not respond
                 addresses = [*(await asyncio.to_thread(registered_nodes, self._create_pd_client())).values()]
@@ -104,8 +104,8 @@ class ClusterWatcher(NullObserver):
                 if watcher is not None:
                     watcher.close()
 
-    async def end(self, summary: Summary) -> Summary:
-        summary = await self._sql.end(summary)
+    async def add_stats_to_summary(self, summary: Summary) -> Summary:
+        summary = await self._sql.add_stats_to_summary(summary)
         found = summary.diagnosis
         if found is None or (counters := get_server_counters(found)) is None or self._regions is None:
             return summary

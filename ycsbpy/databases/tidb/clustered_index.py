@@ -12,16 +12,16 @@ from typing import TYPE_CHECKING
 from ycsbpy.databases.mysql.table_design import NONCLUSTERED_KEY_LABEL
 
 if TYPE_CHECKING:
-    from ycsbpy.databases.sql.layout import TableFeatures
+    from ycsbpy.databases.sql.layout import TableDdlOptions
 
-__all__ = ["KeyClustering"]
+__all__ = ["ClusteredIndexSetting"]
 
 _CLUSTERED_KEY_LABEL = "a CLUSTERED primary key"
 _CLUSTERED_CLAUSE = " /*T![clustered_index] CLUSTERED */"
 
 
 @dataclass(frozen=True, slots=True)
-class KeyClustering:
+class ClusteredIndexSetting:
     """Whether the user wants a clustered primary key, and the server's default."""
 
     wants_clustered: bool
@@ -34,7 +34,7 @@ class KeyClustering:
         """The clause to append to ``PRIMARY KEY``. Servers other than TiDB treat it as a comment."""
         return _CLUSTERED_CLAUSE if self.wants_clustered else ""
 
-    def add_to_table_features(self, design: TableFeatures, definition: str) -> TableFeatures:
+    def add_to_table_ddl_options(self, design: TableDdlOptions, definition: str) -> TableDdlOptions:
         """Return a copy of ``design`` that records whether the table's primary key is clustered. ``definition`` is the
         table's ``CREATE TABLE`` statement.
 
@@ -42,27 +42,29 @@ class KeyClustering:
         table to be recreated by a load with ``dropdata=true``.
         """
         if _CLUSTERED_CLAUSE in definition:
-            design = replace(design, default_features=(_CLUSTERED_KEY_LABEL,))
+            design = replace(design, defaults_to_report=(_CLUSTERED_KEY_LABEL,))
         may_differ = (
-            NONCLUSTERED_KEY_LABEL in design.custom_features if self.wants_clustered else not design.custom_features
+            NONCLUSTERED_KEY_LABEL in design.non_default_options
+            if self.wants_clustered
+            else not design.non_default_options
         )
         if self.is_set_by_user and may_differ:
-            return replace(design, recreate_reason="tidb.cluster_index asks for another primary key")
+            return replace(design, why_table_must_be_recreated="tidb.cluster_index asks for another primary key")
         return design
 
-    def mismatch_warning(self, design: TableFeatures | None) -> str:
+    def warning_if_table_differs(self, design: TableDdlOptions | None) -> str:
         """Return a warning if the primary key does not match ``tidb.cluster_index``. ``design`` is ``None`` for a new
         table."""
         if not self.is_set_by_user:
             return ""
         if self.wants_clustered:
-            is_met = design is None or NONCLUSTERED_KEY_LABEL not in design.custom_features
+            is_met = design is None or NONCLUSTERED_KEY_LABEL not in design.non_default_options
             return (
                 ""
                 if is_met
                 else f"tidb.cluster_index=true: the table has {NONCLUSTERED_KEY_LABEL}; load it with dropdata=true"
             )
-        if not (self.is_clustered_by_default if design is None else _CLUSTERED_KEY_LABEL in design.default_features):
+        if not (self.is_clustered_by_default if design is None else _CLUSTERED_KEY_LABEL in design.defaults_to_report):
             return ""
         advice = "load it with dropdata=true"
         if self.is_clustered_by_default:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler
 from ycsbpy.databases.common.watcher import CounterSample, ServerStatsSnapshot, select_settings, translate_counters
 from ycsbpy.databases.mysql.counters import fetch_variables
-from ycsbpy.databases.mysql.waits import SESSION_TAG_COLUMN, SESSIONS_QUERY, parse_activity_sample
+from ycsbpy.databases.mysql.waits import IS_BENCHMARK_SESSION_SQL, SESSIONS_QUERY, parse_activity_sample
 from ycsbpy.databases.tidb import statement_summary
 from ycsbpy.databases.tidb.ddl_jobs import DdlJobCollector
 from ycsbpy.errors import ClusterError
@@ -35,8 +35,8 @@ _SUMMARY_COLUMNS_QUERY = (
     "SELECT LOWER(column_name) FROM information_schema.columns WHERE table_schema = 'INFORMATION_SCHEMA' "
     "AND table_name = 'STATEMENTS_SUMMARY'"
 )
-_MIN_SUMMARY_COVERAGE = 0.9
-_SUMMARY_LOOKBACK_MARGIN_S = 5.0
+_MIN_RECORDED_STATEMENT_FRACTION = 0.9
+_STATEMENT_HISTORY_MARGIN_S = 5.0
 _MAX_PLANS_TO_FETCH = 20
 _SAMPLE_INTERVAL_S, _MAX_SAMPLE_INTERVAL_S = 0.5, 2.0
 """The minimum and maximum interval for sampling lock waits. The query goes to all stores and is expensive, so the
@@ -70,7 +70,11 @@ async def read_tidb_stats(
         "schema changes": DdlJobCollector(strict_query, table.lower()),
     }
     return ServerStatsSnapshot(
-        {address: sample}, setup, sampler=_create_lock_wait_sampler(connection), collectors=collectors, is_tidb=True
+        {address: sample},
+        setup,
+        sampler=_create_lock_wait_sampler(connection),
+        extra_stats_collectors=collectors,
+        is_tidb=True,
     )
 
 
@@ -83,15 +87,15 @@ class _StatementSummaryCollector:
         self._began_s = 0.0
         self._columns: set[str] = set()
 
-    async def before_phase(self) -> None:
+    async def read_baseline_stats(self) -> None:
         self._columns = {name for (name,) in await self._query(_SUMMARY_COLUMNS_QUERY)}
         self._began_s = monotonic()
         self._first = await self._fetch_summary_rows(
-            10 * _SUMMARY_LOOKBACK_MARGIN_S
+            10 * _STATEMENT_HISTORY_MARGIN_S
         )  # covers every window of the final reading
 
-    async def after_phase(self, phase: Summary, counters: ServerCounters) -> tuple[ServerCounters, str]:
-        seconds = monotonic() - self._began_s + _SUMMARY_LOOKBACK_MARGIN_S
+    async def collect_phase_stats(self, phase: Summary, counters: ServerCounters) -> tuple[ServerCounters, str]:
+        seconds = monotonic() - self._began_s + _STATEMENT_HISTORY_MARGIN_S
         rows = statement_summary.row_deltas(self._first, await self._fetch_summary_rows(seconds))
         scans = sorted(filter(statement_summary.reads_many_rows, rows), key=lambda row: -row.metric_totals["ns"])[
             :_MAX_PLANS_TO_FETCH
@@ -105,13 +109,13 @@ class _StatementSummaryCollector:
             return counters, "TiDB's summary has none of them; see tidb_enable_stmt_summary"
         reasons = statement_summary.uncacheable_plan_reasons(rows, statements, self._table)
         counters = replace(counters, growth={**counters.growth, **growth}, why_uncacheable=reasons)
-        return counters, _incomplete_summary_warning(phase, counters)
+        return counters, _missing_statement_stats_warning(phase, counters)
 
     async def _fetch_summary_rows(self, seconds: float) -> dict[str, statement_summary.SummaryRow]:
         return statement_summary.parse_rows(await self._query(statement_summary.summary_query(seconds, self._columns)))
 
 
-def _incomplete_summary_warning(phase: Summary, counters: ServerCounters) -> str:
+def _missing_statement_stats_warning(phase: Summary, counters: ServerCounters) -> str:
     """Return a warning if the statement summary lacks many of the workload's executions, as after an eviction or
     restart; otherwise an empty string."""
     sent = phase.accounting.ok
@@ -119,7 +123,7 @@ def _incomplete_summary_warning(phase: Summary, counters: ServerCounters) -> str
         statements = (each for counts in phase.calls.values() for each in counts.statements.values())
         sent = sum(each.count - each.failed for each in statements) if phase.phase != "load" else 0  # a load merges
     found = sum(counters.increase_by_table_or_command("executions").values())
-    if found >= _MIN_SUMMARY_COVERAGE * sent:
+    if found >= _MIN_RECORDED_STATEMENT_FRACTION * sent:
         return ""
     settings = "tidb_stmt_summary_history_size and tidb_stmt_summary_max_stmt_count"
     return f"TiDB's summary has only {found / sent:.0%} of their executions; see {settings}"
@@ -154,7 +158,7 @@ def _create_lock_wait_sampler(connection: SamplerConnection) -> ActivitySampler:
             for trx, session in await connection.fetch_rows(_TRANSACTIONS_QUERY)
             if trx in involved
         ]
-        query = SESSIONS_QUERY.replace("processlist", "cluster_processlist").replace(SESSION_TAG_COLUMN, "")
+        query = SESSIONS_QUERY.replace("processlist", "cluster_processlist").replace(IS_BENCHMARK_SESSION_SQL, "")
         sessions = await connection.fetch_rows(query)
         found = parse_activity_sample(
             [(number, command, b"", text) for number, command, _, text in sessions], locks, ours

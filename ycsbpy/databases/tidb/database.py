@@ -29,7 +29,7 @@ class TidbDatabase(DatabaseUnderTest):
     _scenario_tables: Sequence[str] = ()
 
     def check_job(self, job: Job, warn: Notify) -> None:
-        _explicit_cluster_settings(job)
+        _tikv_settings_from_command_line(job)
         if job.requests_pre_split:
             check_pre_split(job)
 
@@ -39,7 +39,7 @@ class TidbDatabase(DatabaseUnderTest):
     ) -> AsyncIterator[None]:
         if running.job.requests_pre_split:
             check_server_can_split(_as_mysql_driver(driver))
-        if (cluster := _explicit_cluster_settings(running.job)) is not None:
+        if (cluster := _tikv_settings_from_command_line(running.job)) is not None:
             if _as_mysql_driver(driver).is_tidb:
                 from ycsbpy.databases.tidb.cluster import check_same_cluster
 
@@ -72,7 +72,7 @@ class TidbDatabase(DatabaseUnderTest):
         return self._tikv_settings
 
 
-def _explicit_cluster_settings(job: Job) -> TikvSettings | None:
+def _tikv_settings_from_command_line(job: Job) -> TikvSettings | None:
     """Return the settings for connecting to the TiKV cluster, or ``None`` unless the command line gives a PD address.
 
     An address from a properties file is ignored, because it may be for another cluster. Raises ``UsageError``.

@@ -25,7 +25,7 @@ FROM information_schema.ddl_jobs LIMIT 100"""
 """The query for DDL jobs: running jobs first, then the newest. A WHERE clause would make TiDB read its whole
 history."""
 _DDL_PATTERN = re.compile(r"(alter|create|drop|rename|truncate) ")
-_MIN_PHASE_OVERLAP_TO_REPORT = 0.1
+_MIN_DDL_FRACTION_OF_RUN_TIME = 0.1
 """The threshold for reporting DDL jobs on tables that the benchmark does not use. Such a job is ignored if it overlaps
 less than this fraction of the benchmark phase."""
 
@@ -35,14 +35,14 @@ class DdlJobCollector:
         self._query, self._table = query, table
         self._ended_before: set[int] = set()
 
-    async def before_phase(self) -> None:
+    async def read_baseline_stats(self) -> None:
         """Remember the ids of the DDL jobs that have already ended, to exclude them from the phase's report. Their end
         times cannot be used for this, because PD's clock may differ."""
         self._ended_before = {
             number for number, *_, ended_us in await self._query(_DDL_JOBS_QUERY) if ended_us is not None
         }
 
-    async def after_phase(self, phase: Summary, counters: ServerCounters) -> tuple[ServerCounters, str]:
+    async def collect_phase_stats(self, phase: Summary, counters: ServerCounters) -> tuple[ServerCounters, str]:
         statements = [normalize_statement(text) for counts in phase.calls.values() for text in counts.statements]
         ours = {self._table, *" ".join(statements).split()}
         changed_by_us = {NOTES, *" ".join(filter(_DDL_PATTERN.match, statements)).split()}
@@ -56,7 +56,7 @@ class DdlJobCollector:
             began_ns = max(phase.started_wall_ns, now_ns - 1000 * began_us)
             ended_ns = min(end_ns, now_ns - 1000 * (ended_us or 0))
             is_ours = is_our_database and table in ours
-            if ended_ns - began_ns > (0 if is_ours else _MIN_PHASE_OVERLAP_TO_REPORT * phase.elapsed_ns):
+            if ended_ns - began_ns > (0 if is_ours else _MIN_DDL_FRACTION_OF_RUN_TIME * phase.elapsed_ns):
                 name = printable(f"DDL job {number} ({kind} on {table if is_ours else 'another table'})")
                 jobs.setdefault(number, DdlJob(name, began_ns, ended_ns, has_ended=ended_ns < end_ns))
         return replace(counters, ddl_jobs=tuple(jobs.values())), ""

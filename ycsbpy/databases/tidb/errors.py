@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from ycsbpy.databases.sql.dialect import NO_PRIVILEGE_ERROR, NO_TABLE_ERROR
 
-__all__ = ["ERROR_NAMES", "NOT_APPLIED_CODES", "not_applied_error_name"]
+__all__ = ["ERROR_NAMES", "NOT_APPLIED_CODES", "error_name_if_write_not_applied"]
 
 ERROR_NAMES = {8121: NO_PRIVILEGE_ERROR, 9007: "write_conflict"}
 NOT_APPLIED_CODES = frozenset({8002, 8004, 8005, 8022, 8025, 8028, 8121, 9007})
@@ -31,7 +31,7 @@ _DROPPED_TABLE_MESSAGE = "Schema change caused error: [schema:1146]"
 """The message prefix of error 8113 if the table was dropped after the statement was prepared."""
 
 
-def not_applied_error_name(number: int, message: str) -> str:
+def error_name_if_write_not_applied(number: int, message: str) -> str:
     """Return the name of a TiDB-specific error that proves a write was not applied, or an empty string for other
     errors."""
     if number not in _NOT_APPLIED_ERROR_NAMES:

@@ -163,7 +163,7 @@ async def _count_stores(driver: MysqlDriver) -> int:
 
 
 def _has_sharded_row_ids(layout: TableLayout) -> bool:
-    return any("SHARD_ROW_ID_BITS" in trait for trait in layout.features.custom_features)
+    return any("SHARD_ROW_ID_BITS" in trait for trait in layout.ddl_options.non_default_options)
 
 
 def _build_split_clauses(layout: TableLayout, keys: Sequence[bytes], records: int) -> list[str]:
@@ -174,7 +174,7 @@ def _build_split_clauses(layout: TableLayout, keys: Sequence[bytes], records: in
     if not keys:
         return []
     by_keys = "BY " + ", ".join(f"(x'{key.hex()}')" for key in keys)
-    if NONCLUSTERED_KEY_LABEL not in layout.features.custom_features:
+    if NONCLUSTERED_KEY_LABEL not in layout.ddl_options.non_default_options:
         return [by_keys]
     row_ids, parts = _ROW_ID_RANGE if _has_sharded_row_ids(layout) else records, len(keys) + 1
     return [f"INDEX `PRIMARY` {by_keys}", "BY " + ", ".join(f"({part * row_ids // parts})" for part in range(1, parts))]

@@ -71,7 +71,7 @@ The condition on ``summary_begin_time`` is always true, but must stay. Without a
 hour of a history that is stored on disk.
 """
 _TRUNCATION_SUFFIX_PATTERN = re.compile(r"\(len:\d+\)$")
-_PLANS_PER_DIGEST = {r" in [( ]+\.\.\.": 16, r" limit [?.]": 100, "": 1}
+_PLAN_COUNT_BY_SQL_PATTERN = {r" in [( ]+\.\.\.": 16, r" limit [?.]": 100, "": 1}
 """Maps SQL patterns to the estimated number of plan cache entries that a matching statement needs. TiDB caches a
 separate plan for each ``IN`` list length and ``LIMIT`` value."""
 
@@ -202,7 +202,7 @@ def compute_workload_counters(
         )
     for statement_key, text in {(statement_key, row.text) for statement_key, row in ours if row.accesses_user_tables}:
         counters[f"plans:{statement_key}"] += max(
-            count for form, count in _PLANS_PER_DIGEST.items() if re.search(form, text)
+            count for form, count in _PLAN_COUNT_BY_SQL_PATTERN.items() if re.search(form, text)
         )
     commit_ns = sum(row.metric_totals["writing_ns"] + row.metric_totals["timestamp_ns"] for _, row in ours) / (
         counters["commits"] or 1

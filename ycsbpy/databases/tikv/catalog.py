@@ -14,7 +14,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.databases.tikv.compaction import reclaim_space
 from ycsbpy.databases.tikv.data_kind import raw_txn_mismatch_error
 from ycsbpy.databases.tikv.deletion import open_key_deleter
-from ycsbpy.databases.tikv.errors import ApplyGuarantee, Failure
+from ycsbpy.databases.tikv.errors import Failure, NotAppliedGuarantee
 from ycsbpy.databases.tikv.region_client import CallFailed
 from ycsbpy.databases.tikv.storage_api import check_api_version
 from ycsbpy.drivers.base import SyncDriver
@@ -142,7 +142,7 @@ class TikvCatalog(Catalog):
             async with open_key_deleter(settings) as keys:
 
                 async def rows(wanted: Sequence[bytes]) -> Mapping[bytes, Row | None]:
-                    values = await keys.values([prefix + key for key in wanted])
+                    values = await keys.read_values([prefix + key for key in wanted])
                     return {
                         key[len(prefix) :]: _row_if_ycsb_encoded(value, self._first_field_name())
                         for key, value in values.items()
@@ -152,12 +152,12 @@ class TikvCatalog(Catalog):
                     own = [key[len(prefix) :] for key in page if not keys.is_non_table_key(key)]
                     chosen = [prefix + key for key in await selection.choose(own, rows)]
                     if chosen and not sizes:
-                        sizes.extend(map(len, (await keys.values(chosen[:_VALUE_SIZE_SAMPLE_COUNT])).values()))
+                        sizes.extend(map(len, (await keys.read_values(chosen[:_VALUE_SIZE_SAMPLE_COUNT])).values()))
                     return chosen
 
                 deleted = await keys.delete(*_prefix_range(prefix + selection.start), choose, selection.say)
         if not deleted.deleted_key_count and not await self._read_metadata(table, ""):
-            await _check_raw_or_txn_matches(table, settings, prefix + selection.start)
+            await _reject_mixing_raw_and_txn(table, settings, prefix + selection.start)
         return await reclaim_space(deleted, max(sizes, default=0), settings, selection.say)
 
     async def _call_driver(self, method: Callable[..., Any], *arguments: object) -> Result:
@@ -172,7 +172,7 @@ class TikvCatalog(Catalog):
         if result.outcome in (Outcome.OK, Outcome.NOT_FOUND):
             return result
         # An API V2 cluster accepts V1 at open if the table's name begins like TiDB's keys, so check again here.
-        check_api_version(Failure(result.error, ApplyGuarantee.MAYBE_APPLIED, result.detail), self._settings())
+        check_api_version(Failure(result.error, NotAppliedGuarantee.MAYBE_APPLIED, result.detail), self._settings())
         raise ClusterError(": ".join(filter(None, (result.error, result.detail))))
 
     def _settings(self) -> TikvSettings:
@@ -182,7 +182,7 @@ class TikvCatalog(Catalog):
         return settings
 
 
-async def _check_raw_or_txn_matches(table: str, tikv: TikvSettings, prefix: bytes) -> None:
+async def _reject_mixing_raw_and_txn(table: str, tikv: TikvSettings, prefix: bytes) -> None:
     """Raise ``PropertyError`` if the table has raw data but ``tikv.type`` is ``txn``, or the reverse.
 
     The check scans the table through the TiKV API that is not configured. A failed scan is ignored, because not every

@@ -35,15 +35,15 @@ _ROCKSDB_DATA_KEY_PREFIX = b"z"
 _MIN_COMPACTION_BYTES = 10_000_000
 """The minimum size of a dropped table for which its key range is compacted. Smaller tables are not worth the cost,
 which includes flushing the stores' memtables."""
-_TOMBSTONE_COST_BYTES = 1000
+_MIN_BYTES_PER_DELETED_KEY = 1000
 """The minimum number of bytes counted per deleted key, when deciding whether a dropped table is worth compacting.
 
 This minimum makes a table with many tiny records qualify too. Such a table uses little space, but its tombstones slow
 down scans.
 """
 _WAITING_MESSAGE_DELAY_S = 1.0
-_MIN_FREED_DISK_FRACTION_TO_AWAIT = 0.1
-_STORE_REPORT_WAIT_S, _DISK_MEASURE_INTERVAL_S = 12, 60
+_SIGNIFICANT_FREED_SPACE_RATIO = 0.1
+_WAIT_FOR_STORE_HEARTBEAT_S, _DISK_MEASURE_INTERVAL_S = 12, 60
 """How long to wait until PD shows the disk space that a compaction has freed.
 
 - 12 s for the next store heartbeat, which is sent every 10 s.
@@ -61,7 +61,7 @@ async def reclaim_space(
     """
     lines = []
     if (deleted.deleted_key_count - deleted.mvcc_deleted_key_count) * max(
-        value_bytes, _TOMBSTONE_COST_BYTES
+        value_bytes, _MIN_BYTES_PER_DELETED_KEY
     ) >= _MIN_COMPACTION_BYTES:
         waiting = f"compacting the table's range on {format_count(len(deleted.store_addresses), 'store')} …"
         timer = asyncio.get_running_loop().call_later(_WAITING_MESSAGE_DELAY_S, notify, waiting)
@@ -94,11 +94,13 @@ async def _wait_for_disk_stats(size: int, settings: TikvSettings, notify: Callab
     """Wait until PD shows the freed disk space, if the amount is significant, so that the next load can use it."""
     with closing(PdDirectory(settings)) as directory, suppress(ClusterError):
         before = await asyncio.to_thread(directory.disks)
-        stale = {disk for disk in before if size > disk.available * _MIN_FREED_DISK_FRACTION_TO_AWAIT}
+        stale = {disk for disk in before if size > disk.available * _SIGNIFICANT_FREED_SPACE_RATIO}
         if not stale:
             return
-        notify(f"waiting up to {_STORE_REPORT_WAIT_S + _DISK_MEASURE_INTERVAL_S} s until PD knows the free space …")
-        await asyncio.sleep(_STORE_REPORT_WAIT_S)
+        notify(
+            f"waiting up to {_WAIT_FOR_STORE_HEARTBEAT_S + _DISK_MEASURE_INTERVAL_S} s until PD knows the free space …"
+        )
+        await asyncio.sleep(_WAIT_FOR_STORE_HEARTBEAT_S)
         for _ in range(_DISK_MEASURE_INTERVAL_S):
             if stale.isdisjoint(await asyncio.to_thread(directory.disks)):
                 return

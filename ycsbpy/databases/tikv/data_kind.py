@@ -17,12 +17,12 @@ from ycsbpy.proto.memcomparable import from_memcomparable, memcomparable
 if TYPE_CHECKING:
     from ycsbpy.databases.tikv.raw_client import RawKvClient
 
-__all__ = ["check_raw_or_txn_matches", "is_mvcc_key", "raw_txn_mismatch_error"]
+__all__ = ["is_mvcc_key", "raw_txn_mismatch_error", "reject_mixing_raw_and_txn"]
 
 _TIMESTAMP_BYTES = 8
 
 
-async def check_raw_or_txn_matches(client: RawKvClient, table: str, deadline: float, *, is_txn: bool) -> None:
+async def reject_mixing_raw_and_txn(client: RawKvClient, table: str, deadline: float, *, is_txn: bool) -> None:
     """Raise ``PropertyError`` if the job uses transactions on a table with raw data, or the raw API on transactional
     data.
 

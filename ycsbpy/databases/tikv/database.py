@@ -117,9 +117,9 @@ class TikvDatabase(DatabaseUnderTest):
     @asynccontextmanager
     async def find_or_start(self, notify: Notify, *, may_start: bool = True) -> AsyncIterator[None]:
         async with find_or_start_cluster(self.config, self.tikv, notify, may_start=may_start) as cluster:
-            self.cluster_info, self.is_fresh = cluster.info, cluster.is_newly_started
-            self._discovered_pd = cluster.info["pd"], cluster.info["kind"]
-            self._apply_settings(self.config, self._explicit_settings or cluster.tikv)
+            self.cluster_info, self.is_fresh = cluster.discovery_details, cluster.is_newly_started
+            self._discovered_pd = cluster.discovery_details["pd"], cluster.discovery_details["kind"]
+            self._apply_settings(self.config, self._explicit_settings or cluster.tikv_settings)
             yield
 
     def _cluster(self) -> Cluster:
@@ -159,7 +159,7 @@ class TikvDatabase(DatabaseUnderTest):
         if (
             any(other.tikv.type != tikv.type for other in same)
             and tikv.apiversion != "V2"
-            and not guard.is_users_playground()
+            and not guard.is_disposable_cluster()
         ):
             guard.reject_unless_forced(
                 "raw and transactional variants harm each other's data", "use two clusters, or API V2"
@@ -191,7 +191,7 @@ class TikvDatabase(DatabaseUnderTest):
         driver = TikvPythonDriver.from_settings(replace(self.tikv, replica_read="leader"), config)
         async with open_driver(driver, notify):
             driver.use_reserve()
-            yield driver, _split_table_at_colon(self.config)
+            yield driver, _split_table_name_at_colon(self.config)
 
     async def prepare_table_for_load(self, running: RunningJob, driver: Driver | SyncDriver) -> None:
         if running.pre_splits_table:
@@ -233,7 +233,7 @@ class TikvDatabase(DatabaseUnderTest):
             yield ObserverGroup(observer, feed)
 
 
-def _split_table_at_colon(config: Config) -> Config:
+def _split_table_name_at_colon(config: Config) -> Config:
     """Return a configuration whose table name has no colon, so that a go-ycsb table such as ``a:b`` can be dropped.
 
     The table becomes ``a``, and ``b:`` is prepended to ``keyprefix``. The stored keys are the same.

@@ -148,7 +148,7 @@ class KeyDeleter(ABC):
         return False
 
     @abstractmethod
-    async def values(self, keys: Sequence[bytes]) -> Mapping[bytes, bytes]:
+    async def read_values(self, keys: Sequence[bytes]) -> Mapping[bytes, bytes]:
         """Read the values of the keys that exist."""
 
     @abstractmethod
@@ -189,7 +189,7 @@ class _RawKeyDeleter(KeyDeleter):
     def is_non_table_key(self, key: bytes) -> bool:
         return not self._codec.api_version and is_mvcc_key(key)
 
-    async def values(self, keys: Sequence[bytes]) -> Mapping[bytes, bytes]:
+    async def read_values(self, keys: Sequence[bytes]) -> Mapping[bytes, bytes]:
         return await self._calls.get_many(keys, self._deadline())
 
     async def _scan(self, start: bytes, end: bytes) -> tuple[list[bytes], RegionRoute]:
@@ -224,7 +224,7 @@ class _TxnKeyDeleter(KeyDeleter):
     def is_non_table_key(self, key: bytes) -> bool:
         return is_tidb_key(key)
 
-    async def values(self, keys: Sequence[bytes]) -> Mapping[bytes, bytes]:
+    async def read_values(self, keys: Sequence[bytes]) -> Mapping[bytes, bytes]:
         return await (await self._client.begin(self._deadline())).get_many(keys)
 
     async def _scan(self, start: bytes, end: bytes) -> tuple[list[bytes], RegionRoute]:
@@ -301,7 +301,7 @@ class _TxnKeyDeleter(KeyDeleter):
     async def _resolve_lock(self, lock: kvrpcpb.LockInfo, now: int) -> int:
         """Resolve a lock and return 0. If its transaction is still running, return the milliseconds until it
         expires."""
-        return (await self._client.locks.resolve(lock, now, self._deadline(), is_write=True)).pause_ms
+        return (await self._client.locks.resolve(lock, now, self._deadline(), is_write=True)).retry_delay_ms
 
     async def _delete_keys(self, keys: Sequence[bytes]) -> None:
         transaction = await self._client.begin(self._deadline())

@@ -46,7 +46,7 @@ _DISK_MEASURE_INTERVAL_S = 60
 """The interval at which some TiKV versions measure disk usage. In between, they report the old value."""
 _WRITE_AMPLIFICATION = 2
 """The number of times that a store writes each record: to the Raft log, and to the data files."""
-_STORES_PER_POLL_INTERVAL = 20
+_MAX_STORES_POLLED_PER_SECOND = 20
 _DEFAULT_REPLICAS = 3
 _DISK_FULL_ADVICE = "add space, or restart the stores with a smaller storage.reserve-space"
 
@@ -147,7 +147,7 @@ class DiskSpaceMonitor(NullObserver):
 async def check_free_space(guard: ClusterSafetyChecker, tikv: TikvSettings) -> None:
     """Reject the command if most stores are too full to accept writes. A minority of full stores is tolerated, because
     leadership moves to the other stores."""
-    if guard.cluster.is_embedded:
+    if guard.cluster.is_tikv_emulator:
         return
     with closing(guard.new_pd_directory()) as directory:
         disks: list[Disk] = await asyncio.to_thread(answer_or, directory.disks, [])
@@ -170,9 +170,11 @@ async def watch_disks(running: RunningJob, guard: ClusterSafetyChecker, tikv: Ti
             disks = []
             running.warn(f"the free space of the stores is unknown: {error}")
         reserves = (
-            {} if guard.cluster.is_embedded else await asyncio.to_thread(fetch_disk_reserves, disks, tikv.tls_files)
+            {}
+            if guard.cluster.is_tikv_emulator
+            else await asyncio.to_thread(fetch_disk_reserves, disks, tikv.tls_files)
         )
-        watch = DiskSpaceMonitor(size, reserves, is_txn=tikv.type == "txn", is_forced=guard.is_forced)
+        watch = DiskSpaceMonitor(size, reserves, is_txn=tikv.type == "txn", is_forced=guard.has_force_flag)
         if full := _describe_full_stores(disks, reserves, tikv):
             guard.reject_unless_forced(full[0], _DISK_FULL_ADVICE)
         elif danger := await asyncio.to_thread(_load_too_large_message, watch, disks, tikv) or watch.low_space_message(
@@ -226,7 +228,7 @@ async def _poll_disks(running: RunningJob, directory: PdDirectory, watch: DiskSp
             disks = await asyncio.to_thread(directory.disks)
         if danger := watch.low_space_message(disks):
             break
-        await asyncio.sleep(DISK_POLL_INTERVAL_S * max(1, len(disks) / _STORES_PER_POLL_INTERVAL))
+        await asyncio.sleep(DISK_POLL_INTERVAL_S * max(1, len(disks) / _MAX_STORES_POLLED_PER_SECOND))
     if not running.stop.reason and not running.has_run_measured_phase:
         running.report_problem(make_problem(ProblemKind.DISK_ALMOST_FULL, danger, ClusterError.exit_code))
         running.stop.request(LOW_DISK)

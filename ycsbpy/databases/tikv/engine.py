@@ -59,7 +59,7 @@ class BackgroundEngineRunner:
         self._loop = asyncio.get_running_loop()
         self._engine.start(time.monotonic_ns())
         native.start()
-        self._thread = threading.Thread(target=self._wait_for_end, name="ycsbpy-calls", daemon=True)
+        self._thread = threading.Thread(target=self._wait_for_engine_exit, name="ycsbpy-calls", daemon=True)
         self._thread.start()
 
     async def close(self, *, at_once: bool = False) -> None:
@@ -69,7 +69,7 @@ class BackgroundEngineRunner:
         self._engine.stop(at_once=at_once)
         await asyncio.to_thread(self._thread.join)
 
-    def _wait_for_end(self) -> None:
+    def _wait_for_engine_exit(self) -> None:
         self._engine.join()
         self._native.close()
         if self._engine.thread_error:

@@ -27,16 +27,16 @@ class Cluster:
     """The TiKV cluster that a job uses, with its connection settings. A cluster that was newly started for the job has
     no records yet."""
 
-    info: dict[str, str]
+    discovery_details: dict[str, str]
     config: Config
-    tikv: TikvSettings
+    tikv_settings: TikvSettings
     is_newly_started: bool = False
 
     @property
-    def is_embedded(self) -> bool:
+    def is_tikv_emulator(self) -> bool:
         """Whether the cluster is ycsbpy's small TiKV emulator for learning and tests, rather than real TiKV. The
         emulator is recognised by PD's version string."""
-        return self.is_newly_started or "+ycsbpy" in self.info.get("version", "")
+        return self.is_newly_started or "+ycsbpy" in self.discovery_details.get("version", "")
 
 
 @asynccontextmanager

@@ -43,24 +43,24 @@ _WAITING_MESSAGE_DELAY_S = 3.0
 class ClusterSafetyChecker:
     """Checks that a job will not harm a TiKV cluster or its existing data.
 
-    A failed check raises ``UsageError``. If the check is overridden, for example by ``--force``, it calls ``warn``
+    A failed check raises ``UsageError``. If the check is overridden, for example by ``--force``, it calls ``warning_callback``
     instead.
     """
 
     cluster: Cluster
-    warn: Callable[[Problem], None]
+    warning_callback: Callable[[Problem], None]
     driver: DriverBase | None = None
     """An open driver, whose connection to PD the checks can share."""
     notify: Callable[[str], None] = field(default=lambda _: None)
 
     def new_pd_directory(self) -> PdDirectory:
         """Create a client that looks up the cluster's Regions and stores in PD. The caller must close it."""
-        if isinstance(self.driver, TikvDriver) and self.driver.settings == self.cluster.tikv:
+        if isinstance(self.driver, TikvDriver) and self.driver.settings == self.cluster.tikv_settings:
             return self.driver.directory()
-        return PdDirectory(self.cluster.tikv)
+        return PdDirectory(self.cluster.tikv_settings)
 
     @property
-    def is_forced(self) -> bool:
+    def has_force_flag(self) -> bool:
         """Whether the user gave ``--force`` to override the safety checks.
 
         ``force`` in a properties file is ignored. Otherwise, reusing a test cluster's file could disable the checks in
@@ -73,9 +73,9 @@ class ClusterSafetyChecker:
         self, danger: str, advice: str, kind: type[UsageError | ClusterError] = UsageError
     ) -> None:
         """Raise an error for a failed check, or only warn if the user gave ``--force``."""
-        if not self.is_forced:
+        if not self.has_force_flag:
             raise kind(f"{danger}; {advice} (--force overrides this check)")
-        self.warn(make_problem(ProblemKind.CHECK_OVERRIDDEN, f"{danger} (--force)"))
+        self.warning_callback(make_problem(ProblemKind.CHECK_OVERRIDDEN, f"{danger} (--force)"))
 
     def check_writes_are_safe(self, table: str = "") -> None:
         """Reject writes that would damage the cluster, unless the user gave ``--force``:
@@ -84,12 +84,12 @@ class ClusterSafetyChecker:
         - Raw writes to a transactional column family. TiKV's resolved-ts worker mistakes them for transaction data, and
           panics.
         """
-        tikv = self.cluster.tikv
+        tikv = self.cluster.tikv_settings
         if (name := table.partition(":")[0]) in TIDB_RESERVED_TABLES:
             self.reject_unless_forced(
                 f'TiDB keeps its schema in the keys that begin with "{name}:"', "choose another table"
             )
-        if tikv.cf != "default" and not (self.cluster.is_embedded and self.is_users_playground()):
+        if tikv.cf != "default" and not (self.cluster.is_tikv_emulator and self.is_disposable_cluster()):
             danger = f"tikv.cf={tikv.cf}: raw writes to this column family crash TiKV's stores"
             self.reject_unless_forced(danger, "write tikv.cf=default")
 
@@ -99,15 +99,15 @@ class ClusterSafetyChecker:
         With API V1, both kinds of data share Regions, and TiKV may split a large or hot Region at a raw key.
         Transactional clients cannot decode such a Region boundary, so they lose access to the Region.
         """
-        tikv = self.cluster.tikv
+        tikv = self.cluster.tikv_settings
         if tikv.type == "txn" or tikv.apiversion == "V2" or self.cluster.is_newly_started:
             return
-        may_mix = self.is_users_playground() and not splits
+        may_mix = self.is_disposable_cluster() and not splits
         seconds = (
-            _ADVISORY_CHECK_TIMEOUT_S if may_mix or self.is_forced else max(_CHECK_TIMEOUT_S, tikv.timeout_seconds)
+            _ADVISORY_CHECK_TIMEOUT_S if may_mix or self.has_force_flag else max(_CHECK_TIMEOUT_S, tikv.timeout_seconds)
         )  # for elections
         # The embedded stores of release 0.1 raised the safe point without any transaction, and playgrounds keep it.
-        trusts_safe_point = not (self.cluster.is_embedded and self.is_users_playground())
+        trusts_safe_point = not (self.cluster.is_tikv_emulator and self.is_disposable_cluster())
         near = f"{table}:".encode(errors="replace")
         waiting = f"waiting up to {seconds:g} s for Regions that may have transactional data …"
         timer = asyncio.get_running_loop().call_later(_WAITING_MESSAGE_DELAY_S, self.notify, waiting)
@@ -121,7 +121,7 @@ class ClusterSafetyChecker:
             cause = "splitting it at raw keys makes" if splits else "raw calls can make"
             danger = f"this cluster has transactional data ({signs.description}), and {cause} them unreadable"
             if may_mix:
-                self.warn(
+                self.warning_callback(
                     make_problem(ProblemKind.MIXED_DATA, f"{danger}; this is allowed only on your own playground")
                 )
             else:
@@ -135,7 +135,7 @@ class ClusterSafetyChecker:
 
     async def check_ttl_supported(self, table: str, *, by_workload: bool) -> None:
         """Raise ``UsageError`` if ``tikv.ttl`` or the workload sets a TTL, but the cluster does not support TTLs."""
-        tikv = self.cluster.tikv
+        tikv = self.cluster.tikv_settings
         if tikv.type == "txn" or tikv.apiversion == "V2" or not (tikv.ttl or by_workload):
             return
         calls = new_calls(tikv, KeyCodec(), directory=self.new_pd_directory())
@@ -149,12 +149,12 @@ class ClusterSafetyChecker:
         finally:
             await calls.close()
 
-    def is_users_playground(self) -> bool:
+    def is_disposable_cluster(self) -> bool:
         """Return whether the cluster is only for tests, so that some safety checks can be relaxed.
 
         This is true if ycsbpy started the cluster for this user, or if ``YCSBPY_OWN_CLUSTERS`` lists it.
         """
-        pd = self.cluster.tikv.pd
+        pd = self.cluster.tikv_settings.pd
         if self.cluster.is_newly_started or set(pd) <= set(os.environ.get(OWN_CLUSTERS_ENV_VAR, "").split(",")):
             return True
         return all(find_playground_by_pd([address, address.replace("localhost:", "127.0.0.1:")]) for address in pd)

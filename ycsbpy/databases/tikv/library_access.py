@@ -10,7 +10,7 @@ import asyncio
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
-from ycsbpy.databases.tikv.errors import ApplyGuarantee, Failure, result_from_failures
+from ycsbpy.databases.tikv.errors import Failure, NotAppliedGuarantee, result_from_failures
 from ycsbpy.databases.tikv.region_client import CallFailed
 from ycsbpy.drivers.access import (
     CONFLICT_ERRORS,
@@ -27,7 +27,7 @@ from ycsbpy.ops import Outcome
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Container, Iterable, Mapping, Sequence
 
-__all__ = ["LibraryTransaction", "RawAccess", "RawClientLibrary", "TxnAccess", "TxnClientLibrary"]
+__all__ = ["RawClientLibrary", "RawKeyValueApi", "TikvTransactionProtocol", "TxnClientLibrary", "TxnKeyValueApi"]
 
 ResultT = TypeVar("ResultT")
 
@@ -51,7 +51,7 @@ class RawClientLibrary(Protocol):
     ) -> tuple[bool, bytes | None]: ...
 
 
-class LibraryTransaction(Protocol):
+class TikvTransactionProtocol(Protocol):
     async def get(self, key: bytes) -> bytes | None: ...
     async def get_for_update(self, key: bytes) -> bytes | None: ...
     async def get_many(self, keys: Iterable[bytes]) -> dict[bytes, bytes]: ...
@@ -66,7 +66,7 @@ class LibraryTransaction(Protocol):
 
 
 class TxnClientLibrary(Protocol):
-    async def begin(self, deadline: float, *, is_pessimistic: bool, is_latest: bool) -> LibraryTransaction:
+    async def begin(self, deadline: float, *, is_pessimistic: bool, is_latest: bool) -> TikvTransactionProtocol:
         """Begin a transaction. With ``is_latest``, it only reads the latest values, and needs no timestamp."""
 
 
@@ -86,7 +86,7 @@ class _TableKeyPrefixer:
         return [(key[len(self.prefix) :], value) for key, value in pairs]
 
 
-class RawAccess(Access):
+class RawKeyValueApi(Access):
     """Key-value access to one table through TiKV's raw API."""
 
     def __init__(self, library: RawClientLibrary, table: str, seconds: float, *, atomic: bool) -> None:
@@ -149,7 +149,7 @@ class RawAccess(Access):
         raise unsupported_call_error("begin")
 
 
-class TxnAccess(AutoCommitKeyValueApi):
+class TxnKeyValueApi(AutoCommitKeyValueApi):
     """Key-value access to one table through TiKV's transactional API."""
 
     def __init__(
@@ -174,7 +174,7 @@ class TxnAccess(AutoCommitKeyValueApi):
     def _begin_read(self) -> Transaction:
         return _Transaction(self, is_latest=not self._read_timestamps)
 
-    async def begin_underlying_transaction(self, *, is_pessimistic: bool, is_latest: bool) -> LibraryTransaction:
+    async def begin_underlying_transaction(self, *, is_pessimistic: bool, is_latest: bool) -> TikvTransactionProtocol:
         deadline = asyncio.get_running_loop().time() + self._retry_timeout_s
         return await self._library.begin(deadline, is_pessimistic=is_pessimistic, is_latest=is_latest)
 
@@ -183,17 +183,17 @@ class _Transaction(Transaction):
     """Wraps a client library's transaction for use on one table. The transaction begins on first use, and concurrent
     calls are serialised."""
 
-    def __init__(self, access: TxnAccess, *, is_pessimistic: bool = False, is_latest: bool = False) -> None:
+    def __init__(self, access: TxnKeyValueApi, *, is_pessimistic: bool = False, is_latest: bool = False) -> None:
         self._access = access
         self._table = access.table
         self._is_pessimistic = is_pessimistic
         self._is_latest = is_latest
         self._lock = asyncio.Lock()
-        self._inner: LibraryTransaction | None = None
+        self._inner: TikvTransactionProtocol | None = None
         self._has_ended = False
 
     @asynccontextmanager
-    async def _acquire_inner_transaction(self) -> AsyncIterator[LibraryTransaction]:
+    async def _acquire_inner_transaction(self) -> AsyncIterator[TikvTransactionProtocol]:
         async with self._lock:
             if self._has_ended:
                 raise unsupported_call_error("ended")
@@ -292,6 +292,6 @@ async def _await_batch_write(call: Awaitable[None]) -> None:
         raise _to_access_error(
             [last]
             if last.name in _REGION_INDEPENDENT_ERRORS
-            else [last._replace(guarantee=ApplyGuarantee.MAYBE_APPLIED)],
+            else [last._replace(not_applied_guarantee=NotAppliedGuarantee.MAYBE_APPLIED)],
             write=True,
         ) from None

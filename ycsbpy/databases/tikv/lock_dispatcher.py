@@ -75,7 +75,9 @@ class LockRequestDispatcher:
     def _report_lock_state(self, request_id: LockRequestId, future: Future[LockResolution]) -> None:
         with self._forward_errors_to_engine(request_id):
             resolution = future.result()
-            self._engine.complete_lock_query(request_id, resolution.state, pause_ns=resolution.pause_ms * 1_000_000)
+            self._engine.complete_lock_query(
+                request_id, resolution.state, pause_ns=resolution.retry_delay_ms * 1_000_000
+            )
 
     def _report_commit_ts(self, request_id: LockRequestId, future: Future[int]) -> None:
         with self._forward_errors_to_engine(request_id):

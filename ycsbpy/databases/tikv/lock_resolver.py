@@ -40,12 +40,12 @@ class LockState(IntEnum):
     Add that transaction to the request's ``Context.committed_locks``, and retry immediately.
     """
     ALIVE = 3
-    """The locking transaction is still running. Retry after ``pause_ms``."""
+    """The locking transaction is still running. Retry after ``retry_delay_ms``."""
 
 
 class LockResolution(NamedTuple):
     state: LockState
-    pause_ms: int = 0
+    retry_delay_ms: int = 0
     """How long to wait before retrying, if the transaction that holds the lock is still running. At most the lock's
     remaining TTL."""
 

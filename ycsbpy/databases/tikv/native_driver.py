@@ -84,8 +84,8 @@ class TikvNativeDriver(TikvPythonDriver):
     _ycsbpy_capabilities = replace(TikvPythonDriver._ycsbpy_capabilities, create_engine_adapter=_TikvEngineAdapter)
     reads_from_followers: ClassVar[bool] = True
 
-    _caller: EngineCallSender | None = None
-    _call_engine: BackgroundEngineRunner | None = None
+    _request_sender: EngineCallSender | None = None
+    _background_engine: BackgroundEngineRunner | None = None
 
     @classmethod
     def refusals(cls, settings: TikvSettings) -> Mapping[str, str]:
@@ -152,19 +152,19 @@ class TikvNativeDriver(TikvPythonDriver):
     def caller(self) -> EngineCallSender:
         """The queue through which Python sends calls to the engine. Raises ``DriverError`` if the driver is not
         open."""
-        if self._caller is None:
+        if self._request_sender is None:
             from ycsbpy._native.calls import EngineCallSender
 
             if self._pd is None:
                 raise self._not_open_error()
             timeout_ns = round(self.settings.timeout_seconds * NS_PER_SECOND)
-            self._caller = EngineCallSender(asyncio.get_running_loop(), contract, timeout_ns)
-        return self._caller
+            self._request_sender = EngineCallSender(asyncio.get_running_loop(), contract, timeout_ns)
+        return self._request_sender
 
     async def serve_with(self, engine: NativeEngine) -> None:
         """Route this driver's key-value calls, such as ``get`` and ``put``, through ``engine``. The engine that handled
         them before is closed."""
-        before, self._call_engine = self._call_engine, BackgroundEngineRunner(engine, self.caller)
+        before, self._background_engine = self._background_engine, BackgroundEngineRunner(engine, self.caller)
         if before is not None:
             await before.close()
 
@@ -173,8 +173,8 @@ class TikvNativeDriver(TikvPythonDriver):
         from ycsbpy._native.calls import NativeTableAccess
 
         start, end = map(self.codec.add_prefix, table_range(table, b""))
-        if self._call_engine is None:
-            self._call_engine = BackgroundEngineRunner(
+        if self._background_engine is None:
+            self._background_engine = BackgroundEngineRunner(
                 TikvEngine(self.new_engine(self.caller), self, table), self.caller
             )
         return NativeTableAccess(
@@ -192,11 +192,11 @@ class TikvNativeDriver(TikvPythonDriver):
         await (self.calls if self._txn_client is None else self._txn_client.regions).disconnect()
 
     async def _disconnect(self) -> None:
-        if self._call_engine is not None:
-            await self._call_engine.close(at_once=self.caller.in_flight != 0)
-        if self._caller is not None:
-            self._caller.close("the driver was closed")
-        self._call_engine = self._caller = None
+        if self._background_engine is not None:
+            await self._background_engine.close(at_once=self.caller.in_flight != 0)
+        if self._request_sender is not None:
+            self._request_sender.close("the driver was closed")
+        self._background_engine = self._request_sender = None
         await super()._disconnect()
 
     def describe(self) -> Mapping[str, str]:

@@ -1,7 +1,7 @@
 """A thread-safe gRPC client for PD, TiKV's placement driver.
 
 One ``PdClient`` serves all components of a job, and follows changes of PD's leader. Each component has its own
-``PdCallGroup``, so that it can cancel its calls without affecting the others.
+``CancellablePdCalls``, so that it can cancel its calls without affecting the others.
 
 Calls raise ``ClusterError`` with a one-line message if PD is unreachable or has no cluster.
 """
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "CHANNEL_OPTIONS",
-    "PdCallGroup",
+    "CancellablePdCalls",
     "PdClient",
     "PdResponseError",
     "UnimplementedError",
@@ -76,7 +76,7 @@ class UnparsedResponse:
         return cls(data)
 
 
-class PdCallGroup:
+class CancellablePdCalls:
     """A group of in-flight PD calls that can be cancelled together."""
 
     def __init__(self) -> None:
@@ -133,7 +133,7 @@ class PdClient:
 
     def call(
         self,
-        calls: PdCallGroup,
+        calls: CancellablePdCalls,
         method: str,
         request: Any,
         response_class: type[ResponseT],
@@ -163,7 +163,7 @@ class PdClient:
             return parsed
         raise AssertionError
 
-    def find_leader(self, calls: PdCallGroup) -> str:
+    def find_leader(self, calls: CancellablePdCalls) -> str:
         """Return the address of PD's leader, querying the members if it is not cached."""
         with self._lock:
             leader, endpoints = self._leader, list(self._endpoints)
@@ -199,7 +199,7 @@ class PdClient:
 
     def _call_unary_rpc(
         self,
-        calls: PdCallGroup,
+        calls: CancellablePdCalls,
         address: str,
         path: str,
         request: Message,

@@ -17,7 +17,13 @@ from itertools import compress
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.databases.tikv.keyspace import DEFAULT_KEYSPACE, KeyCodec
-from ycsbpy.databases.tikv.pd_client import PdCallGroup, PdClient, PdResponseError, UnimplementedError, UnparsedResponse
+from ycsbpy.databases.tikv.pd_client import (
+    CancellablePdCalls,
+    PdClient,
+    PdResponseError,
+    UnimplementedError,
+    UnparsedResponse,
+)
 from ycsbpy.errors import ClusterError, PropertyError
 from ycsbpy.proto import keyspacepb_pb2 as keyspacepb
 from ycsbpy.proto import metapb_pb2 as metapb
@@ -106,7 +112,7 @@ class PdDirectory:
         self._codec = codec or KeyCodec()
         self.client = client or PdClient(settings)
         self._owns_client = client is None
-        self._calls = PdCallGroup()
+        self._calls = CancellablePdCalls()
         self._call = partial(self.client.call, self._calls)
         self._lock = threading.Lock()
         self._stores: dict[int, _CachedAddress] = {}
@@ -164,20 +170,22 @@ class PdDirectory:
         return None
 
     def _batch_scan_regions(
-        self, bounds: Sequence[tuple[bytes, bytes]], learn: Callable[[bytes, int], tuple[int, bytes]]
+        self, bounds: Sequence[tuple[bytes, bytes]], on_response: Callable[[bytes, int], tuple[int, bytes]]
     ) -> None:
         for at in range(0, len(bounds), _REGIONS_PER_PAGE):
             request = pdpb.BatchScanRegionsRequest()
             request.ranges.extend(
                 pdpb.KeyRange(start_key=start, end_key=end) for start, end in bounds[at : at + _REGIONS_PER_PAGE]
             )
-            learn(self._call("BatchScanRegions", request, UnparsedResponse).data, 2)
+            on_response(self._call("BatchScanRegions", request, UnparsedResponse).data, 2)
 
-    def _scan_region_pages(self, start: bytes, end: bytes, learn: Callable[[bytes, int], tuple[int, bytes]]) -> None:
+    def _scan_region_pages(
+        self, start: bytes, end: bytes, on_response: Callable[[bytes, int], tuple[int, bytes]]
+    ) -> None:
         count = _REGIONS_PER_PAGE
         while count >= _REGIONS_PER_PAGE:
             request = pdpb.ScanRegionsRequest(start_key=start, end_key=end, limit=_REGIONS_PER_PAGE)
-            count, start = learn(self._call("ScanRegions", request, UnparsedResponse).data, 4)
+            count, start = on_response(self._call("ScanRegions", request, UnparsedResponse).data, 4)
             if not start or (end and start >= end):
                 return
 

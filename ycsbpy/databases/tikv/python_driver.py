@@ -11,11 +11,11 @@ import asyncio
 from dataclasses import replace
 from typing import TYPE_CHECKING, ClassVar
 
-from ycsbpy.databases.tikv.data_kind import check_raw_or_txn_matches
+from ycsbpy.databases.tikv.data_kind import reject_mixing_raw_and_txn
 from ycsbpy.databases.tikv.driver import TikvDriver
-from ycsbpy.databases.tikv.errors import ApplyGuarantee, Failure, snake_case
+from ycsbpy.databases.tikv.errors import Failure, NotAppliedGuarantee, snake_case
 from ycsbpy.databases.tikv.keyspace import KeyCodec
-from ycsbpy.databases.tikv.library_access import RawAccess, TxnAccess
+from ycsbpy.databases.tikv.library_access import RawKeyValueApi, TxnKeyValueApi
 from ycsbpy.databases.tikv.pd_client import PdClient, credentials
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
 from ycsbpy.databases.tikv.raw_client import CallFailed, RawKvClient
@@ -69,7 +69,7 @@ async def check_table(settings: TikvSettings, table: str, client: PdClient | Non
     calls = new_calls(settings, KeyCodec(), directory=PdDirectory(settings, KeyCodec(), client))
     deadline = asyncio.get_running_loop().time() + min(_PROBE_READ_TIMEOUT_S, settings.timeout_seconds)
     try:
-        await check_raw_or_txn_matches(calls, table, deadline, is_txn=settings.type == "txn")
+        await reject_mixing_raw_and_txn(calls, table, deadline, is_txn=settings.type == "txn")
     finally:
         await calls.close()
 
@@ -163,11 +163,11 @@ class TikvPythonDriver(TikvDriver):
         """Return the raw or transactional key-value API for a table."""
         seconds = self.settings.timeout_seconds
         if self._txn_client is None:
-            return RawAccess(self.calls, table, seconds, atomic=atomic)
-        return TxnAccess(self._txn_client, table, seconds, read_timestamps=read_timestamps)
+            return RawKeyValueApi(self.calls, table, seconds, atomic=atomic)
+        return TxnKeyValueApi(self._txn_client, table, seconds, read_timestamps=read_timestamps)
 
     def failure(self, error: Exception) -> Failure:
         """Classify a request's exception by whether a write may have been applied."""
         if isinstance(error, CallFailed):
             return error.failures[-1]
-        return Failure(snake_case(type(error).__name__), ApplyGuarantee.MAYBE_APPLIED, str(error))
+        return Failure(snake_case(type(error).__name__), NotAppliedGuarantee.MAYBE_APPLIED, str(error))

@@ -23,8 +23,8 @@ from google.protobuf.message import Message
 
 from ycsbpy.databases.tikv.errors import (
     PD_UNREACHABLE_FAILURE,
-    ApplyGuarantee,
     Failure,
+    NotAppliedGuarantee,
     classify_grpc_status,
     classify_region_error,
     classify_store_error,
@@ -52,17 +52,17 @@ _INITIAL_BACKOFF_S = 0.002
 _MAX_BACKOFF_S = 0.5
 _BUSY_ERRORS = frozenset({"server_is_busy", "disk_full"})
 _SERVER_BUSY_BACKOFF_S = 0.1
-_OVERDUE_AFTER_S = 1.0
+_SLOW_RESPONSE_THRESHOLD_S = 1.0
 """How long to wait for a store's response before asking PD whether the Region has a new leader. PD is then polled at
 this same interval."""
-_MIN_WRITE_WAIT_S = 4.0
+_MIN_WRITE_RESPONSE_TIMEOUT_S = 4.0
 """The minimum time to wait for the response to a write.
 
 A request to an unresponsive store is normally cancelled once another store becomes the Region's leader. Writes get this
 extra time, because they cannot safely be retried.
 """
 _STALLED_STORE_FAILURE = Failure(
-    "store_silent", ApplyGuarantee.MAYBE_APPLIED, "the store did not respond, and another one is now the leader"
+    "store_silent", NotAppliedGuarantee.MAYBE_APPLIED, "the store did not respond, and another one is now the leader"
 )
 _MAX_KEYS_PER_REQUEST = 512
 """The maximum number of keys in one request."""
@@ -120,7 +120,7 @@ class StoreRpc(Generic[ResponseT]):
     @property
     def may_have_run(self) -> bool:
         """Whether one of the failed attempts may have taken effect."""
-        return any(failure.guarantee is ApplyGuarantee.MAYBE_APPLIED for failure in self.failures)
+        return any(failure.not_applied_guarantee is NotAppliedGuarantee.MAYBE_APPLIED for failure in self.failures)
 
 
 class _RpcAttempt:
@@ -253,7 +253,7 @@ class RegionClient:
                 async with asyncio.timeout_at(deadline):
                     region = await self._locate_region(key)
                 if region is None:
-                    outcome = Failure("no_region", ApplyGuarantee.NOT_APPLIED, "PD knows no leader of the Region")
+                    outcome = Failure("no_region", NotAppliedGuarantee.NOT_APPLIED, "PD knows no leader of the Region")
                 elif call.reverse_scan_end > region.end > b"":
                     key = region.end
                     continue
@@ -262,23 +262,26 @@ class RegionClient:
                 else:
                     outcome = await self._send_once(call, key, region, deadline - loop.time())
             except PdResponseError as error:
-                outcome = Failure(error.name.lower(), ApplyGuarantee.NOT_APPLIED, str(error))
+                outcome = Failure(error.name.lower(), NotAppliedGuarantee.NOT_APPLIED, str(error))
             except ClusterError as error:
                 outcome = PD_UNREACHABLE_FAILURE._replace(detail=str(error))
             except TimeoutError:  # while waiting for PD
-                outcome = Failure("timeout", ApplyGuarantee.NOT_APPLIED)
+                outcome = Failure("timeout", NotAppliedGuarantee.NOT_APPLIED)
             if not isinstance(outcome, Failure):
                 assert region is not None
                 self.response_count += 1
                 return outcome, region
             failures.append(outcome)
-            final = outcome.guarantee is ApplyGuarantee.REQUEST_REFUSED or outcome.name in ("timeout", "store_error")
+            final = outcome.not_applied_guarantee is NotAppliedGuarantee.REQUEST_REFUSED or outcome.name in (
+                "timeout",
+                "store_error",
+            )
             wait = (0.5 + random.random() / 2) * max(  # noqa: S311
                 pause, _SERVER_BUSY_BACKOFF_S if outcome.name in _BUSY_ERRORS else 0.0
             )
             if (
                 final
-                or (call.write and outcome.guarantee is ApplyGuarantee.MAYBE_APPLIED)
+                or (call.write and outcome.not_applied_guarantee is NotAppliedGuarantee.MAYBE_APPLIED)
                 or loop.time() + wait >= deadline
             ):
                 raise CallFailed(failures)
@@ -310,7 +313,9 @@ class RegionClient:
             request_serializer=lambda message: message.SerializeToString(),
             response_deserializer=call.response_class.FromString,
         )
-        earliest_abandon_time = asyncio.get_running_loop().time() + (_MIN_WRITE_WAIT_S if call.write else 0.0)
+        earliest_abandon_time = asyncio.get_running_loop().time() + (
+            _MIN_WRITE_RESPONSE_TIMEOUT_S if call.write else 0.0
+        )
         try:
             response = await self._await_response(
                 _RpcAttempt(stub(message, timeout=max(0.001, seconds)), key, store_id, earliest_abandon_time)
@@ -331,7 +336,7 @@ class RegionClient:
 
     async def _await_response(self, attempt: _RpcAttempt) -> Any:
         """Await an attempt's response. Return ``None`` if the attempt was abandoned because the leader changed."""
-        timer = asyncio.get_running_loop().call_later(_OVERDUE_AFTER_S, self._mark_overdue, attempt)
+        timer = asyncio.get_running_loop().call_later(_SLOW_RESPONSE_THRESHOLD_S, self._mark_overdue, attempt)
         try:
             return await attempt.rpc
         except asyncio.CancelledError:
@@ -366,7 +371,7 @@ class RegionClient:
                 if region.leader.store != attempt.store_id and loop.time() >= attempt.earliest_abandon_time:
                     attempt.is_abandoned = True
                     attempt.rpc.cancel()
-            await asyncio.sleep(_OVERDUE_AFTER_S)
+            await asyncio.sleep(_SLOW_RESPONSE_THRESHOLD_S)
 
     def _handle_region_error(self, key: bytes, region: RegionRoute, error: Any) -> Failure:
         """Classify a Region error and update the cache: switch to the hinted leader if known, else evict the Region."""

@@ -50,8 +50,8 @@ from ycsbpy.databases.tikv.errors import (
     LOST_RESPONSE_FAILURE,
     PD_UNREACHABLE_FAILURE,
     WRITE_CONFLICT,
-    ApplyGuarantee,
     Failure,
+    NotAppliedGuarantee,
     classify_grpc_status,
     classify_region_error,
     classify_store_error,
@@ -59,7 +59,7 @@ from ycsbpy.databases.tikv.errors import (
     snake_case,
 )
 from ycsbpy.databases.tikv.keyspace import KeyCodec
-from ycsbpy.databases.tikv.library_access import RawAccess, TxnAccess
+from ycsbpy.databases.tikv.library_access import RawKeyValueApi, TxnKeyValueApi
 from ycsbpy.databases.tikv.python_driver import check_table, new_calls
 from ycsbpy.databases.tikv.raw_client import CallFailed, RawKvClient
 from ycsbpy.databases.tikv.region_client import MAX_SCAN_ROWS
@@ -86,17 +86,17 @@ _REGION_ERROR_KIND_PATTERN = re.compile(r"\b(\w+): Some\(")
 _ERROR_PATTERNS: Sequence[tuple[re.Pattern[str], Callable[[re.Match[str]], Failure]]] = tuple(
     (re.compile(pattern, re.DOTALL), make)
     for pattern, make in (
-        (r"\bconflict: Some\(", lambda _: Failure(WRITE_CONFLICT, ApplyGuarantee.NOT_APPLIED)),
+        (r"\bconflict: Some\(", lambda _: Failure(WRITE_CONFLICT, NotAppliedGuarantee.NOT_APPLIED)),
         (
             r"\blocked: Some\(|^Failed to resolve lock",
-            lambda match: Failure("locked", ApplyGuarantee.NOT_APPLIED, match.string),
+            lambda match: Failure("locked", NotAppliedGuarantee.NOT_APPLIED, match.string),
         ),
         (r"\bPessimisticLockNotFound\b", lambda _: LOCK_LOST_FAILURE),
         (
             r'\b(retryable|abort): "[^"]|\btxn_lock_not_found: Some\(',
-            lambda match: Failure("txn_aborted", ApplyGuarantee.NOT_APPLIED, match.string),
+            lambda match: Failure("txn_aborted", NotAppliedGuarantee.NOT_APPLIED, match.string),
         ),
-        (r"is undetermined$", lambda match: Failure("undetermined_result", ApplyGuarantee.MAYBE_APPLIED, match.string)),
+        (r"is undetermined$", lambda match: Failure("undetermined_result", NotAppliedGuarantee.MAYBE_APPLIED, match.string)),
         (r"^Region error: (?P<error>.*)", lambda match: _parse_region_error(match["error"])),
         (r'KvError \{ message: "(?P<text>.*)" \}', lambda match: classify_store_error(match["text"])),
         (r"^Kv error\. (?P<text>.*)", lambda match: classify_store_error(match["text"])),
@@ -104,13 +104,13 @@ _ERROR_PATTERNS: Sequence[tuple[re.Pattern[str], Callable[[re.Match[str]], Failu
             r'^gRPC api error: status: (?P<status>\w+), message: "(?P<text>(?:[^"\\]|\\.)*)"',
             lambda match: classify_grpc_status(match["status"], match["text"]),
         ),
-        (r"^gRPC error: ", lambda _: Failure("store_unreachable", ApplyGuarantee.NOT_APPLIED)),  # only when connecting
+        (r"^gRPC error: ", lambda _: Failure("store_unreachable", NotAppliedGuarantee.NOT_APPLIED)),  # only when connecting
         (r"PD cluster failed to respond|failed to connect to \[", lambda _: PD_UNREACHABLE_FAILURE),
-        (r"not bootstrapped", lambda _: Failure("not_bootstrapped", ApplyGuarantee.NOT_APPLIED)),
+        (r"not bootstrapped", lambda _: Failure("not_bootstrapped", NotAppliedGuarantee.NOT_APPLIED)),
         (r"/src/pd/\w+\.rs:\d+\]: (?P<text>.*)",
-         lambda match: Failure("pd_error", ApplyGuarantee.NOT_APPLIED, match["text"])),
-        (r"^Leader of region \d+ is not found", lambda _: Failure("no_leader", ApplyGuarantee.NOT_APPLIED)),
-        (r"^Region (is not found for|\d+ is not found)", lambda _: Failure("no_region", ApplyGuarantee.NOT_APPLIED)),
+         lambda match: Failure("pd_error", NotAppliedGuarantee.NOT_APPLIED, match["text"])),
+        (r"^Leader of region \d+ is not found", lambda _: Failure("no_leader", NotAppliedGuarantee.NOT_APPLIED)),
+        (r"^Region (is not found for|\d+ is not found)", lambda _: Failure("no_region", NotAppliedGuarantee.NOT_APPLIED)),
     )
 )  # fmt: skip
 """Patterns for classifying tikv-client's error messages. After an unlisted error, a write may have been applied."""
@@ -187,10 +187,10 @@ class TikvClientDriver(TikvDriver):
         """Return the raw or transactional key-value API for a table."""
         seconds = self.settings.timeout_seconds
         if self.settings.type == "txn":
-            return TxnAccess(self, table, seconds, read_timestamps=True, conflicts={*CONFLICT_ERRORS, "locked"})
+            return TxnKeyValueApi(self, table, seconds, read_timestamps=True, conflicts={*CONFLICT_ERRORS, "locked"})
         if atomic:
             raise _unsupported_error("compare-and-swap")
-        return RawAccess(_RawClientAdapter(self), table, seconds, atomic=False)
+        return RawKeyValueApi(_RawClientAdapter(self), table, seconds, atomic=False)
 
     async def begin(self, deadline: float, *, is_pessimistic: bool, is_latest: bool) -> _Transaction:
         client = self.next_client()
@@ -198,7 +198,7 @@ class TikvClientDriver(TikvDriver):
         try:
             transaction = await self.answer(asyncio.shield(beginning), deadline)
         except BaseException:
-            beginning.add_done_callback(_roll_back_later)
+            beginning.add_done_callback(_roll_back_abandoned_txn)
             raise
         return _Transaction(self, client, transaction, deadline, is_pessimistic=is_pessimistic)
 
@@ -243,10 +243,10 @@ class TikvClientDriver(TikvDriver):
         if type(error) is Exception:
             return text_failure(str(error))
         if isinstance(error, TimeoutError):
-            return Failure("timeout", ApplyGuarantee.MAYBE_APPLIED)
+            return Failure("timeout", NotAppliedGuarantee.MAYBE_APPLIED)
         if isinstance(error, CallFailed):
             return error.failures[-1]
-        return Failure(snake_case(type(error).__name__), ApplyGuarantee.MAYBE_APPLIED, str(error))
+        return Failure(snake_case(type(error).__name__), NotAppliedGuarantee.MAYBE_APPLIED, str(error))
 
 
 def _unsupported_error(what: str) -> NotSupportedError:
@@ -319,7 +319,7 @@ class UnconfirmedCommit(Exception):  # noqa: N818  its name becomes that of the 
 
 
 class _Transaction:
-    """Adapts a tikv-client transaction to the ``LibraryTransaction`` protocol."""
+    """Adapts a tikv-client transaction to the ``TikvTransactionProtocol`` protocol."""
 
     def __init__(
         self, driver: TikvClientDriver, client: Any, transaction: Any, deadline: float, *, is_pessimistic: bool
@@ -401,10 +401,10 @@ class _Transaction:
                 await self._transaction.rollback()
 
 
-def _roll_back_later(beginning: asyncio.Future[Any]) -> None:
+def _roll_back_abandoned_txn(txn_future: asyncio.Future[Any]) -> None:
     """Roll back a transaction whose ``begin`` completed after the caller had timed out or was cancelled."""
-    if not beginning.cancelled() and beginning.exception() is None:
-        beginning.get_loop().create_task(beginning.result().rollback())
+    if not txn_future.cancelled() and txn_future.exception() is None:
+        txn_future.get_loop().create_task(txn_future.result().rollback())
 
 
 def text_failure(text: str) -> Failure:
@@ -412,7 +412,7 @@ def text_failure(text: str) -> Failure:
     for pattern, make in _ERROR_PATTERNS:
         if match := pattern.search(text):
             return make(match)
-    return Failure("error", ApplyGuarantee.MAYBE_APPLIED, text)
+    return Failure("error", NotAppliedGuarantee.MAYBE_APPLIED, text)
 
 
 def _parse_region_error(text: str) -> Failure:

@@ -45,7 +45,7 @@ _SAMPLING_PREFIX_LENGTHS = (1, 8)
 A few Regions are sampled per distinct prefix, so that one large table cannot hide other data. The first pass groups
 keys by their first byte, and the second by their first eight bytes.
 """
-_MAX_OPTIONAL_SCANS, _MAX_CONCURRENT_SCANS = 128, 16
+_MAX_REGIONS_TO_SPOT_CHECK, _MAX_CONCURRENT_SCANS = 128, 16
 _MIN_REGIONS_SCANNED = 8
 """The number of Regions that are always checked for transactional data, even if a busy machine has already used up the
 search's time limit."""
@@ -90,11 +90,15 @@ async def detect_txn_data(
     calls = new_calls(settings, KeyCodec(), directory=directory)
     try:
         regions = await asyncio.to_thread(_sample_regions, directory, table_key)
-        if bound := next((bound for region in regions for bound in region if _boundary_implies_txn_data(bound)), None):
+        if bound := next(
+            (bound for region in regions for bound in region if _region_bound_implies_txn_data(bound)), None
+        ):
             return TxnDataEvidence(f"a Region begins at the encoded key {_key_for_message(bound)}")
         regions.sort(key=_scan_priority)
         to_scan = [
-            region for index, region in enumerate(regions) if index < _MAX_OPTIONAL_SCANS or _may_hold_txn_data(region)
+            region
+            for index, region in enumerate(regions)
+            if index < _MAX_REGIONS_TO_SPOT_CHECK or _may_hold_txn_data(region)
         ]
         evidence = await _scan_regions_for_mvcc_keys(calls, to_scan, began + _SEARCH_BUDGET_S, began + seconds)
         with suppress(UnimplementedError):
@@ -221,7 +225,7 @@ def _may_hold_txn_data(region: RegionBounds) -> bool:
     return is_usable or any(map(_is_txn_key_boundary, region))
 
 
-def _boundary_implies_txn_data(bound: bytes) -> bool:
+def _region_bound_implies_txn_data(bound: bytes) -> bool:
     """Return whether a Region's start or end key shows that an application, such as TiDB, stores transactional data.
 
     Transactional keys are recognised by their memcomparable encoding. Benchmark keys, such as ``usertable:user1``, are

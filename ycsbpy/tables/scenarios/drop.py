@@ -203,15 +203,17 @@ class ScenarioDropper:
         kept = {each: reason for each, reason in kept.items() if each.reference in existing}
         await inventory.kept_object_store.write(kept)
         tables = {name: ownership.created_objects.tables[name] for name in await self._undeclared_tables(ownership)}
-        return CreatedObjects(tables, tuple(await manager.verified_objects(ownership.created_objects.objects))), kept
+        return CreatedObjects(
+            tables, tuple(await manager.objects_that_still_exist(ownership.created_objects.objects))
+        ), kept
 
     async def _drop_still_owned_objects(self, ownership: TableOwnership, notify: Callable[[str], None]) -> None:
         """Drop the benchmark's tables and other objects that remain after the user's cleanup function (``before_drop``)
         has run. Tables that the function renamed or replaced are left alone."""
-        manager, lasting = self._table_manager, self._table_manager.stable_identity
+        manager, lasting = self._table_manager, self._table_manager.table_id_unaffected_by_ddl
         present = await manager.fetch_table_identities(ownership.owned_tables)
         tables = [name for name in present if lasting(present[name]) == lasting(ownership.existing_tables[name])]
-        objects = await manager.verified_objects(ownership.created_objects.objects)
+        objects = await manager.objects_that_still_exist(ownership.created_objects.objects)
         if self._can_validate_drop_hook(ownership):
             references = {each.reference for each in objects}
             gone = (each for each in ownership.created_objects.objects if each.reference not in references)
@@ -301,7 +303,7 @@ class ScenarioDropper:
         with suppress(ClusterError):
             present, left = (
                 await self._table_manager.fetch_table_identities(ownership.owned_tables),
-                await self._table_manager.verified_objects(ownership.created_objects.objects),
+                await self._table_manager.objects_that_still_exist(ownership.created_objects.objects),
             )
             gone += [name for name in ownership.owned_tables if name not in present]
             gone += [each.name for each in ownership.created_objects.objects if each not in left]

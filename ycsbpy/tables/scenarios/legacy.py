@@ -69,11 +69,11 @@ async def correct_legacy_object_list(
             kept[each] = KeepOnDropReason.BEFORE_RUN
         elif each.reference not in created_by_load and (each.kind == "table" or scenario._before_run_hooks_that_write):
             kept[each] = KeepOnDropReason.DOUBTFUL
-    doubtful = {manager.stable_identity(each.identity) for each in renamed}
+    doubtful = {manager.table_id_unaffected_by_ddl(each.identity) for each in renamed}
     tables = {
         name: identity
         for name, identity in created_objects.tables.items()
-        if manager.stable_identity(identity) not in doubtful
+        if manager.table_id_unaffected_by_ddl(identity) not in doubtful
     }
     return replace(
         created_objects, tables=tables, objects=tuple(each for each in created_objects.objects if each not in kept)

@@ -172,7 +172,7 @@ class ScenarioObjectInventory:
         manager = self.table_manager
         if not manager.has_non_table_objects:
             return state.created_objects, {}
-        proven = await manager.verified_objects(state.created_objects.objects)
+        proven = await manager.objects_that_still_exist(state.created_objects.objects)
         owned = {each.reference for each in proven}
         entries = {
             each: KeepOnDropReason.REPLACED for each in state.created_objects.objects if each.reference not in owned
@@ -182,7 +182,7 @@ class ScenarioObjectInventory:
         for reason in KeepOnDropReason:
             objects = [each for each in entries if entries[each] is reason]
             has_identity = reason not in (KeepOnDropReason.REPLACED, KeepOnDropReason.INTERRUPTED)
-            find = manager.verified_objects if has_identity else manager.objects_named_like
+            find = manager.objects_that_still_exist if has_identity else manager.objects_named_like
             kept |= {each: reason for each in await find(objects) if each not in kept and each not in proven}
         return replace(state.created_objects, objects=tuple(proven)), kept
 

@@ -273,7 +273,7 @@ class _SchemaHookCall:
         ycsbpy drops a table only if its id in the database matches the saved id. Call this before running DDL, so that
         the tables can still be dropped if ycsbpy is killed partway through.
         """
-        before, lasting = self._ownership_before, self._table_manager.stable_identity
+        before, lasting = self._ownership_before, self._table_manager.table_id_unaffected_by_ddl
         await self._inventory.kept_object_store.write(self._kept_objects)
         self._created_objects = replace(
             before.created_objects,

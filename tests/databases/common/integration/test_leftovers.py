@@ -27,7 +27,7 @@ ONLY_UPDATES = {"readproportion": 0, "updateproportion": 1, "recordcount": 1, "d
 
 @pytest.fixture(autouse=True)
 def patient(monkeypatch):
-    monkeypatch.setattr(cancellations, "_FINISH_TIMEOUT_S", 60)
+    monkeypatch.setattr(cancellations, "_PENDING_CANCELS_TIMEOUT_S", 60)
 
 
 @contextlib.contextmanager

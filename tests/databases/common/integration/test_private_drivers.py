@@ -26,7 +26,7 @@ def test_asyncpg(server, table, member, cancels, monkeypatch):
         return Without(await connect(**options), member)
 
     monkeypatch.setattr("asyncpg.connect", changed_connect)
-    monkeypatch.setattr(cancellations, "_FINISH_TIMEOUT_S", 60)
+    monkeypatch.setattr(cancellations, "_PENDING_CANCELS_TIMEOUT_S", 60)
     assert load(server, "workloada", table=table, recordcount=1).accounting.ok == 1
     server.sql(f"CREATE RULE slow AS ON UPDATE TO {table} DO ALSO SELECT pg_sleep(300)")
     updates = {"readproportion": 0, "updateproportion": 1, **server.impatient}
@@ -87,7 +87,7 @@ def test_pymongo_without_its_topology(server, monkeypatch):
 
     async def connect_after_failover():
         connector = MongoConnector(make_config(server.properties, extra=PROPERTIES))
-        connector.reconnects.rounds += 1
+        connector.reconnect_tracker.rounds += 1
         await connector.connect()
         await connector.client.close()
 

@@ -10,7 +10,7 @@ from servers import PostgreSQL, eventually
 from shared_servers import on
 from slow_disk import SlowPostgreSQL
 
-from ycsbpy.databases.postgres.counters import _derive_durability
+from ycsbpy.databases.postgres.counters import _summarize_server_setup
 from ycsbpy.databases.postgres.hosted_services import adjust_for_hosted_service
 from ycsbpy.measure.server_info import Setup
 from ycsbpy.report.formatting.durability import describe_write_acknowledgement
@@ -54,7 +54,7 @@ def partitions(*kinds):
 )
 def test_the_line_describes_this_table_and_this_session(server, table, definition, options, line):
     server.sql(definition.replace(" T ", f" {table} ").replace(" T0", f" {table}0").replace(" T1", f" {table}1"))
-    assert describe_write_acknowledgement(reading(server, table, **{"pg.options": options}).setup) == line
+    assert describe_write_acknowledgement(reading(server, table, **{"pg.options": options}).server_settings) == line
 
 
 @pytest.mark.parametrize(
@@ -72,7 +72,7 @@ def test_the_line_describes_this_table_and_this_session(server, table, definitio
 )
 def test_the_line_with_synchronous_standbys(settings, line):
     usual = {"fsync": "on", "synchronous_commit": "on", "synchronous_standby_names": "a", "max_wal_senders": "10"}
-    assert describe_write_acknowledgement(_derive_durability(usual | settings, {"rp"})) == line
+    assert describe_write_acknowledgement(_summarize_server_setup(usual | settings, {"rp"})) == line
 
 
 @on(PostgreSQL)
@@ -95,7 +95,7 @@ def test_a_recovery_from_a_crash_is_a_restart_also_for_an_ordinary_user(server, 
 def test_the_copies_of_an_imitated_aurora_are_unknown(server, table):
     server.sql(f"CREATE TABLE {table} (ycsb_key text); CREATE FUNCTION aurora_version() RETURNS text RETURN '15.4.0'")
     try:
-        assert describe_write_acknowledgement(reading(server, table).setup) == UNKNOWN
+        assert describe_write_acknowledgement(reading(server, table).server_settings) == UNKNOWN
     finally:
         server.sql("DROP FUNCTION aurora_version")
 

@@ -86,7 +86,7 @@ def test_the_logins_of_mysql_8(server, table, sslmode, is_cached, monkeypatch):
         server.sql("FLUSH PRIVILEGES")
 
     if not is_cached:
-        monkeypatch.setattr(MysqlAdapter, "prepare", forget_passwords)
+        monkeypatch.setattr(MysqlAdapter, "prepare_to_connect", forget_passwords)
     login = {"mysql.user": "bench", "mysql.password": PASSWORD, "mysql.sslmode": sslmode}
     work(ycsbpy.load, server, table, {**login, "engine": "native"})
 

@@ -104,7 +104,7 @@ def test_rows_that_are_not_converted_are_counted_like_those_of_a_copied_scenario
 
 @on(PostgreSQL)
 def test_connections_and_operations_share_one_type_lookup(server, monkeypatch):
-    monkeypatch.setattr(ParameterTypes, "max_wait_s", 60)
+    monkeypatch.setattr(ParameterTypes, "type_lookup_timeout_s", 60)
     scenario, all_clients = ycsbpy.Scenario("lookups"), asyncio.Barrier(CLIENTS)
 
     async def add(db, draw):

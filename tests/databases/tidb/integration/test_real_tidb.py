@@ -51,7 +51,7 @@ def locked(server, table):
 
 @pytest.mark.parametrize("sender", ["native", "python", "scenario"])
 def test_updates_end_after_their_time_limit(server, app, table, sender, monkeypatch):
-    monkeypatch.setattr(cancellations, "_FINISH_TIMEOUT_S", 60)
+    monkeypatch.setattr(cancellations, "_PENDING_CANCELS_TIMEOUT_S", 60)
     load(app, "workloada", table=table, recordcount=1)
     scenario = ycsbpy.Scenario("waits")
 

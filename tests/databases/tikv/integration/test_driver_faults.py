@@ -229,8 +229,8 @@ def test_a_silent_store_is_left_when_another_one_leads(
     kind: str, ends: Result | Outcome, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A write that may have reached the silent store is not sent to the new leader."""
-    monkeypatch.setattr(region_client, "_OVERDUE_AFTER_S", 0.01)
-    monkeypatch.setattr(region_client, "_MIN_WRITE_WAIT_S", 0.01)
+    monkeypatch.setattr(region_client, "_SLOW_RESPONSE_THRESHOLD_S", 0.01)
+    monkeypatch.setattr(region_client, "_MIN_WRITE_RESPONSE_TIMEOUT_S", 0.01)
 
     async def test() -> None:
         async with ScriptedCluster(stores=2) as cluster, opened("python", cluster, tikv_timeout=30) as driver:
@@ -250,8 +250,8 @@ def test_a_silent_store_is_left_when_another_one_leads(
 
 def test_a_write_waits_for_a_slow_store_although_another_one_leads(monkeypatch: pytest.MonkeyPatch) -> None:
     """A read that was sent later goes to the new leader meanwhile."""
-    monkeypatch.setattr(region_client, "_OVERDUE_AFTER_S", 0.01)
-    monkeypatch.setattr(region_client, "_MIN_WRITE_WAIT_S", 1000.0)
+    monkeypatch.setattr(region_client, "_SLOW_RESPONSE_THRESHOLD_S", 0.01)
+    monkeypatch.setattr(region_client, "_MIN_WRITE_RESPONSE_TIMEOUT_S", 1000.0)
 
     async def test() -> None:
         async with ScriptedCluster(stores=2) as cluster, opened("python", cluster, tikv_timeout=30) as driver:

@@ -85,7 +85,7 @@ def test_a_read_is_tried_again_and_never_unknown(fault: str) -> None:
 
 
 def test_a_leader_that_moved_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(region_client, "_OVERDUE_AFTER_S", 60.0)  # PD is also asked if an answer is late
+    monkeypatch.setattr(region_client, "_SLOW_RESPONSE_THRESHOLD_S", 60.0)  # PD is also asked if an answer is late
 
     async def test(cluster: ScriptedCluster, driver: TikvNativeDriver) -> None:
         await driver.insert("usertable", b"user1", ROW)

@@ -13,7 +13,7 @@ from scripted_cluster import Relay, ScriptedCluster, run
 
 from ycsbpy._native.workload import DOMAIN_LOAD, DOMAIN_RUN
 from ycsbpy.config import TikvSettings, make_config
-from ycsbpy.databases.tikv.pd_client import PdCallGroup, PdClient
+from ycsbpy.databases.tikv.pd_client import CancellablePdCalls, PdClient
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import OpKind, Outcome
@@ -204,7 +204,9 @@ def test_a_member_that_does_not_answer_costs_its_time_once(monkeypatch: pytest.M
     asked: list[str] = []
     call = PdClient._call_unary_rpc
 
-    def seen(self: PdClient, calls: PdCallGroup, address: str, path: str, request: Any, answer: Any, *_: Any) -> Any:
+    def seen(
+        self: PdClient, calls: CancellablePdCalls, address: str, path: str, request: Any, answer: Any, *_: Any
+    ) -> Any:
         if path.endswith("/GetMembers"):
             asked.append(address)
         return call(self, calls, address, path, request, answer, 0.5 if len(asked) == 1 else None)

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-__all__ = ["ActionKind", "ObjectAction", "object_family", "parse_actions", "unquoted"]
+__all__ = ["ActionKind", "ObjectAction", "normalize_object_type", "parse_actions", "unquoted"]
 
 
 class ActionKind(Enum):
@@ -21,7 +21,7 @@ class ActionKind(Enum):
     CREATES = "creates"
     MAY_CREATE = "tries to create"
     """A ``CREATE … IF NOT EXISTS``. Its success does not prove that the object is new."""
-    REPLACES = "replaces"
+    CREATES_OR_REPLACES = "replaces"
     RENAMES_TO = "renames an object to"
     """The statement gives an object a new name. ``RENAME TABLE a TO b`` is parsed as two actions: ``ALTERS`` for ``a``,
     and ``RENAMES_TO`` for ``b``."""
@@ -39,7 +39,7 @@ class ObjectAction(NamedTuple):
     """The effect of a statement on one database object."""
 
     action_kind: ActionKind
-    object_family: str
+    object_type: str
     """The type of the database object. Types that share a namespace count as one, so a view's type is ``table``."""
     name: str
     """The object's name. It is empty if the name is not an identifier, as for an operator; the action then matches
@@ -51,7 +51,7 @@ class ObjectAction(NamedTuple):
     cascades: bool = False
 
 
-_FAMILY_BY_OBJECT_KIND = {
+_NORMALIZED_OBJECT_TYPES = {
     **dict.fromkeys(("table", "tables", "view", "sequence"), "table"),
     **dict.fromkeys(("function", "procedure", "routine", "aggregate"), "function"),
     "domain": "type",
@@ -74,10 +74,10 @@ _IGNORED_OBJECT_KINDS = frozenset({"prepare", "stats", "binding", "privileges", 
 _MAX_POSTGRES_IDENTIFIER_BYTES = 63
 
 
-def object_family(kind: str) -> str:
+def normalize_object_type(kind: str) -> str:
     """Map SQL object types that share a namespace to one name; for example, ``materialized view`` becomes ``table``."""
     word = next((word for word in kind.lower().split() if word not in _DDL_MODIFIERS), "")
-    return _FAMILY_BY_OBJECT_KIND.get(word, word)
+    return _NORMALIZED_OBJECT_TYPES.get(word, word)
 
 
 def unquoted(token: str) -> str:
@@ -108,7 +108,7 @@ class _ActionParser:
     def parse_actions(self) -> Iterator[ObjectAction]:
         if self._skip_if_next("set", "statement"):  # MariaDB's settings for one statement
             self._skip_past("for")
-        self._skip_batch_or_trace_prefix()
+        self._skip_tidb_statement_prefix()
         verb = self._next_word()
         readers = {
             "create": self._parse_create,
@@ -134,7 +134,7 @@ class _ActionParser:
                 ActionKind.DELETES if verb == "merge" and "delete" in self._words else ActionKind.WRITES, "table"
             )
 
-    def _skip_batch_or_trace_prefix(self) -> None:
+    def _skip_tidb_statement_prefix(self) -> None:
         """Skip TiDB's statement prefixes ``BATCH`` and ``TRACE``, which both execute the statement that follows."""
         if self._skip_if_next("trace") and self._skip_if_next("format", "="):
             self._position += 1
@@ -147,25 +147,27 @@ class _ActionParser:
         )
 
     def _parse_create(self) -> Iterator[ObjectAction]:
-        verb = ActionKind.REPLACES if self._skip_if_next("or", "replace") else ActionKind.CREATES
-        if family := self._parse_object_family():
+        verb = ActionKind.CREATES_OR_REPLACES if self._skip_if_next("or", "replace") else ActionKind.CREATES
+        if object_type := self._parse_object_type():
             self._skip_if_next("concurrently")
             verb = ActionKind.MAY_CREATE if self._skip_if_next("if", "not", "exists") else verb
             self._skip_if_next("authorization")
-            yield self._parse_target(verb, family)
+            yield self._parse_target(verb, object_type)
 
     def _parse_drop(self) -> Iterator[ObjectAction]:
-        if family := self._parse_object_family():
+        if object_type := self._parse_object_type():
             self._skip_if_next("concurrently")
             self._skip_if_next("if", "exists")
-            yield from self._parse_target_list(ActionKind.DROPS, family)
+            yield from self._parse_target_list(ActionKind.DROPS, object_type)
 
     def _parse_alter(self) -> Iterator[ObjectAction]:
-        family = self._parse_object_family()
-        if not family or (family == "schema" and self._skip_any(_DATABASE_OPTION_KEYWORDS)):  # the current database
+        object_type = self._parse_object_type()
+        if not object_type or (
+            object_type == "schema" and self._skip_any(_DATABASE_OPTION_KEYWORDS)
+        ):  # the current database
             return
         self._skip_if_next("if", "exists")
-        action = self._parse_target(ActionKind.WRITES, family)
+        action = self._parse_target(ActionKind.WRITES, object_type)
         outside = set(_words_outside_parentheses(self._words[self._position :]))
         takes_away = _DESTRUCTIVE_ALTER_KEYWORDS & outside or _TIDB_ROW_DELETING_CLAUSES.intersection(
             pairwise(self._words[self._position :])
@@ -176,13 +178,13 @@ class _ActionParser:
         elif self._skip_if_next("rename") and (
             self._skip_if_next("to") or self._skip_if_next("as") or "to" not in outside
         ):
-            renamed = self._parse_target(ActionKind.RENAMES_TO, family)
+            renamed = self._parse_target(ActionKind.RENAMES_TO, object_type)
             yield renamed if self._is_mysql else renamed._replace(schema=action.schema, table=action.table)
-        elif family == "table" and (self._skip_past("attach", "partition") or self._skip_past("with", "table")):
-            yield self._parse_target(ActionKind.ALTERS, family)  # its rows pass to the first table
+        elif object_type == "table" and (self._skip_past("attach", "partition") or self._skip_past("with", "table")):
+            yield self._parse_target(ActionKind.ALTERS, object_type)  # its rows pass to the first table
 
     def _parse_rename(self) -> Iterator[ObjectAction]:
-        if self._parse_object_family() == "table":
+        if self._parse_object_type() == "table":
             self._skip_if_next("if", "exists")
             while self._position < len(self._tokens):
                 yield self._parse_target(ActionKind.ALTERS, "table")
@@ -198,7 +200,7 @@ class _ActionParser:
             if word in (",", "from", "using", "join"):  # the first names may be aliases of these
                 yield self._parse_target(verb, "table")
 
-    def _parse_object_family(self) -> str:
+    def _parse_object_type(self) -> str:
         """Parse the object type after CREATE, DROP or ALTER.
 
         Types that share a namespace count as one, so ``VIEW`` gives ``table``. Return an empty string for objects that
@@ -214,31 +216,31 @@ class _ActionParser:
             return ""
         if word in _TWO_WORD_OBJECT_KINDS:
             self._skip_if_next(_TWO_WORD_OBJECT_KINDS[word])
-        return "schema" if self._is_mysql and word == "database" else object_family(word)
+        return "schema" if self._is_mysql and word == "database" else normalize_object_type(word)
 
-    def _parse_target_list(self, verb: ActionKind, family: str) -> Iterator[ObjectAction]:
-        yield self._parse_target(verb, family)
+    def _parse_target_list(self, verb: ActionKind, object_type: str) -> Iterator[ObjectAction]:
+        yield self._parse_target(verb, object_type)
         depth = 0
         while word := self._next_word():
             depth += (word == "(") - (word == ")")
             if word == "," and depth == 0:
-                yield self._parse_target(verb, family)
+                yield self._parse_target(verb, object_type)
 
-    def _parse_target(self, verb: ActionKind, family: str) -> ObjectAction:
+    def _parse_target(self, verb: ActionKind, object_type: str) -> ObjectAction:
         """Parse the name of the object that an SQL statement affects, such as ``idx ON orders`` after ``DROP
         INDEX``."""
-        if family in _UNNAMED_OBJECT_TYPES:
-            return ObjectAction(verb, family, "", cascades=self._cascades)
+        if object_type in _UNNAMED_OBJECT_TYPES:
+            return ObjectAction(verb, object_type, "", cascades=self._cascades)
         schema, name, table = *self._parse_qualified_name(), ""
-        if family in _TABLE_CHILD_OBJECT_TYPES:
+        if object_type in _TABLE_CHILD_OBJECT_TYPES:
             self._position -= name == "on"  # an index without a name
             name = "" if name == "on" else name
             if self._skip_past(
-                "to" if family == "rule" and verb in (ActionKind.CREATES, ActionKind.REPLACES) else "on"
+                "to" if object_type == "rule" and verb in (ActionKind.CREATES, ActionKind.CREATES_OR_REPLACES) else "on"
             ):
                 schema_of_table, table = self._parse_qualified_name()
                 schema = schema_of_table or schema
-        return ObjectAction(verb, family, name, schema, table, self._cascades)
+        return ObjectAction(verb, object_type, name, schema, table, self._cascades)
 
     def _parse_qualified_name(self) -> tuple[str, str]:
         if not self._is_mysql and self._skip_if_next("only"):

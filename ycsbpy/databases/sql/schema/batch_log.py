@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.catalog import SqlCatalog
     from ycsbpy.databases.sql.dialect import Dialect, SqlConnection
 
-__all__ = ["BatchLog"]
+__all__ = ["SqlLoadProgressLog"]
 
 _LOG_ROWS_PER_QUERY = 2000
 _MIN_ROWS_TO_COMPACT = 64
@@ -31,7 +31,7 @@ _MIN_ROWS_TO_COMPACT = 64
 _REPEATABLE_READ_SQL = "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ"
 
 
-class BatchLog(NamedTuple):
+class SqlLoadProgressLog(NamedTuple):
     """The log of the batches that a load has committed, from which an interrupted load resumes. It is stored in
     ``metadata_table``, under ``metadata_key``."""
 
@@ -41,7 +41,7 @@ class BatchLog(NamedTuple):
     metadata_key: str
 
     @classmethod
-    async def for_table(cls, dialect: Dialect, catalog: SqlCatalog, table: str) -> BatchLog:
+    async def for_table(cls, dialect: Dialect, catalog: SqlCatalog, table: str) -> SqlLoadProgressLog:
         metadata_table, name = await catalog.metadata_location(table)
         return cls(dialect, catalog, metadata_table, f"blocks of {hashlib.sha256(name.encode()).hexdigest()[:32]}")
 

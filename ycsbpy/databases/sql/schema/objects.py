@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.dialect import NO_TABLE_ERROR
-from ycsbpy.databases.sql.schema.actions import object_family
+from ycsbpy.databases.sql.schema.actions import normalize_object_type
 from ycsbpy.errors import UsageError
 from ycsbpy.ops import Result
 
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.scenario_tables import DatabaseObject
 
 __all__ = [
-    "SHARED_OBJECT_KINDS",
+    "OBJECT_KINDS_KEPT_IF_IN_USE",
     "DependentObject",
     "SchemaObjects",
     "SessionState",
@@ -35,7 +35,7 @@ __all__ = [
     "split_table_name",
 ]
 
-SHARED_OBJECT_KINDS = ("extension", "schema", "placement policy")
+OBJECT_KINDS_KEPT_IF_IN_USE = ("extension", "schema", "placement policy")
 """The object kinds that other applications may have started to use. A drop skips such an object if it is in use."""
 _IDENTIFIER_PATTERN = r'[^\W0-9][\w$]*|"[^"\0]+"|`[^`\0]+`'
 _QUALIFIED_NAME_PATTERN = re.compile(rf"(?:(?P<schema>{_IDENTIFIER_PATTERN})\.)?(?P<table>{_IDENTIFIER_PATTERN})")
@@ -49,7 +49,7 @@ class SessionState(NamedTuple):
     database: str
     search_path: tuple[str, ...]
     """The schema search path for unqualified names."""
-    nonstandard_escape_quotes: str
+    quote_chars_with_custom_escaping: str
     """The kinds of quote (``'`` or ``"``) inside which this session does not treat backslashes in the default way. For
     example, MySQL's ``NO_BACKSLASH_ESCAPES`` affects both kinds."""
 
@@ -65,7 +65,7 @@ class SchemaObjects(ABC):
     """Lists and drops tables, views, functions and other schema objects. Each SQL dialect has a subclass that queries
     its system catalog."""
 
-    listable_object_families: frozenset[str]
+    listable_object_types: frozenset[str]
     """The types of object that ``find`` can list, such as ``table`` and ``function``. A type is removed when the server
     rejects its catalog query."""
 
@@ -81,7 +81,7 @@ class SchemaObjects(ABC):
 
     @abstractmethod
     async def find(
-        self, families: Collection[str], names: Collection[str], schemas: Collection[str]
+        self, object_types: Collection[str], names: Collection[str], schemas: Collection[str]
     ) -> list[DatabaseObject]:
         """Fetch objects from the system catalog by type, name and schema. An empty name matches all names. The result
         may include other objects too, so callers must filter it."""
@@ -93,20 +93,22 @@ class SchemaObjects(ABC):
         """
         if not objects:
             return []
-        families, names = {object_family(each.kind) for each in objects}, {each.name for each in objects}
+        object_types, names = {normalize_object_type(each.kind) for each in objects}, {each.name for each in objects}
         schemas = {each.name if each.kind == "schema" else each.schema or database or each.name for each in objects}
-        return list(dict.fromkeys(await self.find(families, names, schemas)))
+        return list(dict.fromkeys(await self.find(object_types, names, schemas)))
 
-    def is_same_name(self, family: str, first: str, second: str) -> bool:
+    def is_same_name(self, object_type: str, first: str, second: str) -> bool:
         return first == second
 
-    def may_refer_to(self, action: ObjectAction, found: DatabaseObject, path: Sequence[str] | None = None) -> bool:
+    def statement_may_refer_to(
+        self, action: ObjectAction, found: DatabaseObject, path: Sequence[str] | None = None
+    ) -> bool:
         """Return whether the object name in a statement (``action``) may refer to the existing object ``found``.
         ``path`` is the schema search path, if known."""
         is_same = self.is_same_name
-        if action.name and not is_same(action.object_family, action.name, found.name):
+        if action.name and not is_same(action.object_type, action.name, found.name):
             return False
-        if object_family(found.kind) != action.object_family or (
+        if normalize_object_type(found.kind) != action.object_type or (
             action.table and not is_same("table", action.table, found.table)
         ):
             return False
@@ -125,7 +127,7 @@ class SchemaObjects(ABC):
         """Extract the server's internal table id, such as an OID, from a ``DatabaseObject.identity``. Return an empty
         string if there is none."""
 
-    def stable_identity(self, identity: str) -> str:
+    def table_id_unaffected_by_ddl(self, identity: str) -> str:
         """Reduce a table's identity string to the part that ``ALTER`` and ``TRUNCATE`` do not change. An identity
         string distinguishes a table from earlier tables with the same name."""
         return identity
@@ -141,16 +143,16 @@ class SchemaObjects(ABC):
         keys = set(map(object_key, objects))
         return {object_key(each): each for each in found if object_key(each) in keys}
 
-    async def keys_with_same_identity(self, recorded: Mapping[Any, str], present: Mapping[Any, str]) -> list[Any]:
+    async def objects_not_recreated(self, recorded: Mapping[Any, str], present: Mapping[Any, str]) -> list[Any]:
         """Return the keys of the objects that have not been dropped and recreated. ``recorded`` has each object's
         earlier identity, such as its OID, and ``present`` the current one."""
         return [key for key, identity in present.items() if recorded.get(key) == identity]
 
-    async def verified_objects(self, recorded: Collection[DatabaseObject]) -> list[DatabaseObject]:
+    async def objects_that_still_exist(self, recorded: Collection[DatabaseObject]) -> list[DatabaseObject]:
         """Return those of the given database objects that still exist, and were not dropped and recreated."""
         present = await self.refetch(recorded)
         then = {object_key(each): each.identity for each in recorded}
-        same = set(await self.keys_with_same_identity(then, {key: each.identity for key, each in present.items()}))
+        same = set(await self.objects_not_recreated(then, {key: each.identity for key, each in present.items()}))
         return [present[key] for key in then if key in same]
 
     async def add_ownership_markers(self, objects: Iterable[DatabaseObject]) -> bool:
@@ -166,7 +168,7 @@ class SchemaObjects(ABC):
     async def drop(self, objects: Sequence[DatabaseObject], *, all_or_nothing: bool) -> None:
         """Drop the objects in dependency order, without CASCADE.
 
-        Raises ``ClusterError`` if an object cannot be dropped, unless its kind is in ``SHARED_OBJECT_KINDS``. With
+        Raises ``ClusterError`` if an object cannot be dropped, unless its kind is in ``OBJECT_KINDS_KEPT_IF_IN_USE``. With
         ``all_or_nothing``, the drop is atomic if the server supports that.
         """
 

@@ -24,10 +24,10 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.schema.objects import SchemaObjects
     from ycsbpy.databases.sql.schema.script_analyzer import AnalyzedStatement
 
-__all__ = ["ObjectReference", "Owner", "OwnershipTracker", "object_references"]
+__all__ = ["DatabaseObjectOwner", "ObjectReference", "OwnershipTracker", "object_references"]
 
 
-class Owner(IntEnum):
+class DatabaseObjectOwner(IntEnum):
     """Who a database object belongs to: the user, or the benchmark scenario that created it.
 
     The members are ordered from most to least protected. If several owners are possible, the most protected one is
@@ -35,12 +35,12 @@ class Owner(IntEnum):
     """
 
     USER = auto()
-    USER_REPLACEABLE = auto()
+    USER_BUT_SCRIPT_MAY_REPLACE = auto()
     """An object that ``ycsbpy drop`` never deletes, but that the benchmark script may drop and recreate.
 
     An example is a scratch table that the script rebuilds before each run.
     """
-    CURRENT_HOOK = auto()
+    SCENARIO_JUST_CREATED = auto()
     """The object was just created by the benchmark script, in the function that is still running."""
     SCENARIO = auto()
 
@@ -51,13 +51,13 @@ class ObjectReference(NamedTuple):
     action: ObjectAction
     search_path: tuple[str, ...] | None
 
-    def to_name_only_object(self) -> DatabaseObject:
+    def to_catalog_lookup_key(self) -> DatabaseObject:
         """Return a ``DatabaseObject`` built only from the name in the statement, for looking up the real object on the
         server."""
         action, schema = self.action, self.action.schema
         if not schema and self.search_path is not None and len(self.search_path) == 1:
             schema = self.search_path[0]
-        return DatabaseObject(action.object_family, schema, action.name, action.name, "", action.table)
+        return DatabaseObject(action.object_type, schema, action.name, action.name, "", action.table)
 
 
 def object_references(
@@ -73,21 +73,21 @@ def object_references(
 class OwnershipTracker:
     def __init__(self, objects: SchemaObjects, database: str, unowned_table_ids: Iterable[str]) -> None:
         self._objects, self._database = objects, database
-        self._owner_by_table_id = dict.fromkeys(unowned_table_ids, Owner.USER)
-        self._known_objects: dict[tuple[str, str], tuple[DatabaseObject, Owner]] = {}
+        self._owner_by_table_id = dict.fromkeys(unowned_table_ids, DatabaseObjectOwner.USER)
+        self._known_objects: dict[tuple[str, str], tuple[DatabaseObject, DatabaseObjectOwner]] = {}
         """The owners of the objects recorded in the metadata, and of other objects found to exist already."""
-        self._history: list[tuple[ObjectReference, Owner | None]] = []
+        self._history: list[tuple[ObjectReference, DatabaseObjectOwner | None]] = []
         """The ownership changes of names, in statement order. ``None`` means that the name became free."""
         self.has_altered_user_table = False
         """Whether an ``ALTER`` has changed a user's table. It may also have renamed the table, in a clause that
         ``actions.py`` does not parse."""
 
-    def assign_owner(self, objects: Iterable[DatabaseObject], owner: Owner) -> None:
+    def assign_owner(self, objects: Iterable[DatabaseObject], owner: DatabaseObjectOwner) -> None:
         for each in objects:
             self._known_objects[object_key(each)] = each, owner
             self._remember_table_id(each, owner)
 
-    def _remember_table_id(self, found: DatabaseObject, owner: Owner) -> None:
+    def _remember_table_id(self, found: DatabaseObject, owner: DatabaseObjectOwner) -> None:
         if serial := self._objects.table_id_of(found.identity):
             self._owner_by_table_id[serial] = owner
 
@@ -97,26 +97,28 @@ class OwnershipTracker:
         Objects of unknown origin are remembered as belonging to the user, which protects them from being dropped.
         """
         found = await self._objects.find_by_names(
-            [reference.to_name_only_object() for reference in references], self._database
+            [reference.to_catalog_lookup_key() for reference in references], self._database
         )
         for each in found:
             owner = self.owner_of(each)
-            if owner in (None, Owner.USER):
-                self.assign_owner([each], Owner.USER)
+            if owner in (None, DatabaseObjectOwner.USER):
+                self.assign_owner([each], DatabaseObjectOwner.USER)
             else:
                 self._remember_table_id(each, owner)
         return found
 
-    def owner_of(self, found: DatabaseObject) -> Owner | None:
+    def owner_of(self, found: DatabaseObject) -> DatabaseObjectOwner | None:
         """Return an object's owner, or ``None`` if its origin is unknown."""
         if owner := self._owner_by_table_id.get(self._objects.table_id_of(found.identity)):
             return owner
         _, owner = self._known_objects.get(object_key(found), (None, None))
-        if owner is Owner.USER:
+        if owner is DatabaseObjectOwner.USER:
             return owner
-        return self._owner_after_sent_ddl(found, owner)
+        return self._owner_from_ddl_history(found, owner)
 
-    def _owner_after_sent_ddl(self, found: DatabaseObject, at_start: Owner | None) -> Owner | None:
+    def _owner_from_ddl_history(
+        self, found: DatabaseObject, at_start: DatabaseObjectOwner | None
+    ) -> DatabaseObjectOwner | None:
         return next(
             (owner for reference, owner in reversed(self._history) if self.may_refer_to(reference, found)), at_start
         )
@@ -128,7 +130,7 @@ class OwnershipTracker:
         if found.parent:
             owners |= {owner for each, owner in self._known_objects.values() if each.reference == found.parent}
             owners.add(self.owner_of(DatabaseObject("table", found.schema, found.table, found.parent, "")))
-        return bool(owners - {None, Owner.USER})
+        return bool(owners - {None, DatabaseObjectOwner.USER})
 
     def update_owners_after_ddl(self, references: Sequence[ObjectReference], *, is_certain: bool) -> None:
         """Update who owns each object (the user or the scenario) after a DDL statement.
@@ -141,11 +143,16 @@ class OwnershipTracker:
         """
         changed = [self._owner_of_name(each) for each in references if each.action.action_kind is ActionKind.ALTERS]
         for position, reference in enumerate(references):
-            verb, is_table = reference.action.action_kind, reference.action.object_family == "table"
+            verb, is_table = reference.action.action_kind, reference.action.object_type == "table"
             if verb is ActionKind.CREATES and is_certain:
-                self._history.append((reference, Owner.CURRENT_HOOK))
-            elif verb in (ActionKind.CREATES, ActionKind.MAY_CREATE, ActionKind.REPLACES):
-                self._history.append((reference, self._owner_from_metadata_and_ddl(reference) or Owner.CURRENT_HOOK))
+                self._history.append((reference, DatabaseObjectOwner.SCENARIO_JUST_CREATED))
+            elif verb in (ActionKind.CREATES, ActionKind.MAY_CREATE, ActionKind.CREATES_OR_REPLACES):
+                self._history.append(
+                    (
+                        reference,
+                        self._owner_from_metadata_and_ddl(reference) or DatabaseObjectOwner.SCENARIO_JUST_CREATED,
+                    )
+                )
             elif verb is ActionKind.RENAMES_TO:
                 source = references[position - 1]
                 owners = [self._owner_of_name(source), self._owner_from_metadata_and_ddl(reference)]
@@ -153,40 +160,48 @@ class OwnershipTracker:
                     self._history.append((source, None))
                 else:
                     owners += changed
-                self._history.append((reference, min(filter(None, owners), default=Owner.CURRENT_HOOK)))
+                self._history.append(
+                    (reference, min(filter(None, owners), default=DatabaseObjectOwner.SCENARIO_JUST_CREATED))
+                )
             elif verb is ActionKind.DROPS and is_table and is_certain:
                 self._history.append((reference, None))
-            elif verb is ActionKind.ALTERS and is_table and Owner.USER in changed:
+            elif verb is ActionKind.ALTERS and is_table and DatabaseObjectOwner.USER in changed:
                 self.has_altered_user_table = True
 
-    def _owner_of_name(self, reference: ObjectReference) -> Owner | None:
-        return Owner.USER if self.refers_to_user_object(reference) else self._owner_from_metadata_and_ddl(reference)
+    def _owner_of_name(self, reference: ObjectReference) -> DatabaseObjectOwner | None:
+        return (
+            DatabaseObjectOwner.USER
+            if self.refers_to_user_object(reference)
+            else self._owner_from_metadata_and_ddl(reference)
+        )
 
     def refers_to_user_object(self, reference: ObjectReference) -> bool:
-        return Owner.USER in self._known_owners(reference)
+        return DatabaseObjectOwner.USER in self._known_owners(reference)
 
-    def _owner_from_metadata_and_ddl(self, reference: ObjectReference) -> Owner | None:
+    def _owner_from_metadata_and_ddl(self, reference: ObjectReference) -> DatabaseObjectOwner | None:
         """Return whether the user or the benchmark script created the named database object, or ``None`` if unknown.
 
         The server is not queried. The result comes from the DDL sent so far, or else from the saved list of objects
         that the script has created.
         """
-        at_start = min(self._known_owners(reference) - {Owner.USER}, default=None)
-        return self._owner_after_sent_ddl(reference.to_name_only_object(), at_start)
+        at_start = min(self._known_owners(reference) - {DatabaseObjectOwner.USER}, default=None)
+        return self._owner_from_ddl_history(reference.to_catalog_lookup_key(), at_start)
 
-    def _known_owners(self, reference: ObjectReference) -> set[Owner]:
+    def _known_owners(self, reference: ObjectReference) -> set[DatabaseObjectOwner]:
         return {owner for each, owner in self._known_objects.values() if self.may_refer_to(reference, each)}
 
-    async def fetch_changeable_objects(self) -> dict[DatabaseObject, Owner]:
+    async def fetch_changeable_objects(self) -> dict[DatabaseObject, DatabaseObjectOwner]:
         """Query the system catalog for the objects that the benchmark script may alter or drop. Map each object to its
         owner (the script or the user)."""
-        names = [each for each, owner in self._known_objects.values() if owner is not Owner.USER]
-        names += [reference.to_name_only_object() for reference, _ in self._history]
+        names = [each for each, owner in self._known_objects.values() if owner is not DatabaseObjectOwner.USER]
+        names += [reference.to_catalog_lookup_key() for reference, _ in self._history]
         owners = {each: self.owner_of(each) for each in await self._objects.find_by_names(names, self._database)}
-        return {each: owner for each, owner in owners.items() if owner is not None and owner is not Owner.USER}
+        return {
+            each: owner for each, owner in owners.items() if owner is not None and owner is not DatabaseObjectOwner.USER
+        }
 
     def matching_objects(self, reference: ObjectReference, found: Iterable[DatabaseObject]) -> list[DatabaseObject]:
         return [each for each in found if self.may_refer_to(reference, each)]
 
     def may_refer_to(self, reference: ObjectReference, found: DatabaseObject) -> bool:
-        return self._objects.may_refer_to(reference.action, found, reference.search_path)
+        return self._objects.statement_may_refer_to(reference.action, found, reference.search_path)

@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING, Any, ClassVar, cast
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.key_value_table import KeyValueTable
-from ycsbpy.databases.sql.schema.actions import ActionKind, ObjectAction, object_family
-from ycsbpy.databases.sql.schema.batch_log import BatchLog
-from ycsbpy.databases.sql.schema.objects import SHARED_OBJECT_KINDS, build_drop_sql, group_by_drop_statement
-from ycsbpy.databases.sql.schema.script_guard import ScriptGuard
+from ycsbpy.databases.sql.schema.actions import ActionKind, ObjectAction, normalize_object_type
+from ycsbpy.databases.sql.schema.batch_log import SqlLoadProgressLog
+from ycsbpy.databases.sql.schema.objects import OBJECT_KINDS_KEPT_IF_IN_USE, build_drop_sql, group_by_drop_statement
+from ycsbpy.databases.sql.schema.script_guard import DestructiveSqlGuard
 from ycsbpy.databases.sql.schema.source_analysis import find_defined_objects
 from ycsbpy.drivers.scenario_tables import ScenarioTableManager
 from ycsbpy.errors import UsageError
@@ -62,10 +62,10 @@ class SqlScenarioTableManager(ScenarioTableManager):
         return {name: table.identity for name, table in (await self._objects.fetch_tables(names)).items()}
 
     async def tables_with_same_identity(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
-        return await self._objects.keys_with_same_identity(recorded, present)
+        return await self._objects.objects_not_recreated(recorded, present)
 
-    def stable_identity(self, identity: str) -> str:
-        return self._objects.stable_identity(identity)
+    def table_id_unaffected_by_ddl(self, identity: str) -> str:
+        return self._objects.table_id_unaffected_by_ddl(identity)
 
     async def table_ids(self) -> set[str]:
         return await self._objects.table_ids()
@@ -81,20 +81,20 @@ class SqlScenarioTableManager(ScenarioTableManager):
         return await self.fetch_table_identities(names)
 
     def create_schema_guard(self, permissions: HookPermissions) -> SchemaGuard:
-        return ScriptGuard(permissions, self._objects)
+        return DestructiveSqlGuard(permissions, self._objects)
 
-    async def verified_objects(self, recorded: Sequence[DatabaseObject]) -> list[DatabaseObject]:
-        return await self._objects.verified_objects(recorded)
+    async def objects_that_still_exist(self, recorded: Sequence[DatabaseObject]) -> list[DatabaseObject]:
+        return await self._objects.objects_that_still_exist(recorded)
 
     async def objects_named_like(self, objects: Sequence[DatabaseObject]) -> list[DatabaseObject]:
         if not objects:
             return []
         names = [
-            ObjectAction(ActionKind.CREATES, object_family(each.kind), each.name, each.schema, each.table)
+            ObjectAction(ActionKind.CREATES, normalize_object_type(each.kind), each.name, each.schema, each.table)
             for each in objects
         ]
         found = await self._objects.find_by_names(objects, await self.database_name())
-        return [each for each in found if any(self._objects.may_refer_to(name, each) for name in names)]
+        return [each for each in found if any(self._objects.statement_may_refer_to(name, each) for name in names)]
 
     async def dependent_views(
         self, candidates: Sequence[DatabaseObject], names: Sequence[str], objects: Sequence[DatabaseObject]
@@ -102,7 +102,7 @@ class SqlScenarioTableManager(ScenarioTableManager):
         views = [each for each in candidates if each.kind == "view"]
         if not views:
             return []
-        to_drop = [each for each in objects if each.kind not in SHARED_OBJECT_KINDS]
+        to_drop = [each for each in objects if each.kind not in OBJECT_KINDS_KEPT_IF_IN_USE]
         to_drop += (await self._objects.fetch_tables(names)).values()
         blockers = set(await self._objects.dependents(to_drop))
         for view in views:
@@ -122,7 +122,7 @@ class SqlScenarioTableManager(ScenarioTableManager):
         return {row[0]: row[1] for row in rows if row[0] != about}
 
     @abstractmethod
-    async def have_same_storage(self, names: Sequence[str]) -> bool:
+    async def tables_share_storage_engine(self, names: Sequence[str]) -> bool:
         """Return whether all these tables exist and have the same storage engine or persistence."""
 
     async def are_empty(self, names: Sequence[str]) -> bool:
@@ -147,7 +147,7 @@ class SqlScenarioTableManager(ScenarioTableManager):
     ) -> None:
         if not (to_drop := [*objects, *(await self._objects.fetch_tables(names)).values()]):
             return
-        unshared = [each for each in to_drop if each.kind not in SHARED_OBJECT_KINDS]
+        unshared = [each for each in to_drop if each.kind not in OBJECT_KINDS_KEPT_IF_IN_USE]
         if all_or_nothing and (dependents := await self._objects.dependents(unshared)):
             texts = printable(", ".join(each.description for each in dependents), 400)
             raise UsageError(
@@ -163,7 +163,7 @@ class SqlScenarioTableManager(ScenarioTableManager):
 
     async def analyze(self, names: Sequence[str], clients: int, notify: Callable[[str], None]) -> None:
         tables = [table for table in (await self._objects.fetch_tables(names)).values() if table.kind == "table"]
-        statements = [f"{self._dialect.analyze_command} {table.reference}" for table in tables]
+        statements = [f"{self._dialect.analyze_table_sql} {table.reference}" for table in tables]
         calls = [partial(self._catalog.run_long_statement, statement) for statement in statements]
         await run_concurrently(calls, clients, notify, "updating the statistics")
 
@@ -179,13 +179,13 @@ class SqlScenarioTableManager(ScenarioTableManager):
         await self._catalog.refresh_layout(table)
 
     async def read_load_log(self, table: str) -> CommittedBatchLog:
-        return await (await BatchLog.for_table(self._dialect, self._catalog, table)).read()
+        return await (await SqlLoadProgressLog.for_table(self._dialect, self._catalog, table)).read()
 
     async def idempotency_predicate(self) -> Callable[[Any], bool]:
         return lambda text: isinstance(text, str) and _INSERT_IF_ABSENT_PATTERN.fullmatch(text) is not None
 
     async def clear_load_log(self, table: str) -> None:
-        await (await BatchLog.for_table(self._dialect, self._catalog, table)).clear()
+        await (await SqlLoadProgressLog.for_table(self._dialect, self._catalog, table)).clear()
 
 
 async def query_on_client_connection(clients: SessionFactory, sql: str, *values: object) -> Rows:

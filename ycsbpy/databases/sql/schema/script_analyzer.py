@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.databases.sql.schema.actions import ActionKind, ObjectAction, parse_actions, unquoted
 from ycsbpy.databases.sql.settings import NOTES
-from ycsbpy.databases.sql.statements.scripts import tokens_of
+from ycsbpy.databases.sql.statements.scripts import tokenize_sql
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -22,9 +22,9 @@ if TYPE_CHECKING:
 
 __all__ = ["CREATING_ACTIONS", "DESTRUCTIVE_ACTIONS", "AnalyzedStatement", "ScriptAnalyzer"]
 
-CREATING_ACTIONS = frozenset({ActionKind.CREATES, ActionKind.MAY_CREATE, ActionKind.REPLACES})
+CREATING_ACTIONS = frozenset({ActionKind.CREATES, ActionKind.MAY_CREATE, ActionKind.CREATES_OR_REPLACES})
 DESTRUCTIVE_ACTIONS = frozenset(
-    {ActionKind.DROPS, ActionKind.REPLACES, ActionKind.EMPTIES, ActionKind.DELETES, ActionKind.ALTERS}
+    {ActionKind.DROPS, ActionKind.CREATES_OR_REPLACES, ActionKind.EMPTIES, ActionKind.DELETES, ActionKind.ALTERS}
 )
 _CODE_BLOCK_KEYWORDS = frozenset({"do", "if", "case", "for", "loop", "repeat", "while", "prepare", "execute", "call"})
 _STATEMENT_BOUNDARY_TOKENS = frozenset({";", "begin", "atomic", "then", "else", "loop", "do", "repeat", "as", ")"})
@@ -66,16 +66,16 @@ class ScriptAnalyzer:
         """
         self._syntax, self._state, self._routines = syntax, state, routines
         self._search_path: tuple[str, ...] | None = state.search_path
-        self._nonstandard_escape_quotes = state.nonstandard_escape_quotes
+        self._nonstandard_escape_quotes = state.quote_chars_with_custom_escaping
         self._has_destructive_sql_variable = False
 
     def analyze(self, script_statement: ScriptStatement) -> AnalyzedStatement:
         syntax = self._syntax
-        tokens = tokens_of(script_statement.text, syntax)
+        tokens = tokenize_sql(script_statement.text, syntax)
         words = [token.lower() for token in tokens] or [""]
         actions = parse_actions(tokens, is_mysql=syntax.is_mysql)
         if syntax.is_mysql and "/*" in script_statement.text:
-            plain = parse_actions(tokens_of(script_statement.text, syntax, runs_comments=False), is_mysql=True)
+            plain = parse_actions(tokenize_sql(script_statement.text, syntax, runs_comments=False), is_mysql=True)
             actions += [
                 action for action in plain if action.action_kind in DESTRUCTIVE_ACTIONS | {ActionKind.USES_DATABASE}
             ]
@@ -83,7 +83,7 @@ class ScriptAnalyzer:
         is_block = words[0] in _CODE_BLOCK_KEYWORDS or words[:2] == ["begin", "not"] or words[1:2] == [":"]
         builds_removal = False
         for action in actions:
-            if action.object_family == "function" and words[0] == "create":
+            if action.object_type == "function" and words[0] == "create":
                 self._routines[action.name.lower()] = tokens
         if is_block or words[0] in ("select", "set"):
             for code in self._executed_code_blocks(tokens, is_block=is_block):
@@ -94,7 +94,9 @@ class ScriptAnalyzer:
                     for each in parse_actions(part, is_mysql=syntax.is_mysql)
                 ]
                 sends_texts = any(part[0].lower() in ("execute", "prepare") for part in inner)
-                builds_removal |= sends_texts and (self._has_destructive_sql_variable or _has_destructive_string(code))
+                builds_removal |= sends_texts and (
+                    self._has_destructive_sql_variable or _has_destructive_sql_in_literal(code)
+                )
                 self._search_path = None if "search_path" in " ".join(code).lower() else self._search_path
         statement = AnalyzedStatement(
             source=script_statement,
@@ -132,7 +134,7 @@ class ScriptAnalyzer:
         if self._syntax.is_mysql or tokens[0].lower() not in ("do", "create"):
             return tokens
         parts = (
-            [";", *tokens_of(unquoted(each), self._syntax), ";"] if _is_string_literal(each) else [each]
+            [";", *tokenize_sql(unquoted(each), self._syntax), ";"] if _is_string_literal(each) else [each]
             for each in tokens
         )
         return [token for part in parts for token in part]
@@ -153,7 +155,7 @@ class ScriptAnalyzer:
             return
         text = " ".join(words)
         if self._syntax.is_mysql:
-            self._has_destructive_sql_variable |= "@" in words and _has_destructive_string(tokens)
+            self._has_destructive_sql_variable |= "@" in words and _has_destructive_sql_in_literal(tokens)
             if "sql_mode" in text and "no_backslash_escapes" in text:
                 self._nonstandard_escape_quotes = "'\""
             elif "sql_mode" in text and re.search(r"ansi|oracle", text):
@@ -164,7 +166,7 @@ class ScriptAnalyzer:
         if named := re.fullmatch(r"set (session )?(search_path (=|to)|schema) (?!default)(.*)", text):
             self._search_path = self._parse_search_path(tokens[-len(named[4].split(" , ")) * 2 + 1 :])
         elif re.fullmatch(r"select (pg_catalog \. )?set_config \( 'search_path' , '[^']*' , false \)", text):
-            self._search_path = self._parse_search_path(tokens_of(unquoted(tokens[-4]), self._syntax))
+            self._search_path = self._parse_search_path(tokenize_sql(unquoted(tokens[-4]), self._syntax))
         elif re.search(r"search_path|^set (local )?(schema|role|session (role|authorization))", text) or (
             words[0] not in ("set", "select") and self._search_path != self._state.search_path
         ):
@@ -200,5 +202,5 @@ def _is_string_literal(token: str) -> bool:
     return len(token) > 1 and token[-1] in "'$" and token[0] in "'$eE" and token != unquoted(token)
 
 
-def _has_destructive_string(tokens: Sequence[str]) -> bool:
+def _has_destructive_sql_in_literal(tokens: Sequence[str]) -> bool:
     return any(token != unquoted(token) and _DESTRUCTIVE_SQL_PATTERN.search(unquoted(token)) for token in tokens)

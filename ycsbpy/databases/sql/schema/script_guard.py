@@ -15,10 +15,15 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.schema.actions import ActionKind, ObjectAction, parse_actions, unquoted
 from ycsbpy.databases.sql.schema.objects import object_key, split_table_name
-from ycsbpy.databases.sql.schema.ownership_tracker import ObjectReference, Owner, OwnershipTracker, object_references
+from ycsbpy.databases.sql.schema.ownership_tracker import (
+    DatabaseObjectOwner,
+    ObjectReference,
+    OwnershipTracker,
+    object_references,
+)
 from ycsbpy.databases.sql.schema.script_analyzer import CREATING_ACTIONS, DESTRUCTIVE_ACTIONS, ScriptAnalyzer
 from ycsbpy.databases.sql.schema.source_analysis import parse_source_strings
-from ycsbpy.databases.sql.statements.scripts import tokens_of
+from ycsbpy.databases.sql.statements.scripts import tokenize_sql
 from ycsbpy.drivers.scenario_tables import (
     COMPUTED_TEXT_PLACEHOLDER,
     ScenarioOwnedObjects,
@@ -36,16 +41,16 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.scenario_tables import DatabaseObject, HookPermissions
     from ycsbpy.drivers.sessions import SessionFactory
 
-__all__ = ["ScriptGuard"]
+__all__ = ["DestructiveSqlGuard"]
 
-_DROP_REPLACE_TRUNCATE_ACTIONS = frozenset({ActionKind.DROPS, ActionKind.REPLACES, ActionKind.EMPTIES})
+_DROP_REPLACE_TRUNCATE_ACTIONS = frozenset({ActionKind.DROPS, ActionKind.CREATES_OR_REPLACES, ActionKind.EMPTIES})
 """The actions that destroy an object's entire content."""
 _TABLE_CONTAINER_TYPES = frozenset({"database", "schema", "owned"})
 """The keywords after ``DROP`` that can remove tables indirectly, as in ``DROP SCHEMA``."""
 _NOT_OWNED_MESSAGE = "which exists and is not proven to be this scenario's"
 
 
-class ScriptGuard(SchemaGuard):
+class DestructiveSqlGuard(SchemaGuard):
     """Rejects SQL statements in a benchmark's setup or cleanup code that would destroy the user's tables or other
     objects."""
 
@@ -82,9 +87,9 @@ class ScriptGuard(SchemaGuard):
         """Validate the statements of one SQL text, and return those to send. Raises ``ScriptRefusedError`` if the text
         is unsafe."""
         async with self._lock:
-            return await self._validate_locked(script_statements, is_script=is_script)
+            return await self._validate_statements_under_lock(script_statements, is_script=is_script)
 
-    async def _validate_locked(
+    async def _validate_statements_under_lock(
         self, script_statements: Sequence[ScriptStatement], *, is_script: bool
     ) -> list[AnalyzedStatement]:
         syntax, hook = self._objects.dialect.syntax, self.permissions.hook
@@ -108,7 +113,7 @@ class ScriptGuard(SchemaGuard):
             [each for each in object_refs if self._needs_catalog_lookup(each, is_script=is_script)]
         )
         if hook is SchemaHook.BEFORE_DROP:
-            return [each for each in statements if await self._should_send_in_before_drop(each, found)]
+            return [each for each in statements if await self._should_send_cleanup_statement(each, found)]
         for statement in statements:
             if reason := await self._find_unsafe_partition_move(statement) or await self._find_rename_inside_procedure(
                 statement
@@ -147,12 +152,13 @@ class ScriptGuard(SchemaGuard):
         permissions, objects = self.permissions, self._objects
         self._session_state = await objects.session_state()
         tables = await objects.fetch_tables(permissions.owned_tables)
-        self._owned_before = [*await objects.verified_objects(permissions.owned_objects), *tables.values()]
+        self._owned_before = [*await objects.objects_that_still_exist(permissions.owned_objects), *tables.values()]
         self._ownership_tracker = OwnershipTracker(objects, self._session_state.database, permissions.unowned_table_ids)
         self._ownership_tracker.assign_owner(
-            await objects.verified_objects(permissions.replaceable_objects), Owner.USER_REPLACEABLE
+            await objects.objects_that_still_exist(permissions.replaceable_objects),
+            DatabaseObjectOwner.USER_BUT_SCRIPT_MAY_REPLACE,
         )
-        self._ownership_tracker.assign_owner(self._owned_before, Owner.SCENARIO)
+        self._ownership_tracker.assign_owner(self._owned_before, DatabaseObjectOwner.SCENARIO)
 
     def _needs_catalog_lookup(self, reference: ObjectReference, *, is_script: bool) -> bool:
         """Return whether to check in the system catalog, before sending a statement, if its target object exists.
@@ -168,9 +174,9 @@ class ScriptGuard(SchemaGuard):
             return False
         if is_script or action.action_kind is not ActionKind.CREATES:
             return True
-        if action.object_family == "table" and self.permissions.hook is SchemaHook.AFTER_LOAD:
+        if action.object_type == "table" and self.permissions.hook is SchemaHook.AFTER_LOAD:
             return True
-        return action.object_family == "function" or not action.name or not reference.to_name_only_object().schema
+        return action.object_type == "function" or not action.name or not reference.to_catalog_lookup_key().schema
 
     def _should_skip_replication_setting(self, statement: AnalyzedStatement) -> bool:
         """Return whether to skip a statement because it changes a replication setting, such as ``sql_log_bin``.
@@ -205,8 +211,8 @@ class ScriptGuard(SchemaGuard):
             for each in tables
             for table in self._ownership_tracker.matching_objects(each, found)
         }
-        if Owner.USER in owners and Owner.SCENARIO in owners:
-            source, target = owners[Owner.USER], owners[Owner.SCENARIO]
+        if DatabaseObjectOwner.USER in owners and DatabaseObjectOwner.SCENARIO in owners:
+            source, target = owners[DatabaseObjectOwner.USER], owners[DatabaseObjectOwner.SCENARIO]
             return f"moves your rows from {source} into {target}, where a drop would delete them; copy the rows instead"
         return ""
 
@@ -228,11 +234,11 @@ class ScriptGuard(SchemaGuard):
             or not may_claim
         ):
             return ""
-        names, seen = {unquoted(each) for each in tokens_of(statement.source.text, objects.dialect.syntax)}, {""}
+        names, seen = {unquoted(each) for each in tokenize_sql(statement.source.text, objects.dialect.syntax)}, {""}
         while new_names := names - seen:  # a procedure can call others
             seen |= new_names
             for routine in await objects.find({"function"}, new_names, [self._session_state.database]):
-                tokens = tokens_of(await objects.routine_body(routine), objects.dialect.syntax)
+                tokens = tokenize_sql(await objects.routine_body(routine), objects.dialect.syntax)
                 if "rename" in map(str.lower, tokens) and routine.name.lower() not in self._routines:
                     return f"calls {routine}, which has a RENAME; ycsbpy needs the privilege PROCESS to follow that"
                 names.update(map(unquoted, tokens))
@@ -252,7 +258,7 @@ class ScriptGuard(SchemaGuard):
             *refused,
             *(each for each in object_refs if each.action.action_kind is ActionKind.MAY_CREATE),
         ):
-            if reference.action.object_family != "table":
+            if reference.action.object_type != "table":
                 continue
             for table in ownership.matching_objects(
                 reference._replace(search_path=reference.search_path and reference.search_path[:1]), found
@@ -270,7 +276,7 @@ class ScriptGuard(SchemaGuard):
         """Return references to the tables whose rows a statement may change."""
         actions = [each for each in statement.actions if each.action_kind in (ActionKind.WRITES, *DESTRUCTIVE_ACTIONS)]
         if statement.first_keyword in ("with", "update"):
-            tokens = tokens_of(statement.source.text, self._objects.dialect.syntax)
+            tokens = tokenize_sql(statement.source.text, self._objects.dialect.syntax)
             for start, word in enumerate(map(str.lower, tokens)):
                 if word in ("insert", "update", "merge"):
                     actions += parse_actions(tokens[start:], is_mysql=self._is_mysql)
@@ -301,7 +307,7 @@ class ScriptGuard(SchemaGuard):
 
     async def _save_objects_to_be_created(self, object_refs: Sequence[ObjectReference]) -> None:
         planned = [
-            each.to_name_only_object()
+            each.to_catalog_lookup_key()
             for each in object_refs
             if each.action.action_kind in (*CREATING_ACTIONS, ActionKind.RENAMES_TO) and each.action.name
             if (each.action.table or each.action.name) not in self.permissions.declared_tables
@@ -318,9 +324,13 @@ class ScriptGuard(SchemaGuard):
         """
         home = self._fold_case(self._session_state.database)
         for action in statement.actions:
-            is_database = action.object_family == ("schema" if self._is_mysql else "database")
+            is_database = action.object_type == ("schema" if self._is_mysql else "database")
             database = self._fold_case(action.name if is_database else action.schema if self._is_mysql else "") or home
-            if database == home and is_database and action.action_kind in (ActionKind.DROPS, ActionKind.REPLACES):
+            if (
+                database == home
+                and is_database
+                and action.action_kind in (ActionKind.DROPS, ActionKind.CREATES_OR_REPLACES)
+            ):
                 return f"{action.action_kind.value} the database {action.name}, with all that is in it"
             if database != home and (
                 action.action_kind is ActionKind.USES_DATABASE or (is_strict and database not in self._named_databases)
@@ -353,14 +363,14 @@ class ScriptGuard(SchemaGuard):
                 action.action_kind is ActionKind.DELETES and not is_strict
             ):
                 continue
-            if action.object_family not in self._objects.listable_object_families:
+            if action.object_type not in self._objects.listable_object_types:
                 if (
-                    (is_strict or action.object_family in _TABLE_CONTAINER_TYPES)
+                    (is_strict or action.object_type in _TABLE_CONTAINER_TYPES)
                     and not is_trusted
                     and action.action_kind in _DROP_REPLACE_TRUNCATE_ACTIONS
                 ):
                     return (
-                        f"{action.action_kind.value} the {action.object_family} {action.name}, "
+                        f"{action.action_kind.value} the {action.object_type} {action.name}, "
                         "whose origin ycsbpy cannot tell"
                     )
                 continue
@@ -381,14 +391,14 @@ class ScriptGuard(SchemaGuard):
     ) -> bool:
         """Return whether a ``CREATE OR REPLACE`` statement has the same body as the existing function or procedure, and
         is therefore harmless."""
-        if action.action_kind is not ActionKind.REPLACES or action.object_family != "function":
+        if action.action_kind is not ActionKind.CREATES_OR_REPLACES or action.object_type != "function":
             return False
         syntax = self._objects.dialect.syntax
-        body, tokens = await self._objects.routine_body(target), tokens_of(statement.source.text, syntax)
+        body, tokens = await self._objects.routine_body(target), tokenize_sql(statement.source.text, syntax)
         if not body:
             return False
         if self._is_mysql:
-            code = tokens_of(body, syntax)
+            code = tokenize_sql(body, syntax)
             return tokens[-len(code) :] == code
         return body in map(unquoted, tokens)
 
@@ -409,7 +419,9 @@ class ScriptGuard(SchemaGuard):
             "",
         )
 
-    async def _should_send_in_before_drop(self, statement: AnalyzedStatement, found: Sequence[DatabaseObject]) -> bool:
+    async def _should_send_cleanup_statement(
+        self, statement: AnalyzedStatement, found: Sequence[DatabaseObject]
+    ) -> bool:
         """Return whether to execute or skip a statement of the scenario's cleanup hook, ``before_drop``.
 
         Two kinds of statement are skipped:
@@ -459,9 +471,7 @@ class ScriptGuard(SchemaGuard):
         self._has_run_code |= statement.runs_procedural_code
         if self.permissions.save_ddl_checksums is None or statement.first_keyword not in ("create", "alter"):
             return
-        tables = [
-            each for each in object_references(statement, CREATING_ACTIONS) if each.action.object_family == "table"
-        ]
+        tables = [each for each in object_references(statement, CREATING_ACTIONS) if each.action.object_type == "table"]
         if not any(
             map(self._ownership_tracker.refers_to_user_object, tables)
         ):  # or a resumed load would claim the table
@@ -508,10 +518,12 @@ class ScriptGuard(SchemaGuard):
             self.permissions.earlier_ddl_checksums is None
         ):  # then at least an index must be on the table that the statement names
             return all(
-                ownership.matching_objects(each, found) for each in creations if each.action.object_family == "index"
+                ownership.matching_objects(each, found) for each in creations if each.action.object_type == "index"
             )
         if len(targets := [target for each in creations for target in ownership.matching_objects(each, found)]) == 1:
-            ownership.assign_owner(targets, Owner.CURRENT_HOOK)  # that call may have been killed before recording it
+            ownership.assign_owner(
+                targets, DatabaseObjectOwner.SCENARIO_JUST_CREATED
+            )  # that call may have been killed before recording it
         return True
 
     # -- after the function
@@ -524,16 +536,20 @@ class ScriptGuard(SchemaGuard):
         present = await self._ownership_tracker.fetch_changeable_objects()
         parents = {each.reference for each in (*present, *tables.values())}
         named_keys = set(map(object_key, named.values()))
-        by_owner: dict[Owner, list[DatabaseObject]] = {owner: [] for owner in Owner}
+        by_owner: dict[DatabaseObjectOwner, list[DatabaseObject]] = {owner: [] for owner in DatabaseObjectOwner}
         for each, owner in present.items():
             goes_with_parent = each.kind != "table" and each.parent in parents
             if (
                 object_key(each) not in named_keys
                 and not goes_with_parent
-                and not self._may_be_replaced_by_routine(each)
+                and not self._procedure_may_have_recreated(each)
             ):
                 by_owner[owner].append(each)
-        owned, kept, new = by_owner[Owner.SCENARIO], by_owner[Owner.USER_REPLACEABLE], by_owner[Owner.CURRENT_HOOK]
+        owned, kept, new = (
+            by_owner[DatabaseObjectOwner.SCENARIO],
+            by_owner[DatabaseObjectOwner.USER_BUT_SCRIPT_MAY_REPLACE],
+            by_owner[DatabaseObjectOwner.SCENARIO_JUST_CREATED],
+        )
         if not self.permissions.hook.runs_during_load:
             return ScenarioOwnedObjects(list(tables), owned, kept, created_by_before_run=new)
         if await self._objects.add_ownership_markers(new):
@@ -551,17 +567,17 @@ class ScriptGuard(SchemaGuard):
         - failed (``has_failed``) without running anything that could create a table unnoticed.
         """
         ownership = self._ownership_tracker
-        if self._may_be_replaced_by_routine(table):
+        if self._procedure_may_have_recreated(table):
             return False
         if (owner := ownership.owner_of(table)) is not None:
-            return owner in (Owner.CURRENT_HOOK, Owner.SCENARIO)
+            return owner in (DatabaseObjectOwner.SCENARIO_JUST_CREATED, DatabaseObjectOwner.SCENARIO)
         if ownership.has_altered_user_table or any(
             ownership.may_refer_to(each, table) for each in self._failed_creates
         ):
             return False
         return self._has_run_code or not has_failed
 
-    def _may_be_replaced_by_routine(self, found: DatabaseObject) -> bool:
+    def _procedure_may_have_recreated(self, found: DatabaseObject) -> bool:
         """Return whether a stored procedure may have replaced a benchmark table with another table of the same name.
 
         Always false if the server exposes internal table ids, because a replacement is then detected by its different
@@ -569,9 +585,9 @@ class ScriptGuard(SchemaGuard):
         """
         if not self._has_run_code or found.kind != "table" or self._objects.table_id_of(found.identity):
             return False
-        if self._ownership_tracker.owner_of(found) is Owner.CURRENT_HOOK:
+        if self._ownership_tracker.owner_of(found) is DatabaseObjectOwner.SCENARIO_JUST_CREATED:
             return False
-        lasting = self._objects.stable_identity
+        lasting = self._objects.table_id_unaffected_by_ddl
         earlier = (each for each in self._owned_before if object_key(each) == object_key(found))
         return any(lasting(each.identity) != lasting(found.identity) for each in earlier)
 

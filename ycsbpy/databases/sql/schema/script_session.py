@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Sequence
 
     from ycsbpy.databases.sql.schema.script_analyzer import AnalyzedStatement
-    from ycsbpy.databases.sql.schema.script_guard import ScriptGuard
+    from ycsbpy.databases.sql.schema.script_guard import DestructiveSqlGuard
 
 __all__ = ["ScriptSession"]
 
@@ -49,7 +49,7 @@ _INDEX_BUILD_RUNNING_MESSAGE = "a background job is trying to add the same index
 _INDEX_BUILD_POLL_S = 2.0
 
 
-class _GuardedTransaction(SqlTransaction):
+class _SqlValidatingTransaction(SqlTransaction):
     def sql(self, text: str, values: Sequence[object] = ()) -> Awaitable[Rows]:
         return _validate_and_send_statement(self, text, values)
 
@@ -58,7 +58,7 @@ class ScriptSession(SqlSession):
     """A session that can run SQL scripts. Each script gets its own connection, which is then closed to discard its
     settings."""
 
-    _transaction_class = _GuardedTransaction
+    _transaction_class = _SqlValidatingTransaction
 
     def sql(self, text: str, values: Sequence[object] = ()) -> Awaitable[Rows]:
         syntax = self.sessions.dialect.syntax
@@ -79,7 +79,7 @@ class ScriptSession(SqlSession):
             self.sessions.first_session_change = self.sessions.first_session_change or statements[0].text
         return self._run_script(statements, _current_script_guard())
 
-    async def _run_script(self, statements: Sequence[ScriptStatement], guard: ScriptGuard) -> Rows:
+    async def _run_script(self, statements: Sequence[ScriptStatement], guard: DestructiveSqlGuard) -> Rows:
         """Validate and run a script, and return the rows of its last statement."""
         session, rows = SqlSession(self.sessions), Rows()
         try:
@@ -96,7 +96,7 @@ class ScriptSession(SqlSession):
         return rows
 
     async def _send_script_statement(
-        self, session: SqlSession, statement: AnalyzedStatement, guard: ScriptGuard
+        self, session: SqlSession, statement: AnalyzedStatement, guard: DestructiveSqlGuard
     ) -> Rows:
         """Send one script statement as plain text. A ``$1`` in it belongs to a function body, and is not a
         parameter."""
@@ -106,7 +106,7 @@ class ScriptSession(SqlSession):
             effect=StatementEffect.UNKNOWN,
             order=(),
             returns_changed=False,
-            plain_value=self.sessions.dialect.syntax.plain_value,
+            plain_value=self.sessions.dialect.syntax.encode_parameter,
             counts=self.sessions.statements.counter_for_statement("a script"),
         )
         try:
@@ -134,10 +134,10 @@ class ScriptSession(SqlSession):
         return [ScriptStatement("BEGIN", 1), *work, *(ScriptStatement(text, statements[-1].line) for text in ending)]
 
 
-def _current_script_guard() -> ScriptGuard:
+def _current_script_guard() -> DestructiveSqlGuard:
     guard = CURRENT_SCHEMA_GUARD.get()
     assert guard is not None, "a function that may change the schema runs only under a guard"
-    return cast("ScriptGuard", guard)
+    return cast("DestructiveSqlGuard", guard)
 
 
 def _is_idempotent(statement: AnalyzedStatement) -> bool:
@@ -191,7 +191,7 @@ async def _send_and_record_outcome(
     session: SqlSession,
     statement: AnalyzedStatement,
     send: Callable[[], Awaitable[Rows]],
-    guard: ScriptGuard,
+    guard: DestructiveSqlGuard,
     *,
     is_script: bool,
 ) -> Rows:

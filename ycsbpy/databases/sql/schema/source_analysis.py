@@ -7,7 +7,7 @@ from contextlib import suppress
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.sql.schema.actions import ActionKind, object_family
+from ycsbpy.databases.sql.schema.actions import ActionKind, normalize_object_type
 from ycsbpy.databases.sql.schema.script_analyzer import CREATING_ACTIONS, ScriptAnalyzer
 from ycsbpy.databases.sql.statements.scripts import ScriptStatement, split_script
 from ycsbpy.drivers.scenario_tables import COMPUTED_TEXT_PLACEHOLDER, ObjectsNamedInDdl
@@ -49,7 +49,7 @@ async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> 
     actions = [action for each in statements for action in each.actions]
     schemas = {*state.search_path, *(schema for each in statements for schema in each.search_path or ())}
     creations = [each for each in actions if each.action_kind in CREATING_ACTIONS]
-    new_names = _rename_targets(actions)
+    new_names = _find_renames_of_user_objects(actions)
     if not (named := [*creations, *new_names]):
         return ObjectsNamedInDdl()
 
@@ -59,7 +59,7 @@ async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> 
         )
         if is_all_computed and action.action_kind is not ActionKind.RENAMES_TO and found.name not in texts:
             return False
-        if object_family(found.kind) != action.object_family or (
+        if normalize_object_type(found.kind) != action.object_type or (
             found.schema and not action.schema and found.schema not in schemas
         ):
             return False
@@ -71,15 +71,15 @@ async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> 
             )
         )
 
-    all_schemas = schemas | {each.name if each.object_family == "schema" else each.schema for each in named}
-    existing = await objects.find({each.object_family for each in named}, [""], all_schemas - {""})
+    all_schemas = schemas | {each.name if each.object_type == "schema" else each.schema for each in named}
+    existing = await objects.find({each.object_type for each in named}, [""], all_schemas - {""})
     return ObjectsNamedInDdl(
         created=[found for found in existing if any(is_named(found, each) for each in creations)],
         renamed=[found for found in existing if any(is_named(found, each) for each in new_names)],
     )
 
 
-def _rename_targets(actions: Sequence[ObjectAction]) -> list[ObjectAction]:
+def _find_renames_of_user_objects(actions: Sequence[ObjectAction]) -> list[ObjectAction]:
     """Return all rename actions of an SQL script, or an empty list if the script renames only objects that it created
     itself."""
     created = set()

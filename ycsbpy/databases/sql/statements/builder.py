@@ -42,7 +42,7 @@ def validate_sql_call(syntax: Syntax, text: str, values: Sequence[object]) -> li
         )
     for value in values:
         if value is not None:
-            syntax.plain_value(value)
+            syntax.encode_parameter(value)
     return None
 
 
@@ -66,20 +66,31 @@ class StatementBuilder:
     def statement(self, text: str) -> SqlStatement:
         return self._build_statement(text, self._parameter_types(text), (), self._make_rewriter(text))
 
-    def _build_rewritten_statement(self, text: str, short: SqlStatement | None, origins: Sequence[int]) -> SqlStatement:
-        return self._build_statement(text, self._parameter_types(text) if short is None else short.types, origins, None)
+    def _build_rewritten_statement(
+        self, text: str, copy_types_from: SqlStatement | None, source_parameter_indexes: Sequence[int]
+    ) -> SqlStatement:
+        return self._build_statement(
+            text,
+            self._parameter_types(text) if copy_types_from is None else copy_types_from.types,
+            source_parameter_indexes,
+            None,
+        )
 
     def _build_statement(
-        self, text: str, types: ParameterTypes | None, origins: Sequence[int], shapes: StatementRewriter | None
+        self,
+        text: str,
+        types: ParameterTypes | None,
+        source_parameter_indexes: Sequence[int],
+        rewriter: StatementRewriter | None,
     ) -> SqlStatement:
         parsed = parse(text, self._syntax)
         return SqlStatement(
             **parsed._asdict(),
-            plain_value=self._syntax.plain_value,
+            plain_value=self._syntax.encode_parameter,
             counts=self._counts,
             types=types,
-            origins=origins or parsed.order,
-            rewriter=shapes,
+            origins=source_parameter_indexes or parsed.order,
+            rewriter=rewriter,
         )
 
     def _parameter_types(self, text: str) -> ParameterTypes | None:
@@ -100,6 +111,6 @@ class StatementBuilder:
 
     def _make_rewriter(self, text: str) -> StatementRewriter | None:
         placeholders = find_placeholders(text, self._syntax) if parse(text, self._syntax).order else []
-        if not any(self._syntax.is_mysql or placeholder.in_list_columns for placeholder in placeholders):
+        if not any(self._syntax.is_mysql or placeholder.in_clause_column_count for placeholder in placeholders):
             return None
         return StatementRewriter(text, placeholders, self._syntax, self._build_rewritten_statement)

@@ -10,14 +10,14 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.databases.sql.statements.parsing import COMPARISON_OPERATORS, MYSQL, iter_tokens
+from ycsbpy.databases.sql.statements.parsing import COMPARISON_OPERATORS, MYSQL_SYNTAX, iter_tokens
 from ycsbpy.databases.sql.statements.postgres_types import TypeLookupRequest
 
 if TYPE_CHECKING:
     from collections.abc import Generator, Iterator, Sequence
     from typing import Any
 
-__all__ = ["find_utc_placeholders"]
+__all__ = ["find_parameters_to_send_in_utc"]
 
 _COLUMNS_QUERY = """SELECT CONCAT(LOWER(table_name)), CONCAT(LOWER(column_name)), CONCAT(data_type)
     FROM information_schema.columns
@@ -33,14 +33,14 @@ class _Column(NamedTuple):
     type: str
 
 
-def find_utc_placeholders(text: str) -> Generator[TypeLookupRequest, Sequence[tuple[Any, ...]], set[int]]:
+def find_parameters_to_send_in_utc(text: str) -> Generator[TypeLookupRequest, Sequence[tuple[Any, ...]], set[int]]:
     """Return the offsets in ``text`` of the placeholders for ``DATETIME`` and ``DATE`` columns. These columns have no
     time zone, so their values are sent in UTC.
 
     This generator does no I/O. It yields a query for the column types, which the caller runs. The caller passes the
     rows back with ``send``.
     """
-    pieces = list(iter_tokens(text, MYSQL))
+    pieces = list(iter_tokens(text, MYSQL_SYNTAX))
     written = [piece[0].strip('`"') for piece in pieces]
     names = ", ".join(f"'{word}'" for word in dict.fromkeys(written) if _IDENTIFIER_PATTERN.fullmatch(word))
     rows = yield TypeLookupRequest(_COLUMNS_QUERY.format(names=names).encode())

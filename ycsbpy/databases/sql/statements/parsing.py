@@ -17,8 +17,8 @@ if TYPE_CHECKING:
 __all__ = [
     "COMPARISON_OPERATORS",
     "MAX_PARAMETERS",
-    "MYSQL",
-    "POSTGRES",
+    "MYSQL_SYNTAX",
+    "POSTGRES_SYNTAX",
     "ParsedStatement",
     "Placeholder",
     "PlaceholderContext",
@@ -50,14 +50,14 @@ class Syntax(NamedTuple):
     """The rules for tokenising an SQL dialect and for encoding its parameters.
 
     - ``token_pattern``: matches placeholders, words, quoted strings and comments.
-    - ``plain_value``: converts a Python parameter, such as a ``datetime``, to a form that can be sent to the server.
+    - ``encode_parameter``: converts a Python parameter, such as a ``datetime``, to a form that can be sent to the server.
     """
 
     token_pattern: re.Pattern[str]
     quote_and_comment_patterns: tuple[str, ...]
     """The patterns for quoted strings and comments, inside which placeholders and keywords are ignored."""
     is_mysql: bool
-    plain_value: Callable[[object], object]
+    encode_parameter: Callable[[object], object]
 
 
 class ParsedStatement(NamedTuple):
@@ -84,7 +84,7 @@ class PlaceholderContext(Enum):
     NOT_IN_LIST = auto()
     ADDED_OR_SUBTRACTED = auto()
     """The placeholder is an operand of an addition or subtraction."""
-    ELSEWHERE = auto()
+    OTHER = auto()
 
 
 class Placeholder(NamedTuple):
@@ -94,10 +94,10 @@ class Placeholder(NamedTuple):
     start: int
     end: int
     context: PlaceholderContext
-    in_list_columns: int = 0
+    in_clause_column_count: int = 0
     """For a placeholder in ``IN ($1)``, the number of columns on the left, such as 2 for ``(a, b) IN ($1)``. Otherwise
     0."""
-    end_of_list: int = 0
+    in_clause_end_offset: int = 0
     """The offset after the closing parenthesis, if the placeholder is alone in ``IN (…)``."""
 
 
@@ -207,7 +207,8 @@ def find_placeholders(text: str, syntax: Syntax) -> list[Placeholder]:
             if placeholder.context in (PlaceholderContext.IN_LIST, PlaceholderContext.NOT_IN_LIST):
                 operator = index - (3 if placeholder.context is PlaceholderContext.NOT_IN_LIST else 2)
                 placeholder = placeholder._replace(
-                    in_list_columns=_count_operand_columns(names, operator - 1), end_of_list=pieces[index + 1].end()
+                    in_clause_column_count=_count_operand_columns(names, operator - 1),
+                    in_clause_end_offset=pieces[index + 1].end(),
                 )
             placeholders.append(placeholder)
     return placeholders
@@ -242,9 +243,7 @@ def _placeholder_context(names: Sequence[str], index: int) -> PlaceholderContext
     if is_right_side or is_left_side or before_list == "in":
         return PlaceholderContext.COMPARISON_OPERAND
     return (
-        PlaceholderContext.ADDED_OR_SUBTRACTED
-        if before_list in _FUNCTIONS_WITH_INTERVALS
-        else PlaceholderContext.ELSEWHERE
+        PlaceholderContext.ADDED_OR_SUBTRACTED if before_list in _FUNCTIONS_WITH_INTERVALS else PlaceholderContext.OTHER
     )
 
 
@@ -322,14 +321,14 @@ def _nested_comment_pattern(depth: int) -> str:
 
 
 _ESCAPE_STRING_PATTERN = r"'(?>[^'\\]|\\.|'')*+'"
-POSTGRES = _build_syntax(
+POSTGRES_SYNTAX = _build_syntax(
     # an escape string can continue on the next line
     rf"[Ee]{_ESCAPE_STRING_PATTERN}(?>[ \t]*+[\r\n]\s*+{_ESCAPE_STRING_PATTERN})*+",
     *(r"'[^']*+'", r'"[^"]*+"', r"--[^\r\n]*", _nested_comment_pattern(10)),
     r"(?P<quote>\$(?:(?![0-9])(?>\w|[^\x00-\x7f])++)?\$).*?(?P=quote)",
     is_mysql=False,
 )
-MYSQL = _build_syntax(
+MYSQL_SYNTAX = _build_syntax(
     *(r"'(?>[^'\\]|\\.)*+'", r'"(?>[^"\\]|\\.)*+"', r"`[^`]*+`", r"(?:--(?=\s|\Z)|#)[^\n]*", r"/\*.*?\*/"),
     is_mysql=True,
 )

@@ -100,7 +100,7 @@ class _DescribeResult(NamedTuple):
 class ParameterTypes:
     """The PostgreSQL parameter types chosen for one statement, shared by all connections."""
 
-    max_wait_s = 0.5
+    type_lookup_timeout_s = 0.5
     """The maximum time that a connection waits while another one looks up this statement's parameter types. The limit
     prevents a deadlock if the lookup needs a lock that the waiting connection holds."""
 
@@ -119,9 +119,11 @@ class ParameterTypes:
         self.chosen = [_TYPE_NOT_CHOSEN] * (parameter_count * len(ValueKind))
         """The chosen type OID for each parameter and value kind, as a flat matrix."""
         self.lookup: Future[None] | None = None
-        """Set by the connection that is running ``choose``, so that other connections can wait for its result."""
+        """Set by the connection that is running ``resolve_and_cache_types``, so that other connections can wait for its result."""
 
-    def choose(self, values: Sequence[tuple[int, int]], is_in_transaction: bool) -> LookupGenerator[None]:
+    def resolve_and_cache_types(
+        self, values: Sequence[tuple[int, int]], is_in_transaction: bool
+    ) -> LookupGenerator[None]:
         """Choose a PostgreSQL type for each parameter value that has none yet. ``values`` are pairs of parameter index
         and ``ValueKind``.
 
@@ -130,7 +132,7 @@ class ParameterTypes:
         """
         if is_in_transaction:  # an error would abort the transaction
             yield TypeLookupRequest(b"SAVEPOINT " + _SAVEPOINT_NAME)
-        while (kinds := self._next_untyped_value_kinds(values)) is not None:
+        while (kinds := self._next_value_types_to_resolve(values)) is not None:
             types = yield from _TypeResolver(self, kinds, is_in_transaction).resolve_types()
             if types is None:
                 break
@@ -149,7 +151,7 @@ class ParameterTypes:
                 return array_literal(items, decodes_bytes=True)
         return None
 
-    def _next_untyped_value_kinds(self, values: Iterable[tuple[int, int]]) -> list[ValueKind] | None:
+    def _next_value_types_to_resolve(self, values: Iterable[tuple[int, int]]) -> list[ValueKind] | None:
         """Return the next combination of Python value types that needs PostgreSQL types, or ``None`` if all are cached.
 
         ``values`` are pairs of parameter index and ``ValueKind``. The result has one ``ValueKind`` per parameter.

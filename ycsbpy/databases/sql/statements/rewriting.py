@@ -14,7 +14,7 @@ from decimal import Decimal
 from enum import Enum, auto
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ycsbpy.databases.sql.statements.mysql_time_zones import find_utc_placeholders
+from ycsbpy.databases.sql.statements.mysql_time_zones import find_parameters_to_send_in_utc
 from ycsbpy.databases.sql.statements.parsing import MAX_PARAMETERS, PlaceholderContext
 from ycsbpy.databases.sql.statements.values import LIST_PARAMETER_HINT, MICROSECOND
 
@@ -39,13 +39,13 @@ _PLAIN_PLACEHOLDER_TEMPLATE, _CONVERT_TZ_TEMPLATE, _INTERVAL_TEMPLATE = (
 placeholder, such as ``$1``."""
 _NOT_OPERATOR_PATTERN = re.compile(r"\bnot\b(?!\s+(?:null|in|like)\b)", re.IGNORECASE)
 _CONDITION_CLAUSE_PATTERN = re.compile(r"\b(where|having|on)\b.*?(\bset\b|\bupdate\b|\Z)", re.IGNORECASE | re.DOTALL)
-_MAX_UNPADDED_LIST_LENGTH = 16
-_MAX_CACHED_VARIANTS = 256
+_ROUND_UP_IN_CLAUSE_SIZE_ABOVE = 16
+_MAX_CACHED_SQL_REWRITES = 256
 
 
 class _BindMode(Enum):
     SINGLE_VALUE = auto()
-    LIST_ITEMS = auto()
+    ONE_PARAMETER_PER_ITEM = auto()
     INTERVAL_AS_MICROSECONDS = auto()
 
 
@@ -68,9 +68,9 @@ class StatementRewriter:
     def __init__(self, text: str, placeholders: Sequence[Placeholder], syntax: Syntax, make: MakeStatement) -> None:
         self._text, self._placeholders, self._is_mysql, self._make = text, placeholders, syntax.is_mysql, make
         self._widths = {
-            placeholder.parameter_index: placeholder.in_list_columns
+            placeholder.parameter_index: placeholder.in_clause_column_count
             for placeholder in placeholders
-            if placeholder.in_list_columns
+            if placeholder.in_clause_column_count
         }
         conditions = [range(*found.span()) for found in _CONDITION_CLAUSE_PATTERN.finditer(text)]
         compared = (
@@ -85,17 +85,17 @@ class StatementRewriter:
         self._utc_placeholders: set[int] | None = None
         self.needs_column_types = False
         """Whether the last rewrite is provisional, because a datetime's time zone conversion depends on its column's
-        type. The connection must then run ``fetch_column_types`` and call ``fit`` again."""
+        type. The connection must then run ``fetch_column_types`` and call ``rewrite_for_values`` again."""
 
     def fetch_column_types(self) -> Generator[Any, Any, None]:
-        self._utc_placeholders = yield from find_utc_placeholders(self._text)
+        self._utc_placeholders = yield from find_parameters_to_send_in_utc(self._text)
         self._variants.clear()
         self.needs_column_types = False
 
-    def fit(self, values: Sequence[Any]) -> tuple[SqlStatement, tuple[object, ...]] | None:
+    def rewrite_for_values(self, values: Sequence[Any]) -> tuple[SqlStatement, tuple[object, ...]] | None:
         """Return the rewritten statement and parameters for these values, or ``None`` if no rewrite is needed. Raises
         ``TypeError``."""
-        if self._is_mysql and self._has_misplaced_list(values):
+        if self._is_mysql and self._has_list_instead_of_scalar(values):
             raise TypeError(f"MySQL would get a value as JSON; {LIST_PARAMETER_HINT}; for JSON, pass json.dumps(value)")
         lists = {
             number: _flatten_in_list(values[number], width)
@@ -110,13 +110,13 @@ class StatementRewriter:
         shaped = self._cached_rewrite(tuple(shapes))
         new_values: list[object] = []
         for number, use in shaped.first_placeholder_by_parameter:
-            if use is _BindMode.LIST_ITEMS:
+            if use is _BindMode.ONE_PARAMETER_PER_ITEM:
                 new_values += lists[number]
             else:
                 new_values.append(values[number] if use is _BindMode.SINGLE_VALUE else values[number] // MICROSECOND)
         return shaped.statement, tuple(new_values)
 
-    def _has_misplaced_list(self, values: Sequence[Any]) -> bool:
+    def _has_list_instead_of_scalar(self, values: Sequence[Any]) -> bool:
         """Return whether the user probably passed a list where one value was meant. Examples are a list for ``id =
         $1``, and DB-API style ``db.sql(text, (value,))``."""
         if len(values) == 1 and isinstance(values[0], tuple) and len(values[0]) == 1 and not self._widths:
@@ -135,7 +135,7 @@ class StatementRewriter:
 
     def _cached_rewrite(self, shapes: tuple[ParameterShape, ...]) -> _RewrittenStatement:
         if shapes not in self._variants:
-            if len(self._variants) >= _MAX_CACHED_VARIANTS:
+            if len(self._variants) >= _MAX_CACHED_SQL_REWRITES:
                 self._variants.clear()
             self._variants[shapes] = self._build_rewrite(shapes)
         return self._variants[shapes]
@@ -155,7 +155,7 @@ class StatementRewriter:
         short = self._cached_rewrite(short_shapes)
         origins: list[int] = []
         for (number, use), first in short.first_placeholder_by_parameter.items():
-            if use is _BindMode.LIST_ITEMS:
+            if use is _BindMode.ONE_PARAMETER_PER_ITEM:
                 origins += (first + item % self._widths[number] for item in range(len(shapes[number])))
             else:
                 origins.append(first)
@@ -177,9 +177,9 @@ class StatementRewriter:
                 count += len(forms)
             first = first_placeholders[placeholder.parameter_index, use]
             new_placeholders = [form.format(f"${number}") for number, form in enumerate(forms, first + 1)]
-            if use is _BindMode.LIST_ITEMS:
+            if use is _BindMode.ONE_PARAMETER_PER_ITEM:
                 pieces += self._text[written : placeholder.start], self._render_in_list(new_placeholders, placeholder)
-                written = placeholder.end_of_list
+                written = placeholder.in_clause_end_offset
             else:
                 pieces += self._text[written : placeholder.start], *new_placeholders
                 written = placeholder.end
@@ -189,7 +189,7 @@ class StatementRewriter:
 
     def _render_in_list(self, placeholders: Sequence[str], placeholder: Placeholder) -> str:
         """Build the SQL after ``IN (``: the placeholders and the closing parenthesis."""
-        width = placeholder.in_list_columns
+        width = placeholder.in_clause_column_count
         items = placeholders or ["NULL"] * width
         if width > 1:
             items = [f"({', '.join(items[first : first + width])})" for first in range(0, len(items), width)]
@@ -224,8 +224,8 @@ def _choose_placeholder_binding(placeholder: Placeholder, shape: ParameterShape)
     A list in ``IN (…)`` is sent item by item. A ``timedelta`` is sent as microseconds in date arithmetic, and as a
     ``TIME`` elsewhere.
     """
-    if isinstance(shape, tuple) and placeholder.in_list_columns:
-        return _BindMode.LIST_ITEMS, [
+    if isinstance(shape, tuple) and placeholder.in_clause_column_count:
+        return _BindMode.ONE_PARAMETER_PER_ITEM, [
             _CONVERT_TZ_TEMPLATE if form == _CONVERT_TZ_TEMPLATE else _PLAIN_PLACEHOLDER_TEMPLATE for form in shape
         ]
     if shape == _INTERVAL_TEMPLATE and placeholder.context is PlaceholderContext.ADDED_OR_SUBTRACTED:
@@ -238,7 +238,7 @@ def _choose_placeholder_binding(placeholder: Placeholder, shape: ParameterShape)
 def _flatten_in_list(items: Sequence[Any], width: int) -> Sequence[object]:
     """Flatten an ``IN`` list into parameters. A long list is padded to a round length by repeating its last item, which
     limits the number of prepared statements."""
-    if len(items) > _MAX_UNPADDED_LIST_LENGTH:
+    if len(items) > _ROUND_UP_IN_CLAUSE_SIZE_ABOVE:
         step = 1 << (len(items).bit_length() - 3)
         missing = -len(items) % step
         if (len(items) + missing) * width <= MAX_PARAMETERS // 2:

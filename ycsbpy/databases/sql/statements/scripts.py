@@ -10,7 +10,7 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.sql.statements.parsing import MYSQL, POSTGRES
+from ycsbpy.databases.sql.statements.parsing import MYSQL_SYNTAX, POSTGRES_SYNTAX
 from ycsbpy.drivers.scenario_tables import ScriptRefusedError
 from ycsbpy.errors import UsageError
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.sql.statements.parsing import Syntax
 
-__all__ = ["ScriptStatement", "split_script", "split_sql", "tokens_of"]
+__all__ = ["ScriptStatement", "split_script", "split_sql", "tokenize_sql"]
 
 _PSQL_COMMAND_PATTERN = r"(?P<command>\\[^\n]*)"
 _IGNORED_PSQL_COMMAND_PATTERN = re.compile(r"\\(restrict|unrestrict|echo|timing|set\s+(ON_ERROR_STOP|QUIET|ECHO))\b")
@@ -35,7 +35,7 @@ _ROUTINE_DEFINITION_PATTERN = re.compile(
 _COMPOUND_STATEMENT_PATTERN = re.compile(r"(begin not atomic|if|case|for|loop|repeat|while) ")
 _BEGIN_ATOMIC_PATTERN = re.compile(r" begin atomic (?!end $)")
 _BYTE_ORDER_MARK = "\ufeff"
-_SYNTAX_BY_DIALECT = {"postgres": POSTGRES, "mysql": MYSQL}
+_SYNTAX_BY_DIALECT = {"postgres": POSTGRES_SYNTAX, "mysql": MYSQL_SYNTAX}
 
 
 class ScriptStatement(NamedTuple):
@@ -49,12 +49,12 @@ class _StatementFragment(NamedTuple):
     """The text between two delimiters (normally semicolons) in an SQL script: a statement, or a piece of a routine
     body.
 
-    ``words`` has the text's words in lower case, each followed by a space.
+    ``normalized_sql`` has the text's words in lower case, each followed by a space.
     """
 
     start: int
     end: int
-    words: str
+    normalized_sql: str
     statement_may_continue: bool
     """Whether the statement may continue after this segment, because its semicolon may be inside a routine body."""
 
@@ -98,7 +98,7 @@ def _join_segments(text: str, segments: Sequence[_StatementFragment], syntax: Sy
     return steps
 
 
-def tokens_of(statement: str, syntax: Syntax, *, runs_comments: bool = True) -> list[str]:
+def tokenize_sql(statement: str, syntax: Syntax, *, runs_comments: bool = True) -> list[str]:
     """Split a statement into words, quoted strings and punctuation.
 
     ``runs_comments`` decides whether MySQL's executable comments (``/*!50700 … */``) are treated as code or skipped.
@@ -192,16 +192,16 @@ def _last_segment_index(segments: Sequence[_StatementFragment], first: int, *, i
     In MySQL, a body is assumed to extend to the last ``END`` before the next routine. Matching each ``BEGIN`` with its
     ``END`` would need a full parser, because both words are also valid column names.
     """
-    words = segments[first].words
+    words = segments[first].normalized_sql
     if is_mysql:
         has_body = _ROUTINE_DEFINITION_PATTERN.match(words) or _COMPOUND_STATEMENT_PATTERN.match(words)
     else:
         has_body = _ROUTINE_DEFINITION_PATTERN.match(words) and _BEGIN_ATOMIC_PATTERN.search(words)
     last = first
     for number in range(first + 1, len(segments) if has_body and segments[first].statement_may_continue else 0):
-        if _ROUTINE_DEFINITION_PATTERN.match(segments[number].words):
+        if _ROUTINE_DEFINITION_PATTERN.match(segments[number].normalized_sql):
             break
-        if segments[number].words.startswith(("end ", "until ")):
+        if segments[number].normalized_sql.startswith(("end ", "until ")):
             last = number
             if not is_mysql:
                 break

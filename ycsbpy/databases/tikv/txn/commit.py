@@ -20,8 +20,8 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.databases.tikv.errors import (
     LOST_RESPONSE_FAILURE,
     WRITE_CONFLICT,
-    ApplyGuarantee,
     Failure,
+    NotAppliedGuarantee,
     classify_key_error,
 )
 from ycsbpy.databases.tikv.lock_resolver import LockState
@@ -44,8 +44,8 @@ _MAX_ASYNC_COMMIT_KEYS = 256
 _MAX_ASYNC_COMMIT_KEY_BYTES = 4096
 _MAX_COMMIT_TS_AHEAD_MS = 2000
 """How far in the future an async commit's timestamp may lie before stores reject the async commit."""
-_MIN_TTL_MS = 3000
-_MAX_TTL_MS = 20_000
+_MIN_LOCK_TTL_MS = 3000
+_MAX_LOCK_TTL_MS = 20_000
 _TTL_MS_PER_SQRT_MIB = 6000
 _INITIAL_BACKOFF_S = 0.1
 _MIN_TXN_STATUS_TIMEOUT_S = 1.0
@@ -70,7 +70,7 @@ class CommitOptions:
 def lock_ttl_ms(size: int, age_ms: int) -> int:
     """Return the lock TTL for a transaction of ``size`` bytes, counted from its start timestamp."""
     by_size = int(_TTL_MS_PER_SQRT_MIB * (size / 2**20) ** 0.5) if size >= _PREWRITE_BATCH_BYTES else 0
-    return min(max(by_size, _MIN_TTL_MS), _MAX_TTL_MS) + age_ms
+    return min(max(by_size, _MIN_LOCK_TTL_MS), _MAX_LOCK_TTL_MS) + age_ms
 
 
 async def wait_for_locks(
@@ -89,7 +89,7 @@ async def wait_for_locks(
     for error in errors:
         response = await locks.resolve(error.locked, start_ts, deadline, is_write=True)
         if response.state is LockState.ALIVE:
-            await backoff.wait(response.pause_ms, error.locked, deadline)
+            await backoff.wait(response.retry_delay_ms, error.locked, deadline)
             return True
     return False
 
@@ -173,7 +173,7 @@ class Committer:
                 break
             if any(error.locked.lock_version > self._start_ts for error in response.errors) and not self._for_update_ts:
                 raise CallFailed(
-                    [Failure(WRITE_CONFLICT, ApplyGuarantee.NOT_APPLIED, "a later transaction has locked a key")]
+                    [Failure(WRITE_CONFLICT, NotAppliedGuarantee.NOT_APPLIED, "a later transaction has locked a key")]
                 )
             await wait_for_locks(response.errors, self._locks, self._start_ts, backoff, self._deadline)
         self._prewrite_responses.append(response)
@@ -280,5 +280,5 @@ class Committer:
         elif self._prewrite_responses or self._for_update_ts or any(call.may_have_run for call in self._prewrites):
             self._locks.roll_back(self._start_ts, self._keys)
         raise CallFailed(
-            [failure._replace(guarantee=ApplyGuarantee.NOT_APPLIED) for failure in error.failures]
+            [failure._replace(not_applied_guarantee=NotAppliedGuarantee.NOT_APPLIED) for failure in error.failures]
         ) from None

@@ -13,7 +13,7 @@ from collections import OrderedDict
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ycsbpy.databases.tikv.errors import ApplyGuarantee, Failure, classify_key_error
+from ycsbpy.databases.tikv.errors import Failure, NotAppliedGuarantee, classify_key_error
 from ycsbpy.databases.tikv.lock_resolver import LockResolution, LockState
 from ycsbpy.databases.tikv.region_client import CallFailed, StoreRpc
 from ycsbpy.databases.tikv.txn.timestamps import MAX_TS, ms_between
@@ -32,7 +32,7 @@ _STATUS_CACHE_SIZE = 2048
 _LARGE_TXN_KEYS = 16
 """The key count at which a transaction counts as large. A large transaction's leftover locks are resolved for a whole
 Region in one request, instead of key by key."""
-_CLOSE_STALL_TIMEOUT_S = 2.0
+_LOCK_CLEANUP_IDLE_TIMEOUT_S = 2.0
 """How long ``close`` waits for background lock cleanup that makes no progress."""
 _BACKGROUND_TIMEOUT_S = 20.0
 
@@ -64,7 +64,7 @@ class LockBackoff:
         seconds = min((0.5 + random.random() / 2) * self._next_s, max_ms / 1000)  # noqa: S311
         if asyncio.get_running_loop().time() + seconds >= deadline:
             reason = f"the lock of transaction {lock.lock_version} was not removed in time"
-            raise CallFailed([Failure("locked", ApplyGuarantee.NOT_APPLIED, reason)])
+            raise CallFailed([Failure("locked", NotAppliedGuarantee.NOT_APPLIED, reason)])
         await asyncio.sleep(seconds)
         self._next_s = min(2 * self._next_s, self._max_s)
 
@@ -89,7 +89,7 @@ class LockManager:
         response_count = None
         while self._background and response_count != self.regions.response_count:
             response_count = self.regions.response_count
-            await asyncio.wait(self._background, timeout=_CLOSE_STALL_TIMEOUT_S)
+            await asyncio.wait(self._background, timeout=_LOCK_CLEANUP_IDLE_TIMEOUT_S)
         for task in self._background:
             task.cancel()
 

@@ -121,7 +121,7 @@ class Snapshot:
         lock = error.locked
         response = await self._locks.resolve(lock, self.timestamp, self._deadline, is_write=False)
         if response.state is LockState.ALIVE:
-            await backoff.wait(response.pause_ms, lock, self._deadline)
+            await backoff.wait(response.retry_delay_ms, lock, self._deadline)
         elif response.state is LockState.COMMITTED:
             self._committed_txns.add(lock.lock_version)
         else:

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
-from ycsbpy.databases.tikv.errors import ApplyGuarantee, Failure
-from ycsbpy.databases.tikv.pd_client import PdCallGroup
+from ycsbpy.databases.tikv.errors import Failure, NotAppliedGuarantee
+from ycsbpy.databases.tikv.pd_client import CancellablePdCalls
 from ycsbpy.databases.tikv.region_client import CallFailed, connect
 from ycsbpy.errors import ClusterError
 from ycsbpy.proto import pdpb_pb2 as pdpb
@@ -48,7 +48,7 @@ class TsoClient:
     def __init__(self, client: PdClient, credentials: grpc.ChannelCredentials | None) -> None:
         self._client = client
         self._credentials = credentials
-        self._calls = PdCallGroup()
+        self._calls = CancellablePdCalls()
         self._waiting: list[asyncio.Future[int]] = []
         self._fetch_task: asyncio.Task[None] | None = None
         self._channel: grpc.aio.Channel | None = None
@@ -74,7 +74,7 @@ class TsoClient:
             async with asyncio.timeout_at(deadline):
                 return await waiter
         except TimeoutError:
-            raise CallFailed([Failure("no_timestamp", ApplyGuarantee.NOT_APPLIED, self._last_error)]) from None
+            raise CallFailed([Failure("no_timestamp", NotAppliedGuarantee.NOT_APPLIED, self._last_error)]) from None
 
     async def _serve_waiters(self) -> None:
         pause = _INITIAL_BACKOFF_S
