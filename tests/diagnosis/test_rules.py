@@ -6,7 +6,7 @@ import pytest
 
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.diagnosis.phase_metrics import PhaseMetrics
-from ycsbpy.diagnosis.rules import find_tikv_causes
+from ycsbpy.diagnosis.rules import find_tikv_bottlenecks
 from ycsbpy.diagnosis.store_metrics import THREAD_POOLS
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.diagnosis import Breakdown, KeyMap
@@ -44,7 +44,8 @@ def rules(parts=None, every=None, first=None, *, shares=(1, 1, 1), slower=1, deb
     summary = replace(summary, windows=[Window(0, summary.elapsed_ns, {}, served)], **more)
     breakdown = Breakdown("READ", operations or count, {name: ms * MS for name, ms in parts.items()})
     return [
-        cause.finding.rule for cause in find_tikv_causes(PhaseMetrics(summary, [breakdown], stores, keys, is_whole))
+        cause.finding.rule
+        for cause in find_tikv_bottlenecks(PhaseMetrics(summary, [breakdown], stores, keys, is_whole))
     ]
 
 

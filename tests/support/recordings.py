@@ -34,5 +34,7 @@ def recorded(name):
         for port, when, at_s in map(str.split, files()[f"{name}/times.txt"].decode().splitlines()):
             if entry["store"]["status_address"].endswith(port):
                 growth.add(float(at_s), parse_metrics([files()[f"{name}/{port}.{when}.prom"]]))
-        stores.append(growth.attach_to_store(replace(parse_store(entry), config=config), summary.started_wall_ns / 1e9))
+        stores.append(
+            growth.copy_store_with_metrics(replace(parse_store(entry), config=config), summary.started_wall_ns / 1e9)
+        )
     return replace(document, phases=(replace(summary, diagnosis=diagnose(summary, stores)),))

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.store_info import Store
     from ycsbpy.measure.summary import Series, Summary
 
-__all__ = ["compute_breakdowns", "latency_breakdown_of", "stage_latencies_of_request"]
+__all__ = ["compute_latency_breakdowns", "latency_breakdown_of", "stage_latencies_of_request"]
 
 NsByLatencyComponent = dict[str, float]
 
@@ -50,7 +50,7 @@ _REQUESTS_BY_OPERATION = {
 }
 
 
-def compute_breakdowns(summary: Summary, stores: Sequence[Store]) -> tuple[Breakdown, ...]:
+def compute_latency_breakdowns(summary: Summary, stores: Sequence[Store]) -> tuple[Breakdown, ...]:
     """Split the mean latency of each operation type into components, such as network and fsync time.
 
     If it is unknown which operation type sent which TiKV requests, return one breakdown for all types together.
@@ -67,7 +67,7 @@ def compute_breakdowns(summary: Summary, stores: Sequence[Store]) -> tuple[Break
         name = TOTAL if len(series) > 1 else next(iter(series))
         series = {name: [one for each in series.values() for one in each]}
         times = {name: added(times.values())} if times else {}
-    sums: Mapping[str, Mapping[str, float]] = times or _estimate_request_counts(summary, stores, series)
+    sums: Mapping[str, Mapping[str, float]] = times or _estimate_tikv_request_stats(summary, stores, series)
     request_types = [
         request_type
         for request_type in (*READ_REQUEST_TYPES, *WRITE_REQUEST_TYPES)
@@ -80,7 +80,9 @@ def compute_breakdowns(summary: Summary, stores: Sequence[Store]) -> tuple[Break
     trip_ns = round_trip_ns(summary, ping_times_s(stores))
     return tuple(
         _split_out_network_time(
-            _compute_breakdown(name, each, sums.get(name, {}), stages, _scenario_code_and_backoff_ns(summary, name)),
+            _compute_latency_breakdown(
+                name, each, sums.get(name, {}), stages, _time_in_script_and_backoff(summary, name)
+            ),
             trip_ns * sum(sums.get(name, {}).get(f"{request_type}.count", 0) for request_type in request_types),
         )
         for name, each in series.items()
@@ -101,8 +103,8 @@ def latency_breakdown_of(summary: Summary, name: str, known: Sequence[Breakdown]
     """
     if found := next((each for each in known if each.operation == name), None):
         return found
-    whole = _compute_breakdown(
-        name, _series_of_all_outcomes(summary, name), {}, {}, _scenario_code_and_backoff_ns(summary, name)
+    whole = _compute_latency_breakdown(
+        name, _series_of_all_outcomes(summary, name), {}, {}, _time_in_script_and_backoff(summary, name)
     )
     return replace(whole, parts_ns={"calls" if part == "rest" else part: ns for part, ns in whole.parts_ns.items()})
 
@@ -111,13 +113,13 @@ def _series_of_all_outcomes(summary: Summary, name: str) -> list[Series]:
     return [summary.series[name + end] for end in _OUTCOME_SUFFIXES if name + end in summary.series]
 
 
-def _scenario_code_and_backoff_ns(summary: Summary, name: str) -> NsByLatencyComponent:
+def _time_in_script_and_backoff(summary: Summary, name: str) -> NsByLatencyComponent:
     """Return the time that a scenario spent in its own code, and in backoff after conflicts."""
     counts = [each for operation, each in summary.calls.items() if name in (operation, TOTAL)]
     return {"scenario": sum(each.own_ns for each in counts), "locks": sum(each.paused_ns for each in counts)}
 
 
-def _compute_breakdown(
+def _compute_latency_breakdown(
     name: str,
     series: Sequence[Series],
     sums: Mapping[str, float],
@@ -242,7 +244,7 @@ def _are_standard_ycsb_operations(names: Collection[str]) -> bool:
     return all(name.removeprefix("BATCH_") in _REQUESTS_BY_OPERATION for name in names)
 
 
-def _estimate_request_counts(
+def _estimate_tikv_request_stats(
     summary: Summary, stores: Sequence[Store], names: Collection[str]
 ) -> dict[str, NsByLatencyComponent]:
     """Estimate the TiKV requests that each operation type sent, for drivers that do not count them."""

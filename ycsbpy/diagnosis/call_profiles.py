@@ -39,7 +39,7 @@ class CallProfile(NamedTuple):
     - ``counts``: the statement's call count and summed latency.
     - ``time_in_statement_ns``: the total wait for the statement. Less than the summed latency if calls overlapped.
     - ``operation_count``, ``total_operation_ns``, ``fastest_operation_ns``: statistics of the enclosing operations.
-    - ``grouped_statements``: the statement's text for each numbered table, such as ``sbtest1`` and ``sbtest2``.
+    - ``statement_texts``: the statement's text for each numbered table, such as ``sbtest1`` and ``sbtest2``.
     """
 
     operation: str
@@ -49,7 +49,7 @@ class CallProfile(NamedTuple):
     operation_count: int
     total_operation_ns: float
     fastest_operation_ns: float
-    grouped_statements: tuple[str, ...] = ()
+    statement_texts: tuple[str, ...] = ()
 
     @property
     def fraction_of_operation_time(self) -> float:

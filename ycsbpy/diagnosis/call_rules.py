@@ -24,14 +24,14 @@ _MIN_LATENCY_FRACTION_TO_REPORT = 0.5
 _MIN_STATEMENT_REPEATS_TO_REPORT = 20
 """How often one operation must send the same statement before the diagnosis reports too many round trips."""
 _MIN_CALLS_PER_OP_TO_REPORT = 100
-_CONCURRENT_CALLS_TIME_RATIO = 1.5
+_MAX_CALL_TO_OPERATION_TIME_RATIO = 1.5
 """The threshold for detecting concurrent database calls within an operation.
 
 The calls must have overlapped if their durations add up to more than this multiple of the operation's duration.
 """
 _LARGE_RESULT_ROWS, LARGE_RESULT_BYTES = 500, 100_000
 """The minimum rows or bytes per call for which the diagnosis reports large results or values."""
-_MAX_NS_PER_ROW, _MAX_NS_PER_BYTE = 10_000, 50
+_MAX_FETCH_NS_PER_ROW, _MAX_FETCH_NS_PER_BYTE = 10_000, 50
 """Rough upper bounds for the time to read, send and decode one row and one byte, excluding CPU waits. Used to check
 whether a result's size can explain a call's latency."""
 _BATCH_EQUIVALENTS = {"db.get": "db.get_many", "db.put": "db.put_many", "db.delete": "db.delete_many"}
@@ -46,7 +46,7 @@ def detect_slow_network(run: PhaseMetrics, operation: Breakdown, round_trip_ns: 
     evidence = f"{name} waits for {format_count(trips, 'round trip')} of {format_latency(round_trip_ns)}"
     advice = "Run ycsbpy nearer to the server" + ", or make fewer calls" * (trips > 1 and bool(run.summary.calls))
     return BottleneckCause(
-        Finding(SLOW_NETWORK_RULE, "Slow network", evidence, advice, run.time_in_components("network").mean_ns)
+        Finding(SLOW_NETWORK_RULE, "Slow network", evidence, advice, run.time_spent_on("network").mean_ns)
     )
 
 
@@ -62,7 +62,8 @@ def detect_many_round_trips(run: PhaseMetrics, calls: Sequence[CallProfile]) -> 
         together = [each for each in run.call_profiles if each.operation == call.operation]
         if (
             all_calls < _MIN_STATEMENT_REPEATS_TO_REPORT
-            or sum(each.counts.sum_ns for each in together) > _CONCURRENT_CALLS_TIME_RATIO * call.total_operation_ns
+            or sum(each.counts.sum_ns for each in together)
+            > _MAX_CALL_TO_OPERATION_TIME_RATIO * call.total_operation_ns
         ):
             continue
         if (
@@ -116,7 +117,7 @@ def detect_large_results(
         ):
             continue
         if (
-            rows * _MAX_NS_PER_ROW + size * _MAX_NS_PER_BYTE
+            rows * _MAX_FETCH_NS_PER_ROW + size * _MAX_FETCH_NS_PER_BYTE
         ) / call.operation_count < _MIN_LATENCY_FRACTION_TO_REPORT * call.fastest_operation_ns:
             continue
         amount = f"{size / call.operation_count / 1e6:,.2f} MB"

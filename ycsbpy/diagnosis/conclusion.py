@@ -5,15 +5,15 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.diagnosis.breakdown import compute_breakdowns, latency_breakdown_of
+from ycsbpy.diagnosis.breakdown import compute_latency_breakdowns, latency_breakdown_of
 from ycsbpy.diagnosis.call_profiles import choose_dominant_call
 from ycsbpy.diagnosis.client_waits import with_load_generator_delays
 from ycsbpy.diagnosis.phase_metrics import PhaseMetrics
 from ycsbpy.diagnosis.plan_cache import find_poorly_cached_statements
-from ycsbpy.diagnosis.rules import find_tikv_causes
+from ycsbpy.diagnosis.rules import find_tikv_bottlenecks
 from ycsbpy.diagnosis.server_breakdown import compute_server_latency_breakdowns
 from ycsbpy.diagnosis.server_metrics import ServerMetrics
-from ycsbpy.diagnosis.server_rules import find_server_causes, server_event_findings
+from ycsbpy.diagnosis.server_rules import find_server_bottlenecks, server_event_findings
 from ycsbpy.diagnosis.server_time import attribute_server_time
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, THREAD_POOLS, WRITE_REQUEST_TYPES
 from ycsbpy.measure.diagnosis import CLIENT_WAIT_COMPONENTS, MIN_DIAGNOSED_DURATION_S, Diagnosis, get_server_counters
@@ -59,7 +59,7 @@ def diagnose(
     ``covers_all_shards`` is false if the summary has the results of only one of several workers. ``problem`` is the
     error message to show if the stores' metrics could not be read.
     """
-    parts = with_load_generator_delays(compute_breakdowns(summary, stores), summary, "rest")
+    parts = with_load_generator_delays(compute_latency_breakdowns(summary, stores), summary, "rest")
     late = _operations_violating_slo(summary)
     missed = tuple(latency_breakdown_of(summary, name, parts) for name in late if name != TOTAL)
     run = PhaseMetrics(
@@ -68,7 +68,7 @@ def diagnose(
     diagnosis = Diagnosis(summary.throughput, (), parts, tuple(stores), keys, missed=missed)
     if _is_too_short_to_diagnose(run, few_slow_calls_are_enough=bool(summary.calls)):
         return replace(diagnosis, is_short=True, gap=problem or _describe_unreachable_stores(stores))
-    causes = find_tikv_causes(run)
+    causes = find_tikv_bottlenecks(run)
     found = tuple(cause.finding for cause in causes)
     gap = problem or _describe_unreachable_stores(stores) or _describe_missing_metrics(run)
     return replace(
@@ -92,23 +92,25 @@ def diagnose_from_recorded_metrics(
         return replace(diagnose(summary, recorded.stores, recorded.keys), gap=recorded.gap, setup=recorded.setup)
     undivided = PhaseMetrics(
         summary,
-        compute_breakdowns(replace(summary, times={}), ()),
+        compute_latency_breakdowns(replace(summary, times={}), ()),
         recorded.stores,
         covers_all_shards=covers_all_shards,
     )
-    if not undivided.breakdowns or not undivided.mean_service_ns:
+    if not undivided.latency_breakdowns or not undivided.mean_service_ns:
         return replace(
             recorded, rate=summary.throughput, findings=server_event_findings(counters), is_short=True, _subject=None
         )
     server = ServerMetrics(undivided, counters, recorded.setup or Setup())
-    server = replace(server, activity_times=attribute_server_time(server))
+    server = replace(server, execution_and_wait_times=attribute_server_time(server))
     parts, late = compute_server_latency_breakdowns(server), _operations_violating_slo(summary)
     missed = tuple(each for each in parts if each.operation in late)
     run = replace(
-        undivided, breakdowns=parts, focus_operations=() if TOTAL in late else _operation_types_to_diagnose(missed)
+        undivided,
+        latency_breakdowns=parts,
+        operations_to_diagnose=() if TOTAL in late else _operation_types_to_diagnose(missed),
     )
     is_short = _is_too_short_to_diagnose(run, few_slow_calls_are_enough=True)
-    causes = [] if is_short or counters.restarted else find_server_causes(replace(server, phase=run))
+    causes = [] if is_short or counters.restarted else find_server_bottlenecks(replace(server, phase_metrics=run))
     further = (
         _SESSION_NAME_COLLISION_MESSAGE * server.has_session_name_collision,
         _describe_unreachable_stores(run.stores) or _describe_missing_metrics(run),
@@ -137,8 +139,8 @@ def _find_dominant_call(run: PhaseMetrics, causes: Sequence[BottleneckCause]) ->
     Return ``None`` if most of the latency arises in the client or the network, which delay all statements alike.
     """
     blame = next((cause for cause in causes if cause.call), None)
-    explained = [cause.operation for cause in causes[:1] if cause.operation] or run.focus_operations
-    operation = max(run.breakdowns, key=lambda each: (each.operation in explained, each.count * each.mean_ns))
+    explained = [cause.operation for cause in causes[:1] if cause.operation] or run.operations_to_diagnose
+    operation = max(run.latency_breakdowns, key=lambda each: (each.operation in explained, each.count * each.mean_ns))
     is_outside = operation.of(*CLIENT_WAIT_COMPONENTS, "network", "scenario") >= operation.service_ns / 2
     if blame is None and is_outside and not any(cause.finding.rule == "conflicts" for cause in causes):
         return None
@@ -174,7 +176,7 @@ def diagnose_merged_shards(
 
 def _is_too_short_to_diagnose(run: PhaseMetrics, *, few_slow_calls_are_enough: bool) -> bool:
     samples = max(run.operation_count, sum(counts.calls for counts in run.summary.calls.values()))
-    if not run.breakdowns or run.summary.seconds < MIN_DIAGNOSED_DURATION_S or not run.mean_service_ns:
+    if not run.latency_breakdowns or run.summary.seconds < MIN_DIAGNOSED_DURATION_S or not run.mean_service_ns:
         return True
     has_slow_calls = (
         few_slow_calls_are_enough
@@ -208,12 +210,12 @@ def _describe_store_cpu_headroom(run: PhaseMetrics, found: Sequence[Finding]) ->
         return ""
     host = run.host_loads[0]
     thread = max(store.rate(f"busiest.{pool}") for store in run.stores for pool in THREAD_POOLS)
-    if max(thread, host.used_cores / host.cores, run.machine_cpu_fraction) > _MAX_UNSATURATED_CPU or any(
+    if max(thread, host.used_cores / host.total_cores, run.machine_cpu_fraction) > _MAX_UNSATURATED_CPU or any(
         finding.rule == "full_pool" for finding in found
     ):
         return ""
     where = " on the busiest machine" * (len(run.host_loads) > 1)
-    return f"The stores' CPU is not the bottleneck ({host.used_cores:.1f} of {host.cores:g} cores{where})"
+    return f"The stores' CPU is not the bottleneck ({host.used_cores:.1f} of {host.total_cores:g} cores{where})"
 
 
 def _describe_unreachable_stores(stores: Sequence[Store]) -> str:

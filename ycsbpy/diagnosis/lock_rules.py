@@ -13,7 +13,7 @@ from ycsbpy.diagnosis.common_findings import (
     format_possible_causes,
     format_time_fraction,
 )
-from ycsbpy.diagnosis.server_metrics import MIN_SIGNIFICANT_EVENTS
+from ycsbpy.diagnosis.server_metrics import MIN_SAMPLE_SIZE
 from ycsbpy.measure.diagnosis import Finding
 from ycsbpy.measure.waits import LATENCY_COMPONENT_BY_ACTIVITY, LOCK_ACTIVITIES, Activity
 from ycsbpy.runner.contention import conflict_costs, count_conflict_failures
@@ -37,14 +37,14 @@ _LOCK_LABELS = {
     Activity.GLOBAL_LOCK: "the global lock of the server",
     Activity.ADVISORY_LOCK: "an advisory lock",
 }
-_SELF_CONTENTION_ADVICE = {
+_ADVICE_IF_BENCHMARK_HOLDS_LOCK = {
     Activity.ROW_LOCK: "Spread the writes over more rows, or use fewer clients",
     Activity.TABLE_LOCK: "Lock single rows instead of the table",
     Activity.GLOBAL_LOCK: "Leave that statement out of the run",
     Activity.ADVISORY_LOCK: "Use more different locks, or fewer clients",
 }
 _FIND_SESSION_ADVICE = "Look for it among the server's other sessions"
-_UNKNOWN_HOLDER_ADVICE = {
+_ADVICE_IF_LOCK_HOLDER_UNKNOWN = {
     Activity.ROW_LOCK: CONTENTION_ADVICE,
     Activity.TABLE_LOCK: format_possible_causes(
         "a backup", "LOCK TABLES", "a change of the schema", test=_FIND_SESSION_ADVICE
@@ -63,7 +63,7 @@ class _ConflictType(Enum):
     bottleneck report."""
 
     LOCKS = "Locks"
-    CONTENTION = "Contention"
+    OTHER_CONFLICTS = "Contention"
     DEADLOCKS = "Deadlocks"
     WRITE_CONFLICTS = "Write conflicts"
     SERIALIZATION_FAILURES = "Serialization failures"
@@ -79,7 +79,7 @@ def detect_conflicts(server: ServerMetrics, operation: Breakdown) -> BottleneckC
         return None
     if (deadlocks := round(server.counters.of("deadlocks"))) and kind in (
         _ConflictType.LOCKS,
-        _ConflictType.CONTENTION,
+        _ConflictType.OTHER_CONFLICTS,
     ):
         facts.append(f"the server also ended {format_count(deadlocks, 'deadlock')}")
     if holding := _describe_idle_in_transaction(server, operation):
@@ -100,7 +100,7 @@ def detect_frequent_aborts(server: ServerMetrics) -> BottleneckCause | None:
         kind.value,
         "; ".join(facts),
         advice or CONTENTION_ADVICE,
-        server.phase.time_in_components("locks").mean_ns,
+        server.phase_metrics.time_spent_on("locks").mean_ns,
     )
     return BottleneckCause(finding)
 
@@ -127,11 +127,11 @@ def _is_lock_held_by_other_program(server: ServerMetrics, operation: Breakdown) 
 def _describe_aborts(server: ServerMetrics) -> tuple[_ConflictType | None, list[str], str]:
     """Describe frequent transaction aborts as ``(conflict kind, evidence, advice)``. The kind is ``None`` if conflicts
     and deadlocks were rare."""
-    run, counters = server.phase, server.counters
+    run, counters = server.phase_metrics, server.counters
     lost = [
         each
         for each in conflict_costs(run.summary)
-        if not run.focus_operations or each.operation in run.focus_operations
+        if not run.operations_to_diagnose or each.operation in run.operations_to_diagnose
     ]
     facts, failed = [each.text for each in lost[:1]], count_conflict_failures(run.summary)
     of_statements = [counts for counts in run.summary.calls.values() if not counts.key_calls]
@@ -140,7 +140,7 @@ def _describe_aborts(server: ServerMetrics) -> tuple[_ConflictType | None, list[
     others = ended - deadlocks if "deadlocks" in counters.growth else round(counters.of("serialization_failures"))
     if "serialization_failures" in counters.growth:
         deadlocks = ended - others
-    is_frequent = bool(lost) or failed >= max(MIN_SIGNIFICANT_EVENTS, run.operation_count / 10)
+    is_frequent = bool(lost) or failed >= max(MIN_SAMPLE_SIZE, run.operation_count / 10)
     if deadlocks >= max(1, others) and (
         is_frequent or _max_deadlock_wait_ns(server, deadlocks) >= MIN_BOTTLENECK_TIME_FRACTION * run.total_service_ns
     ):
@@ -159,14 +159,14 @@ def _describe_aborts(server: ServerMetrics) -> tuple[_ConflictType | None, list[
         facts.append(f"{failed:,} of {format_count(run.operation_count, 'operation')} failed with a conflict")
     repeated = counters.of("conflicts") * server.benchmark_traffic_fraction
     if server.write_operation_count and repeated >= max(
-        MIN_SIGNIFICANT_EVENTS,
+        MIN_SAMPLE_SIZE,
         MIN_BOTTLENECK_TIME_FRACTION
         * server.write_operation_count
         * server.accessed_record_count
         / run.operation_count,
     ):
         facts.append(f"{format_count(server.write_operation_count, 'write')} met {repeated:,.0f} write conflicts")
-    return _ConflictType.CONTENTION if facts else None, facts, ""
+    return _ConflictType.OTHER_CONFLICTS if facts else None, facts, ""
 
 
 def _max_deadlock_wait_ns(server: ServerMetrics, deadlocks: int) -> float:
@@ -175,7 +175,7 @@ def _max_deadlock_wait_ns(server: ServerMetrics, deadlocks: int) -> float:
     PostgreSQL detects a deadlock only after one second, so each deadlock may block every client for that long. Return 0
     if no operation took a second.
     """
-    summary = server.phase.summary
+    summary = server.phase_metrics.summary
     longest_ns = max(series.service.max_ns for series in summary.series.values())
     return deadlocks * summary.clients * NS_PER_SECOND if longest_ns >= NS_PER_SECOND else 0.0
 
@@ -190,13 +190,13 @@ def _most_awaited_lock_type(server: ServerMetrics, operation: Breakdown) -> Acti
 def _find_statement_taking_lock(server: ServerMetrics, kind: Activity) -> CallProfile | None:
     """Return a benchmark statement that explicitly takes the given type of lock, such as ``LOCK TABLES``, or
     ``None``."""
-    return next((call for call in server.phase.call_profiles if call.takes_lock(kind)), None)
+    return next((call for call in server.phase_metrics.call_profiles if call.takes_lock(kind)), None)
 
 
 def _describe_lock_waits(server: ServerMetrics, operation: Breakdown) -> tuple[str, str]:
     """Return the evidence and advice for an operation's lock waits."""
-    run, kind, holder = server.phase, _most_awaited_lock_type(server, operation), server.lock_holder_activity
-    time = run.latency_component(lambda each: each.of("lock_waits") if each is operation else 0.0)
+    run, kind, holder = server.phase_metrics, _most_awaited_lock_type(server, operation), server.lock_holder_activity
+    time = run.summarize_latency_source(lambda each: each.of("lock_waits") if each is operation else 0.0)
     clients, waiting = run.summary.clients, round(time.mean_ns * run.operation_count / run.summary.elapsed_ns)
     evidence = f"{format_time_fraction(time)} is spent waiting for {_LOCK_LABELS[kind]}"
     if waiting >= max(2, MIN_BOTTLENECK_TIME_FRACTION * clients):
@@ -205,10 +205,10 @@ def _describe_lock_waits(server: ServerMetrics, operation: Breakdown) -> tuple[s
         session = server.sampled_waits.foreign_session
         return f"{evidence}, held by another program" + f" ({session})" * bool(session), "End its transaction"
     if call := _find_statement_taking_lock(server, kind):
-        return f"{evidence}, which {call.name} of {call.operation} takes", _SELF_CONTENTION_ADVICE[kind]
+        return f"{evidence}, which {call.name} of {call.operation} takes", _ADVICE_IF_BENCHMARK_HOLDS_LOCK[kind]
     if not holder:
         evidence += ", which no statement of this run takes" * _is_lock_held_by_other_program(server, operation)
-        return evidence, _UNKNOWN_HOLDER_ADVICE[kind]
+        return evidence, _ADVICE_IF_LOCK_HOLDER_UNKNOWN[kind]
     evidence += ", held by other clients of this run"
     if LATENCY_COMPONENT_BY_ACTIVITY.get(holder) in ("log", "replicas", "store_writes"):
         evidence += " while they commit"
@@ -217,19 +217,19 @@ def _describe_lock_waits(server: ServerMetrics, operation: Breakdown) -> tuple[s
         counts.keys_found / operation.count if counts else 0
     )
     scanned = sum(server.counters.increase_by_table_or_command("scanned_rows").values()) / run.operation_count
-    if kind is Activity.ROW_LOCK and max(rows, scanned / MIN_SIGNIFICANT_EVENTS) > _MAX_NORMAL_LOCKED_ROWS:
+    if kind is Activity.ROW_LOCK and max(rows, scanned / MIN_SAMPLE_SIZE) > _MAX_NORMAL_LOCKED_ROWS:
         return evidence, "Let a transaction read and lock fewer rows"
     if kind is Activity.TABLE_LOCK:
         return evidence, format_possible_causes(
             "an engine such as MyISAM", "a procedure that locks it", test="See the schema"
         )
-    return evidence, _SELF_CONTENTION_ADVICE[kind]
+    return evidence, _ADVICE_IF_BENCHMARK_HOLDS_LOCK[kind]
 
 
 def _describe_idle_in_transaction(server: ServerMetrics, operation: Breakdown) -> str:
     """Return a message if the scenario's Python code computes or sleeps inside a transaction, and so holds locks
     needlessly. Otherwise return an empty string."""
-    summary = server.phase.summary
+    summary = server.phase_metrics.summary
     if (
         not summary.calls
         or _is_lock_held_by_other_program(server, operation)
@@ -237,7 +237,7 @@ def _describe_idle_in_transaction(server: ServerMetrics, operation: Breakdown) -
     ):
         return ""
     name, counts = max(summary.calls.items(), key=lambda item: item[1].own_in_transactions_ns)
-    holder = next((each for each in server.phase.breakdowns if each.operation == name), operation)
+    holder = next((each for each in server.phase_metrics.latency_breakdowns if each.operation == name), operation)
     scenario_ns = counts.own_in_transactions_ns / holder.count
     if scenario_ns < max(_SLOW_SCENARIO_CODE_NS, (holder.service_ns - holder.of("lock_waits", "locks")) / 3):
         return ""

@@ -60,7 +60,7 @@ class HostLoad(NamedTuple):
     if it runs on the same machine."""
 
     store_ids: tuple[int, ...]
-    cores: float
+    total_cores: float
     used_cores: float
 
 
@@ -71,7 +71,7 @@ class StoreRequestStats(NamedTuple):
     freezes.
     """
 
-    requests: float
+    request_count: float
     mean_ns: float
     mean_stall_ns: float = 0.0
     latencies: CoarseCounts | None = None
@@ -105,25 +105,25 @@ def thread_pool_size(store: Store, pool: str) -> int:
 class PhaseMetrics:
     """The measurements of one benchmark phase, from which the diagnosis rules find bottlenecks.
 
-    ``covers_all_shards`` is false if the measurements come from only some of the run's workers. If ``focus_operations``
+    ``covers_all_shards`` is false if the measurements come from only some of the run's workers. If ``operations_to_diagnose``
     is not empty, only those operation types are diagnosed.
     """
 
     summary: Summary
-    breakdowns: Sequence[Breakdown]
+    latency_breakdowns: Sequence[Breakdown]
     stores: Sequence[Store] = ()
     key_heatmap: KeyMap | None = None
     covers_all_shards: bool = True
-    focus_operations: Collection[str] = ()
+    operations_to_diagnose: Collection[str] = ()
 
     @cached_property
     def operation_count(self) -> int:
-        return sum(each.count for each in self.breakdowns)
+        return sum(each.count for each in self.latency_breakdowns)
 
     @cached_property
     def mean_service_ns(self) -> float:
         """The mean service time."""
-        return self.latency_component(lambda each: each.service_ns).mean_ns
+        return self.summarize_latency_source(lambda each: each.service_ns).mean_ns
 
     @property
     def total_service_ns(self) -> float:
@@ -131,14 +131,14 @@ class PhaseMetrics:
         return self.mean_service_ns * self.operation_count
 
     @property
-    def has_responses(self) -> bool:
+    def has_successful_operations(self) -> bool:
         return self.summary.accounting.ok + self.summary.accounting.not_found > 0
 
     @property
     def mean_operations_in_flight(self) -> float:
         """The mean number of operations waiting for the database, by Little's law."""
         return (
-            (self.mean_service_ns - self.time_in_components("scenario").mean_ns)
+            (self.mean_service_ns - self.time_spent_on("scenario").mean_ns)
             * self.operation_count
             / self.summary.elapsed_ns
         )
@@ -153,10 +153,10 @@ class PhaseMetrics:
         """The timings of the statements that the diagnosis examines.
 
         These are the statements of every operation type that takes at least 5 % of the total time. If
-        ``focus_operations`` is set, it selects the operation types instead.
+        ``operations_to_diagnose`` is set, it selects the operation types instead.
         """
-        if self.focus_operations:
-            return [call for call in self.call_profiles if call.operation in self.focus_operations]
+        if self.operations_to_diagnose:
+            return [call for call in self.call_profiles if call.operation in self.operations_to_diagnose]
         min_ns = _MIN_TIME_FRACTION_TO_DIAGNOSE * self.mean_service_ns * self.operation_count
         return [call for call in self.call_profiles if call.total_operation_ns >= min_ns]
 
@@ -164,21 +164,25 @@ class PhaseMetrics:
     def round_trip_ns(self) -> float:
         return round_trip_ns(self.summary, ping_times_s(self.stores))
 
-    def latency_component(self, part: Callable[[Breakdown], float]) -> LatencyComponent:
+    def summarize_latency_source(self, extract_ns: Callable[[Breakdown], float]) -> LatencyComponent:
         """Return the mean time per operation spent on one source of latency, and the operation type that is most
         affected.
 
-        ``part`` is a function that extracts the source's nanoseconds, such as lock wait time, from a latency breakdown.
+        ``extract_ns`` is a function that extracts the source's nanoseconds, such as lock wait time, from a latency breakdown.
         """
-        mean = sum(part(each) * each.count for each in self.breakdowns) / self.operation_count
-        frequent = [each for each in self.breakdowns if each.count >= self.operation_count / 100] or self.breakdowns
-        relevant = [each for each in self.breakdowns if each.operation in self.focus_operations] or frequent
+        mean = sum(extract_ns(each) * each.count for each in self.latency_breakdowns) / self.operation_count
+        frequent = [
+            each for each in self.latency_breakdowns if each.count >= self.operation_count / 100
+        ] or self.latency_breakdowns
+        relevant = [
+            each for each in self.latency_breakdowns if each.operation in self.operations_to_diagnose
+        ] or frequent
         return LatencyComponent(
-            mean, *max((part(each) / max(1.0, each.service_ns), each.operation) for each in relevant)
+            mean, *max((extract_ns(each) / max(1.0, each.service_ns), each.operation) for each in relevant)
         )
 
-    def time_in_components(self, *parts: str) -> LatencyComponent:
-        return self.latency_component(lambda each: each.of(*parts))
+    def time_spent_on(self, *latency_sources: str) -> LatencyComponent:
+        return self.summarize_latency_source(lambda each: each.of(*latency_sources))
 
     @cached_property
     def requests_by_store(self) -> dict[int, StoreRequestStats]:
@@ -204,15 +208,15 @@ class PhaseMetrics:
                 served[store.id] = StoreRequestStats(rate * self.summary.seconds, busy / rate * NS_PER_SECOND)
         return served
 
-    def request_fraction_of_stores(self, stores: Collection[int]) -> float:
+    def fraction_of_requests_sent_to(self, stores: Collection[int]) -> float:
         served = self.requests_by_store
-        return sum(served[each].requests for each in stores if each in served) / (
-            sum(each.requests for each in served.values()) or 1
+        return sum(served[each].request_count for each in stores if each in served) / (
+            sum(each.request_count for each in served.values()) or 1
         )
 
-    def time_fraction_of_stores(self, stores: Collection[int]) -> float:
+    def fraction_of_latency_from(self, stores: Collection[int]) -> float:
         """Return the fraction of total request time that was spent on these stores."""
-        times = {store: each.requests * each.mean_ns for store, each in self.requests_by_store.items()}
+        times = {store: each.request_count * each.mean_ns for store, each in self.requests_by_store.items()}
         return sum(times.get(store, 0.0) for store in stores) / (sum(times.values()) or 1)
 
     def expected_latency_ns(self, store: int) -> float:
@@ -221,15 +225,21 @@ class PhaseMetrics:
         The estimate is raised if the store gets more expensive requests than the others, such as more writes. Return 0
         if the other stores got too few requests for a comparison.
         """
-        others = [other for other, each in self.requests_by_store.items() if other != store and each.requests >= 10]
+        others = [
+            other for other, each in self.requests_by_store.items() if other != store and each.request_count >= 10
+        ]
         if not others:
             return 0.0
         usual = median(self.requests_by_store[other].mean_ns for other in others)
-        costs = [self._ideal_latency_ns_by_store[other] for other in others if other in self._ideal_latency_ns_by_store]
-        return usual * max(1.0, self._ideal_latency_ns_by_store.get(store, 0.0) / median(costs)) if costs else usual
+        costs = [
+            self._best_case_latency_ns_by_store[other]
+            for other in others
+            if other in self._best_case_latency_ns_by_store
+        ]
+        return usual * max(1.0, self._best_case_latency_ns_by_store.get(store, 0.0) / median(costs)) if costs else usual
 
     @cached_property
-    def _ideal_latency_ns_by_store(self) -> dict[int, float]:
+    def _best_case_latency_ns_by_store(self) -> dict[int, float]:
         """The mean latency that each store would have if it served every request type as fast as the fastest store
         does. Used to compare stores that get different mixes of reads and writes."""
         best = {
@@ -259,7 +269,7 @@ class PhaseMetrics:
             else:
                 client = self.summary.cpu_ns / self.summary.elapsed_ns if name == "localhost" else 0.0
                 hosts.append(HostLoad(tuple(store.id for store in stores), cores, min(cores, used + client)))
-        return sorted(hosts, key=lambda host: -host.used_cores / host.cores)
+        return sorted(hosts, key=lambda host: -host.used_cores / host.total_cores)
 
     @property
     def machine_cpu_fraction(self) -> float:

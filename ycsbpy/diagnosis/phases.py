@@ -61,7 +61,7 @@ class ScrapeResult(NamedTuple):
     read."""
 
     stores: Sequence[Store] = ()
-    setup: Setup | None = None
+    server_config: Setup | None = None
     error_message: str = ""
 
 

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 __all__ = ["find_poorly_cached_statements"]
 
 _MIN_MISSES_TO_REPORT, _MIN_MISS_RATIO_TO_REPORT = 30, 0.1
-_EXPECTED_MISSES_PER_PLAN = 2
+_UNAVOIDABLE_PLAN_CACHE_MISSES = 2
 """The number of unavoidable plan cache misses for each plan on each connection.
 
 One miss occurs on first use. Another occurs when TiDB updates the table statistics after a load, which invalidates the
@@ -42,7 +42,7 @@ def find_poorly_cached_statements(summary: Summary, counters: ServerCounters) ->
             sum(counters.of(f"{counter}:{words}") for words in subjects)
             for counter in ("executions", "plan_misses", "uncacheable", "plans")
         )
-        needless = max(uncacheable, misses - _EXPECTED_MISSES_PER_PLAN * plans * summary.clients)
+        needless = max(uncacheable, misses - _UNAVOIDABLE_PLAN_CACHE_MISSES * plans * summary.clients)
         if counters.ddl_jobs:  # each step of a schema change invalidates the plans
             needless = uncacheable
         if needless >= max(_MIN_MISSES_TO_REPORT, _MIN_MISS_RATIO_TO_REPORT * executions):

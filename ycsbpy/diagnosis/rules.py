@@ -47,17 +47,17 @@ if TYPE_CHECKING:
 __all__ = [
     "SATURATION_THRESHOLD",
     "TIKV_DIAGNOSIS_RULES",
-    "detect_client_cpu",
+    "detect_client_cpu_bottleneck",
     "detect_too_few_clients",
     "find_overloaded_store",
-    "find_tikv_causes",
+    "find_tikv_bottlenecks",
     "format_stores",
-    "top_causes",
+    "top_bottlenecks",
 ]
 
 SATURATION_THRESHOLD = 0.8
 """The utilisation from which a thread or core counts as saturated, because queues then grow quickly."""
-_SAMPLE_WORKLOAD_RECORD_COUNT = 1000
+_YCSB_DEFAULT_RECORD_COUNT = 1000
 """The record count of YCSB's sample workloads. The diagnosis does not suggest more clients for loading so few
 records."""
 _NS_PER_MS = 1_000_000
@@ -82,21 +82,22 @@ If both are detected, only the cause is reported, unless the symptom accounts fo
 """
 
 
-def find_tikv_causes(run: PhaseMetrics) -> list[BottleneckCause]:
+def find_tikv_bottlenecks(run: PhaseMetrics) -> list[BottleneckCause]:
     """Apply all TiKV diagnosis rules, and return the most important causes."""
-    if not run.has_responses:  # nothing can be tuned
+    if not run.has_successful_operations:  # nothing can be tuned
         return []
     costliest = max(
-        run.breakdowns, key=lambda each: (each.operation in run.focus_operations, each.count * each.service_ns)
+        run.latency_breakdowns,
+        key=lambda each: (each.operation in run.operations_to_diagnose, each.count * each.service_ns),
     )
     causes = [rule(run, run.calls_to_diagnose) for rule in (detect_large_results, detect_many_round_trips)]
     if costliest.of("network") >= MIN_BOTTLENECK_TIME_FRACTION * costliest.service_ns:
         causes.append(detect_slow_network(run, costliest, run.round_trip_ns))
     findings = [rule(run) for rule in TIKV_DIAGNOSIS_RULES]
-    return top_causes([*filter(None, causes), *map(BottleneckCause, filter(None, findings))], run)
+    return top_bottlenecks([*filter(None, causes), *map(BottleneckCause, filter(None, findings))], run)
 
 
-def top_causes(found: Sequence[BottleneckCause], run: PhaseMetrics) -> list[BottleneckCause]:
+def top_bottlenecks(found: Sequence[BottleneckCause], run: PhaseMetrics) -> list[BottleneckCause]:
     """Return up to three bottlenecks to report, starting with the one that adds the most latency.
 
     A bottleneck is omitted if it is only a side effect of another one in ``found``.
@@ -139,12 +140,12 @@ def detect_too_few_clients(run: PhaseMetrics, *, has_write_timings: bool = False
     Slow writes can mean that the database is the limit after all. They suppress this diagnosis, unless the server has
     measured its fsync and replication waits (``has_write_timings``).
     """
-    summary, waited = run.summary, run.time_in_components("client")
+    summary, waited = run.summary, run.time_spent_on("client")
     if (
         summary.phase == "load"
         and not summary.target
         and not summary.stopped_by
-        and run.operation_count * summary.batch - summary.short_batch <= _SAMPLE_WORKLOAD_RECORD_COUNT
+        and run.operation_count * summary.batch - summary.short_batch <= _YCSB_DEFAULT_RECORD_COUNT
     ):
         return None
     missed = {verdict.objective.figure for verdict in summary.objectives if not verdict.met}
@@ -152,11 +153,11 @@ def detect_too_few_clients(run: PhaseMetrics, *, has_write_timings: bool = False
         return None
     is_behind = waited.mean_ns >= run.mean_service_ns or has_problem(summary.problems, ProblemKind.TARGET_MISSED)
     if (summary.target and not is_behind) or any(
-        host.used_cores >= SATURATION_THRESHOLD * host.cores for host in run.host_loads
+        host.used_cores >= SATURATION_THRESHOLD * host.total_cores for host in run.host_loads
     ):
         return None
     has_capacity = True if run.host_loads else None
-    if run.time_in_components(*_STORE_QUEUE_COMPONENTS).mean_ns > run.mean_service_ns / 2:
+    if run.time_spent_on(*_STORE_QUEUE_COMPONENTS).mean_ns > run.mean_service_ns / 2:
         has_capacity = False
     finding = diagnose_too_few_clients(
         summary,
@@ -167,13 +168,13 @@ def detect_too_few_clients(run: PhaseMetrics, *, has_write_timings: bool = False
     return finding and replace(finding, explains_ns=waited.mean_ns)
 
 
-def detect_client_cpu(run: PhaseMetrics) -> Finding | None:
+def detect_client_cpu_bottleneck(run: PhaseMetrics) -> Finding | None:
     """Detect a client thread that is saturated or starved of CPU, and so delays responses."""
     summary = run.summary
     load, scenario_fraction = busiest_thread_load(summary), thread_time_fraction_in_scenario_code(summary)
     is_starved = (
         load.waiting >= _CPU_STARVED_FRACTION
-        and run.time_in_components("core").mean_ns >= MIN_BOTTLENECK_TIME_FRACTION * run.mean_service_ns
+        and run.time_spent_on("core").mean_ns >= MIN_BOTTLENECK_TIME_FRACTION * run.mean_service_ns
     )
     if not (is_client_bound(summary) or (is_starved and not run.stores)):
         return None
@@ -189,12 +190,12 @@ def detect_client_cpu(run: PhaseMetrics) -> Finding | None:
         title, advice = "Client lacks a core", "Stop other programs, or give the client a machine of its own"
     elif has_problem(summary.problems, ProblemKind.DELAYED_BY_PYTHON):
         evidence = f"its Python code keeps {'clients' if summary.engine == 'native' else 'responses'} waiting"
-    return Finding("client_cpu", title, evidence, advice, run.time_in_components(*CLIENT_WAIT_COMPONENTS).mean_ns)
+    return Finding("client_cpu", title, evidence, advice, run.time_spent_on(*CLIENT_WAIT_COMPONENTS).mean_ns)
 
 
 def detect_slow_timestamps(run: PhaseMetrics) -> Finding | None:
     """Detect slow timestamp requests. PD serves them from memory, so they should take no longer than a read."""
-    time = run.time_in_components("timestamps")
+    time = run.time_spent_on("timestamps")
     if (
         time.mean_ns < 2 * _NS_PER_MS
         or time.service_time_fraction < 2 * MIN_BOTTLENECK_TIME_FRACTION
@@ -224,9 +225,9 @@ def detect_conflicts(run: PhaseMetrics) -> Finding | None:
     lost = [
         each
         for each in conflict_costs(run.summary)
-        if not run.focus_operations or each.operation in run.focus_operations
+        if not run.operations_to_diagnose or each.operation in run.operations_to_diagnose
     ]
-    time = run.time_in_components("latch", "locks")
+    time = run.time_spent_on("latch", "locks")
     if time.service_time_fraction < MIN_BOTTLENECK_TIME_FRACTION and failed < run.operation_count / 10 and not lost:
         return None
     keys = _describe_hot_keys(run)
@@ -247,7 +248,7 @@ def detect_conflicts(run: PhaseMetrics) -> Finding | None:
         "; ".join(filter(None, (*evidence, keys))),
         SPREAD_WRITES_ADVICE if keys else CONTENTION_ADVICE,
         max(time.mean_ns, min(wasted_ns, run.mean_service_ns)),
-        tuple(store for store in run.requests_by_store if run.time_fraction_of_stores([store]) > 0.5),
+        tuple(store for store in run.requests_by_store if run.fraction_of_latency_from([store]) > 0.5),
     )
 
 
@@ -267,7 +268,7 @@ def detect_uneven_load(run: PhaseMetrics) -> Finding | None:
     store, excess = find_overloaded_store(run)
     if not store or _describe_hot_keys(run):
         return None
-    share, ns = run.request_fraction_of_stores([store]), _cpu_bound_latency_ns(run) * excess
+    share, ns = run.fraction_of_requests_sent_to([store]), _cpu_bound_latency_ns(run) * excess
     gets = f"{format_stores(run, [store])} gets {share:.0%} of the requests"
     leaders = {each.id: each.leaders for each in run.stores}
     regions = run.key_heatmap.hot_regions if run.key_heatmap else ()
@@ -287,7 +288,7 @@ def detect_slow_store(run: PhaseMetrics) -> Finding | None:
     Uses the client's timings, because a frozen store cannot time its own pause.
     """
     excess, store = max(
-        ((_time_fraction_lost_to_store(run, store), store) for store in run.requests_by_store), default=(0.0, 0)
+        ((_excess_latency_fraction(run, store), store) for store in run.requests_by_store), default=(0.0, 0)
     )
     if excess < 0.8 * MIN_BOTTLENECK_TIME_FRACTION:
         return None
@@ -298,7 +299,7 @@ def detect_slow_store(run: PhaseMetrics) -> Finding | None:
     if served.latencies is not None and served.mean_stall_ns > MIN_BOTTLENECK_TIME_FRACTION * served.mean_ns:
         evidence += f"; it stalls for up to {format_latency(served.latencies.max_ns)}"
     advice = "Check its machine for pauses, CPU limits, its disk and its network"
-    ns = excess * (run.mean_service_ns - run.time_in_components("scenario", "timestamps").mean_ns)
+    ns = excess * (run.mean_service_ns - run.time_spent_on("scenario", "timestamps").mean_ns)
     return Finding("slow_store", "Slow store", evidence, advice, ns, (store,))
 
 
@@ -309,12 +310,12 @@ def detect_saturated_host(run: PhaseMetrics) -> Finding | None:
     """Detect a machine whose CPU the stores saturate together, even if no single store looks busy."""
     hosts = _saturated_hosts(run)
     stores = sorted(store for host in hosts for store in host.store_ids)
-    ns = _cpu_bound_latency_ns(run) * run.time_fraction_of_stores(stores)
+    ns = _cpu_bound_latency_ns(run) * run.fraction_of_latency_from(stores)
     if ns < MIN_BOTTLENECK_TIME_FRACTION * run.mean_service_ns:
         return None
-    evidence = f"{hosts[0].used_cores:.1f} of {hosts[0].cores:g} cores are busy on "
+    evidence = f"{hosts[0].used_cores:.1f} of {hosts[0].total_cores:g} cores are busy on "
     evidence += f"{'the machine of ' * (len(hosts) == 1)}{format_stores(run, stores)}"
-    if queued := run.time_in_components(*_STORE_QUEUE_COMPONENTS).mean_ns:
+    if queued := run.time_spent_on(*_STORE_QUEUE_COMPONENTS).mean_ns:
         evidence += f"; an operation waits {format_latency(queued)} for threads"
     advice = "Give each store a machine of its own" if len(hosts[0].store_ids) > 1 else "Add cores or stores"
     return Finding(
@@ -322,7 +323,7 @@ def detect_saturated_host(run: PhaseMetrics) -> Finding | None:
         "Stores' CPU",
         evidence,
         advice,
-        ns * _load_fraction_without_skew_or_other_traffic(run, stores),
+        ns * _fraction_blamed_on_cpu_shortage(run, stores),
         tuple(stores),
     )
 
@@ -333,16 +334,16 @@ def detect_cpu_taken_by_other_programs(run: PhaseMetrics) -> Finding | None:
         run.machine_cpu_fraction < 0.95
         or not run.host_loads
         or _saturated_hosts(run)
-        or not _are_requests_queueing(run, run.host_loads[0].cores)
+        or not _are_requests_queueing(run, run.host_loads[0].total_cores)
     ):
         return None
     host = run.host_loads[0]
     evidence = (
         f"the machine is {run.machine_cpu_fraction:.0%} busy, "
         f"and the stores and the client get only {host.used_cores:.1f} of its "
-        f"{host.cores:g} cores"
+        f"{host.total_cores:g} cores"
     )
-    ns = _cpu_bound_latency_ns(run) * (1 - host.used_cores / host.cores)
+    ns = _cpu_bound_latency_ns(run) * (1 - host.used_cores / host.total_cores)
     return Finding("other_programs", BUSY_MACHINE_TITLE, evidence, "Stop the other programs", ns)
 
 
@@ -351,8 +352,8 @@ def detect_saturated_pool(run: PhaseMetrics) -> Finding | None:
     found = []
     for name, pool in THREAD_POOLS.items():
         full = [store for store in run.stores if _is_pool_saturated(run, store, name)]
-        stores, time = [store.id for store in full], run.time_in_components(*pool.affected_latency_components)
-        share = run.time_fraction_of_stores(stores)
+        stores, time = [store.id for store in full], run.time_spent_on(*pool.affected_latency_components)
+        share = run.fraction_of_latency_from(stores)
         if time.service_time_fraction * share < MIN_BOTTLENECK_TIME_FRACTION:
             continue
         used, size = max((store.rate(f"cpu.{name}"), thread_pool_size(store, name)) for store in full)
@@ -368,7 +369,7 @@ def detect_saturated_pool(run: PhaseMetrics) -> Finding | None:
             advice = (
                 f"Its threads also wait for cores or the disk: look for other programs, or raise {pool.size_setting}"
             )
-        ns = time.mean_ns * share * _load_fraction_without_skew_or_other_traffic(run, stores)
+        ns = time.mean_ns * share * _fraction_blamed_on_cpu_shortage(run, stores)
         found.append(Finding("full_pool", f"Full {pool.title}", evidence, advice, ns, tuple(stores)))
     return max(found, key=lambda finding: finding.explains_ns, default=None)
 
@@ -382,9 +383,9 @@ def detect_saturated_grpc_thread(run: PhaseMetrics) -> Finding | None:
     ]
     stores, time = (
         [store.id for store in full],
-        run.time_in_components(*THREAD_POOLS["grpc"].affected_latency_components),
+        run.time_spent_on(*THREAD_POOLS["grpc"].affected_latency_components),
     )
-    if time.service_time_fraction * run.time_fraction_of_stores(stores) < MIN_BOTTLENECK_TIME_FRACTION:
+    if time.service_time_fraction * run.fraction_of_latency_from(stores) < MIN_BOTTLENECK_TIME_FRACTION:
         return None
     worst = max(full, key=lambda store: store.rate("busiest.grpc"))
     evidence = (
@@ -395,7 +396,7 @@ def detect_saturated_grpc_thread(run: PhaseMetrics) -> Finding | None:
     advice = (
         f"One thread serves a whole connection: try -p tikv.conncount={max(16, 4 * thread_pool_size(worst, 'grpc'))}"
     )
-    ns = time.mean_ns * run.time_fraction_of_stores(stores)
+    ns = time.mean_ns * run.fraction_of_latency_from(stores)
     return Finding("one_stream", "Too few connections", evidence, advice, ns, tuple(stores))
 
 
@@ -417,8 +418,8 @@ def detect_slow_syncs(run: PhaseMetrics) -> Finding | None:
     if slow:
         sync_ns, where = fmean(store.mean_ns("sync") for store in slow), f"on {format_stores(run, stores)}"
     else:  # transactional responses report the sync time too
-        sync_ns, where = 0.0 if timed else max(each.of("sync") for each in run.breakdowns), "for an operation"
-    time = _sync_wait_time(run)
+        sync_ns, where = 0.0 if timed else max(each.of("sync") for each in run.latency_breakdowns), "for an operation"
+    time = _raft_log_fsync_wait_time(run)
     # Without a free core, a thread also waits for one after each sync.
     if sync_ns < SLOW_SYNC_S * 1e9 or time.service_time_fraction < MIN_BOTTLENECK_TIME_FRACTION * (
         2 if _saturated_hosts(run) else 1
@@ -433,7 +434,7 @@ def detect_cache_misses(run: PhaseMetrics) -> Finding | None:
     misses, hits = (sum(store.rate(name) for store in run.stores) for name in ("cache_misses", "cache_hits"))
     of_reads = _disk_read_fraction(run, run.stores)
     # Threads that wait for the disk also cause their share of the queue.
-    time = run.latency_component(
+    time = run.summarize_latency_source(
         lambda each: (
             (each.of("block_read") / each.of("read", "block_read") if each.of("block_read") else of_reads)
             * each.of("read", "block_read", "read_queue")
@@ -450,7 +451,7 @@ def detect_compaction_debt(run: PhaseMetrics) -> Finding | None:
     throttle raw writes, so raw workloads show only the backlog."""
     growing = [store for store in run.stores if _is_compaction_debt_growing(store)]
     stalled = max((store.rate("stall_us") / 1e6 for store in run.stores), default=0.0)
-    time = run.latency_component(
+    time = run.summarize_latency_source(
         lambda each: each.of("throttle") + (each.of("apply", "apply_queue") if stalled > 0.05 else 0.0)
     )
     evidence = (
@@ -490,7 +491,7 @@ TIKV_DIAGNOSIS_RULES = (
         detect_saturated_grpc_thread,
         detect_other_traffic,
         detect_slow_timestamps,
-        detect_client_cpu,
+        detect_client_cpu_bottleneck,
         detect_too_few_clients,
     ),
 )
@@ -499,21 +500,21 @@ TIKV_DIAGNOSIS_RULES = (
 # ---- shared helpers
 
 
-def _sync_wait_time(run: PhaseMetrics) -> LatencyComponent:
-    return run.latency_component(
+def _raft_log_fsync_wait_time(run: PhaseMetrics) -> LatencyComponent:
+    return run.summarize_latency_source(
         lambda each: min(2 * each.of("sync"), each.of("sync", "replication", "raft_queue", "apply_queue"))
     )
 
 
 def _cpu_bound_latency_ns(run: PhaseMetrics) -> float:
     """Return the part of the mean service time that grows when the stores lack CPU."""
-    other_ns = run.time_in_components(
+    other_ns = run.time_spent_on(
         "scenario", "timestamps", "locks", "retries", "latch", "throttle", "block_read", "network"
     ).mean_ns
-    return max(0.0, run.mean_service_ns - other_ns - _sync_wait_time(run).mean_ns)
+    return max(0.0, run.mean_service_ns - other_ns - _raft_log_fsync_wait_time(run).mean_ns)
 
 
-def _load_fraction_without_skew_or_other_traffic(run: PhaseMetrics, stores: Sequence[int]) -> float:
+def _fraction_blamed_on_cpu_shortage(run: PhaseMetrics, stores: Sequence[int]) -> float:
     """Return the fraction of the stores' load that would remain without hotspots and without other programs' requests.
 
     Only this fraction of the CPU-bound latency is blamed on a lack of CPU. Hotspots and other programs are reported
@@ -528,7 +529,7 @@ def _are_requests_queueing(run: PhaseMetrics, parallelism: float) -> bool:
     because a single client can keep a thread busy without queueing."""
     return (
         run.mean_operations_in_flight > 2 * parallelism
-        or run.time_in_components(*_STORE_QUEUE_COMPONENTS).service_time_fraction >= 2 * MIN_BOTTLENECK_TIME_FRACTION
+        or run.time_spent_on(*_STORE_QUEUE_COMPONENTS).service_time_fraction >= 2 * MIN_BOTTLENECK_TIME_FRACTION
     )
 
 
@@ -536,7 +537,7 @@ def _saturated_hosts(run: PhaseMetrics) -> list[HostLoad]:
     return [
         host
         for host in run.host_loads
-        if host.used_cores >= SATURATION_THRESHOLD * host.cores and _are_requests_queueing(run, host.cores)
+        if host.used_cores >= SATURATION_THRESHOLD * host.total_cores and _are_requests_queueing(run, host.total_cores)
     ]
 
 
@@ -557,20 +558,20 @@ def find_overloaded_store(run: PhaseMetrics) -> tuple[int, float]:
     Return the store's ID and the fraction of total request time that an even distribution would save. Return ``(0,
     0.0)`` if there is no such store.
     """
-    busiest = max(run.requests_by_store, key=lambda store: run.requests_by_store[store].requests, default=0)
-    share, fair = run.request_fraction_of_stores([busiest]), 1 / max(len(run.stores), len(run.requests_by_store), 1)
+    busiest = max(run.requests_by_store, key=lambda store: run.requests_by_store[store].request_count, default=0)
+    share, fair = run.fraction_of_requests_sent_to([busiest]), 1 / max(len(run.stores), len(run.requests_by_store), 1)
     if share < 1.75 * fair or (
         run.requests_by_store[busiest].latencies is None and not all(one.seconds for one in run.stores)
     ):
         return 0, 0.0
-    served, of_time = run.requests_by_store[busiest], run.time_fraction_of_stores([busiest])
+    served, of_time = run.requests_by_store[busiest], run.fraction_of_latency_from([busiest])
     is_full = any(
         _is_pool_saturated(run, store, pool) for store in run.stores if store.id == busiest for pool in THREAD_POOLS
     )
     is_slower = 0 < 1.5 * run.expected_latency_ns(busiest) < served.mean_ns - served.mean_stall_ns
     queues = (
         is_slower
-        or run.time_in_components(*_STORE_QUEUE_COMPONENTS).service_time_fraction >= MIN_BOTTLENECK_TIME_FRACTION
+        or run.time_spent_on(*_STORE_QUEUE_COMPONENTS).service_time_fraction >= MIN_BOTTLENECK_TIME_FRACTION
         or _is_on_saturated_host(run, busiest)
     )
     excess = of_time * (1 - fair / share)
@@ -590,7 +591,7 @@ def _is_on_saturated_host(run: PhaseMetrics, store: int) -> bool:
     return any(store in host.store_ids for host in _saturated_hosts(run))
 
 
-def _time_fraction_lost_to_store(run: PhaseMetrics, store: int) -> float:
+def _excess_latency_fraction(run: PhaseMetrics, store: int) -> float:
     """Return the fraction of total request time that is lost because this store is slower than the others."""
     served, usual = run.requests_by_store[store], run.expected_latency_ns(store)
     stalls = median([each.mean_stall_ns for other, each in run.requests_by_store.items() if other != store] or [0.0])
@@ -605,12 +606,12 @@ def _time_fraction_lost_to_store(run: PhaseMetrics, store: int) -> float:
     is_often = served.latencies is None or served.latencies.value_at_percentile(90) > factor * usual
     if (
         usual
-        and served.requests >= 10
+        and served.request_count >= 10
         and served.mean_ns > max(factor * usual, usual + _NS_PER_MS)
         and (is_often or excess)
     ):
         excess = served.mean_ns - usual
-    return run.time_fraction_of_stores([store]) * excess / max(1.0, served.mean_ns)
+    return run.fraction_of_latency_from([store]) * excess / max(1.0, served.mean_ns)
 
 
 def _disk_read_fraction(run: PhaseMetrics, stores: Sequence[Store]) -> float:

@@ -53,7 +53,7 @@ FINAL_SCRAPE_WAIT_S = 0.5
 """How long to wait for the stores' metrics at the end of a phase. The wait is extended by 10 ms per store."""
 _DELAY_BETWEEN_STORES_S = 0.15
 """The delay between scraping one store and the next. Staggering avoids bursts of network and CPU load on the client."""
-_STORE_LIST_INTERVAL_S = 10.0
+_STORE_DISCOVERY_INTERVAL_S = 10.0
 _MAX_RESPONSE_BYTES = 64 << 20
 _MAX_TOTAL_TIMELINE_POINTS = 2000
 
@@ -107,18 +107,18 @@ def flatten_settings(config: Mapping[str, Any], prefix: str = "") -> dict[str, s
 
 def fetch_store_settings(address: str, advertised: str, tls: TlsFiles | None, seconds: float) -> dict[str, str]:
     """Fetch a store's settings, keyed by dotted names. The result is empty if its status port does not respond."""
-    return _status_client(status_address(address, advertised), tls, seconds).read_config()
+    return _create_status_port_client(status_address(address, advertised), tls, seconds).read_config()
 
 
 def fetch_status_page(address: str, path: str, tls: TlsFiles | None, seconds: float) -> str:
     """Fetch a page from a node's HTTP status port. Return an empty string on failure."""
     try:
-        return b"".join(_status_client(address, tls, seconds).get(path)).decode(errors="replace")
+        return b"".join(_create_status_port_client(address, tls, seconds).get(path)).decode(errors="replace")
     except (OSError, HTTPException, ValueError):
         return ""
 
 
-def _status_client(address: str, tls: TlsFiles | None, seconds: float) -> _StoreStatusClient:
+def _create_status_port_client(address: str, tls: TlsFiles | None, seconds: float) -> _StoreStatusClient:
     source = _StoreStatusClient(Store(0, address), address, None if tls is None else ssl_context(tls), 0)
     source.timeout_s = seconds
     return source
@@ -162,9 +162,9 @@ class _StoreStatusClient:
             self._deltas.add(began_s + half_s, metrics, half_s)
             self._problem = "" if metrics else f"{self._address}: no metrics of TiKV"
 
-    def store_with_metrics(self, phase_start_s: float) -> Store:
+    def get_collected_metrics(self, phase_start_s: float) -> Store:
         with self._lock:
-            store = self._deltas.attach_to_store(
+            store = self._deltas.copy_store_with_metrics(
                 replace(self.store, config=self._config, problem=self._problem), phase_start_s
             )
         if store.figures and self.round_trip_s:
@@ -230,7 +230,7 @@ class Scraper:
         for source, thread in sources:
             if now_s - (source.pending_since_s or now_s) < FINAL_SCRAPE_WAIT_S:
                 thread.join(max(0.0, until_s - time.monotonic()))
-        stores = [source.store_with_metrics(phase_start_s) for source, _ in sources]
+        stores = [source.get_collected_metrics(phase_start_s) for source, _ in sources]
         return {**stores_to_json(stores), "problem": "" if stores else self._problem, "replicas": self._replicas}
 
     def _poll_pd(self, endpoints: Sequence[str], tls: TlsFiles | None) -> None:
@@ -245,7 +245,7 @@ class Scraper:
             except (KeyError, TypeError, ValueError, AttributeError):
                 self._problem = "PD's list of stores is invalid"
             self._listed.set()
-            if self._ended.wait(_STORE_LIST_INTERVAL_S):
+            if self._ended.wait(_STORE_DISCOVERY_INTERVAL_S):
                 return
 
     def _update_store_list(self, entries: Sequence[Mapping[str, Any]], context: ssl.SSLContext | None) -> None:

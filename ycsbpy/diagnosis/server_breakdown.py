@@ -37,25 +37,25 @@ def compute_server_latency_breakdowns(server: ServerMetrics) -> tuple[Breakdown,
     has_samples = server.sampled_waits.samples and not server.counters.is_tidb  # TiDB's samples show only locks
     unexplained_part = "unexplained" if has_samples or times_work else "server"
     return with_load_generator_delays(
-        [_break_down_call_latency(each, server, unexplained_part) for each in server.phase.breakdowns],
-        server.phase.summary,
+        [_break_down_call_latency(each, server, unexplained_part) for each in server.phase_metrics.latency_breakdowns],
+        server.phase_metrics.summary,
         unexplained_part,
     )
 
 
 def _break_down_call_latency(breakdown: Breakdown, server: ServerMetrics, unexplained_part: str) -> Breakdown:
-    calls = [call for call in server.phase.call_profiles if call.operation == breakdown.operation]
+    calls = [call for call in server.phase_metrics.call_profiles if call.operation == breakdown.operation]
     parts: defaultdict[str, float] = defaultdict(float)
     for call in calls:
-        for activity, ns in server.activity_times[call].items():
+        for activity, ns in server.execution_and_wait_times[call].items():
             parts[LATENCY_COMPONENT_BY_ACTIVITY[activity]] += ns / breakdown.count
     if server.counters.is_tidb:
-        _split_tikv_time_into_stages(parts, server.phase.stores)
+        _split_tikv_time_into_stages(parts, server.phase_metrics.stores)
     left_ns = max(0.0, breakdown.of("rest") - sum(parts.values()))
     parts["network"] = min(left_ns, _estimate_round_trips(calls, server) * server.round_trip_ns)
     parts[unexplained_part] = left_ns - parts["network"]
     # An attempt that ended in a conflict counts entirely as conflict time.
-    lost = conflict_fraction(server.phase.summary, breakdown.operation)
+    lost = conflict_fraction(server.phase_metrics.summary, breakdown.operation)
     lost_ns = lost * (breakdown.of("rest") - parts["lock_waits"])
     kept = {part: ns if part == "lock_waits" else ns * (1 - lost) for part, ns in parts.items()}
     return with_latency_components(breakdown, {**kept, "locks": breakdown.of("locks") + lost_ns, "rest": 0})
@@ -87,7 +87,7 @@ def _estimate_round_trips(calls: Sequence[CallProfile], server: ServerMetrics) -
     """Estimate the number of sequential round trips per operation."""
     if not calls:
         return 0.0
-    summary, first = server.phase.summary, calls[0]
+    summary, first = server.phase_metrics.summary, calls[0]
     min_trips = 1.0
     max_trips = (
         server.counters.requests_per_record.get(first.operation.removeprefix("BATCH_"), math.inf) * summary.batch

@@ -25,21 +25,21 @@ if TYPE_CHECKING:
 
     ActivityTimesByCall = dict[CallProfile, dict[str, float]]
 
-__all__ = ["MAX_SERVER_TO_CLIENT_TIME_RATIO", "MIN_SIGNIFICANT_EVENTS", "ServerMetrics"]
+__all__ = ["MAX_SERVER_TO_CLIENT_TIME_RATIO", "MIN_SAMPLE_SIZE", "ServerMetrics"]
 
 MAX_SERVER_TO_CLIENT_TIME_RATIO = 1.25
-MIN_SIGNIFICANT_EVENTS = 10
+MIN_SAMPLE_SIZE = 10
 """How often an event, such as a conflict or an fsync, must occur before the diagnosis draws conclusions from it."""
 _MIN_LOCK_HOLDER_SAMPLES = 3
 _SATURATED_CPU_FRACTION = 0.95
-_SLOW_SYNC_WHEN_SATURATED_S = 0.01
+_SLOW_FSYNC_ON_BUSY_HOST_S = 0.01
 _SETUP_REQUESTS_PER_CONNECTION, _EXTRA_REQUESTS_PER_FAILURE = 8, 4
 """The maximum number of extra requests that ycsbpy sends per new connection, and per unsuccessful operation.
 
 Other programs' traffic is estimated as the server's request count minus ycsbpy's own requests, including these.
 """
 _METADATA_REQUESTS_PER_S, _REQUESTS_PER_SAMPLE = 6, 2
-_OVERHEAD_REQUESTS_PER_PROCESS = 50
+_METADATA_REQUESTS_PER_PROCESS = 50
 """An allowance for the metadata queries and checks that each ycsbpy process sends, so that they are not mistaken for
 another program's traffic."""
 
@@ -53,13 +53,13 @@ class ServerMetrics:
     """The client and server measurements of one phase, from which bottlenecks are diagnosed on databases other than
     TiKV.
 
-    ``activity_times`` gives each statement's time in each server activity, such as running or waiting for a lock.
+    ``execution_and_wait_times`` gives each statement's time in each server activity, such as running or waiting for a lock.
     """
 
-    phase: PhaseMetrics
+    phase_metrics: PhaseMetrics
     counters: ServerCounters
-    setup: Setup
-    activity_times: ActivityTimesByCall = field(default_factory=dict)
+    server_config: Setup
+    execution_and_wait_times: ActivityTimesByCall = field(default_factory=dict)
 
     @property
     def has_write_timings(self) -> bool:
@@ -70,34 +70,39 @@ class ServerMetrics:
         """
         if self.sampled_waits.samples:
             return True
-        return self.setup.copies == 1 and (self.setup.syncs is False or "sync_s" in self.counters.growth)
+        return self.server_config.copies == 1 and (
+            self.server_config.syncs is False or "sync_s" in self.counters.growth
+        )
 
     @cached_property
     def accessed_record_count(self) -> int:
-        return self.phase.operation_count * self.phase.summary.batch - self.phase.summary.short_batch
+        return (
+            self.phase_metrics.operation_count * self.phase_metrics.summary.batch
+            - self.phase_metrics.summary.short_batch
+        )
 
     @cached_property
     def write_operation_count(self) -> int:
-        return sum(each.count for each in self.phase.breakdowns if _is_write(each))
+        return sum(each.count for each in self.phase_metrics.latency_breakdowns if _is_write(each))
 
     @cached_property
     def benchmark_traffic_fraction(self) -> float:
         """The fraction of the server's requests that came from the measured clients rather than from other programs or
         workers. 0 if unknown."""
         requests = self.counters.of("requests")
-        if self.phase.covers_all_shards:
+        if self.phase_metrics.covers_all_shards:
             return 1 - self.request_count_of_other_programs("requests") / (requests or 1)
-        return min(1.0, self.phase.operation_count / requests) if requests else 0.0
+        return min(1.0, self.phase_metrics.operation_count / requests) if requests else 0.0
 
     def request_count_of_other_programs(self, counter: str) -> float:
         """Return a lower bound for the number of requests that other programs sent to the server.
 
         ``counter`` is ``"requests"`` to count all requests, or ``"writes"`` to count only writes.
         """
-        summary, counters = self.phase.summary, self.counters
+        summary, counters = self.phase_metrics.summary, self.counters
         factors = counters.requests_per_record
         ours = 0.0
-        for each in self.phase.breakdowns:
+        for each in self.phase_metrics.latency_breakdowns:
             factor = factors.get(each.operation.removeprefix("BATCH_"), math.inf)
             if counter == "requests" or _is_write(each):
                 ours += each.count * summary.batch * factor
@@ -108,22 +113,22 @@ class ServerMetrics:
         ours *= 1 + 2 * counters.lag_s / summary.seconds  # the step before this one may have had twice the rate
         ours += _REQUESTS_PER_SAMPLE * counters.waits.samples if counters.waits and counter == "requests" else 0
         ours += _SETUP_REQUESTS_PER_CONNECTION * summary.clients * max(1, counters.servers)
-        ours += (_OVERHEAD_REQUESTS_PER_PROCESS + _METADATA_REQUESTS_PER_S * counters.seconds) * max(
+        ours += (_METADATA_REQUESTS_PER_PROCESS + _METADATA_REQUESTS_PER_S * counters.seconds) * max(
             1, len(summary.load_generators)
         )
         return max(0.0, counters.of(counter) - ours)
 
     @property
     def round_trip_ns(self) -> float:
-        return round_trip_ns(self.phase.summary, [self.counters.round_trip_s])
+        return round_trip_ns(self.phase_metrics.summary, [self.counters.round_trip_s])
 
     def call_profiles_of(self, operation: Breakdown) -> list[CallProfile]:
-        return [call for call in self.phase.call_profiles if call.operation == operation.operation]
+        return [call for call in self.phase_metrics.call_profiles if call.operation == operation.operation]
 
     def activity_time_ns(self, call: CallProfile, *activities: str) -> float:
         """Return the total time that the server spent on a statement in the given activities, such as running or
         waiting for a lock."""
-        return sum(self.activity_times[call].get(activity, 0.0) for activity in activities)
+        return sum(self.execution_and_wait_times[call].get(activity, 0.0) for activity in activities)
 
     @cached_property
     def redis_command_stats(self) -> dict[str, tuple[float, float]]:
@@ -145,7 +150,7 @@ class ServerMetrics:
 
         If sessions of other workers or programs were sampled too, the samples are discarded and the result is empty.
         """
-        waits, run = self.counters.waits, self.phase
+        waits, run = self.counters.waits, self.phase_metrics
         if waits is None or not run.covers_all_shards or self.has_session_name_collision:
             return Waits()
         return waits
@@ -160,7 +165,7 @@ class ServerMetrics:
         - More sessions have that name than the benchmark opened.
         - Their total busy time is over twice the total latency that the benchmark measured.
         """
-        waits, run = self.counters.waits, self.phase
+        waits, run = self.counters.waits, self.phase_metrics
         if (
             waits is None
             or not run.covers_all_shards
@@ -180,7 +185,7 @@ class ServerMetrics:
     def estimated_commit_count(self) -> float:
         """The estimated number of write transactions that the benchmark committed. The server's commit counter serves
         only as an upper bound, because it includes other programs."""
-        calls = self.phase.summary.calls.values()
+        calls = self.phase_metrics.summary.calls.values()
         transactions = sum(each.transactions or each.calls for each in calls if each.bytes_written)
         return max(1.0, min(self.counters.of("writes") or math.inf, transactions or self.write_operation_count))
 
@@ -199,4 +204,4 @@ class ServerMetrics:
     def slow_sync_threshold_ns(self) -> float:
         """The duration from which a log sync counts as slow. It is higher on a saturated machine, where measured syncs
         include waiting for a CPU."""
-        return (_SLOW_SYNC_WHEN_SATURATED_S if self.is_machine_saturated else SLOW_SYNC_S) * NS_PER_SECOND
+        return (_SLOW_FSYNC_ON_BUSY_HOST_S if self.is_machine_saturated else SLOW_SYNC_S) * NS_PER_SECOND

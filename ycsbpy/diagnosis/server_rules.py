@@ -14,7 +14,7 @@ from ycsbpy.diagnosis import call_rules, lock_rules, tidb_rules, wait_rules, wor
 from ycsbpy.diagnosis.call_profiles import BottleneckCause
 from ycsbpy.diagnosis.client_waits import busiest_thread_load
 from ycsbpy.diagnosis.common_findings import MIN_BOTTLENECK_TIME_FRACTION, other_traffic_finding
-from ycsbpy.diagnosis.rules import detect_client_cpu, detect_too_few_clients
+from ycsbpy.diagnosis.rules import detect_client_cpu_bottleneck, detect_too_few_clients
 from ycsbpy.measure.diagnosis import (
     CLIENT_WAIT_COMPONENTS,
     EVICTIONS_RULE,
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
     Rule = Callable[[ServerMetrics, Breakdown], BottleneckCause | None]
 
-__all__ = ["find_server_causes", "server_event_findings"]
+__all__ = ["find_server_bottlenecks", "server_event_findings"]
 
 _MIN_TIME_FRACTION_TO_DIAGNOSE = 0.1
 """The fraction of the total service time that an operation type must account for to be diagnosed."""
@@ -45,20 +45,20 @@ _MIN_TIME_FRACTION_TO_DIAGNOSE = 0.1
 
 def _detect_large_results(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
     return call_rules.detect_large_results(
-        server.phase, server.call_profiles_of(operation), server.counters.record_bytes
+        server.phase_metrics, server.call_profiles_of(operation), server.counters.record_bytes
     )
 
 
 def _detect_many_round_trips(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
-    return call_rules.detect_many_round_trips(server.phase, server.call_profiles_of(operation))
+    return call_rules.detect_many_round_trips(server.phase_metrics, server.call_profiles_of(operation))
 
 
 def _detect_slow_network(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
-    return call_rules.detect_slow_network(server.phase, operation, server.round_trip_ns)
+    return call_rules.detect_slow_network(server.phase_metrics, operation, server.round_trip_ns)
 
 
-def _detect_client_cpu(server: ServerMetrics, _: Breakdown) -> BottleneckCause | None:
-    return None if (finding := detect_client_cpu(server.phase)) is None else BottleneckCause(finding)
+def _detect_client_cpu_bottleneck(server: ServerMetrics, _: Breakdown) -> BottleneckCause | None:
+    return None if (finding := detect_client_cpu_bottleneck(server.phase_metrics)) is None else BottleneckCause(finding)
 
 
 _LOCK_LATENCY_COMPONENTS = ("lock_waits", "locks")
@@ -66,11 +66,15 @@ _RESULT_SIZE_AND_ROUND_TRIP_RULES = (_detect_large_results, _detect_many_round_t
 _EXPENSIVE_STATEMENT_RULES = (
     work_rules.detect_slow_command,
     work_rules.detect_wasteful_scans,
-    wait_rules.detect_untimed_cache_misses,
+    wait_rules.detect_frequent_cache_misses,
     _detect_large_results,
 )
 _RULES_BY_LATENCY_COMPONENTS: dict[tuple[str, ...], tuple[Rule, ...]] = {
-    CLIENT_WAIT_COMPONENTS: (work_rules.detect_slow_command, *_RESULT_SIZE_AND_ROUND_TRIP_RULES, _detect_client_cpu),
+    CLIENT_WAIT_COMPONENTS: (
+        work_rules.detect_slow_command,
+        *_RESULT_SIZE_AND_ROUND_TRIP_RULES,
+        _detect_client_cpu_bottleneck,
+    ),
     ("network",): (_detect_many_round_trips, _detect_slow_network),
     ("running",): (*_EXPENSIVE_STATEMENT_RULES, work_rules.detect_slow_statement, _detect_many_round_trips),
     _LOCK_LATENCY_COMPONENTS: (lock_rules.detect_conflicts,),
@@ -82,7 +86,7 @@ _RULES_BY_LATENCY_COMPONENTS: dict[tuple[str, ...], tuple[Rule, ...]] = {
         wait_rules.detect_latch_contention,
         *_RESULT_SIZE_AND_ROUND_TRIP_RULES,
     ),
-    ("sleep",): (work_rules.report_sleeping_statement,),
+    ("sleep",): (work_rules.report_sleep_call_in_sql,),
     ("other_waits",): (_detect_large_results, work_rules.detect_slow_statement),
     tidb_rules.CLUSTER_LATENCY_COMPONENTS: (
         work_rules.detect_wasteful_scans,
@@ -92,7 +96,7 @@ _RULES_BY_LATENCY_COMPONENTS: dict[tuple[str, ...], tuple[Rule, ...]] = {
         _detect_many_round_trips,
     ),
     ("timestamps",): (tidb_rules.detect_slow_timestamps,),
-    ("retries",): (tidb_rules.detect_cluster_bottleneck, tidb_rules.report_backoff),
+    ("retries",): (tidb_rules.detect_cluster_bottleneck, tidb_rules.report_time_in_retry_backoff),
     ("quota",): (tidb_rules.report_throttling,),
     UNEXPLAINED_LATENCY_COMPONENTS: (
         wait_rules.detect_exhausted_pooler,
@@ -152,17 +156,17 @@ def server_event_findings(counters: ServerCounters) -> tuple[Finding, ...]:
     return tuple(found)
 
 
-def find_server_causes(server: ServerMetrics) -> list[BottleneckCause]:
+def find_server_bottlenecks(server: ServerMetrics) -> list[BottleneckCause]:
     """Apply the server diagnosis rules, and return the causes in order of importance."""
-    run = server.phase
-    relevant = [each for each in run.breakdowns if each.operation in run.focus_operations] or [
+    run = server.phase_metrics
+    relevant = [each for each in run.latency_breakdowns if each.operation in run.operations_to_diagnose] or [
         each
-        for each in run.breakdowns
+        for each in run.latency_breakdowns
         if each.service_ns * each.count
-        >= min(_MIN_TIME_FRACTION_TO_DIAGNOSE, 1 / len(run.breakdowns)) * run.total_service_ns
+        >= min(_MIN_TIME_FRACTION_TO_DIAGNOSE, 1 / len(run.latency_breakdowns)) * run.total_service_ns
     ]
     components = [one for one in _latency_component_times(relevant) if one.is_worth_diagnosing]
-    if not run.has_responses:  # nothing can be tuned, but a lock may be the reason
+    if not run.has_successful_operations:  # nothing can be tuned, but a lock may be the reason
         return _diagnose_latency_components(
             [
                 one
@@ -179,7 +183,7 @@ def find_server_causes(server: ServerMetrics) -> list[BottleneckCause]:
     if not causes and components and components[0].component_names == UNEXPLAINED_LATENCY_COMPONENTS:
         causes += filter(None, [_apply_rules(components[0], [work_rules.detect_unexplained_time], server)])
     if not causes or causes[0].finding.rule == SLOW_NETWORK_RULE:
-        last = None if causes else detect_client_cpu(run) or detect_busy_machine(server)
+        last = None if causes else detect_client_cpu_bottleneck(run) or detect_busy_machine(server)
         causes += map(
             BottleneckCause,
             filter(None, [last or detect_too_few_clients(run, has_write_timings=server.has_write_timings)]),
@@ -229,7 +233,7 @@ def _apply_rules(
     cause = next(filter(None, (rule(server, component.breakdown) for rule in rules)), None)
     if cause is None:
         return None
-    finding = replace(cause.finding, explains_ns=component.total_ns / server.phase.operation_count)
+    finding = replace(cause.finding, explains_ns=component.total_ns / server.phase_metrics.operation_count)
     return cause._replace(finding=finding, operation=component.breakdown.operation)
 
 
@@ -244,7 +248,7 @@ def _explain_long_held_locks(locks: _LatencyComponentTime, server: ServerMetrics
         return []
     components = [
         component
-        for component in _latency_component_times(server.phase.breakdowns)
+        for component in _latency_component_times(server.phase_metrics.latency_breakdowns)
         if component.component_names != _LOCK_LATENCY_COMPONENTS
     ]
     if holder in LATENCY_COMPONENT_BY_ACTIVITY:
@@ -269,8 +273,8 @@ def _explain_long_held_locks(locks: _LatencyComponentTime, server: ServerMetrics
 
 def detect_other_traffic(server: ServerMetrics) -> Finding | None:
     """Detect that the server receives many requests from other clients."""
-    counters, run = server.counters, server.phase
-    in_server_ns = run.time_in_components(
+    counters, run = server.counters, server.phase_metrics
+    in_server_ns = run.time_spent_on(
         "running", "queues", *UNEXPLAINED_LATENCY_COMPONENTS, *tidb_rules.CLUSTER_LATENCY_COMPONENTS
     ).mean_ns
     for counter in ("requests", "writes") if run.covers_all_shards and counters.seconds else ():
@@ -285,12 +289,12 @@ def detect_other_traffic(server: ServerMetrics) -> Finding | None:
 
 def detect_busy_machine(server: ServerMetrics) -> Finding | None:
     """Detect that the server and client share a saturated machine, so that more clients would not help."""
-    run = server.phase
+    run = server.phase_metrics
     meets_target = run.summary.target and not has_problem(run.summary.problems, ProblemKind.TARGET_MISSED)
     if meets_target or not server.counters.servers or has_outage(run.summary):
         return None
     # A server thread that the client preempts is sampled as sending its result, which is among the other waits.
-    needs_cores_ns = run.time_in_components(
+    needs_cores_ns = run.time_spent_on(
         *CLIENT_WAIT_COMPONENTS,
         "running",
         "queues",
@@ -305,6 +309,6 @@ def detect_busy_machine(server: ServerMetrics) -> Finding | None:
     ):
         return None
     evidence = f"the server shares this machine with the client, and it is {server.machine_cpu_fraction:.0%} busy"
-    if run.time_in_components("core").mean_ns >= MIN_BOTTLENECK_TIME_FRACTION * run.mean_service_ns:
+    if run.time_spent_on("core").mean_ns >= MIN_BOTTLENECK_TIME_FRACTION * run.mean_service_ns:
         evidence += f"; the client waits for a core {busiest_thread_load(run.summary).waiting:.0%} of the time"
     return Finding("other_programs", BUSY_MACHINE_TITLE, evidence, "Give the server a machine of its own")

@@ -12,7 +12,7 @@ from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.diagnosis.server_metrics import MAX_SERVER_TO_CLIENT_TIME_RATIO, MIN_SIGNIFICANT_EVENTS
+from ycsbpy.diagnosis.server_metrics import MAX_SERVER_TO_CLIENT_TIME_RATIO, MIN_SAMPLE_SIZE
 from ycsbpy.measure.call_counts import BEGINNINGS, OTHER_STATEMENTS
 from ycsbpy.measure.statement_names import normalize_statement
 from ycsbpy.measure.waits import LATENCY_COMPONENT_BY_ACTIVITY, Activity
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 __all__ = [
     "attribute_server_time",
     "calls_matching_fingerprint",
-    "find_call_sending_command",
+    "find_profile_of_redis_command",
     "is_ycsb_redis_command",
     "mean_fsync_ns",
 ]
@@ -41,7 +41,7 @@ _WRITE_ACTIVITIES = (Activity.ROW_LOCK, Activity.SYNC, Activity.LOG, Activity.RE
 _WRITE_ONLY_CALLS = ("INSERT", "UPDATE", "DELETE", "db.put", "db.put_many", "db.delete", "db.delete_many")
 _READ_ONLY_CALLS = (*READING_KINDS, "db.get", "db.get_many", "db.scan")
 _YCSB_REDIS_COMMAND_PATTERN = re.compile(r"H?M?[GS]ET(ALL)?|DEL|UNLINK")
-_ACTIVITY_BY_TIME_COUNTER = {
+_SERVER_ACTIVITY_BY_METRIC_NAME = {
     **{
         f"{activity}_s": activity
         for activity in Activity
@@ -58,17 +58,17 @@ _ACTIVITY_BY_TIME_COUNTER = {
 
 def attribute_server_time(server: ServerMetrics) -> ActivityTimesByCall:
     """Return each statement's total time in each server activity, such as running or waiting for a lock."""
-    times_by_call: ActivityTimesByCall = {call: defaultdict(float) for call in server.phase.call_profiles}
+    times_by_call: ActivityTimesByCall = {call: defaultdict(float) for call in server.phase_metrics.call_profiles}
     _attribute_statement_timings(times_by_call, server)
     _attribute_sampled_waits(times_by_call, server)
     _attribute_redis_command_time(times_by_call, server)
-    for counter, activity in _ACTIVITY_BY_TIME_COUNTER.items():
+    for counter, activity in _SERVER_ACTIVITY_BY_METRIC_NAME.items():
         if seconds := server.counters.of(counter):
             _distribute_time_over_statements(
                 times_by_call, server, activity, seconds * NS_PER_SECOND * server.benchmark_traffic_fraction
             )
     if not any(times[Activity.SYNC] or times[Activity.LOG] for times in times_by_call.values()):
-        _attribute_log_syncs(times_by_call, server)
+        _add_estimated_fsync_waits(times_by_call, server)
     for call, times in times_by_call.items():
         fitted = min(1.0, call.time_in_statement_ns / (sum(times.values()) or 1))
         times.update({activity: ns * fitted for activity, ns in times.items()})
@@ -87,10 +87,11 @@ def _attribute_statement_timings(times_by_call: ActivityTimesByCall, server: Ser
     executions = counters.increase_by_table_or_command("executions")
     for fingerprint in sorted(executions, key=lambda fingerprint: {"select": 1, "begin": 2}.get(fingerprint, 0)):
         times_s = {activity: counters.of(f"{activity}_s:{fingerprint}") for activity in LATENCY_COMPONENT_BY_ACTIVITY}
-        calls = calls_matching_fingerprint(server.phase.call_profiles, fingerprint)
+        calls = calls_matching_fingerprint(server.phase_metrics.call_profiles, fingerprint)
         left = {call: max(0.0, call.time_in_statement_ns - sum(times_by_call[call].values())) for call in calls}
         benchmark_fraction = min(
-            1.0, sum(_max_statement_executions(server, call, fingerprint) for call in calls) / executions[fingerprint]
+            1.0,
+            sum(_execution_count_upper_bound(server, call, fingerprint) for call in calls) / executions[fingerprint],
         )
         all_ns = min(sum(times_s.values()) * NS_PER_SECOND * benchmark_fraction, sum(left.values()))
         for call, call_ns in _split_by_weight(all_ns, left).items():
@@ -104,14 +105,14 @@ def calls_matching_fingerprint(calls: Sequence[CallProfile], fingerprint: str) -
     if fingerprint == "begin":
         beginnings = [call for call in calls if call.statement.startswith(BEGINNINGS)]
         return beginnings or [call for call in calls if call.operation not in READING_KINDS]
-    if same := [call for call in calls if fingerprint in map(normalize_statement, call.grouped_statements)]:
+    if same := [call for call in calls if fingerprint in map(normalize_statement, call.statement_texts)]:
         return same
     unnamed = [call for call in calls if call.statement in ("", OTHER_STATEMENTS) or call.statement.startswith("db.")]
     others = _WRITE_ONLY_CALLS if fingerprint.startswith("select") else _READ_ONLY_CALLS
     return [call for call in unnamed if not (call.statement or call.operation).endswith(others)]
 
 
-def _max_statement_executions(server: ServerMetrics, call: CallProfile, fingerprint: str) -> float:
+def _execution_count_upper_bound(server: ServerMetrics, call: CallProfile, fingerprint: str) -> float:
     """Return an upper bound for how often the benchmark executed a SQL statement.
 
     ``call`` has the client's call counts, and ``fingerprint`` is the statement's normalised text.
@@ -119,15 +120,13 @@ def _max_statement_executions(server: ServerMetrics, call: CallProfile, fingerpr
     The bound is needed because the server's statistics include other clients. For example, if the server counted 1,000
     executions and the bound is 100, only 10 % of their time is attributed to the benchmark.
     """
-    if len(call.grouped_statements) > 1:
-        statements = server.phase.summary.calls[call.operation].statements
-        return sum(
-            statements[text].count for text in call.grouped_statements if normalize_statement(text) == fingerprint
-        )
+    if len(call.statement_texts) > 1:
+        statements = server.phase_metrics.summary.calls[call.operation].statements
+        return sum(statements[text].count for text in call.statement_texts if normalize_statement(text) == fingerprint)
     if call.statement and not call.statement.startswith("db.") and fingerprint != "begin":
         return call.counts.count
     per_record = server.counters.requests_per_record.get(call.operation.removeprefix("BATCH_"), math.inf)
-    return call.counts.count * server.phase.summary.batch * per_record
+    return call.counts.count * server.phase_metrics.summary.batch * per_record
 
 
 def _attribute_sampled_waits(times_by_call: ActivityTimesByCall, server: ServerMetrics) -> None:
@@ -143,7 +142,7 @@ def _attribute_sampled_waits(times_by_call: ActivityTimesByCall, server: ServerM
         hits[LATENCY_COMPONENT_BY_ACTIVITY[wait.activity]] += wait.hits
     for wait in waits:
         if hits[LATENCY_COMPONENT_BY_ACTIVITY[wait.activity]] >= _MIN_SESSION_SAMPLES:
-            calls = _calls_that_may_have_waited(server.phase.call_profiles, wait.activity, wait.statement)
+            calls = _calls_that_may_have_waited(server.phase_metrics.call_profiles, wait.activity, wait.statement)
             for call, ns in _split_by_weight(
                 wait.seconds * NS_PER_SECOND, {call: call.time_in_statement_ns for call in calls}
             ).items():
@@ -162,7 +161,7 @@ def _distribute_time_over_statements(
     ``ns`` is the total from a server counter. Time that is already assigned is not added again. For example, if the
     counter shows 10 s of lock waits and session sampling has found 7 s, the remaining 3 s are divided.
     """
-    calls = _calls_that_may_have_waited(server.phase.call_profiles, activity, "")
+    calls = _calls_that_may_have_waited(server.phase_metrics.call_profiles, activity, "")
     if ns > MAX_SERVER_TO_CLIENT_TIME_RATIO * sum(
         call.time_in_statement_ns for call in calls
     ):  # it is the time of other clients
@@ -175,12 +174,10 @@ def _distribute_time_over_statements(
         for call in calls
     }
     for call, part_ns in _split_by_weight(missed_ns, unclear).items():
-        _move_running_time_to_activity(times_by_call[call], activity, part_ns, server)
+        _reclassify_execution_time(times_by_call[call], activity, part_ns, server)
 
 
-def _move_running_time_to_activity(
-    times: dict[str, float], activity: Activity, ns: float, server: ServerMetrics
-) -> None:
+def _reclassify_execution_time(times: dict[str, float], activity: Activity, ns: float, server: ServerMetrics) -> None:
     if (server.sampled_waits.samples or server.counters.is_tidb) and activity is not Activity.RUNNING:
         times[Activity.RUNNING] = max(0.0, times[Activity.RUNNING] - ns)
     times[activity] += ns
@@ -190,27 +187,27 @@ def mean_fsync_ns(server: ServerMetrics) -> float:
     """Return the mean duration of the server's log fsyncs, or 0 if there were too few for a reliable mean."""
     counters = server.counters
     count = counters.of("syncs")
-    if "syncs" not in counters.growth and server.phase.covers_all_shards:
+    if "syncs" not in counters.growth and server.phase_metrics.covers_all_shards:
         count = min(
             counters.of("most_syncs"), server.write_operation_count + server.request_count_of_other_programs("requests")
         )
-    return counters.of("sync_s") / count * NS_PER_SECOND if count >= MIN_SIGNIFICANT_EVENTS else 0.0
+    return counters.of("sync_s") / count * NS_PER_SECOND if count >= MIN_SAMPLE_SIZE else 0.0
 
 
-def _attribute_log_syncs(times_by_call: ActivityTimesByCall, server: ServerMetrics) -> None:
+def _add_estimated_fsync_waits(times_by_call: ActivityTimesByCall, server: ServerMetrics) -> None:
     """Estimate how long committing statements waited for log fsyncs, and add the time to ``times_by_call``.
 
     A commit first waits for any fsync that is already in progress, and then for the fsync of its own log record.
     """
     counters, sync_ns = server.counters, mean_fsync_ns(server)
-    if not sync_ns or server.setup.syncs is False:
+    if not sync_ns or server.server_config.syncs is False:
         return
     busy = min(1.0, counters.of("sync_s") / (counters.seconds * counters.servers or 1))
     with_commit = {call.operation for call in times_by_call if call.is_commit}
     for call, times in times_by_call.items():
         may_commit = call.is_commit or call.operation not in (*READING_KINDS, *with_commit)
         if may_commit and sync_ns <= MAX_SERVER_TO_CLIENT_TIME_RATIO * call.mean_ns:
-            _move_running_time_to_activity(
+            _reclassify_execution_time(
                 times, Activity.SYNC, min(call.time_in_statement_ns, (1 + busy) * sync_ns * call.counts.count), server
             )
 
@@ -220,10 +217,10 @@ def _attribute_redis_command_time(times_by_call: ActivityTimesByCall, server: Se
 
     Redis is single-threaded, so each running command delays all other pending commands.
     """
-    run, counters = server.phase, server.counters
+    run, counters = server.phase_metrics, server.counters
     rate, all_calls_ns = run.operation_count / run.summary.seconds, 0.0
     for name, (count, seconds) in server.redis_command_stats.items():
-        if call := find_call_sending_command(run.call_profiles, name):
+        if call := find_profile_of_redis_command(run.call_profiles, name):
             times_by_call[call][Activity.RUNNING] += seconds * NS_PER_SECOND * min(1.0, call.counts.count / count)
         elif is_ycsb_redis_command(server, name):
             for call, ns in _split_by_weight(
@@ -247,11 +244,13 @@ def is_ycsb_redis_command(server: ServerMetrics, command: str) -> bool:
 
     Always ``False`` for a scenario that sends its own Redis commands instead of using the key-value API.
     """
-    has_own_commands = any(counts.statements and not counts.key_calls for counts in server.phase.summary.calls.values())
+    has_own_commands = any(
+        counts.statements and not counts.key_calls for counts in server.phase_metrics.summary.calls.values()
+    )
     return not has_own_commands and _YCSB_REDIS_COMMAND_PATTERN.fullmatch(command) is not None
 
 
-def find_call_sending_command(calls: Sequence[CallProfile], name: str) -> CallProfile | None:
+def find_profile_of_redis_command(calls: Sequence[CallProfile], name: str) -> CallProfile | None:
     """Return the scenario call that sends a Redis command, such as ``GET`` or ``XINFO STREAM``."""
     first_word = re.split(r"[ |]", name)[0]
     return next((call for call in calls if call.statement.upper().split(" ")[0] == first_word), None)
@@ -262,7 +261,7 @@ def _calls_that_may_have_waited(calls: Sequence[CallProfile], activity: str, sta
 
     ``activity`` is the type of wait, such as a row lock. ``statement`` is the text of the waiting statement, if known.
     """
-    found = [call for call in calls if statement in call.grouped_statements]
+    found = [call for call in calls if statement in call.statement_texts]
     if not found and activity in _WRITE_ACTIVITIES:
         found = [call for call in calls if call.operation not in READING_KINDS]
     return found or calls

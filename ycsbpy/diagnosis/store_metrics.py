@@ -269,7 +269,7 @@ class MetricDeltas:
         cpu, syncs, sync_s = (metrics.get(name, 0.0) for name in ("cpu", "sync.count", "sync.sum"))
         self._totals.add(_ScrapeTotals(at_s, self._seconds, cpu, syncs, sync_s, scraped.get("debt", 0.0)))
 
-    def attach_to_store(self, store: Store, phase_start_s: float) -> Store:
+    def copy_store_with_metrics(self, store: Store, phase_start_s: float) -> Store:
         """Return a copy of ``store`` with the accumulated metrics. Timestamps are made relative to the start of the
         phase."""
         store = replace(store, cores=self._last.get("cores", 0.0))

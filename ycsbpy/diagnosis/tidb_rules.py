@@ -17,7 +17,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis import rules
 from ycsbpy.diagnosis.call_profiles import BottleneckCause
 from ycsbpy.diagnosis.common_findings import MIN_BOTTLENECK_TIME_FRACTION, format_possible_causes, format_time_fraction
-from ycsbpy.diagnosis.server_metrics import MIN_SIGNIFICANT_EVENTS
+from ycsbpy.diagnosis.server_metrics import MIN_SAMPLE_SIZE
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES
 from ycsbpy.diagnosis.work_rules import is_slow_statement, rows_per_call
 from ycsbpy.measure.diagnosis import IN_STORES, SLOW_STORES_RULE, TIDB_STORE_WAIT_COMPONENTS, Finding
@@ -38,8 +38,8 @@ __all__ = [
     "detect_cluster_bottleneck",
     "detect_old_mvcc_versions",
     "detect_slow_timestamps",
-    "report_backoff",
     "report_throttling",
+    "report_time_in_retry_backoff",
 ]
 
 CLUSTER_LATENCY_COMPONENTS = ("tidb", *TIDB_STORE_WAIT_COMPONENTS, *IN_STORES)
@@ -58,7 +58,7 @@ _BUSY_HOST_LATENCY_MULTIPLIER, _BUSY_CPU_FRACTION = 4, 0.85
 Higher latencies are normal on such a machine, because TiDB, PD and TiKV each wait for a core.
 """
 _LOCKING_STATEMENT_PATTERN = re.compile(r"^(UPDATE|DELETE)\b|\bFOR UPDATE\b", re.IGNORECASE)
-_MAX_SMALL_COMMIT_KEYS = 30
+_MAX_KEYS_IN_SMALL_TRANSACTION = 30
 _MIN_OLD_MVCC_VERSIONS_TO_REPORT = 3000
 _MIN_HOTSPOT_LOAD_FRACTION = 0.8
 _SLOW_STATEMENT_FACTOR = 10
@@ -67,10 +67,10 @@ are expected to be slower, because they read from TiKV over the network."""
 
 
 def _latency_component(server: ServerMetrics, operation: Breakdown, *parts: str) -> LatencyComponent:
-    return server.phase.latency_component(lambda each: each.of(*parts) if each is operation else 0.0)
+    return server.phase_metrics.summarize_latency_source(lambda each: each.of(*parts) if each is operation else 0.0)
 
 
-def _latency_threshold_factor(server: ServerMetrics) -> int:
+def _busy_host_latency_multiplier(server: ServerMetrics) -> int:
     return _BUSY_HOST_LATENCY_MULTIPLIER if server.machine_cpu_fraction >= _BUSY_CPU_FRACTION else 1
 
 
@@ -90,7 +90,7 @@ def detect_slow_timestamps(server: ServerMetrics, operation: Breakdown) -> Bottl
     each_ns = waited_s * NS_PER_SECOND / (counters.of("all_timestamps") or counters.of("timestamps") or math.inf)
     fastest_ns = min(call.fastest_operation_ns for call in server.call_profiles_of(operation))
     may_be_hidden = fastest_ns >= each_ns / 2 and min(each_ns, operation.of("tidb")) >= operation.service_ns / 2
-    if each_ns < _SLOW_TIMESTAMP_NS * _latency_threshold_factor(server) or (
+    if each_ns < _SLOW_TIMESTAMP_NS * _busy_host_latency_multiplier(server) or (
         time.service_time_fraction < MIN_BOTTLENECK_TIME_FRACTION / 2 and not may_be_hidden
     ):
         return None
@@ -110,7 +110,7 @@ def report_throttling(server: ServerMetrics, operation: Breakdown) -> Bottleneck
     return BottleneckCause(Finding("resource_group", "Resource group", evidence, advice))
 
 
-def report_backoff(server: ServerMetrics, operation: Breakdown) -> BottleneckCause:
+def report_time_in_retry_backoff(server: ServerMetrics, operation: Breakdown) -> BottleneckCause:
     """Report the time that TiDB spends backing off before it retries store requests."""
     evidence = (
         f"{format_time_fraction(_latency_component(server, operation, 'retries'))} "
@@ -142,7 +142,7 @@ def detect_cluster_bottleneck(server: ServerMetrics, operation: Breakdown) -> Bo
     """Return the most important bottleneck in the TiKV stores or the TiDB nodes."""
     if not server.counters.is_tidb:
         return None
-    run, found = server.phase, [_detect_saturated_node(server)]
+    run, found = server.phase_metrics, [_detect_saturated_node(server)]
     if run.stores:
         tikv_rules = (
             rules.detect_cache_misses,
@@ -159,7 +159,7 @@ def detect_cluster_bottleneck(server: ServerMetrics, operation: Breakdown) -> Bo
         ]
     if not any(found) and not any(store.seconds for store in run.stores):
         found.append(_detect_slow_commits(server, operation))
-    causes = rules.top_causes([BottleneckCause(one) for one in found if one], run)
+    causes = rules.top_bottlenecks([BottleneckCause(one) for one in found if one], run)
     return (
         causes[0] if causes else detect_slow_timestamps(server, operation) or _detect_slow_statement(server, operation)
     )
@@ -172,15 +172,15 @@ def _detect_slow_commits(server: ServerMetrics, operation: Breakdown) -> Finding
     each_ns = (
         sum(counters.increase_by_table_or_command("store_write_s").values()) * NS_PER_SECOND / (commits or math.inf)
     )
-    is_small = counters.of("written_keys") <= _MAX_SMALL_COMMIT_KEYS * commits
+    is_small = counters.of("written_keys") <= _MAX_KEYS_IN_SMALL_TRANSACTION * commits
     if (
         time.service_time_fraction < MIN_BOTTLENECK_TIME_FRACTION
         or not is_small
-        or each_ns < _SLOW_COMMIT_NS * _latency_threshold_factor(server)
+        or each_ns < _SLOW_COMMIT_NS * _busy_host_latency_multiplier(server)
     ):
         return None
     evidence = f"a commit waits {format_latency(each_ns)} for them, which explains {format_time_fraction(time)}"
-    test = "The stores' metrics show which" if server.phase.stores else "--pd shows which"
+    test = "The stores' metrics show which" if server.phase_metrics.stores else "--pd shows which"
     advice = format_possible_causes("slow disks", "one slow store", "a hot Region", "too little CPU", test=test)
     return Finding(SLOW_STORES_RULE, "Slow stores", evidence, advice, time.mean_ns)
 
@@ -200,7 +200,7 @@ def _detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> Bottl
     ]
     if _LOCKING_STATEMENT_PATTERN.search(call.statement or call.operation):
         causes.insert(0, "a lock whose holder does not commit")
-    test = "Its EXPLAIN ANALYZE shows which" if server.phase.stores else "--pd shows more"
+    test = "Its EXPLAIN ANALYZE shows which" if server.phase_metrics.stores else "--pd shows more"
     return BottleneckCause(
         Finding("slow_statement", "Slow statement", evidence, format_possible_causes(*causes, test=test)), call
     )
@@ -226,19 +226,19 @@ def _detect_saturated_node(server: ServerMetrics) -> Finding | None:
         "TiDB's CPU",
         evidence,
         advice,
-        server.phase.time_in_components(*CLUSTER_LATENCY_COMPONENTS).mean_ns,
+        server.phase_metrics.time_spent_on(*CLUSTER_LATENCY_COMPONENTS).mean_ns,
     )
 
 
 def _detect_slow_syncs(server: ServerMetrics) -> Finding | None:
-    finding = rules.detect_slow_syncs(server.phase)
-    slowest_ns = max(store.mean_ns("sync") for store in server.phase.stores)
+    finding = rules.detect_slow_syncs(server.phase_metrics)
+    slowest_ns = max(store.mean_ns("sync") for store in server.phase_metrics.stores)
     return finding if slowest_ns >= server.slow_sync_threshold_ns else None
 
 
 def _detect_slow_store(server: ServerMetrics) -> Finding | None:
     """Detect a store for which TiDB waits much longer than for the others."""
-    run, factor = server.phase, max(2, _latency_threshold_factor(server))
+    run, factor = server.phase_metrics, max(2, _busy_host_latency_multiplier(server))
     all_ns = sum(
         store.mean_ns(f"tidb.{kind}") * store.count(f"tidb.{kind}")
         for store in run.stores
@@ -247,11 +247,7 @@ def _detect_slow_store(server: ServerMetrics) -> Finding | None:
     worst = None
     for store in run.stores:
         others = [other for other in run.stores if other is not store]
-        kinds = [
-            kind
-            for kind in _SLOW_STORE_CHECK_REQUEST_TYPES
-            if store.count(f"tidb.{kind}") >= MIN_SIGNIFICANT_EVENTS / 2
-        ]
+        kinds = [kind for kind in _SLOW_STORE_CHECK_REQUEST_TYPES if store.count(f"tidb.{kind}") >= MIN_SAMPLE_SIZE / 2]
         count = sum(store.count(f"tidb.{kind}") for kind in kinds) or math.inf
         seen_ns = sum(store.mean_ns(f"tidb.{kind}") * store.count(f"tidb.{kind}") for kind in kinds)
         usual_ns = sum(_expected_latency_ns(store, others, kind) * store.count(f"tidb.{kind}") for kind in kinds)
@@ -279,7 +275,7 @@ def _expected_latency_ns(store: Store, others: Sequence[Store], kind: str) -> fl
     stores' median network time.
     """
     seen = f"tidb.{kind}"
-    if alike := [other for other in others if other.count(seen) >= max(MIN_SIGNIFICANT_EVENTS, store.count(seen) / 5)]:
+    if alike := [other for other in others if other.count(seen) >= max(MIN_SAMPLE_SIZE, store.count(seen) / 5)]:
         return median(other.mean_ns(seen) for other in alike)
     network_ns = [
         max(0.0, other.mean_ns(f"tidb.{each}") - other.mean_ns(each))
@@ -297,13 +293,13 @@ def _detect_hot_store(server: ServerMetrics) -> Finding | None:
     - The store gets so many requests that they queue. This case is ignored if all stores run on one machine, because
       spreading the requests would gain no CPU.
     """
-    run, counters = server.phase, server.counters
+    run, counters = server.phase_metrics, server.counters
     writes = {store.id: store.count("tidb.kv_prewrite") or store.count("kv_prewrite") for store in run.stores}
     store = max(writes, key=writes.__getitem__)
     share, what = writes[store] / (sum(writes.values()) or 1), "writes"
-    time = run.time_in_components(*CLUSTER_LATENCY_COMPONENTS)
+    time = run.time_spent_on(*CLUSTER_LATENCY_COMPONENTS)
     only_inserts = counters.of("inserts") >= max(
-        MIN_SIGNIFICANT_EVENTS, _MIN_HOTSPOT_LOAD_FRACTION * counters.of("requests") * server.benchmark_traffic_fraction
+        MIN_SAMPLE_SIZE, _MIN_HOTSPOT_LOAD_FRACTION * counters.of("requests") * server.benchmark_traffic_fraction
     )
     if not (
         only_inserts and len(writes) > 1 and share >= _MIN_HOTSPOT_LOAD_FRACTION and run.mean_operations_in_flight >= 2
@@ -311,7 +307,7 @@ def _detect_hot_store(server: ServerMetrics) -> Finding | None:
         store, _ = rules.find_overloaded_store(run)
         if not store or len({host_of(each.address) for each in run.stores}) == 1:
             return None
-        share, what = run.request_fraction_of_stores([store]), "requests"
+        share, what = run.fraction_of_requests_sent_to([store]), "requests"
     evidence = f"{rules.format_stores(run, [store])} gets {share:.0%} of the {what}"
     advice = "Avoid ascending keys (insertorder=hashed, AUTO_RANDOM), also in indexes"
     leaders = counters.regions[-1].leaders if counters.regions else {}

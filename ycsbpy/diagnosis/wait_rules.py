@@ -29,10 +29,10 @@ if TYPE_CHECKING:
 
 __all__ = [
     "detect_exhausted_pooler",
+    "detect_frequent_cache_misses",
     "detect_latch_contention",
     "detect_slow_replicas",
     "detect_slow_syncs",
-    "detect_untimed_cache_misses",
     "report_cache_misses",
 ]
 
@@ -49,7 +49,7 @@ def _time_lost_to_wait_type(server: ServerMetrics, operation: Breakdown, part: s
     for their locks also counts as ``disk``.
     """
     parts = (part, "lock_waits") if server.sampled_waits.lock_holder_fraction(part) >= _MAJORITY_FRACTION else (part,)
-    return server.phase.latency_component(lambda each: each.of(*parts) if each is operation else 0.0)
+    return server.phase_metrics.summarize_latency_source(lambda each: each.of(*parts) if each is operation else 0.0)
 
 
 def _wait_per_commit_ns(server: ServerMetrics, operation: Breakdown, part: str) -> float:
@@ -61,7 +61,11 @@ def _wait_per_commit_ns(server: ServerMetrics, operation: Breakdown, part: str) 
     fastest_ns = min(call.fastest_operation_ns for call in server.call_profiles_of(operation))
     if server.is_machine_saturated and fastest_ns < server.slow_sync_threshold_ns:
         return 0.0
-    return server.phase.time_in_components(part).mean_ns * server.phase.operation_count / server.estimated_commit_count
+    return (
+        server.phase_metrics.time_spent_on(part).mean_ns
+        * server.phase_metrics.operation_count
+        / server.estimated_commit_count
+    )
 
 
 def detect_slow_syncs(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
@@ -69,7 +73,7 @@ def detect_slow_syncs(server: ServerMetrics, operation: Breakdown) -> Bottleneck
 
     If the fsync duration is unknown, it is inferred from the commits' wait, assuming at most two fsyncs per commit.
     """
-    if server.setup.syncs is False:
+    if server.server_config.syncs is False:
         return None
     time, counters = _time_lost_to_wait_type(server, operation, "log"), server.counters
     sampled_ns = server.sampled_waits.seconds_in_activities(Activity.SYNC) * NS_PER_SECOND
@@ -97,7 +101,7 @@ def detect_slow_replicas(server: ServerMetrics, operation: Breakdown) -> Bottlen
     wait_ns = _wait_per_commit_ns(server, operation, "replicas")
     if wait_ns < 2 * server.slow_sync_threshold_ns:  # a replica has to receive the write, and to sync it
         return None
-    whom = "a replica" if server.setup.copies > 1 else "a replica or the log"
+    whom = "a replica" if server.server_config.copies > 1 else "a replica or the log"
     share = format_time_fraction(_time_lost_to_wait_type(server, operation, "replicas"))
     evidence = f"a commit waits {format_latency(wait_ns)} for {whom}, which explains {share}"
     advice = "Check the replicas' disks and the network to them, or wait for fewer replicas"
@@ -112,7 +116,7 @@ def report_cache_misses(server: ServerMetrics, operation: Breakdown) -> Bottlene
     )
 
 
-def detect_untimed_cache_misses(server: ServerMetrics, _: Breakdown) -> BottleneckCause | None:
+def detect_frequent_cache_misses(server: ServerMetrics, _: Breakdown) -> BottleneckCause | None:
     """Detect frequent buffer cache misses on a server that counts misses but does not time them.
 
     The threshold is one miss for every four records that the benchmark accessed.
@@ -154,7 +158,7 @@ def detect_latch_contention(server: ServerMetrics, operation: Breakdown) -> Bott
 
 def detect_exhausted_pooler(server: ServerMetrics, _: Breakdown) -> BottleneckCause | None:
     """Detect a connection pooler with far fewer server sessions than there are calls in flight."""
-    run, waits = server.phase, server.sampled_waits
+    run, waits = server.phase_metrics, server.sampled_waits
     sessions = waits.sessions + 1  # the sample itself takes one
     if not waits.has_pooler or not waits.samples or sessions > _MAJORITY_FRACTION * run.mean_operations_in_flight:
         return None

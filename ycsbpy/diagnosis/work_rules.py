@@ -15,8 +15,12 @@ from ycsbpy.diagnosis.call_profiles import BottleneckCause
 from ycsbpy.diagnosis.call_rules import LARGE_RESULT_BYTES
 from ycsbpy.diagnosis.common_findings import MIN_BOTTLENECK_TIME_FRACTION, format_possible_causes
 from ycsbpy.diagnosis.phase_metrics import sum_stall_latencies_ns
-from ycsbpy.diagnosis.server_metrics import MIN_SIGNIFICANT_EVENTS
-from ycsbpy.diagnosis.server_time import calls_matching_fingerprint, find_call_sending_command, is_ycsb_redis_command
+from ycsbpy.diagnosis.server_metrics import MIN_SAMPLE_SIZE
+from ycsbpy.diagnosis.server_time import (
+    calls_matching_fingerprint,
+    find_profile_of_redis_command,
+    is_ycsb_redis_command,
+)
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.measure.diagnosis import UNEXPLAINED_LATENCY_COMPONENTS, UNEXPLAINED_TIME_RULE, Finding
 from ycsbpy.measure.stalls import has_outage, total_stall_ns
@@ -37,7 +41,7 @@ __all__ = [
     "detect_unexplained_time",
     "detect_wasteful_scans",
     "is_slow_statement",
-    "report_sleeping_statement",
+    "report_sleep_call_in_sql",
     "rows_per_call",
 ]
 
@@ -46,7 +50,7 @@ _QUERY_EXECUTION_ACTIVITIES = (
     Activity.STORE_READ,
 )
 _MAJORITY_FRACTION, _MIN_STALL_FRACTION = 0.5, 0.4
-_MIN_SCANNED_ROWS = 3000
+_MIN_ROWS_FOR_WASTEFUL_SCAN = 3000
 """The minimum rows read per call for reporting a wasteful scan. A smaller scan costs about as much as the call's
 overhead, and needs no index."""
 _WASTEFUL_READ_RATIO = 10
@@ -112,7 +116,7 @@ def detect_wasteful_scans(server: ServerMetrics, operation: Breakdown) -> Bottle
         fitting = [
             call
             for call in calls
-            if server.phase.covers_all_shards and _is_source_of_excess_row_reads(server, call, reads)
+            if server.phase_metrics.covers_all_shards and _is_source_of_excess_row_reads(server, call, reads)
         ]
         if call := next((call for call in fitting if _mentions_table(call, reads.table)), next(iter(fitting), None)):
             return _report_wasteful_reads(server, call, reads)
@@ -130,7 +134,7 @@ def _counter_by_table(server: ServerMetrics, counter: str) -> dict[str, float]:
         names = (
             name
             for name in (table, wildcard_table_name(table))
-            for call in server.phase.call_profiles
+            for call in server.phase_metrics.call_profiles
             if _mentions_table(call, name)
         )
         name = next(names, table) if table else ""
@@ -140,15 +144,15 @@ def _counter_by_table(server: ServerMetrics, counter: str) -> dict[str, float]:
 
 def rows_per_call(server: ServerMetrics, call: CallProfile, counter: str) -> float:
     """Return a statement's mean rows per execution, according to a server counter such as ``read_rows``."""
-    counters, calls = server.counters, server.phase.call_profiles
+    counters, calls = server.counters, server.phase_metrics.call_profiles
     ours = {
         fingerprint: rows
         for fingerprint, rows in counters.increase_by_table_or_command(counter).items()
         if call in calls_matching_fingerprint(calls, fingerprint)
     }
-    if len(call.grouped_statements) > 1:
+    if len(call.statement_texts) > 1:
         return sum(ours.values()) / (
-            sum(counters.of(f"executions:{normalize_statement(text)}") for text in call.grouped_statements) or 1
+            sum(counters.of(f"executions:{normalize_statement(text)}") for text in call.statement_texts) or 1
         )
     return max(
         (rows / (counters.of(f"executions:{fingerprint}") or 1) for fingerprint, rows in ours.items()), default=0.0
@@ -159,7 +163,7 @@ def _detect_tidb_scan(server: ServerMetrics, call: CallProfile) -> BottleneckCau
     """Detect a wasteful scan from TiDB's per-statement row counts and plans."""
     rows = rows_per_call(server, call, "read_rows") * call.counts.count
     if rows < max(
-        _MIN_SCANNED_ROWS * call.counts.count, _WASTEFUL_READ_RATIO * _rows_returned_or_changed(server, call)
+        _MIN_ROWS_FOR_WASTEFUL_SCAN * call.counts.count, _WASTEFUL_READ_RATIO * _rows_returned_or_changed(server, call)
     ):
         return None
     scanned = _counter_by_table(server, "scanned_rows")
@@ -195,7 +199,7 @@ def _is_source_of_excess_row_reads(server: ServerMetrics, call: CallProfile, rea
     if not reads.table and _reads_no_rows(server, call):  # the counter is that of the whole server
         return False
     count, rows = call.counts.count, _estimate_rows_read(call, reads)
-    if rows < max(_MIN_SCANNED_ROWS * count, _WASTEFUL_READ_RATIO * _rows_returned_or_changed(server, call)):
+    if rows < max(_MIN_ROWS_FOR_WASTEFUL_SCAN * count, _WASTEFUL_READ_RATIO * _rows_returned_or_changed(server, call)):
         return False
     # On a full machine, samples miss short statements. But the fastest operation has hardly waited for a core.
     fastest_ns = (
@@ -207,7 +211,7 @@ def _is_source_of_excess_row_reads(server: ServerMetrics, call: CallProfile, rea
     )
     if worked_ns < rows / count * _MIN_SCAN_NS_PER_ROW or fastest_ns > rows / count * _MAX_SCAN_NS_PER_ROW:
         return False
-    if "innodb_buffer_pool_size" in server.setup.settings and not _could_have_caused_mysql_scans(
+    if "innodb_buffer_pool_size" in server.server_config.settings and not _ran_long_enough_to_scan_rows(
         server, call, rows / count, fastest_ns
     ):
         return False
@@ -216,21 +220,29 @@ def _is_source_of_excess_row_reads(server: ServerMetrics, call: CallProfile, rea
     return reads.full_scan_count is None or reads.full_scan_count >= _MAJORITY_FRACTION * count or is_uncounted
 
 
-def _could_have_caused_mysql_scans(server: ServerMetrics, call: CallProfile, rows: float, fastest_ns: float) -> bool:
+def _ran_long_enough_to_scan_rows(server: ServerMetrics, call: CallProfile, rows: float, min_latency_ns: float) -> bool:
     """Return whether a statement ran long enough to have scanned ``rows`` rows per execution on MySQL.
 
     MySQL's scan counters include all sessions, so this check avoids blaming a quick statement for other sessions'
     scans.
 
-    The check uses the fastest execution time, ``fastest_ns``, because waits for a CPU inflate the mean. It uses the
+    The check uses the fastest execution time, ``min_latency_ns``, because waits for a CPU inflate the mean. It uses the
     mean only if ``is_slow_statement`` finds the statement expensive in itself.
     """
-    if not call.statement and call.operation in ("READ", "UPDATE", "READ_MODIFY_WRITE") and not server.setup.layout:
+    if (
+        not call.statement
+        and call.operation in ("READ", "UPDATE", "READ_MODIFY_WRITE")
+        and not server.server_config.layout
+    ):
         return False  # it uses the primary key of a table without triggers
     working_ns = server.activity_time_ns(call, *_QUERY_EXECUTION_ACTIVITIES)
     if _is_write(call) and server.sampled_waits.samples:  # the fastest write has also waited for locks and syncs
-        fastest_ns *= working_ns / (call.time_in_statement_ns or 1)
-    ns = max(fastest_ns, working_ns / call.counts.count) if is_slow_statement(server, call, working_ns) else fastest_ns
+        min_latency_ns *= working_ns / (call.time_in_statement_ns or 1)
+    ns = (
+        max(min_latency_ns, working_ns / call.counts.count)
+        if is_slow_statement(server, call, working_ns)
+        else min_latency_ns
+    )
     return ns >= rows * (_MIN_NS_PER_LOCKED_ROW if _is_write(call) else _MIN_INNODB_NS_PER_ROW)
 
 
@@ -247,11 +259,7 @@ def _estimate_rows_read(call: CallProfile, reads: _RowsRead) -> float:
     Normally, all counted rows are attributed to the statement. But if, for example, the whole server did 10,000 scans
     and the statement ran only 1,000 times, it gets a tenth of the rows.
     """
-    if (
-        reads.full_scan_count
-        and not reads.table
-        and reads.full_scan_count > 2 * call.counts.count + MIN_SIGNIFICANT_EVENTS**2
-    ):
+    if reads.full_scan_count and not reads.table and reads.full_scan_count > 2 * call.counts.count + MIN_SAMPLE_SIZE**2:
         return reads.rows * call.counts.count / reads.full_scan_count
     return reads.rows
 
@@ -262,9 +270,9 @@ def _rows_returned_or_changed(server: ServerMetrics, call: CallProfile) -> float
     ycsbpy counts rows per benchmark operation, and an operation can run several statements. So the bound includes the
     rows of the operation's other statements.
     """
-    counts = server.phase.summary.calls.get(call.operation)
+    counts = server.phase_metrics.summary.calls.get(call.operation)
     if counts is None:
-        return call.operation_count * server.phase.summary.batch * (500 if call.operation == "SCAN" else 1)
+        return call.operation_count * server.phase_metrics.summary.batch * (500 if call.operation == "SCAN" else 1)
     return counts.keys_found + (server.counters.of("changed_rows") if counts.bytes_written else 0.0)
 
 
@@ -303,7 +311,7 @@ def _detect_collection_scan(server: ServerMetrics, call: CallProfile) -> Bottlen
     This works without privileges. In contrast, the scan counters of ``serverStatus`` need a privilege, and cover only
     the primary.
     """
-    ns, counts = server.activity_time_ns(call, Activity.SCAN), server.phase.summary.calls.get(call.operation)
+    ns, counts = server.activity_time_ns(call, Activity.SCAN), server.phase_metrics.summary.calls.get(call.operation)
     if ns < max(
         _SLOW_STATEMENT_NS / 5 * call.counts.count,
         _MAJORITY_FRACTION * server.activity_time_ns(call, *_QUERY_EXECUTION_ACTIVITIES),
@@ -312,7 +320,8 @@ def _detect_collection_scan(server: ServerMetrics, call: CallProfile) -> Bottlen
     if server.counters.of("full_scans:") >= _MAJORITY_FRACTION * call.counts.count:  # the counters show no waste
         return None
     if (
-        counts is not None and _WASTEFUL_READ_RATIO * counts.keys_found >= _MIN_SCANNED_ROWS * call.counts.count
+        counts is not None
+        and _WASTEFUL_READ_RATIO * counts.keys_found >= _MIN_ROWS_FOR_WASTEFUL_SCAN * call.counts.count
     ):  # it may need them all
         return None
     evidence = f"the server scans the whole collection {_sole_table_name(call)}".strip()
@@ -353,7 +362,9 @@ def _advice_to_run_explain(call: CallProfile) -> str:
 
 
 def _describe_triggers(server: ServerMetrics, call: CallProfile) -> str:
-    return ", and the table has triggers" if _is_write(call) and "triggers" in (server.setup.layout or "") else ""
+    return (
+        ", and the table has triggers" if _is_write(call) and "triggers" in (server.server_config.layout or "") else ""
+    )
 
 
 def _describe_temp_file_spills(server: ServerMetrics, call: CallProfile) -> str:
@@ -374,7 +385,7 @@ def is_slow_statement(server: ServerMetrics, call: CallProfile, ns: float) -> bo
     - The statement completes at most 100 times per second. A cheap statement would complete more often, however long
       the queue.
     """
-    summary = server.phase.summary
+    summary = server.phase_metrics.summary
     if summary.phase == "load" and summary.calls:  # a statement inserts a whole batch
         return False
     count, elapsed_ns = call.counts.count * summary.batch, summary.elapsed_ns
@@ -418,7 +429,7 @@ def detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> Bottle
     )
 
 
-def report_sleeping_statement(server: ServerMetrics, operation: Breakdown) -> BottleneckCause:
+def report_sleep_call_in_sql(server: ServerMetrics, operation: Breakdown) -> BottleneckCause:
     """Report a statement that sleeps in the server, directly or in a trigger or function."""
     call = max(server.call_profiles_of(operation), key=lambda call: server.activity_time_ns(call, Activity.SLEEP))
     each_ns = server.activity_time_ns(call, Activity.SLEEP) / call.counts.count
@@ -431,7 +442,7 @@ def report_sleeping_statement(server: ServerMetrics, operation: Breakdown) -> Bo
 
 def detect_unexplained_time(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
     """Detect slow calls that no measurement explains."""
-    summary, calls = server.phase.summary, server.call_profiles_of(operation)
+    summary, calls = server.phase_metrics.summary, server.call_profiles_of(operation)
     call = max(calls, key=lambda call: call.time_in_statement_ns - server.activity_time_ns(call, *Activity))
     ns = min(call.time_in_statement_ns, operation.of(*UNEXPLAINED_LATENCY_COMPONENTS) * operation.count)
     if total_stall_ns(summary) or has_outage(summary):  # already shown in the report's headline
@@ -457,7 +468,7 @@ def detect_unexplained_time(server: ServerMetrics, operation: Breakdown) -> Bott
 def _describe_stalls(server: ServerMetrics, operation: Breakdown) -> str:
     """Describe an operation type's stalls (extreme latency outliers) for a finding. Return an empty string if stalls
     account for little of its total time."""
-    series = server.phase.summary.series.get(operation.operation)
+    series = server.phase_metrics.summary.series.get(operation.operation)
     if series is None:
         return ""
     share = (
@@ -475,7 +486,7 @@ def detect_slow_command(server: ServerMetrics, operation: Breakdown) -> Bottlene
 
     Client timings cannot identify it, because Redis runs one command at a time and all others wait.
     """
-    run, counters, commands = server.phase, server.counters, server.redis_command_stats
+    run, counters, commands = server.phase_metrics, server.counters, server.redis_command_stats
     if counters.record_bytes >= LARGE_RESULT_BYTES:  # `detect_large_results` reports this
         return None
     slow = {name: seconds for name, (count, seconds) in commands.items() if seconds / count >= _SLOW_COMMAND_NS / 2e9}
@@ -485,7 +496,7 @@ def detect_slow_command(server: ServerMetrics, operation: Breakdown) -> Bottlene
     count, seconds = commands[name]
     mean_ns = seconds / count * NS_PER_SECOND
     load = min(1.0, seconds / (min(counters.seconds, run.summary.seconds) * counters.servers))
-    call = find_call_sending_command(run.call_profiles, name)
+    call = find_profile_of_redis_command(run.call_profiles, name)
     is_own_time = (
         call in server.call_profiles_of(operation)
         and operation.of("running") >= MIN_BOTTLENECK_TIME_FRACTION * operation.service_ns

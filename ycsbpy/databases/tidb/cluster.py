@@ -121,7 +121,7 @@ class ClusterWatcher(NullObserver):
             counters, growth={**counters.growth, **nodes.counters}, regions=self._regions.region_count_history(origin_s)
         )
         setup = found.setup or Setup()
-        if (of_stores := self._scraped.setup) is not None:
+        if (of_stores := self._scraped.server_config) is not None:
             setup = replace(setup, syncs=of_stores.syncs or setup.syncs, copies=of_stores.copies)
             setup = replace(setup, replicas=of_stores.replicas)
         gap = ", and ".join(filter(None, (found.gap, nodes.missing_data_reason, self._scraped.error_message)))
