@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ycsbpy.config import PROPERTIES, load_config
-from ycsbpy.docgen.properties import GENERATED, main, properties_page, workload_template
+from ycsbpy.docgen.properties import RENDERERS_BY_OUTPUT_PATH, main, properties_page, workload_template
 from ycsbpy.drivers.server_names import SERVER_DRIVERS
 
 if TYPE_CHECKING:
@@ -24,7 +24,7 @@ def test_check_finds_a_difference_and_writing_mends_it(tmp_path: Path, capsys: p
     assert main(["--check", "--root", str(tmp_path)]) == 1
     assert main(["--root", str(tmp_path)]) == 0
     assert main(["--check", "--root", str(tmp_path)]) == 0
-    for name in GENERATED:
+    for name in RENDERERS_BY_OUTPUT_PATH:
         path = tmp_path / name
         path.write_text(path.read_text() + "#\n")
         capsys.readouterr()

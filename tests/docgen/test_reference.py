@@ -9,8 +9,8 @@ from pathlib import Path
 import ycsbpy
 from ycsbpy.cli.app import COMMANDS
 from ycsbpy.docgen import api_reference
-from ycsbpy.docgen.api_pages import TASK_PAGES
-from ycsbpy.docgen.reference import page
+from ycsbpy.docgen.api_pages import MAIN_REFERENCE_PAGES
+from ycsbpy.docgen.reference import render_cli_reference
 
 WRITTEN = Path(__file__).parents[2] / "docs" / "cli.md"
 
@@ -21,14 +21,14 @@ def headings(text: str) -> list[str]:
 
 def test_the_page_in_the_checkout_has_every_command() -> None:
     """The line breaks depend on click's version, so they are compared only for a known version."""
-    assert headings(WRITTEN.read_text()) == headings(page())
-    assert {f"## ycsbpy {name}" for name in COMMANDS} <= set(headings(page()))
-    assert "## ycsbpy playground scale-out" in headings(page())
+    assert headings(WRITTEN.read_text()) == headings(render_cli_reference())
+    assert {f"## ycsbpy {name}" for name in COMMANDS} <= set(headings(render_cli_reference()))
+    assert "## ycsbpy playground scale-out" in headings(render_cli_reference())
 
 
 def test_the_python_page_has_what_the_package_exports() -> None:
     """The page can be read without building the site."""
-    text = "".join(api_reference.pages()[f"api/{page.file}"] for page in TASK_PAGES)
+    text = "".join(api_reference.pages()[f"api/{page.file}"] for page in MAIN_REFERENCE_PAGES)
     here = {name for name in ycsbpy.__all__ if f"## {name}\n" in text}
     assert set(ycsbpy.__all__) - here == {"__version__"}
     assert all(f"## {name}\n" in text for name in ("Glance", "Recovery"))  # parts of a Summary

@@ -22,5 +22,5 @@ def test_each_problem_has_a_declared_kind():
 
 def test_the_reference_has_each_kind_of_problem():
     page = (DOCS / "problems.md").read_text()
-    assert page == problems.page()
+    assert page == problems.render_problems_page()
     assert [kind for kind in ProblemKind if page.count(f">`{kind}` |") != 1] == []

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-__all__ = ["COMPATIBILITY_PAGE", "TASK_PAGES", "ApiPage"]
+__all__ = ["COMPATIBILITY_PAGE", "MAIN_REFERENCE_PAGES", "ApiPage"]
 
 
 class ApiPage(NamedTuple):
@@ -13,7 +13,7 @@ class ApiPage(NamedTuple):
     file: str
     title: str
     summary: str
-    sources: tuple[str, ...]
+    names_to_document: tuple[str, ...]
     """The functions and classes that this page documents, with the most commonly used first.
 
     The entry ``"module:a,b"`` stands for ``a`` and ``b`` of that module. The entry ``"module"`` stands for all of the
@@ -21,7 +21,7 @@ class ApiPage(NamedTuple):
     """
 
 
-TASK_PAGES = (
+MAIN_REFERENCE_PAGES = (
     ApiPage(
         "run.md",
         "Load and run",

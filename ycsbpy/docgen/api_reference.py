@@ -8,7 +8,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING
 
 import ycsbpy
-from ycsbpy.docgen.api_pages import COMPATIBILITY_PAGE, TASK_PAGES, ApiPage
+from ycsbpy.docgen.api_pages import COMPATIBILITY_PAGE, MAIN_REFERENCE_PAGES, ApiPage
 from ycsbpy.docgen.named_types import find_definition, names_in_annotation, parse_module
 
 if TYPE_CHECKING:
@@ -42,10 +42,10 @@ Function = ast.FunctionDef | ast.AsyncFunctionDef
 def pages() -> dict[str, str]:
     """Return the Markdown of the index and of each page, by path within ``docs/``."""
     documented = list[tuple[str, ast.ClassDef | Function]]()
-    sections = {page: list(_page_sections(page, documented)) for page in (*TASK_PAGES, COMPATIBILITY_PAGE)}
-    sections[_OTHER_TYPES_PAGE] = _other_types(documented)
+    sections = {page: list(_page_sections(page, documented)) for page in (*MAIN_REFERENCE_PAGES, COMPATIBILITY_PAGE)}
+    sections[_OTHER_TYPES_PAGE] = _document_referenced_types(documented)
     texts = {"api.md": _INDEX_HEADER}
-    for page in (*TASK_PAGES, _OTHER_TYPES_PAGE, COMPATIBILITY_PAGE):
+    for page in (*MAIN_REFERENCE_PAGES, _OTHER_TYPES_PAGE, COMPATIBILITY_PAGE):
         texts["api.md"] += f"| [{page.title}](api/{page.file}) | {page.summary} |\n"
         texts[f"api/{page.file}"] = "\n".join([f"# {page.title}\n", f"{page.summary}\n", *sections[page]])
     return texts
@@ -54,14 +54,14 @@ def pages() -> dict[str, str]:
 def _page_sections(page: ApiPage, documented: list[tuple[str, ast.ClassDef | Function]]) -> Iterator[str]:
     """Yield the Markdown blocks of a page, and add its definitions to ``documented``."""
     introduced = set()
-    for source in page.sources:
+    for source in page.names_to_document:
         module, _, selected = source.partition(":")
         tree = parse_module(module)
-        if module in page.sources and module == _public_module(module) and module not in introduced:
+        if module in page.names_to_document and module == _public_module(module) and module not in introduced:
             introduced.add(module)
             yield f"---\n\n`{module}`: {ast.get_docstring(tree)}\n"
         nodes = {node.name: node for node in tree.body if isinstance(node, ast.ClassDef | Function)}
-        remaining = _unselected_names(module)
+        remaining = _exports_not_listed_in_toc(module)
         for name in selected.split(",") if selected else [name for name in nodes if name in remaining]:
             node, value = nodes[name], getattr(import_module(module), name)
             documented.append((module, node))
@@ -71,7 +71,7 @@ def _page_sections(page: ApiPage, documented: list[tuple[str, ast.ClassDef | Fun
             elif path := _public_module(module):
                 yield f"`from {path} import {name}`\n"
             if isinstance(node, ast.ClassDef):
-                yield from _format_class(_with_native_base(deepcopy(node), value, documented))
+                yield from _format_class(_add_inherited_cython_methods(deepcopy(node), value, documented))
             else:
                 yield from _format_function(node)
 
@@ -80,18 +80,22 @@ def _public_module(module: str) -> str | None:
     """Return the public import path of a module's names, or ``None`` if the module is internal."""
     if module == "ycsbpy.measure.count_types":
         return "ycsbpy.measure.summary"
-    return module if any(module in page.sources for page in TASK_PAGES) else None
+    return module if any(module in page.names_to_document for page in MAIN_REFERENCE_PAGES) else None
 
 
-def _unselected_names(module: str) -> set[str]:
+def _exports_not_listed_in_toc(module: str) -> set[str]:
     """Return the names in a module's ``__all__`` that are not listed individually in the API reference's table of
     contents."""
-    sources = [source.partition(":") for page in (*TASK_PAGES, COMPATIBILITY_PAGE) for source in page.sources]
+    sources = [
+        source.partition(":")
+        for page in (*MAIN_REFERENCE_PAGES, COMPATIBILITY_PAGE)
+        for source in page.names_to_document
+    ]
     selected = {name for path, _, names in sources if path == module for name in names.split(",")}
     return set(getattr(import_module(module), "__all__", ())) - selected
 
 
-def _other_types(documented: list[tuple[str, ast.ClassDef | Function]]) -> list[str]:
+def _document_referenced_types(documented: list[tuple[str, ast.ClassDef | Function]]) -> list[str]:
     """Return a section for each undocumented type that a documented signature or field refers to, recursively."""
     known = {(module, node.name) for module, node in documented}
     wanted = [
@@ -134,7 +138,7 @@ def _annotations(node: ast.stmt) -> Iterator[ast.expr | None]:
         yield node.annotation
 
 
-def _with_native_base(
+def _add_inherited_cython_methods(
     node: ast.ClassDef, cls: type, documented: list[tuple[str, ast.ClassDef | Function]]
 ) -> ast.ClassDef:
     """Copy the methods that a class inherits from a Cython base class into the class's syntax tree, so that the API

@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-__all__ = ["Definition", "find_definition", "names_in_annotation", "parse_module"]
+__all__ = ["TypeDefinition", "find_definition", "names_in_annotation", "parse_module"]
 
 
-class Definition(NamedTuple):
+class TypeDefinition(NamedTuple):
     """A class or an alias, and the module that defines it."""
 
     module: str
@@ -38,15 +38,15 @@ def names_in_annotation(annotation: ast.expr | None) -> Iterator[str]:
             yield from names_in_annotation(ast.parse(node.value, mode="eval").body)
 
 
-def find_definition(module: str, name: str) -> Definition | None:
+def find_definition(module: str, name: str) -> TypeDefinition | None:
     """Follow a module's imports to the definition of a name. Return ``None`` if ycsbpy does not define the name."""
     for node in _statements(parse_module(module).body):
         if isinstance(node, ast.ClassDef) and node.name == name:
-            return Definition(module, node)
+            return TypeDefinition(module, node)
         if isinstance(node, ast.Assign) and ast.unparse(node.targets[0]) == name:
-            return Definition(module, node)
+            return TypeDefinition(module, node)
         if isinstance(node, ast.AnnAssign) and ast.unparse(node.target) == name:
-            return Definition(module, node)
+            return TypeDefinition(module, node)
         if isinstance(node, ast.ImportFrom) and (node.module or "").startswith("ycsbpy"):
             for alias in node.names:
                 if (alias.asname or alias.name) == name:

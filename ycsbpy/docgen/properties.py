@@ -31,10 +31,10 @@ if TYPE_CHECKING:
 
     from ycsbpy.config.property_class import Property
 
-__all__ = ["GENERATED", "main", "properties_page", "workload_template"]
+__all__ = ["RENDERERS_BY_OUTPUT_PATH", "main", "properties_page", "workload_template"]
 
-_WIDTH = 100
-_LEFT_UNSET = ("giveupafter", "core_workload_insertion_retry")
+_COMMENT_WRAP_WIDTH = 100
+_PROPERTIES_TO_COMMENT_OUT = ("giveupafter", "core_workload_insertion_retry")
 """The name prefixes of the properties that are commented out in the generated ``workload_template``.
 
 A load handles outages differently if the user sets one of these explicitly, even to its default value.
@@ -61,19 +61,19 @@ last column tells whether go-ycsb and Java YCSB have the same property.
 
 def workload_template() -> str:
     """The text of ``workloads/workload_template``, a properties file with all defaults."""
-    blocks = [_commented(_TEMPLATE_HEAD)]
-    for section, entries in _by_section():
-        blocks.append(_commented(f"{section.value}\n{'-' * len(section.value)}"))
+    blocks = [_prefix_lines_with_hash(_TEMPLATE_HEAD)]
+    for section, entries in _properties_by_section():
+        blocks.append(_prefix_lines_with_hash(f"{section.value}\n{'-' * len(section.value)}"))
         if section is Section.PEERS:
-            blocks.append(_wrapped(", ".join(entry.name for entry in entries)))
+            blocks.append(_wrap_as_comment(", ".join(entry.name for entry in entries)))
         else:
-            blocks += [_template_entry(entry) for entry in entries]
+            blocks += [_format_property_with_comments(entry) for entry in entries]
     return "\n".join(blocks)
 
 
 def properties_page() -> str:
     """The text of ``docs/properties.md``."""
-    sections = {section.value: entries for section, entries in _by_section()}
+    sections = {section.value: entries for section, entries in _properties_by_section()}
     ignored = sections.pop(Section.PEERS.value)
     for server in SERVERS:
         declared = pkgutil.resolve_name(server.driver).properties
@@ -82,17 +82,23 @@ def properties_page() -> str:
     parts = [_PAGE_HEAD]
     for heading, entries in sections.items():
         parts.append(f"## {heading}\n")
-        parts.append(_table(("Property", "Default", "Values", "Meaning", "Known to"), map(_page_row, entries)))
+        parts.append(_markdown_table(("Property", "Default", "Values", "Meaning", "Known to"), map(_page_row, entries)))
     parts.append(f"## {Section.PEERS.value}\n")
     parts.append("Setting one of these to a value other than its default prints a warning.\n")
     rows = [
-        (_code(entry.name), _code(entry.default), entry.ignored, format_ycsb_compatibility(entry)) for entry in ignored
+        (
+            _markdown_inline_code(entry.name),
+            _markdown_inline_code(entry.default),
+            entry.ignored,
+            format_ycsb_compatibility(entry),
+        )
+        for entry in ignored
     ]
-    parts.append(_table(("Property", "Default", "Why it has no effect", "Known to"), rows))
+    parts.append(_markdown_table(("Property", "Default", "Why it has no effect", "Known to"), rows))
     return "\n".join(parts)
 
 
-GENERATED = {"workloads/workload_template": workload_template, "docs/properties.md": properties_page}
+RENDERERS_BY_OUTPUT_PATH = {"workloads/workload_template": workload_template, "docs/properties.md": properties_page}
 """Maps the path of each generated file, relative to the repository, to the function that returns its contents."""
 
 
@@ -106,7 +112,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument("--root", type=Path, default=Path(__file__).parents[2], help="the checkout")
     options = parser.parse_args(arguments)
     code = 0
-    for name, make in GENERATED.items():
+    for name, make in RENDERERS_BY_OUTPUT_PATH.items():
         path = options.root / name
         if not options.check:
             path.parent.mkdir(parents=True, exist_ok=True)
@@ -117,24 +123,26 @@ def main(arguments: Sequence[str] | None = None) -> int:
     return code
 
 
-def _by_section() -> Iterator[tuple[Section, list[Property]]]:
+def _properties_by_section() -> Iterator[tuple[Section, list[Property]]]:
     for section in Section:
         if entries := [entry for entry in PROPERTIES if entry.section is section]:
             yield section, entries
 
 
-def _template_entry(entry: Property) -> str:
+def _format_property_with_comments(entry: Property) -> str:
     flag = f"; flag {entry.flag}" if entry.flag else ""
     lines = [
-        _wrapped(entry.meaning),
-        _wrapped(f"{describe_allowed_values(entry)}; {describe_support_in_other_tools(entry)}{flag}"),
+        _wrap_as_comment(entry.meaning),
+        _wrap_as_comment(f"{describe_allowed_values(entry)}; {describe_support_in_other_tools(entry)}{flag}"),
     ]
     if entry.default is None:
-        lines.append(_wrapped(f"unset: {entry.unset}"))
+        lines.append(_wrap_as_comment(f"unset: {entry.unset}"))
     if refused := unsupported_values(entry):
-        lines.append(_wrapped(f"not supported: {', '.join(refused)}"))
+        lines.append(_wrap_as_comment(f"not supported: {', '.join(refused)}"))
     if entry.default:
-        lines.append("#" * entry.name.startswith(_LEFT_UNSET) + format_properties([(entry.name, entry.default)]))
+        lines.append(
+            "#" * entry.name.startswith(_PROPERTIES_TO_COMMENT_OUT) + format_properties([(entry.name, entry.default)])
+        )
     others = [choice for choice in entry.choices if choice != entry.default and choice not in refused]
     others += [entry.example] if entry.example else []
     lines += ["#" + format_properties([(entry.name, other)]) for other in others]
@@ -150,11 +158,11 @@ def _page_row(entry: Property) -> tuple[str, str, str, str, str]:
     if entry.differs:
         meaning += f" *Why this default:* {entry.differs}."
     if refused := unsupported_values(entry):
-        named = [value if " " in value else _code(value) for value in refused]
+        named = [value if " " in value else _markdown_inline_code(value) for value in refused]
         meaning += f" *Not supported:* {', '.join(named)}."
-    default = f"unset: {entry.unset}" if entry.default is None and entry.unset else _code(entry.default)
+    default = f"unset: {entry.unset}" if entry.default is None and entry.unset else _markdown_inline_code(entry.default)
     return (
-        _code(entry.name),
+        _markdown_inline_code(entry.name),
         default,
         describe_allowed_values(entry, code=True),
         meaning,
@@ -162,24 +170,26 @@ def _page_row(entry: Property) -> tuple[str, str, str, str, str]:
     )
 
 
-def _table(head: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
+def _markdown_table(head: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
     lines = [head, ["---"] * len(head), *rows]
-    return "".join(f"| {' | '.join(_cell(cell) for cell in line)} |\n" for line in lines)
+    return "".join(f"| {' | '.join(_escape_markdown_cell(cell) for cell in line)} |\n" for line in lines)
 
 
-def _code(text: str | None) -> str:
+def _markdown_inline_code(text: str | None) -> str:
     return f"`{text}`" if text else ""
 
 
-def _cell(text: str) -> str:
+def _escape_markdown_cell(text: str) -> str:
     return text.replace("|", "\\|")
 
 
-def _wrapped(text: str) -> str:
-    return _commented(textwrap.fill(text, _WIDTH, break_on_hyphens=False, break_long_words=False))
+def _wrap_as_comment(text: str) -> str:
+    return _prefix_lines_with_hash(
+        textwrap.fill(text, _COMMENT_WRAP_WIDTH, break_on_hyphens=False, break_long_words=False)
+    )
 
 
-def _commented(text: str) -> str:
+def _prefix_lines_with_hash(text: str) -> str:
     return "".join(f"# {line}".rstrip() + "\n" for line in text.splitlines())
 
 
