@@ -35,7 +35,7 @@ from ycsbpy.commands.verify_data import verify_data as verified
 from ycsbpy.config import Config, Placed
 from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of
-from ycsbpy.drivers.database_names import split_database
+from ycsbpy.drivers.database_names import parse_database_name_or_url
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_properties, driver_specific_properties
 from ycsbpy.errors import Interrupted, UsageError
 from ycsbpy.fleet.launcher import make_worker_executor
@@ -350,7 +350,7 @@ class _ApiCall:
 
     @property
     def database_name(self) -> str:
-        return split_database(self.database)[0] if self.driver is None else self.driver.name
+        return parse_database_name_or_url(self.database)[0] if self.driver is None else self.driver.name
 
     @property
     def custom_workload(self) -> Workload | None:
@@ -366,7 +366,7 @@ class _ApiCall:
         if self.driver is not None:
             extra = driver_specific_properties(self.driver)
         else:
-            database, flags = split_database(self.database)
+            database, flags = parse_database_name_or_url(self.database)
             extra = driver_properties(database, str(values.get("tikv.driver")))
         if duration is not None:
             flags["maxexecutiontime"] = Placed(str(duration), "duration")

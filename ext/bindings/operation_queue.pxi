@@ -69,7 +69,7 @@ cdef class OperationQueue:
         self._text_keys, self._scans = not limits.any_bytes, limits.scans
         self._record_bytes = limits.record_bytes or 1 << 30
         self._has_ttls, self._due_ns = has_ttls, due_ns
-        self._are_statements = form.holds_sql_calls
+        self._are_statements = form.operations_are_raw_sql
         self.unsupported_reason = ""
 
     def _capsule(self):

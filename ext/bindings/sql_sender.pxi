@@ -16,7 +16,7 @@ cdef class SqlSender:
     def __init__(self, sessions):
         self.sessions = sessions
         self.known = sessions.known
-        self.timeout_ns = <int64_t> (<double> sessions.seconds * 1e9)
+        self.timeout_ns = <int64_t> (<double> sessions.call_timeout_s * 1e9)
 
     def sql(self, text, values=()):
         self.ensure_transaction_begun()

@@ -7,7 +7,7 @@ import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.config import load_config
 from ycsbpy.config.masking import mask_command_line
-from ycsbpy.drivers.database_names import split_database
+from ycsbpy.drivers.database_names import parse_database_name_or_url
 from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import UsageError
 
@@ -18,7 +18,7 @@ def _nothing_is_known(monkeypatch):
 
 
 def config_of(url, *overrides):
-    database, flags = split_database(url)
+    database, flags = parse_database_name_or_url(url)
     return load_config(overrides=overrides, flags=flags, extra=driver_properties(database))
 
 
@@ -44,7 +44,7 @@ def config_of(url, *overrides):
 )
 def test_a_url_becomes_properties(url, database, values):
     config = config_of(url)
-    assert split_database(url)[0] == database
+    assert parse_database_name_or_url(url)[0] == database
     found = {name: config.value(name) for name in config.settings if config.was_set(name)}
     assert found == {f"{database}.{name}": value for name, value in values.items()}
 

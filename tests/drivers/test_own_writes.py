@@ -5,7 +5,7 @@ import random
 
 import pytest
 
-from ycsbpy.drivers.memory_access import MemoryAccess, MemoryKeyValueStore
+from ycsbpy.drivers.memory_access import InMemoryKeyValueApi, MemoryKeyValueStore
 from ycsbpy.drivers.write_overlay import WriteOverlay
 
 
@@ -24,7 +24,7 @@ def test_scans_answer_like_a_dictionary_while_others_write(seed, monkeypatch):
     dice, keys = random.Random(seed), [b"", b"\0", b"k000001\0", *map(key, range(40))]
 
     async def test():
-        access = MemoryAccess(MemoryKeyValueStore(), atomic=False)
+        access = InMemoryKeyValueApi(MemoryKeyValueStore(), atomic=False)
         model = dict.fromkeys(dice.sample(keys, 35), b"stored")
         await access.put_many(model)
         transaction = access.begin()

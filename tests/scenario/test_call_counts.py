@@ -11,7 +11,7 @@ from click.testing import CliRunner
 import ycsbpy
 from ycsbpy import Scenario
 from ycsbpy.cli.app import app
-from ycsbpy.drivers.memory_access import MemoryAccess
+from ycsbpy.drivers.memory_access import InMemoryKeyValueApi
 from ycsbpy.errors import RunError
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
 from ycsbpy.report.formatting.call_counts import describe_notable_calls
@@ -115,7 +115,7 @@ def test_own_time_is_that_without_a_call(monkeypatch):
         await asyncio.gather(db.get(b"a"), db.get(b"b"), pause(10))
         await pause(20)
 
-    monkeypatch.setattr(MemoryAccess, "get", lambda *_, **__: pause(30))
+    monkeypatch.setattr(InMemoryKeyValueApi, "get", lambda *_, **__: pause(30))
     summary = run_one(think)
     assert 18 * MS <= summary.calls["it"].own_ns <= summary.series["it"].service.sum_ns - 28 * MS
 

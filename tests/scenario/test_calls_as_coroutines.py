@@ -10,7 +10,7 @@ import pytest
 
 import ycsbpy
 from ycsbpy import Db, Scenario
-from ycsbpy.drivers.memory_access import MemoryAccess
+from ycsbpy.drivers.memory_access import InMemoryKeyValueApi
 
 
 def run(function, *, transaction=False, count=1, **more):
@@ -31,7 +31,7 @@ def slow_gets(monkeypatch):
         await (asyncio.Event().wait() if key == b"never" else asyncio.sleep(0))
         return (key, key)
 
-    monkeypatch.setattr(MemoryAccess, "get", get)
+    monkeypatch.setattr(InMemoryKeyValueApi, "get", get)
 
 
 def test_asyncio_takes_them_as_coroutines(slow_gets):

@@ -7,7 +7,7 @@ from click.testing import CliRunner
 
 import ycsbpy
 from ycsbpy.cli.app import app
-from ycsbpy.drivers.database_names import split_database
+from ycsbpy.drivers.database_names import parse_database_name_or_url
 from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import UsageError
 from ycsbpy.jobs.job import Job
@@ -108,7 +108,7 @@ def test_the_hint_has_what_finds_the_data_and_what_the_checks_need():
 
 def test_the_hint_names_the_server_of_a_url():
     ycsbpy.run("counter.py", database="memory", operationcount=1, save="run.json")
-    database, flags = split_database("postgres://ann:secret@127.0.0.1:1/shop")
+    database, flags = parse_database_name_or_url("postgres://ann:secret@127.0.0.1:1/shop")
     job = Job.from_config(
         "run", database, load_config_with_scenario(["counter.py"], flags=flags, extra=driver_properties(database, ""))
     )

@@ -12,8 +12,8 @@ from click.testing import CliRunner
 import ycsbpy
 from ycsbpy import Outcome, Phase, Result, Scenario
 from ycsbpy.cli.app import app
-from ycsbpy.drivers.access import AccessError
-from ycsbpy.drivers.memory_access import MemoryAccess
+from ycsbpy.drivers.access import DatabaseCallError
+from ycsbpy.drivers.memory_access import InMemoryKeyValueApi
 from ycsbpy.errors import DataIntegrityError, RunError, UsageError
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.plan import PhasePlan
@@ -112,14 +112,14 @@ def test_an_exception_rolls_a_transaction_back():
 )
 def test_a_failed_call_counts_even_if_it_is_caught(monkeypatch, writes_first, call, outcome):
     async def fail(*_):
-        raise AccessError(call, "timeout")
+        raise DatabaseCallError(call, "timeout")
 
     async def careless(db, draw):
         if writes_first:
             await db.put(b"k", b"v")
         await asyncio.gather(db.delete(b"other"), return_exceptions=True)
 
-    monkeypatch.setattr(MemoryAccess, "delete", fail)
+    monkeypatch.setattr(InMemoryKeyValueApi, "delete", fail)
     assert [(error.error, error.outcome) for error in run_one(careless).errors] == [("timeout", outcome)]
 
 

@@ -105,22 +105,22 @@ def flatten_settings(config: Mapping[str, Any], prefix: str = "") -> dict[str, s
     return flat
 
 
-def fetch_store_settings(address: str, advertised: str, tls: TlsFiles | None, seconds: float) -> dict[str, str]:
+def fetch_store_settings(address: str, advertised: str, tls: TlsFiles | None, timeout_s: float) -> dict[str, str]:
     """Fetch a store's settings, keyed by dotted names. The result is empty if its status port does not respond."""
-    return _create_status_port_client(status_address(address, advertised), tls, seconds).read_config()
+    return _create_status_port_client(status_address(address, advertised), tls, timeout_s).read_config()
 
 
-def fetch_status_page(address: str, path: str, tls: TlsFiles | None, seconds: float) -> str:
+def fetch_status_page(address: str, path: str, tls: TlsFiles | None, timeout_s: float) -> str:
     """Fetch a page from a node's HTTP status port. Return an empty string on failure."""
     try:
-        return b"".join(_create_status_port_client(address, tls, seconds).get(path)).decode(errors="replace")
+        return b"".join(_create_status_port_client(address, tls, timeout_s).get(path)).decode(errors="replace")
     except (OSError, HTTPException, ValueError):
         return ""
 
 
-def _create_status_port_client(address: str, tls: TlsFiles | None, seconds: float) -> _StoreStatusClient:
+def _create_status_port_client(address: str, tls: TlsFiles | None, timeout_s: float) -> _StoreStatusClient:
     source = _StoreStatusClient(Store(0, address), address, None if tls is None else ssl_context(tls), 0)
-    source.timeout_s = seconds
+    source.timeout_s = timeout_s
     return source
 
 

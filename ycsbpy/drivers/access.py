@@ -3,7 +3,7 @@
 Keys and values are ``bytes``. Keys do not include the table's prefix, and no call reaches outside the table. A missing
 key is not an error. Calls may run concurrently, even within one transaction.
 
-A failed call raises ``AccessError``. An unsupported call, such as a transaction with ``tikv.type=raw``, raises
+A failed call raises ``DatabaseCallError``. An unsupported call, such as a transaction with ``tikv.type=raw``, raises
 ``NotSupportedError``.
 
 Each call has the timeout ``tikv.timeout``. A transaction that is older than the timeout fails at its next call.
@@ -27,9 +27,9 @@ __all__ = [
     "ISOLATION_LEVELS",
     "MAX_BACKOFFS_MS",
     "WRITE_CONFLICT",
-    "Access",
-    "AccessError",
     "AutoCommitKeyValueApi",
+    "DatabaseCallError",
+    "KeyValueApi",
     "KeyValueCalls",
     "Pair",
     "Transaction",
@@ -66,18 +66,18 @@ _UNSUPPORTED_MESSAGES = {
 }
 
 
-class AccessError(Exception):
+class DatabaseCallError(Exception):
     """A database call has failed.
 
     ``result`` is ``FAILED`` if nothing was written, otherwise ``UNKNOWN``. If ``is_conflict`` is true, the transaction
     conflicted with another one and can be retried from its beginning.
     """
 
-    other_errors: Sequence[AccessError] = ()
+    other_errors: Sequence[DatabaseCallError] = ()
     """Additional errors from the same call, for example from other commands in a pipeline."""
     ends_transaction = True
     """Whether the transaction must be rolled back after this error."""
-    is_counted_as_expected = False
+    is_already_counted_in_stats = False
     """Whether the statistics already include this error as one that the scenario expects (``expect=``). This prevents
     counting it twice."""
 
@@ -90,7 +90,7 @@ class AccessError(Exception):
         return ": ".join(filter(None, (self.result.error, self.result.detail)))
 
 
-def aborted_transaction_error(error: AccessError) -> UsageError:
+def aborted_transaction_error(error: DatabaseCallError) -> UsageError:
     """Build the exception for user code that has caught the database error ``error``, and then keeps using the aborted
     transaction."""
     name = error.result.error
@@ -163,7 +163,7 @@ class Transaction(KeyValueCalls, Protocol):
         """Discard all writes. This never raises, and has no effect after ``commit``."""
 
 
-class Access(KeyValueCalls, Protocol):
+class KeyValueApi(KeyValueCalls, Protocol):
     """Key-value access to one table, shared by any number of clients.
 
     Each call takes effect independently. With ``tikv.type=txn``, each call is a separate transaction that is retried
@@ -184,13 +184,13 @@ class Access(KeyValueCalls, Protocol):
     def begin(self, *, pessimistic: bool = False) -> Transaction:
         """Begin a transaction. Nothing is sent yet."""
 
-    def for_operation_kind(self, kind: int) -> Access:
+    def for_operation_kind(self, kind: int) -> KeyValueApi:
         """Return a view of this table for one type of scenario operation, so that the driver can time each type's calls
         separately."""
         return self
 
 
-class AutoCommitKeyValueApi(Access):
+class AutoCommitKeyValueApi(KeyValueApi):
     """Runs each single call in its own transaction, for databases that have only transactions. Conflicts are retried
     for ``seconds``."""
 
@@ -210,7 +210,7 @@ class AutoCommitKeyValueApi(Access):
             try:
                 result = await call(transaction)
                 await transaction.commit()
-            except AccessError as error:
+            except DatabaseCallError as error:
                 if not error.is_conflict or time.monotonic() >= deadline:
                     raise
             else:

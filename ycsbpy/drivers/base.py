@@ -48,7 +48,7 @@ if TYPE_CHECKING:
     from typing import Self
 
     from ycsbpy.config import Config, Property
-    from ycsbpy.drivers.access import Access
+    from ycsbpy.drivers.access import KeyValueApi
     from ycsbpy.drivers.catalog import Catalog
     from ycsbpy.ops import Operation, Row
 
@@ -174,7 +174,7 @@ class Driver(DriverBase):
         written = await self.update(table, key, values)
         return written._replace(row=read.row)
 
-    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Access:
+    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> KeyValueApi:
         """Return the key-value API for a table, which scenarios need. The driver must be open.
 
         ``atomic`` selects TiKV's atomic mode for raw writes, which compare-and-swap requires.

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Command, Config
     from ycsbpy.drivers.catalog import Catalog
-    from ycsbpy.drivers.engine_adapter import EngineAdapter
+    from ycsbpy.drivers.engine_adapter import NativeEngineAdapter
     from ycsbpy.drivers.scenario_tables import ScenarioTableManager
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import Summary
@@ -29,8 +29,8 @@ if TYPE_CHECKING:
 
 __all__ = [
     "Capabilities",
-    "JobIntent",
-    "Watcher",
+    "PlannedJob",
+    "ServerStatsWatcher",
     "capabilities_of",
     "catalog_of",
     "engine_adapter_of",
@@ -58,7 +58,7 @@ _TIDB_DATABASE_IMPORT_PATH = "ycsbpy.databases.tidb.database:TidbDatabase"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class JobIntent:
+class PlannedJob:
     """A summary of a planned job, which the database validates before the job starts."""
 
     command: Command
@@ -97,7 +97,7 @@ class JobIntent:
     """
 
 
-class Watcher(Protocol):
+class ServerStatsWatcher(Protocol):
     """Collects server settings and counters before and after a measured phase.
 
     Each method has a timeout, and does not raise if a server fails.
@@ -148,26 +148,26 @@ class Capabilities:
 
     has_catalog: bool = False
     has_key_value_api: bool = False
-    has_expect_clients_method: bool = False
+    can_preconnect_clients: bool = False
     can_list_unreachable_stores: bool = False
     """Whether the driver overrides ``unreachable_stores``."""
 
-    address: Callable[[Any], str] | None = None
+    get_server_address: Callable[[Any], str] | None = None
     """Returns the address that the driver would connect to, without secrets. The driver need not be open."""
     set_wait_notifier: Callable[[Any, Callable[[str], None]], None] | None = None
     """Registers a callback that shows the user a message during a long wait, for example while the driver connects."""
-    get_insert_with_ttl: Callable[[Any], Callable[..., Awaitable[Result]] | None] | None = None
+    get_ttl_insert_function: Callable[[Any], Callable[..., Awaitable[Result]] | None] | None = None
     """Returns an ``insert`` function that takes a time to live as its last argument, if the driver's settings allow
     one."""
     insert_overwrites: Callable[[Any, str], bool] | None = None
     """Returns whether an insert into a table overwrites a record with the same key. ``None`` if inserts always
     overwrite."""
-    check_job: Callable[[Any, JobIntent], None] | None = None
+    check_job: Callable[[Any, PlannedJob], None] | None = None
     """A hook that validates a job before the driver connects, and raises ``UsageError`` if the job cannot work."""
-    check_server: Callable[[Any, JobIntent], Awaitable[None]] | None = None
+    check_server: Callable[[Any, PlannedJob], Awaitable[None]] | None = None
     """A hook that validates a job against the connected server, and raises ``UsageError`` if the job cannot work. It
     must not write."""
-    check_command: Callable[[Any, tuple[object, ...]], list[str] | None] | None = None
+    validate_sql_or_command: Callable[[Any, tuple[object, ...]], list[str] | None] | None = None
     """A hook that validates the arguments of a scenario's ``db.command`` or ``db.sql`` call in a dry run. If the SQL is
     a multi-statement script, the hook returns the individual statements."""
     scenario_tables: Callable[[Any], ScenarioTableManager] | None = None
@@ -176,8 +176,8 @@ class Capabilities:
     wait_for_cancellations: Callable[[Any], Awaitable[Problem | None]] | None = None
     """Waits until the server has cancelled the statements that clients gave up on, as after a timeout. Returns a
     warning if some may still be running."""
-    create_server_watcher: Callable[[Any], Watcher] | None = None
-    create_engine_adapter: Callable[[Any], EngineAdapter] | None = None
+    create_server_watcher: Callable[[Any], ServerStatsWatcher] | None = None
+    create_engine_adapter: Callable[[Any], NativeEngineAdapter] | None = None
     may_be_tidb: bool = False
 
     def __set_name__(self, driver: type, _name: str) -> None:
@@ -213,7 +213,7 @@ def capabilities_of(driver: DriverBase | type[DriverBase]) -> Capabilities:
         getattr(driver, "_ycsbpy_capabilities", _DEFAULT_CAPABILITIES),
         has_catalog=overrides_method(driver, Driver, "catalog") or bool(driver.needs_tikv),
         has_key_value_api=overrides_method(driver, Driver, "access"),
-        has_expect_clients_method=overrides_method(driver, Driver, "expect_clients"),
+        can_preconnect_clients=overrides_method(driver, Driver, "expect_clients"),
         can_list_unreachable_stores=overrides_method(driver, Driver, "unreachable_stores"),
         **flags,
     )
@@ -235,7 +235,7 @@ def catalog_of(
     return catalog
 
 
-def engine_adapter_of(driver: DriverBase) -> EngineAdapter | None:
+def engine_adapter_of(driver: DriverBase) -> NativeEngineAdapter | None:
     """Return the driver's adapter for the native engine, or ``None``."""
     native = capabilities_of(driver).create_engine_adapter
     return None if native is None else native(driver)

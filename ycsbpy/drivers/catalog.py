@@ -81,7 +81,7 @@ class Catalog(ABC):
 
     separator: ClassVar[str] = ":"
     """The separator between the table name and the record key, for messages that show a stored key."""
-    _ycsbpy_drops_whole: ClassVar[bool] = False
+    _ycsbpy_drop_is_atomic: ClassVar[bool] = False
     """Whether ``drop`` is all or nothing: it drops the table in one step, or raises an error."""
 
     @abstractmethod

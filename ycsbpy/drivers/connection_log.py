@@ -64,14 +64,14 @@ class ConnectionLog:
         if self._reopened[server] < self._lost[server]:
             self._reopened[server] += 1
 
-    def record_reconnect_round(self, server: str, message: str) -> None:
+    def record_failover_reconnect(self, server: str, message: str) -> None:
         """Record that all connections to a server are being reopened after an error such as "read only"."""
         self._failover_messages.setdefault(server, message)
         self._reconnect_rounds[server] += 1
         self.notify_failover()
 
     @property
-    def has_reconnect_rounds(self) -> bool:
+    def has_failover_reconnects(self) -> bool:
         """Whether connections were reopened after an error such as "read only"."""
         return bool(self._reconnect_rounds)
 

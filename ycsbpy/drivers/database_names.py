@@ -13,10 +13,10 @@ from ycsbpy.config.origins import Origin
 from ycsbpy.drivers.server_names import SERVERS
 from ycsbpy.errors import UsageError
 
-__all__ = ["split_database", "unknown_database_hint"]
+__all__ = ["parse_database_name_or_url", "unknown_database_hint"]
 
 
-def split_database(text: str) -> tuple[str, dict[str, str]]:
+def parse_database_name_or_url(text: str) -> tuple[str, dict[str, str]]:
     """Parse a database name or URL into the name and the properties that the URL sets.
 
     Pass the properties to ``load_config`` as ``flags``. Raises ``UsageError``.

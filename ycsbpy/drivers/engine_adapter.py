@@ -20,16 +20,16 @@ if TYPE_CHECKING:
     """The arguments of ``db.sql``: a statement, and then its parameters in the order of their placeholders."""
 
 __all__ = [
-    "EngineAdapter",
     "EngineRequirements",
     "NativeEngine",
-    "NeedsPythonError",
+    "NativeEngineAdapter",
     "RecordConstraints",
     "SingleStatementOperation",
+    "UnsupportedByNativeEngineError",
 ]
 
 
-class NeedsPythonError(NotSupportedError):
+class UnsupportedByNativeEngineError(NotSupportedError):
     """Raised if the native engine cannot connect, but the Python driver can. ``remedy`` tells the user what to change
     so that the native engine works."""
 
@@ -47,7 +47,7 @@ class EngineRequirements:
 
     operations: frozenset[str]
     batch_size: int = 1
-    has_strict_checks: bool = False
+    needs_strict_data_integrity: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -71,7 +71,7 @@ class RecordConstraints:
     unsupported_batch_reason: Callable[[Sequence[Operation]], str] = lambda _: ""
     """Returns why the native engine cannot send a batch, or an empty string if it can. The text completes a message
     that begins with "operation N"."""
-    holds_sql_calls: bool = False
+    operations_are_raw_sql: bool = False
     """Whether the operations passed to the native engine are SQL statements (``SqlCall``) instead of YCSB ``Operation``
     objects."""
 
@@ -88,7 +88,7 @@ class SingleStatementOperation:
     generate_sql_call: Callable[[Phase, int], SqlCall]
     source_location: str
     """The source location of the statement, such as ``oltp.py:12``."""
-    events_if_no_rows: Mapping[str, int]
+    counter_increments_if_no_rows: Mapping[str, int]
     """The increments of user-defined counters (``db.count``), by name, to apply each time this operation's SQL finds no
     row."""
     failure_if_no_rows: Result | None
@@ -102,10 +102,10 @@ class NativeEngine(ABC):
     engine: PhaseEngine
 
     @abstractmethod
-    def connect(self, seconds: float) -> None:
-        """Discover the servers, and block for up to ``seconds`` while connecting to them before the phase starts.
+    def connect(self, timeout_s: float) -> None:
+        """Discover the servers, and block for up to ``timeout_s`` while connecting to them before the phase starts.
 
-        Raises ``ClusterError`` or ``NeedsPythonError``.
+        Raises ``ClusterError`` or ``UnsupportedByNativeEngineError``.
         """
 
     @abstractmethod
@@ -122,7 +122,7 @@ class NativeEngine(ABC):
         """Wait for the background tasks to end, after the engine has stopped."""
 
 
-class EngineAdapter(ABC):
+class NativeEngineAdapter(ABC):
     """Adapts a database driver to the native engine."""
 
     @abstractmethod
@@ -130,7 +130,7 @@ class EngineAdapter(ABC):
         """Return why the engine cannot run this phase, or an empty string. The driver need not be open."""
 
     @abstractmethod
-    def record_constraints(self) -> RecordConstraints:
+    def get_record_constraints(self) -> RecordConstraints:
         """Return the native engine's restrictions on records for this database, such as UTF-8 values. Operations
         generated in Python are checked against them."""
 
@@ -145,7 +145,7 @@ class EngineAdapter(ABC):
         databases other than TiKV must remove the two TiKV-only arguments, ``strict`` and ``retries_inserts``.
         """
 
-    def create_statement_adapter(self, work: SingleStatementOperation) -> EngineAdapter:
+    def create_adapter_for_custom_sql(self, work: SingleStatementOperation) -> NativeEngineAdapter:
         """Return an adapter that makes the native engine run the custom SQL statement in ``work``, rather than the
         standard YCSB operations. Only SQL databases support this."""
         raise NotImplementedError
@@ -159,13 +159,13 @@ class EngineAdapter(ABC):
         """Return whether an error name from the engine indicates a bug in the scenario."""
         return False
 
-    def create_call_engine(self, table: str, clients: int) -> NativeEngine | None:
+    def create_engine_for_python_clients(self, table: str, clients: int) -> NativeEngine | None:
         """Create a native engine that only transports the requests of clients that run in Python. Return ``None`` if
         the driver does not use the engine for this."""
         return None
 
     async def route_calls_through(self, engine: NativeEngine) -> None:
-        """Make the driver send its requests through ``engine``, which must come from ``create_call_engine`` and be
+        """Make the driver send its requests through ``engine``, which must come from ``create_engine_for_python_clients`` and be
         connected."""
         raise NotImplementedError
 

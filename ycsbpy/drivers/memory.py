@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, ClassVar
 
 from ycsbpy.drivers.base import Driver
-from ycsbpy.drivers.memory_access import MemoryAccess, MemoryKeyValueStore, track_memory_use
+from ycsbpy.drivers.memory_access import InMemoryKeyValueApi, MemoryKeyValueStore, track_memory_use
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.drivers.sorted_keys import SortedKeys
 from ycsbpy.ops import Outcome, Result, Row
@@ -154,8 +154,8 @@ class MemoryDriver(Driver):
         if self._owns_tables:
             self.tables.clear()
 
-    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> MemoryAccess:
-        return MemoryAccess(self.tables.pairs(table), atomic=atomic)
+    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> InMemoryKeyValueApi:
+        return InMemoryKeyValueApi(self.tables.pairs(table), atomic=atomic)
 
     async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
         return self.tables.read(table, key, fields)

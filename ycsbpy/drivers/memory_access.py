@@ -11,7 +11,13 @@ import time
 from itertools import islice, takewhile
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.access import AccessError, AutoCommitKeyValueApi, Transaction, WriteOverlay, unsupported_call_error
+from ycsbpy.drivers.access import (
+    AutoCommitKeyValueApi,
+    DatabaseCallError,
+    Transaction,
+    WriteOverlay,
+    unsupported_call_error,
+)
 from ycsbpy.drivers.sorted_keys import SortedKeys
 from ycsbpy.ops import Outcome
 from ycsbpy.processes.memory_limit import MemoryGuard
@@ -21,7 +27,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.access import Pair
 
-__all__ = ["MemoryAccess", "MemoryKeyValueStore", "track_memory_use"]
+__all__ = ["InMemoryKeyValueApi", "MemoryKeyValueStore", "track_memory_use"]
 
 _MISSING_KEY_ENTRY = (None, math.inf)
 _VALUE_OVERHEAD_BYTES = 150
@@ -66,7 +72,7 @@ class MemoryKeyValueStore:
             self._order.remove(key)
 
 
-class MemoryAccess(AutoCommitKeyValueApi):
+class InMemoryKeyValueApi(AutoCommitKeyValueApi):
     """The key-value API for one in-memory table. It supports transactions as well as TTLs and compare-and-swap."""
 
     def __init__(self, pairs: MemoryKeyValueStore, *, atomic: bool) -> None:
@@ -153,7 +159,7 @@ class _Transaction(Transaction):
     async def commit(self) -> None:
         await self.rollback()
         if not self._changed.isdisjoint((*self._writes, *self._locked)):
-            raise AccessError(Outcome.FAILED, "write_conflict")
+            raise DatabaseCallError(Outcome.FAILED, "write_conflict")
         for key, value in self._writes.items():
             self._pairs.write(key, value)
 

@@ -153,7 +153,7 @@ def driver_specific_properties(driver: DriverBase | type[DriverBase]) -> list[Pr
 
 def credential_files() -> list[tuple[str, Path | str]]:
     """Return a label and path for each credentials file that database clients read by convention."""
-    return [file for server in SERVERS for file in server.login_files()]
+    return [file for server in SERVERS for file in server.list_credential_files()]
 
 
 def _list_unsupported_properties(database: str) -> list[UnsupportedDriverProperty]:

@@ -21,20 +21,20 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.sessions import SessionFactory
 
 __all__ = [
-    "COMPUTED_TEXT_PLACEHOLDER",
     "CURRENT_SCHEMA_GUARD",
+    "INTERPOLATED_VALUE_PLACEHOLDER",
     "CommittedBatchLog",
     "DatabaseObject",
-    "HookPermissions",
+    "DdlHookKind",
+    "DdlSafetyContext",
+    "DestructiveStatementGuard",
     "ObjectsNamedInDdl",
     "ScenarioOwnedObjects",
     "ScenarioTableManager",
-    "SchemaGuard",
-    "SchemaHook",
     "ScriptRefusedError",
 ]
 
-COMPUTED_TEXT_PLACEHOLDER = "__computed__"
+INTERPOLATED_VALUE_PLACEHOLDER = "__computed__"
 """The text that replaces a computed part, such as an f-string field, when SQL strings are extracted from a scenario's
 source code."""
 
@@ -83,17 +83,17 @@ class ScenarioOwnedObjects(NamedTuple):
     """The names of the benchmark's tables that the benchmark script is known to have created itself."""
     objects: Sequence[DatabaseObject]
     """The views, types and other objects that the load created, apart from those in ``Scenario(tables=…)``."""
-    replaceable_objects: Sequence[DatabaseObject]
+    objects_script_may_recreate: Sequence[DatabaseObject]
     """The objects that ``ycsbpy drop`` never deletes, but that the benchmark script may drop and recreate.
 
     An example is a scratch table that the script rebuilds before each run.
     """
-    created_by_before_run: Sequence[DatabaseObject] = ()
+    created_during_run_setup: Sequence[DatabaseObject] = ()
     """The database objects that the ``before_run`` hook has just created. ``ycsbpy drop`` leaves them in place, because
     it deletes only what a load has created."""
 
 
-class SchemaHook(StrEnum):
+class DdlHookKind(StrEnum):
     """The scenario hooks that may change the database schema."""
 
     SCHEMA = auto()
@@ -103,15 +103,15 @@ class SchemaHook(StrEnum):
 
     @property
     def runs_during_load(self) -> bool:
-        return self in (SchemaHook.SCHEMA, SchemaHook.AFTER_LOAD)
+        return self in (DdlHookKind.SCHEMA, DdlHookKind.AFTER_LOAD)
 
 
 @dataclass(slots=True)
-class HookPermissions:
+class DdlSafetyContext:
     """The information needed to check a benchmark script's DDL, mainly which objects it may drop, truncate or
     replace."""
 
-    hook: SchemaHook
+    hook: DdlHookKind
     declared_tables: Sequence[str]
     """The names of all tables that the benchmark script lists in ``Scenario(tables=…)``."""
     owned_tables: Sequence[str]
@@ -119,7 +119,7 @@ class HookPermissions:
     owned_objects: Sequence[DatabaseObject]
     """The views, functions and other database objects that the benchmark script has created in addition to its main
     tables."""
-    replaceable_objects: Sequence[DatabaseObject]
+    objects_script_may_recreate: Sequence[DatabaseObject]
     """Additional database objects that the benchmark script may drop and recreate, such as a scratch table left by the
     previous run.
 
@@ -128,16 +128,16 @@ class HookPermissions:
     notify: Callable[[str], None]
     unowned_table_ids: Collection[str] = ()
     """The server's internal ids of all tables that existed before the hook ran and do not belong to the scenario."""
-    colliding_tables: set[str] = field(default_factory=set)
+    user_tables_with_name_clash: set[str] = field(default_factory=set)
     """The user's existing tables that have the same name as a table that the scenario tried to create. Writes to them
     are rejected as accidental."""
     may_remove_user_objects: bool = False
     """Whether the hook may also drop or truncate objects that the scenario did not create. Always false during a
     load."""
-    rejection_hint: str = ""
+    hint_for_rejected_sql: str = ""
     """Advice to append to the error message when an SQL statement is rejected as unsafe, such as which flag overrides
     the check."""
-    is_schema_done: bool = False
+    is_schema_created: bool = False
     """Whether the ``schema`` hook has completed without an error."""
     earlier_ddl_checksums: frozenset[str] | None = frozenset()
     """Checksums of the DDL statements that an interrupted load may already have executed in its ``after_load`` hook.
@@ -145,7 +145,7 @@ class HookPermissions:
 
     ``None`` if the interrupted load used a release that did not record checksums.
     """
-    ddl_checksums: set[str] = field(default_factory=set)
+    sent_ddl_checksums: set[str] = field(default_factory=set)
     """Checksums of the DDL statements that the current ``after_load`` call has sent."""
     save_ddl_checksums: Callable[[], Awaitable[None]] | None = None
     """A callback that saves the checksums of the DDL sent so far in the database, so that a resumed load can recognise
@@ -155,7 +155,7 @@ class HookPermissions:
     killed. Set only during a load."""
 
 
-class SchemaGuard:
+class DestructiveStatementGuard:
     """Keeps a benchmark script's setup and cleanup code from destroying the user's data, and tracks the database
     objects that the code creates.
 
@@ -163,16 +163,16 @@ class SchemaGuard:
     advance.
     """
 
-    may_still_be_running = True
+    statement_may_be_running = True
     """Whether the server may still be executing a statement that the client has given up on, for example after a
     timeout."""
-    is_retryable = False
+    are_statements_retryable = False
     """Whether the statements sent so far are safe to send again, because they were only reads and DDL."""
 
-    def __init__(self, permissions: HookPermissions) -> None:
+    def __init__(self, permissions: DdlSafetyContext) -> None:
         self.permissions = permissions
 
-    async def find_colliding_write(self, texts: Sequence[str], *, only_removals: bool = False) -> str:
+    async def find_write_to_user_table(self, texts: Sequence[str], *, only_removals: bool = False) -> str:
         """Search the SQL strings ``texts`` for an accidental write to one of the user's tables. Return a description of
         the write, or an empty string.
 
@@ -184,11 +184,13 @@ class SchemaGuard:
         """Return the tables and other database objects that the benchmark script has created. Call this after the
         script's setup function has ended."""
         return ScenarioOwnedObjects(
-            self.permissions.declared_tables, self.permissions.owned_objects, self.permissions.replaceable_objects
+            self.permissions.declared_tables,
+            self.permissions.owned_objects,
+            self.permissions.objects_script_may_recreate,
         )
 
 
-CURRENT_SCHEMA_GUARD: ContextVar[SchemaGuard | None] = ContextVar("guard", default=None)
+CURRENT_SCHEMA_GUARD: ContextVar[DestructiveStatementGuard | None] = ContextVar("guard", default=None)
 """The validator that rejects destructive statements while a benchmark script's setup or cleanup code runs; otherwise
 ``None``."""
 
@@ -204,8 +206,8 @@ class CommittedBatchLog:
     """The committed ranges of record numbers, sorted, with adjacent ranges merged."""
     has_partial_batch: bool
     """Whether a batch was only partly committed, because one of its statements committed the transaction early."""
-    batch_start_sql: Callable[[int], tuple[str, Sequence[object]]]
-    batch_end_sql: Callable[[range], tuple[str, Sequence[object]]]
+    sql_to_log_batch_start: Callable[[int], tuple[str, Sequence[object]]]
+    sql_to_log_batch_end: Callable[[range], tuple[str, Sequence[object]]]
     """A function that builds the last statement of a batch's transaction, which logs the batch as loaded.
 
     It takes the batch's range of record numbers, and returns the SQL and its parameters.
@@ -233,19 +235,19 @@ class ScenarioTableManager(ABC):
     """The database's term for a table, such as "collection", for messages."""
     has_non_table_objects: ClassVar[bool] = False
     """Whether a scenario can own other objects, such as views, in addition to its ``tables=``."""
-    stores_in_key_order: ClassVar[bool] = False
+    keeps_rows_in_key_order: ClassVar[bool] = False
     """Whether rows are stored in key order regardless of the insert order. This is false for PostgreSQL's heap, where
     the insert order affects the plans of range queries."""
 
     @abstractmethod
-    async def fetch_table_identities(self, names: Sequence[str]) -> dict[str, str]:
+    async def fetch_unique_table_ids(self, names: Sequence[str]) -> dict[str, str]:
         """Return a unique id for each existing table, such as its OID. A table that is dropped and recreated gets a new
         id.
 
         The id is empty if the database provides none. Raises ``UsageError`` for an invalid table name.
         """
 
-    async def tables_with_same_identity(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
+    async def tables_not_recreated(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
         """Return the tables that have not been dropped and recreated. ``recorded`` has each table's earlier identity,
         such as its OID, and ``present`` the current one."""
         return [name for name, identity in present.items() if recorded.get(name) == identity]
@@ -254,7 +256,7 @@ class ScenarioTableManager(ABC):
         """Strip from a table's composite id the parts that ``ALTER`` or ``TRUNCATE`` can change, so that the table is
         still recognised afterwards.
 
-        ``tables_with_same_identity`` accepts both the full and the stripped id.
+        ``tables_not_recreated`` accepts both the full and the stripped id.
         """
         return identity
 
@@ -262,8 +264,8 @@ class ScenarioTableManager(ABC):
         """Return the server's internal ids of all tables, if the database exposes them."""
         return set()
 
-    def table_id_of(self, identity: str) -> str:
-        """Extract the server's internal table id from a string returned by ``fetch_table_identities``; empty if
+    def extract_internal_table_id(self, identity: str) -> str:
+        """Extract the server's internal table id from a string returned by ``fetch_unique_table_ids``; empty if
         unknown. The id survives a rename, and differs in a copy of the table."""
         return ""
 
@@ -277,10 +279,10 @@ class ScenarioTableManager(ABC):
         Return each table's unique id, such as its OID, by table name. A schemaless database may not create a table
         until the first write. In that case, either create the table now, or return the id that it will have.
         """
-        return await self.fetch_table_identities(names)
+        return await self.fetch_unique_table_ids(names)
 
-    def create_schema_guard(self, permissions: HookPermissions) -> SchemaGuard:
-        return SchemaGuard(permissions)
+    def create_schema_guard(self, permissions: DdlSafetyContext) -> DestructiveStatementGuard:
+        return DestructiveStatementGuard(permissions)
 
     async def objects_that_still_exist(self, recorded: Sequence[DatabaseObject]) -> list[DatabaseObject]:
         """Return those of the given database objects that still exist."""
@@ -301,14 +303,14 @@ class ScenarioTableManager(ABC):
         The statements are not executed."""
         return ObjectsNamedInDdl()
 
-    async def metadata_of_other_tables(self, table: str, name: str) -> dict[str, str]:
+    async def metadata_of_all_tables_except(self, table: str, metadata_key: str) -> dict[str, str]:
         """Read one key of the key-value metadata that ycsbpy stores per table, for all tables except ``table``.
 
         Return the values by table name. The result is empty if the database cannot list them.
         """
         return {}
 
-    async def shadowed_table_names(self, names: Sequence[str], clients: SessionFactory) -> list[str]:
+    async def tables_shadowed_by_search_path(self, names: Sequence[str], clients: SessionFactory) -> list[str]:
         """Return the table names that resolve to different tables on the clients' connections than on ycsbpy's admin
         connection, for example because ``on_connect`` changes the search path."""
         return []
@@ -342,18 +344,18 @@ class ScenarioTableManager(ABC):
     async def analyze(self, names: Sequence[str], clients: int, notify: Callable[[str], None]) -> None:  # noqa: B027  optional
         """Update the database's statistics after a load, for up to ``clients`` tables at a time."""
 
-    async def create_key_table(self, table: str) -> None:  # noqa: B027  optional
+    async def create_key_value_table(self, table: str) -> None:  # noqa: B027  optional
         """Create the table that stores the data of a scenario's ``get`` and ``put`` calls.
 
         Raises ``UsageError`` if the name is taken by a table that is not a key-value table.
         """
 
-    async def has_key_table(self, table: str) -> bool:
+    async def has_key_value_table(self, table: str) -> bool:
         """Return whether the key-value table exists and has the expected columns."""
         return False
 
-    async def drop_key_table(self, table: str) -> None:  # noqa: B027  optional
-        """Drop the table that backs a benchmark script's ``get`` and ``put`` calls. Check with ``has_key_table`` first
+    async def drop_key_value_table(self, table: str) -> None:  # noqa: B027  optional
+        """Drop the table that backs a benchmark script's ``get`` and ``put`` calls. Check with ``has_key_value_table`` first
         that ``table`` is such a table."""
 
     async def why_not_durable(self, names: Sequence[str]) -> str:
@@ -370,7 +372,7 @@ class ScenarioTableManager(ABC):
         return False
 
     @abstractmethod
-    async def idempotency_predicate(self) -> Callable[[Any], bool]:
+    async def make_statement_idempotency_test(self) -> Callable[[Any], bool]:
         """Return a predicate that tests whether a statement or command is idempotent."""
 
     async def read_load_log(self, table: str) -> CommittedBatchLog | None:

@@ -53,7 +53,7 @@ class DatabaseRegistryEntry:
     unsupported_property_hints: Mapping[str, str] = field(default_factory=dict)
     """Maps each unsupported property of other benchmark tools to advice on what to use instead. The keys are in lower
     case, without the database's prefix."""
-    login_files: Callable[[], Iterable[tuple[str, Path | str]]] = tuple
+    list_credential_files: Callable[[], Iterable[tuple[str, Path | str]]] = tuple
     """Returns a label and path for each credentials file that the database's clients read by convention. A job's output
     must not overwrite these files."""
 

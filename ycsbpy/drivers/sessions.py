@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Self
 
 from ycsbpy._native.channels import StatementCounter
 from ycsbpy.config.masking import sanitize_keys_and_values
-from ycsbpy.drivers.access import Access, AccessError
+from ycsbpy.drivers.access import DatabaseCallError, KeyValueApi
 from ycsbpy.drivers.call_sites import MAX_CALL_SITE_SAMPLES, record_call_site
 from ycsbpy.drivers.catalog import UNMEASURED_S
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
@@ -46,10 +46,10 @@ NO_KEY_VALUE_API_MESSAGE = "a scenario with tables= cannot use the key-value API
 MAX_RESULT_BYTES = 256 << 20
 """The maximum size of the response to one call."""
 
-_MAX_STATEMENT_GROUPS, _MAX_STATEMENTS = 200, 25_000
+_MAX_TRACKED_SQL_PATTERNS, _MAX_STATEMENTS = 200, 25_000
 
 
-class StatementError(AccessError):
+class StatementError(DatabaseCallError):
     """A scenario's statement or command has failed.
 
     ``is_script_error`` marks a bug in the user's code, such as invalid SQL. The report then shows the source line.
@@ -85,7 +85,7 @@ class StatementCountersByText(dict[str, StatementCounter]):
         if name not in self:
             if OTHER_STATEMENTS not in self:  # skip the cost of grouping once the limit is reached
                 self._groups.add(statement_group_key(name))
-            if len(self._groups) > _MAX_STATEMENT_GROUPS or len(self) >= _MAX_STATEMENTS:
+            if len(self._groups) > _MAX_TRACKED_SQL_PATTERNS or len(self) >= _MAX_STATEMENTS:
                 name = OTHER_STATEMENTS
         counts = self.setdefault(name, StatementCounter())
         if counts.count < MAX_CALL_SITE_SAMPLES:
@@ -93,7 +93,7 @@ class StatementCountersByText(dict[str, StatementCounter]):
         return counts
 
 
-class Session(Access):
+class Session(KeyValueApi):
     """The database session of one scenario operation. SQL databases add an ``sql`` method, and command-based databases
     add ``command``.
 
@@ -101,14 +101,14 @@ class Session(Access):
     must always ``release`` the session.
     """
 
-    uses_keys = False
+    has_used_key_value_api = False
     """Whether the operation has used the key-value API."""
 
-    def _key_value_api(self) -> Access:
+    def _key_value_api(self) -> KeyValueApi:
         """Return the object that implements the key-value API."""
-        raise self._key_value_error()
+        raise self._key_value_unsupported_error()
 
-    def _key_value_error(self) -> NotSupportedError:
+    def _key_value_unsupported_error(self) -> NotSupportedError:
         """Build the error for an unsupported key-value call."""
         raise NotImplementedError
 
@@ -131,7 +131,7 @@ class Session(Access):
 
         ``isolation`` is the text of the user's ``transaction=`` option, such as ``"serializable"`` or ``"optimistic"``.
         """
-        raise self._key_value_error()
+        raise self._key_value_unsupported_error()
 
     def get(self, key: bytes, *, to_write: bool = False) -> Awaitable[bytes | None]:
         return self._key_value_api().get(key, to_write=to_write)
@@ -166,9 +166,9 @@ class SessionFactory(ABC):
     """Creates a database session for each scenario operation, and keeps statistics on the SQL statements or commands
     that these sessions send."""
 
-    seconds: float
+    call_timeout_s: float
     """The timeout of one call, and of a transaction including its retries."""
-    statements: StatementCountersByText
+    statement_counters: StatementCountersByText
     has_scenario_tables = False
     """Whether the scenario declares its own tables with ``tables=``.
 
@@ -177,7 +177,7 @@ class SessionFactory(ABC):
     """
     only_counts_rows = False
     """Whether the operations ignore the values in SQL results, so that rows may be returned as empty tuples."""
-    continues_after_errors = False
+    transactions_survive_errors = False
     """Whether a transaction can continue after one of its statements fails.
 
     If so, ``Session.begin`` takes a predicate, ``is_expected``, that selects the errors to recover from.
@@ -199,7 +199,7 @@ class SessionFactory(ABC):
         its statements separately."""
 
     @abstractmethod
-    def copy_for_hooks(self, *, only_reads: bool) -> Self:
+    def copy_for_setup_and_checks(self, *, only_reads: bool) -> Self:
         """Return a copy of this factory for a scenario's unmeasured code: schema setup and consistency checks. That
         code may process whole tables, so the copy has a timeout of days.
 
@@ -213,7 +213,7 @@ class SessionFactory(ABC):
         If the function changes, all existing connections are closed. So call this only while no connection is in use.
         """
 
-    async def prepare(self, find_examples: Callable[[], Awaitable[list[ExampleStatement]]]) -> None:  # noqa: B027  only for SQL
+    async def prepare_statements(self, find_examples: Callable[[], Awaitable[list[ExampleStatement]]]) -> None:  # noqa: B027  only for SQL
         """Prepare statements, without executing them, on each idle connection that has not done so yet.
 
         A connection stops preparing at its first error. The operations later hit the same error and report it.

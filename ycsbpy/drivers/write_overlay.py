@@ -60,7 +60,7 @@ class _OverwrittenRanges:
         first, last = bisect_left(self._edges, start), bisect_right(self._edges, end)
         self._edges[first:last] = [edge for edge, index in ((start, first), (end, last)) if index % 2 == 0]
 
-    def skip_overwritten_start(self, keys: _ScanRange) -> _ScanRange:
+    def advance_past_overwritten_keys(self, keys: _ScanRange) -> _ScanRange:
         """Advance the start of a scan past the keys that the current transaction has overwritten or deleted, and return
         the remaining range."""
         if not keys.reverse:
@@ -118,7 +118,7 @@ class WriteOverlay:
         found: Pairs = []
         rest, max_extra = _ScanRange(start, end or None, reverse), _MAX_EXTRA_SCAN_PAIRS
         while len(found) < count:
-            requested, wanted = self._overwritten.skip_overwritten_start(rest), count - len(found)
+            requested, wanted = self._overwritten.advance_past_overwritten_keys(rest), count - len(found)
             limit = wanted + len(list(islice(requested.keys_in_range(deleted), max_extra)))
             page: Pairs = []
             if not requested.is_empty:

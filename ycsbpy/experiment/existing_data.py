@@ -114,7 +114,7 @@ def _may_use_tables_without_manifest(case: SweepCase, config: Config, state: Swe
             return False
         metadata = {}
         with suppress(ClusterError):  # a backup may lack the metadata table
-            metadata = await own_tables(driver).metadata_of_other_tables(table.name, CREATED_OBJECTS_KEY)
+            metadata = await own_tables(driver).metadata_of_all_tables_except(table.name, CREATED_OBJECTS_KEY)
         parsed = (CreatedObjects.parse(text, name) for name, text in metadata.items())
         return not any(entry and case.hardcoded_table_names & entry.tables.keys() for entry in parsed)
 

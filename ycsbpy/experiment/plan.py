@@ -20,7 +20,7 @@ from ycsbpy.config.builtin_workloads import find_builtin_workload
 from ycsbpy.config.masking import MASK, masked, register_secrets, secret_fingerprint
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.database_names import split_database
+from ycsbpy.drivers.database_names import parse_database_name_or_url
 from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import UsageError
 from ycsbpy.fleet.launcher import make_launcher
@@ -335,7 +335,10 @@ class SweepPlan:
         if WORKLOAD_SETTING_NAME in variables and (own := [file for file in files if find_builtin_workload(str(file))]):
             raise UsageError(f"-P {own[0]} would override each of the varied workloads; leave it out")
         combinations = (dict(zip(variables, values, strict=True)) for values in product(*variables.values()))
-        databases = [split_database(_format_varied_value(value))[0] for value in variables.get(_DATABASE_VARIABLE, ())]
+        databases = [
+            parse_database_name_or_url(_format_varied_value(value))[0]
+            for value in variables.get(_DATABASE_VARIABLE, ())
+        ]
         driver_property_names = {entry.name for name in databases for entry in driver_properties(name)}
         cases = _disambiguate_masked_secrets(
             [_build_variant(values, files, configure, options, driver_property_names) for values in combinations]
@@ -480,7 +483,7 @@ def _build_variant(
     ):
         files = [file, *files]
         del flags[WORKLOAD_SETTING_NAME]
-    database, in_url = split_database(texts.get(_DATABASE_VARIABLE, options.database))
+    database, in_url = parse_database_name_or_url(texts.get(_DATABASE_VARIABLE, options.database))
     flags = {**in_url, **flags}
     config = configure(
         database, [*files, Placed(texts[_FILE_VARIABLE], "--vary file")] if _FILE_VARIABLE in texts else files, flags

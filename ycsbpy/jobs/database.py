@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config, TikvSettings
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.capabilities import JobIntent, Watcher
+    from ycsbpy.drivers.capabilities import PlannedJob, ServerStatsWatcher
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.progress import Observer
@@ -117,7 +117,7 @@ class DatabaseUnderTest:
 
     def describe_address(self) -> str:
         """Describe the server's address for messages. Return an empty string if it is unknown."""
-        address = self.capabilities.address
+        address = self.capabilities.get_server_address
         return "" if address is None else f"server at {printable(address(self.driver()), 200)}"
 
     def with_discovered_address(self, config: Config) -> Config:
@@ -140,7 +140,7 @@ class DatabaseUnderTest:
 
     @asynccontextmanager
     async def enforce_safety_checks(
-        self, running: RunningJob, driver: Driver | SyncDriver, intent: JobIntent
+        self, running: RunningJob, driver: Driver | SyncDriver, intent: PlannedJob
     ) -> AsyncIterator[None]:
         """Protect the database from the job: reject a harmful job on entry, and stop the job later if needed, for
         example when a disk fills up. By default, do nothing."""
@@ -198,7 +198,7 @@ class DatabaseUnderTest:
         """Return the settings of the underlying TiKV cluster, if there is one, so that its events can be recorded."""
         return None
 
-    def add_storage_monitoring(self, watcher: Watcher, job: Job) -> Watcher:
+    def add_storage_monitoring(self, watcher: ServerStatsWatcher, job: Job) -> ServerStatsWatcher:
         """Extend a collector of server statistics to the database's storage layer, such as TiKV below TiDB. By default,
         return ``watcher`` unchanged."""
         return watcher

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config import Rank
 from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.origins import is_setting_from_resumed_load
-from ycsbpy.drivers.capabilities import JobIntent, capabilities_of
+from ycsbpy.drivers.capabilities import PlannedJob, capabilities_of
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.history.recorder import require_async_driver
 from ycsbpy.jobs.database import make_database
@@ -73,7 +73,7 @@ def check_job(
     return database
 
 
-def check_driver_supports_job(job: Job, driver: DriverBase, intent: JobIntent) -> None:
+def check_driver_supports_job(job: Job, driver: DriverBase, intent: PlannedJob) -> None:
     """Raise ``UsageError`` if the driver does not support the job. The driver need not be open.
 
     The check is repeated after connecting, because some settings, such as the record size, are then read from the
@@ -94,7 +94,7 @@ def check_driver_supports_job(job: Job, driver: DriverBase, intent: JobIntent) -
         capabilities.check_job(driver, intent)
 
 
-def summarize_job_for_driver(job: Job, warn: Notify, *, is_new: bool) -> JobIntent:
+def summarize_job_for_driver(job: Job, warn: Notify, *, is_new: bool) -> PlannedJob:
     """Summarise the job's operations and record sizes, so that a driver can check whether it supports them.
 
     ``is_new`` means that the database starts empty, so that even a run has to load records first.
@@ -104,7 +104,7 @@ def summarize_job_for_driver(job: Job, warn: Notify, *, is_new: bool) -> JobInte
     if loads:
         operations |= phase_operation_names(job.workload, Phase.LOAD)
     settings = settings_of(job.workload)
-    intent = JobIntent(
+    intent = PlannedJob(
         command=job.command,
         config=job.config,
         table=job.workload.table,

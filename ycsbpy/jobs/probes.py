@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ycsbpy.drivers.base import Driver, SyncDriver
-    from ycsbpy.drivers.capabilities import Watcher
+    from ycsbpy.drivers.capabilities import ServerStatsWatcher
     from ycsbpy.measure.progress import Progress
 
 __all__ = ["LivenessProber"]
@@ -43,7 +43,7 @@ class LivenessProber(NullObserver):
     ``new_driver`` is ``None`` if the user supplied the driver, because ycsbpy cannot create another one.
     """
 
-    def __init__(self, watcher: Watcher, new_driver: Callable[[], Driver | SyncDriver] | None) -> None:
+    def __init__(self, watcher: ServerStatsWatcher, new_driver: Callable[[], Driver | SyncDriver] | None) -> None:
         self._watcher = watcher
         self._new_driver = new_driver
         self._context = copy_context()

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.capabilities import Watcher
+    from ycsbpy.drivers.capabilities import ServerStatsWatcher
     from ycsbpy.jobs.database import DatabaseUnderTest
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.measure.diagnosis import Diagnosis
@@ -74,7 +74,7 @@ def with_server_monitoring(job: Job, database: DatabaseUnderTest, driver: Driver
     return replace(job, phase_runner=run_watched)
 
 
-async def _start_watcher_and_run(watcher: Watcher, job: Job, request: PhaseRequest) -> Summary:
+async def _start_watcher_and_run(watcher: ServerStatsWatcher, job: Job, request: PhaseRequest) -> Summary:
     """Start the server monitoring and run the phase. If ``--start-at`` delays the phase, monitoring starts shortly
     before that time."""
     begin = partial(watcher.read_baseline_stats, reads=job.config.boolean("diagnosis"))

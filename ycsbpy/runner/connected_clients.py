@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of, unwrapped
-from ycsbpy.drivers.engine_adapter import NeedsPythonError
+from ycsbpy.drivers.engine_adapter import UnsupportedByNativeEngineError
 from ycsbpy.measure.statement_progress import report_elapsed_time
 from ycsbpy.runner.blocking import run_to_completion
 from ycsbpy.runner.engine_choice import check_python_fallback_allowed, engine_unsupported_reason
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable
 
     from ycsbpy.drivers.base import Driver
-    from ycsbpy.drivers.engine_adapter import EngineAdapter
+    from ycsbpy.drivers.engine_adapter import NativeEngineAdapter
     from ycsbpy.measure.sinks import Sinks
     from ycsbpy.runner.engine import ConnectedEngine, EngineCountsReader
     from ycsbpy.runner.look_ahead import OperationPregenerator
@@ -41,7 +41,7 @@ class ConnectedClients:
     plan: PhasePlan
     workload: Workload
     driver: Driver | SyncDriver
-    engine_adapter: EngineAdapter | None
+    engine_adapter: NativeEngineAdapter | None
     stop: StopSignal
     engine: ConnectedEngine | None = None
     pregenerator: OperationPregenerator | None = None
@@ -57,7 +57,7 @@ class ConnectedClients:
             self.workload = self.pregenerator.remaining_workload()
         driver = unwrapped(self.driver)
         connect = self.workload._ycsbpy_connect(self.driver, self.plan.phase, self.plan.active_client_count)  # noqa: SLF001
-        if not await self.stop.unless_requested(connect) and capabilities_of(driver).has_expect_clients_method:
+        if not await self.stop.unless_requested(connect) and capabilities_of(driver).can_preconnect_clients:
             await self.stop.unless_requested(_notify_driver_of_client_count(driver, self.plan.active_client_count))
 
     async def start_engine_for_python_clients(self) -> EngineCountsReader | None:
@@ -77,7 +77,7 @@ async def connected_clients(
     plan: PhasePlan,
     workload: Workload,
     driver: Driver | SyncDriver,
-    adapter: EngineAdapter | None,
+    adapter: NativeEngineAdapter | None,
     stop: StopSignal,
     sinks: Sinks,
     notify: Callable[[str], None],
@@ -105,7 +105,7 @@ async def connected_clients(
 
 
 async def _connect_engine(
-    clients: ConnectedClients, adapter: EngineAdapter, sinks: Sinks, stack: AsyncExitStack, *, prefill: bool
+    clients: ConnectedClients, adapter: NativeEngineAdapter, sinks: Sinks, stack: AsyncExitStack, *, prefill: bool
 ) -> str:
     """Connect the clients in the native engine. Return the reason if the engine cannot run them, or else an empty
     string."""
@@ -114,7 +114,7 @@ async def _connect_engine(
     plan, workload, ahead = clients.plan, clients.workload, None
     if statements := workload._ycsbpy_single_statements(clients.driver, plan.phase):  # noqa: SLF001  ours
         await clients.stop.unless_requested(workload._ycsbpy_before_phase(clients.driver, plan.phase))  # noqa: SLF001
-        adapter = clients.engine_adapter = adapter.create_statement_adapter(statements)
+        adapter = clients.engine_adapter = adapter.create_adapter_for_custom_sql(statements)
     if workload.native_source is None:
         from ycsbpy.runner.look_ahead import OperationPregenerator
 
@@ -126,7 +126,7 @@ async def _connect_engine(
         clients.engine = await stack.enter_async_context(
             connect_native_engine(plan, workload, adapter, clients.stop, sinks, queue)
         )
-    except NeedsPythonError as error:
+    except UnsupportedByNativeEngineError as error:
         if statements:  # no fallback: a scenario in Python uses the same login
             raise
         return str(error)

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.engine import OperationQueue, PhaseEngine
     from ycsbpy._native.recording import Recorder
     from ycsbpy.clock import Clock
-    from ycsbpy.drivers.engine_adapter import EngineAdapter, NativeEngine
+    from ycsbpy.drivers.engine_adapter import NativeEngine, NativeEngineAdapter
     from ycsbpy.measure.sinks import Sinks
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.stop import StopSignal
@@ -53,7 +53,7 @@ gets no response within three seconds."""
 async def connect_native_engine(
     plan: PhasePlan,
     workload: Workload,
-    adapter: EngineAdapter,
+    adapter: NativeEngineAdapter,
     stop: StopSignal,
     sinks: Sinks,
     queue: OperationQueue | None = None,
@@ -72,13 +72,13 @@ async def connect_native_engine(
 
 
 async def start_engine_as_transport(
-    adapter: EngineAdapter, table: str, stop: StopSignal, clients: int = 1
+    adapter: NativeEngineAdapter, table: str, stop: StopSignal, clients: int = 1
 ) -> EngineCountsReader | None:
     """Start a native engine that only sends the database requests of clients that run in Python.
 
     Return ``None`` if the driver needs no such engine, or if a stop was requested.
     """
-    if (native := adapter.create_call_engine(table, clients)) is None:
+    if (native := adapter.create_engine_for_python_clients(table, clients)) is None:
         return None
     await _connect_unless_stopped(native, stop)
     if stop.reason:
@@ -234,7 +234,7 @@ def _collect_client_stats(engine: PhaseEngine, origin_ns: int) -> ClientsResult:
 
 
 def _make_engine(
-    plan: PhasePlan, adapter: EngineAdapter, workload: Workload, sinks: Sinks, queue: OperationQueue | None
+    plan: PhasePlan, adapter: NativeEngineAdapter, workload: Workload, sinks: Sinks, queue: OperationQueue | None
 ) -> NativeEngine:
     source = workload.native_source if queue is None else queue
     assert source is not None

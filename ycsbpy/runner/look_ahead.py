@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Mapping
 
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.engine_adapter import EngineAdapter, SingleStatementOperation
+    from ycsbpy.drivers.engine_adapter import NativeEngineAdapter, SingleStatementOperation
     from ycsbpy.ops import Phase, Result
     from ycsbpy.runner.engine import EngineResult
     from ycsbpy.runner.phase_state import PhaseState
@@ -65,7 +65,7 @@ class OperationPregenerator:
         plan: PhasePlan,
         workload: Workload,
         driver: DriverBase,
-        adapter: EngineAdapter,
+        adapter: NativeEngineAdapter,
         statements: SingleStatementOperation | None = None,
     ) -> None:
         """Create the operation queue. If ``statements`` is given, the queue holds a scenario's SQL statements instead
@@ -73,7 +73,7 @@ class OperationPregenerator:
         self._plan, self._workload = plan, workload
         self._times = plan.trace_schedule or make_relative_schedule(plan)
         self.queue = OperationQueue(
-            adapter.record_constraints(),
+            adapter.get_record_constraints(),
             capabilities_of(driver).data_limits,
             max_bytes=MAX_QUEUE_BYTES,
             blind_updates=bool(workload.blind_updates),

@@ -43,7 +43,7 @@ def max_auto_processes(driver: DriverBase) -> int:
     An SQL server needs several times the client's CPU time for an operation. Further client processes would take the
     server's cores, and lower the throughput.
     """
-    address_of = capabilities_of(driver).address
+    address_of = capabilities_of(driver).get_server_address
     if address_of is None or not any(map(is_on_this_machine, address_of(driver).split(","))):
         return max_processes()
     return max(1, min(max_processes(), (os.cpu_count() or 1) // 2))

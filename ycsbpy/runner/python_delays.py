@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from types import FrameType
 
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.engine_adapter import EngineAdapter
+    from ycsbpy.drivers.engine_adapter import NativeEngineAdapter
 
 __all__ = ["EventLoopWatch", "GilContentionWatch", "SlowGeneratorDetector", "detect_thread_saturation"]
 
@@ -235,7 +235,7 @@ def detect_thread_saturation(
     )
 
 
-def _response_wait_ns(adapter: EngineAdapter | None) -> int:
+def _response_wait_ns(adapter: NativeEngineAdapter | None) -> int:
     return 0 if adapter is None else adapter.response_wait_ns()
 
 

@@ -176,7 +176,7 @@ class BatchLoader:
         try:
             if self.committed_batch_log is not None:
                 transaction.sql(
-                    *self.committed_batch_log.batch_start_sql(self.step_first_record + records.start)
+                    *self.committed_batch_log.sql_to_log_batch_start(self.step_first_record + records.start)
                 ).close()
                 transaction.end_record()
             count = await RecordLoadLoop(db, function, source, records, self)
@@ -194,7 +194,7 @@ class BatchLoader:
         await transaction.flush_inserts()
         if (
             self.committed_batch_log is not None
-            and not (await transaction.sql(*self.committed_batch_log.batch_end_sql(records))).changed
+            and not (await transaction.sql(*self.committed_batch_log.sql_to_log_batch_end(records))).changed
         ):
             raise UsageError("a statement has rolled back a batch of the load; leave transactions to ycsbpy")
 
@@ -212,7 +212,7 @@ class BatchLoader:
         """
         transaction = session.begin()
         try:
-            await transaction.sql(*log.batch_start_sql(self.step_first_record + first))
+            await transaction.sql(*log.sql_to_log_batch_start(self.step_first_record + first))
         except StatementError as error:
             if not match_expected_error(error, frozenset({"duplicate_key"})):
                 raise

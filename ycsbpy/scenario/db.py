@@ -14,7 +14,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ycsbpy._native.workload import DbCalls
-from ycsbpy.drivers.access import ISOLATION_LEVELS, MAX_BACKOFFS_MS, AccessError, aborted_transaction_error
+from ycsbpy.drivers.access import ISOLATION_LEVELS, MAX_BACKOFFS_MS, DatabaseCallError, aborted_transaction_error
 from ycsbpy.drivers.call_sites import MAX_CALL_SITE_SAMPLES, record_call_site
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Outcome, Result
@@ -91,7 +91,7 @@ class TableHandle:
             isolation = "" if requested is True else requested
             self.access.check_isolation_supported(isolation)
             mode: dict[str, object] = {"pessimistic": pessimistic, "isolation": isolation}
-            if self.access.continues_after_errors and self.expected_errors - {ROLLBACK_COUNTER_NAME}:
+            if self.access.transactions_survive_errors and self.expected_errors - {ROLLBACK_COUNTER_NAME}:
                 mode["is_expected"] = partial(match_expected_error, expected=self.expected_errors)
             return mode
         if requested in ISOLATION_LEVELS and not self.is_dry_run:
@@ -115,7 +115,7 @@ class Db(DbCalls):
 
     __slots__ = ()
     _table: TableHandle
-    _failure: AccessError | None
+    _failure: DatabaseCallError | None
     """The first database error in the current operation, if any.
 
     Errors that the operation declares with ``expect=`` are ignored, unless they abort its transaction.
@@ -247,12 +247,14 @@ class Db(DbCalls):
 
     def _record_failure(self, error: BaseException, writes: int) -> None:
         if isinstance(error, asyncio.CancelledError):
-            error = AccessError(Outcome.FAILED, "cancelled", "the scenario gave up a call")
+            error = DatabaseCallError(Outcome.FAILED, "cancelled", "the scenario gave up a call")
             if self._table.has_sessions:
                 self._calls.abandon_call()
-        elif isinstance(error, Rollback) or (isinstance(error, AccessError) and error.result.outcome is Outcome.FAILED):
+        elif isinstance(error, Rollback) or (
+            isinstance(error, DatabaseCallError) and error.result.outcome is Outcome.FAILED
+        ):
             self._possible_write_count -= writes
-        if not isinstance(error, AccessError):
+        if not isinstance(error, DatabaseCallError):
             return
         if not _is_expected_error(self, error):
             self._failure = _unexpected_failure(self) or error
@@ -284,12 +286,12 @@ class Db(DbCalls):
                 _count_expected_error(self, leaf)
             raise error
         failure = _unexpected_failure(self) or error  # the function may have wrapped it, as a TaskGroup does
-        if not isinstance(failure, AccessError):
+        if not isinstance(failure, DatabaseCallError):
             raise error
         if not await _back_off(self._table, failure, conflicts, seconds):
             raise failure from None
 
-    async def _retry_statement(self, error: AccessError, text: str, values: tuple[object, ...]) -> object:
+    async def _retry_statement(self, error: DatabaseCallError, text: str, values: tuple[object, ...]) -> object:
         """Retry an autocommit statement after a conflict. This is safe, because the failed attempt changed nothing."""
         assert self._call_counters is not None
         began_s, conflicts = time.monotonic(), 0
@@ -300,11 +302,11 @@ class Db(DbCalls):
             self._call_counters.count_retried_statement(time.monotonic_ns() - failed_ns)
             try:
                 return await self._calls.sql(text, values)
-            except AccessError as next_error:
+            except DatabaseCallError as next_error:
                 error, conflicts = next_error, conflicts + 1
 
 
-async def _back_off(table: TableHandle, error: AccessError, conflicts: int, elapsed_s: float) -> bool:
+async def _back_off(table: TableHandle, error: DatabaseCallError, conflicts: int, elapsed_s: float) -> bool:
     """Return whether to retry a failed transaction. If so, first sleep for a random backoff.
 
     Only conflicts are retried, and only within ``table.max_retries`` and ``table.timeout_s``. ``conflicts`` is the
@@ -357,17 +359,17 @@ def _is_expected_error(db: Db, error: BaseException) -> bool:
     return bool(match_expected_error(error, db._table.expected_errors))
 
 
-def _unexpected_failure(db: Db) -> AccessError | None:
+def _unexpected_failure(db: Db) -> DatabaseCallError | None:
     return None if db._failure is None or _is_expected_error(db, db._failure) else db._failure
 
 
 def _count_expected_error(db: Db, error: BaseException) -> None:
     """Count a deliberate rollback, or a database error that the script has declared harmless with ``expect=``. An error
     counts once, even as it propagates through enclosing calls."""
-    if isinstance(error, AccessError):
-        if error.is_counted_as_expected:
+    if isinstance(error, DatabaseCallError):
+        if error.is_already_counted_in_stats:
             return
-        error.is_counted_as_expected = True
+        error.is_already_counted_in_stats = True
     assert db._call_counters is not None
     if db._outer is None:
         counts = db._call_counters.expected
@@ -388,7 +390,7 @@ async def _run_without_rollback_support(work: Awaitable[ResultT]) -> ResultT:
         raise UsageError(NOTHING_TO_ROLL_BACK_MESSAGE) from None
 
 
-def result_if_database_failed(db: Db, error: AccessError | None = None) -> Result | None:
+def result_if_database_failed(db: Db, error: DatabaseCallError | None = None) -> Result | None:
     """Return the result to record for an operation whose database call failed, or ``None`` if no call failed.
 
     The result describes ``error`` if given, or else the first error on ``db``. Its outcome is ``UNKNOWN`` if any of the
@@ -401,7 +403,7 @@ def result_if_database_failed(db: Db, error: AccessError | None = None) -> Resul
     return failure.result._replace(outcome=Outcome.UNKNOWN) if has_written else failure.result
 
 
-def is_script_error(db: Db, error: AccessError | None = None) -> bool:
+def is_script_error(db: Db, error: DatabaseCallError | None = None) -> bool:
     """Whether the operation failed on an invalid statement or command, which the user must fix."""
     return bool(getattr(error or db._failure, "is_script_error", False))
 

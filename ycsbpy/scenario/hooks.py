@@ -38,10 +38,10 @@ def unmeasured_db(
         access = _ReadOnlyKeyValueProxy(table.access) if only_reads else table.access
         yield db_type(replace(table, access=access), access)
         return
-    sessions = table.access.copy_for_hooks(only_reads=only_reads)
+    sessions = table.access.copy_for_setup_and_checks(only_reads=only_reads)
     session = sessions.session()
     try:
-        yield db_type(replace(table, access=sessions, timeout_s=sessions.seconds), session)
+        yield db_type(replace(table, access=sessions, timeout_s=sessions.call_timeout_s), session)
     finally:
         session.release()
 

@@ -255,7 +255,7 @@ class ScenarioLoad(ScenarioWorkload):
             await self._prepare_batches(scenario_tables(driver))
         if self.config.origin("insertcount") is Origin.RESUME_REINSERTING_RECORDS:
             self._is_idempotent = (
-                await scenario_tables(driver).idempotency_predicate() if scenario_tables else lambda _: False
+                await scenario_tables(driver).make_statement_idempotency_test() if scenario_tables else lambda _: False
             )
         return await super()._ycsbpy_connect(driver, phase, clients)
 
@@ -267,7 +267,7 @@ class ScenarioLoad(ScenarioWorkload):
         has_key_ranges = self.scenario._traits.key_ranges_function is not None  # noqa: SLF001  hidden from users
         if (
             has_key_ranges
-            and scenario_tables.stores_in_key_order
+            and scenario_tables.keeps_rows_in_key_order
             and self._committed_batch_log is not None
             and self._can_roll_back
         ):

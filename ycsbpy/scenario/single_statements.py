@@ -59,7 +59,7 @@ def make_single_statement_operation(
         operation_type_id=kind,
         generate_sql_call=_StatementCapturingDb(function, source).generate_statement,
         source_location=empty.locations.pop(),
-        events_if_no_rows=empty.events,
+        counter_increments_if_no_rows=empty.events,
         failure_if_no_rows=failure,
         max_retries=config.integer("txn.retries") if config.was_set("txn.retries") else DEFAULT_TXN_RETRIES,
     )

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.workload import Draw, DrawSource, ScenarioFunctionCaller
-from ycsbpy.drivers.access import AccessError
+from ycsbpy.drivers.access import DatabaseCallError
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.sessions import SessionFactory, StatementError
@@ -74,7 +74,7 @@ def make_table_handle(scenario: Scenario, config: Config, driver: DriverBase) ->
     if not isinstance(access, SessionFactory):
         return table
     access.has_scenario_tables = scenario._has_tables  # noqa: SLF001  ours
-    return replace(table, timeout_s=access.seconds, has_sessions=True)
+    return replace(table, timeout_s=access.call_timeout_s, has_sessions=True)
 
 
 def bind_parameters(
@@ -151,13 +151,13 @@ class StepExecutor(ScenarioFunctionCaller):
             function, table, DrawSource(seed, phase), mode, db_type=db_type, client=CURRENT_CLIENT, done=_OK_RESULT
         )
         if table.has_sessions:
-            self.call_counters.statements = table.access.statements
+            self.call_counters.statements = table.access.statement_counters
 
     def _result_of_error(self, db: Db, error: BaseException) -> Result:
         """Convert an exception from a scenario's function to the operation's result. Called from Cython."""
         if is_expected_outcome(db, error):
             return _OK_RESULT
-        transaction_error = error if self._is_transaction and isinstance(error, AccessError) else None
+        transaction_error = error if self._is_transaction and isinstance(error, DatabaseCallError) else None
         failure = result_if_database_failed(db, transaction_error)
         if failure is None:
             return result_of_exception(self._step, error)
@@ -189,7 +189,7 @@ def exception_text(step: Step, error: BaseException) -> str:
         return format_error_with_location(error, source_file_of(step.function), NOTHING_TO_ROLL_BACK_MESSAGE)
     if isinstance(error, StatementError) and error.line is not None:
         return f"{_format_location(*error.line)}: {error.result.detail}"
-    if isinstance(error, AccessError):
+    if isinstance(error, DatabaseCallError):
         return format_error_with_location(error, source_file_of(step.function), error.result.detail)
     return format_error_with_location(error, source_file_of(step.function), _unknown_method_message(error))
 

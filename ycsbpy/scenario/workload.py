@@ -132,7 +132,7 @@ class ScenarioWorkload(OperationChooser, Workload):
                 functions = [
                     bind_parameters(step, self.scenario, self.config, self._before_run_results) for step in steps
                 ]
-                await table.access.prepare(partial(find_statements, functions))
+                await table.access.prepare_statements(partial(find_statements, functions))
         return table.has_sessions
 
     async def _check_table_name_resolution(self, driver: DriverBase, clients: SessionFactory) -> None:
@@ -145,7 +145,7 @@ class ScenarioWorkload(OperationChooser, Workload):
             or self.config.boolean("ignoremanifest")
         ):
             return
-        if names := await scenario_tables(driver).shadowed_table_names(self.tables, clients):
+        if names := await scenario_tables(driver).tables_shadowed_by_search_path(self.tables, clients):
             raise UsageError(
                 f"after on_connect, the name {printable(names[0])} means another table than the one of the scenario's "
                 "schema; choose the schema or the database in the URL, or write it before the name everywhere"
@@ -155,7 +155,7 @@ class ScenarioWorkload(OperationChooser, Workload):
         if not isinstance(driver, Driver) or not capabilities_of(driver).has_key_value_api:
             raise NotSupportedError(f"the driver {driver.name} has no key-value API, which scenarios need")
         self._supported_apis = capabilities_of(driver).scenario_apis
-        if check_command := capabilities_of(driver).check_command:
+        if check_command := capabilities_of(driver).validate_sql_or_command:
             self._check_command = partial(check_command, driver)
         if self.tables and capabilities_of(driver).scenario_tables is not None:
             self._supported_apis -= {"keys"}

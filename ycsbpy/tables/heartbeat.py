@@ -411,7 +411,7 @@ async def keep_heartbeat(
         if (
             writer.command == "run"
             and heartbeat.name not in table.last_known_metadata
-            and connection_log().has_reconnect_rounds
+            and connection_log().has_failover_reconnects
         ):
             table.is_read_only = True  # as a replica is
         async with call_every_second(heartbeat.check_and_renew):

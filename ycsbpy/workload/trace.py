@@ -144,7 +144,7 @@ class ReplayWorkload(Workload):
     def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
         if not self._with_ttls:
             return {}
-        expiring_insert = capabilities_of(driver).get_insert_with_ttl
+        expiring_insert = capabilities_of(driver).get_ttl_insert_function
         if expiring_insert is None or (insert := expiring_insert(driver)) is None:
             raise NotSupportedError(
                 f"the trace has TTLs, which {driver.name} cannot send; tikv.apiversion=V1 omits them"

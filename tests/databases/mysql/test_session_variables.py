@@ -4,7 +4,7 @@ import pytest
 
 from ycsbpy import make_config
 from ycsbpy.databases.mysql.variables import session_variables
-from ycsbpy.drivers.database_names import split_database
+from ycsbpy.drivers.database_names import parse_database_name_or_url
 from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import PropertyError
 from ycsbpy.report.named_document import differing_settings
@@ -25,7 +25,7 @@ def literals(properties):
         ({"mysql.db": 'test?a=%27%2B08:00%27&b="x+y"&charset=utf8mb4,utf8'}, {"a": "'+08:00'", "b": "'x y'"}),
         ({"mysql.db": "test?a=1&b=default", "mysql.session.a": 2}, {"a": "2", "b": "DEFAULT"}),
         ({"mysql.db": "what?"}, {}),
-        (split_database("tidb://db/test?tidb_a=1&session.b=x&timeout=2s")[1], {"tidb_a": "1", "b": "'x'"}),
+        (parse_database_name_or_url("tidb://db/test?tidb_a=1&session.b=x&timeout=2s")[1], {"tidb_a": "1", "b": "'x'"}),
     ],
 )
 def test_values_become_literals(properties, expected):

@@ -5,7 +5,7 @@ from click.testing import CliRunner
 
 from ycsbpy.cli.app import app
 from ycsbpy.config import load_config
-from ycsbpy.drivers.database_names import split_database
+from ycsbpy.drivers.database_names import parse_database_name_or_url
 from ycsbpy.drivers.registry import driver_class, driver_properties
 from ycsbpy.errors import UsageError
 
@@ -20,7 +20,7 @@ def configure(monkeypatch):
         for name, text in variables.items():
             monkeypatch.setenv(name, str(text))
         url, *overrides = words.split()
-        database, flags = split_database(url)
+        database, flags = parse_database_name_or_url(url)
         return load_config(overrides=overrides, flags=flags, extra=driver_properties(database))
 
     return configure

@@ -12,7 +12,7 @@ from ycsbpy.databases.sql.layout import TableLayout, TableName
 from ycsbpy.databases.sql.statements.parsing import MYSQL_SYNTAX, StatementEffect, parse
 from ycsbpy.databases.tidb import pre_split
 from ycsbpy.databases.tidb.clustered_index import ClusteredIndexSetting
-from ycsbpy.drivers.database_names import split_database
+from ycsbpy.drivers.database_names import parse_database_name_or_url
 from ycsbpy.drivers.registry import driver_class, driver_properties
 
 errors = pytest.importorskip("asyncmy.errors")
@@ -41,7 +41,7 @@ TABLE = (
     ],
 )
 def test_only_the_url_of_tidb_has_its_port(database, options, address):
-    name, flags = split_database(database)
+    name, flags = parse_database_name_or_url(database)
     config = load_config(overrides=options, flags=flags, extra=driver_properties(name))
     assert driver_class(name).from_config(config).dialect.address == address
 

@@ -188,9 +188,9 @@ def database_options(command: Callable[..., None]) -> Callable[..., None]:
         force: bool = False,
         **rest: Any,
     ) -> None:
-        from ycsbpy.drivers.database_names import split_database
+        from ycsbpy.drivers.database_names import parse_database_name_or_url
 
-        database, flags = split_database(database)
+        database, flags = parse_database_name_or_url(database)
         if _is_scenario(database):
             database, property_files = "tikv", (database, *property_files)
         _reject_workload_as_database(database)

@@ -10,7 +10,7 @@ from typing import Generic, TypeVar
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.databases.common.reconnects import ReconnectTracker
 from ycsbpy.drivers.connection_log import connection_log
-from ycsbpy.drivers.engine_adapter import NeedsPythonError
+from ycsbpy.drivers.engine_adapter import UnsupportedByNativeEngineError
 from ycsbpy.errors import ClusterError
 from ycsbpy.processes.shared_limits import max_concurrent_logins
 
@@ -78,7 +78,7 @@ class Connector(ABC, Generic[ConnectionT]):
         try:
             async with asyncio.timeout(self.connect_timeout_s):
                 return await self.connect()
-        except NeedsPythonError as error:  # only scenarios connect through the engine here
+        except UnsupportedByNativeEngineError as error:  # only scenarios connect through the engine here
             reason = f"a scenario needs the native engine, but {error}" + (f"; {error.remedy}" if error.remedy else "")
             raise ClusterError(f"cannot connect to {self.server_label}: {reason}") from error
         except TimeoutError:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Protocol
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.databases.common.wire import LoginSocket
 from ycsbpy.drivers.connection_log import connection_log, use_connection_log
-from ycsbpy.drivers.engine_adapter import NativeEngine, NeedsPythonError
+from ycsbpy.drivers.engine_adapter import NativeEngine, UnsupportedByNativeEngineError
 from ycsbpy.errors import ClusterError
 from ycsbpy.processes.shared_limits import max_concurrent_logins
 
@@ -87,14 +87,14 @@ class EngineConnections(NativeEngine):
 
     # -- on other threads
 
-    def connect(self, seconds: float) -> None:
+    def connect(self, timeout_s: float) -> None:
         try:
             asyncio.run_coroutine_threadsafe(self._open(), self._loop).result()
         except BaseException:
             self.close()
             raise
         self.engine.connect(
-            time.monotonic_ns() + round(max(seconds, self._server.connection_setup_timeout_s) * NS_PER_SECOND)
+            time.monotonic_ns() + round(max(timeout_s, self._server.connection_setup_timeout_s) * NS_PER_SECOND)
         )
 
     def start(self) -> None:
@@ -112,7 +112,7 @@ class EngineConnections(NativeEngine):
         only", on connection ``slot_id``."""
         failed_slot, reconnects = self._slots[slot_id], self._server.reconnect_tracker
         if reconnects.try_mark_for_reconnect(failed_slot.server_label):
-            self._loop.call_soon_threadsafe(self._log.record_reconnect_round, failed_slot.server_label, message)
+            self._loop.call_soon_threadsafe(self._log.record_failover_reconnect, failed_slot.server_label, message)
         slot_ids = []
         for slot in self._slots:
             if (
@@ -223,7 +223,7 @@ class EngineConnections(NativeEngine):
             async with self._login_semaphore:
                 try:
                     await self._connect_slot(slot)
-                except (ClusterError, NeedsPythonError) as error:
+                except (ClusterError, UnsupportedByNativeEngineError) as error:
                     self.engine.set_connect_error(slot.pool_id, str(error))
                     self._server.on_connection_lost(slot.pool_id)
                     await asyncio.sleep(pause)

@@ -56,7 +56,7 @@ class ReconnectTracker:
         Nothing happens if they were marked very recently. This method is not thread-safe, so call it on the event loop.
         """
         if self.try_mark_for_reconnect(server):
-            connection_log().record_reconnect_round(server, message)
+            connection_log().record_failover_reconnect(server, message)
 
     def try_mark_for_reconnect(self, server: str) -> bool:
         """Mark all current connections to a server for reopening, and return whether they were marked.

@@ -10,7 +10,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.databases.common.connections import one_line_message
 from ycsbpy.databases.common.reconnects import ReconnectTracker
-from ycsbpy.drivers.engine_adapter import EngineAdapter
+from ycsbpy.drivers.engine_adapter import NativeEngineAdapter
 from ycsbpy.errors import ClusterError, YcsbpyError
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.processes.open_files import raise_file_limit
@@ -38,7 +38,7 @@ _KEEP_CONNECTION, _CLOSE_CONNECTION, _RECONNECT = range(3)
 """The actions on a connection after an error, matching the enum in ``ext/servers/worker/context.hpp``."""
 
 
-class NativeProtocolAdapter(EngineAdapter):
+class NativeProtocolAdapter(NativeEngineAdapter):
     """The database-specific Python code that supports the native (C++) engine. A subclass:
 
     - opens and authenticates the engine's connections;
@@ -81,7 +81,7 @@ class NativeProtocolAdapter(EngineAdapter):
     connections: EngineConnections
 
     def unsupported_reason(self, work: EngineRequirements) -> str:
-        return "strict checks need TiKV" if work.has_strict_checks else ""
+        return "strict checks need TiKV" if work.needs_strict_data_integrity else ""
 
     def thread_count_for_clients(self, clients: int) -> int:
         """Return the number of native engine threads to spread ``clients`` over: about one per 16 clients, limited by
@@ -118,7 +118,7 @@ class NativeProtocolAdapter(EngineAdapter):
         """Connect and log in, at the start or after a lost connection. Return the values that the C++ protocol code
         needs to take over the connection.
 
-        Raises ``NeedsPythonError`` if the native engine does not support this login, and any other exception for a
+        Raises ``UnsupportedByNativeEngineError`` if the native engine does not support this login, and any other exception for a
         failure.
         """
 
@@ -167,7 +167,7 @@ class NativeProtocolAdapter(EngineAdapter):
         return self.connections
 
     async def log_in_with_timeout(self, login_socket: LoginSocket, pool: int, connection_index: int) -> CodecArgs:
-        """Call ``log_in`` with the connect timeout. Raises ``ClusterError`` or ``NeedsPythonError``."""
+        """Call ``log_in`` with the connect timeout. Raises ``ClusterError`` or ``UnsupportedByNativeEngineError``."""
         try:
             async with asyncio.timeout(self.connect_timeout_s):
                 return await self.log_in(login_socket, pool, connection_index)

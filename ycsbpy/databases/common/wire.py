@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy._native import engine
 from ycsbpy.databases.common.keepalive import enable_keepalive
 from ycsbpy.databases.common.settings import format_address
-from ycsbpy.drivers.engine_adapter import NeedsPythonError
+from ycsbpy.drivers.engine_adapter import UnsupportedByNativeEngineError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -59,7 +59,7 @@ class LoginSocket:
 
     async def start_tls(self, context: TlsContext, host: str, *, http2: bool = False) -> None:
         if not engine.HAS_TLS:
-            raise NeedsPythonError(
+            raise UnsupportedByNativeEngineError(
                 "the engine was built without OpenSSL, so it has no TLS",
                 "install OpenSSL's headers, and then ycsbpy again",
             )

@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ycsbpy.config import Config
-    from ycsbpy.drivers.capabilities import JobIntent
+    from ycsbpy.drivers.capabilities import PlannedJob
     from ycsbpy.ops import Operation, Row
 
     Request = RangeRequest | PutRequest | DeleteRangeRequest | TxnRequest
@@ -56,7 +56,7 @@ class EtcdDriver(Driver):
         batches=True,
         locks_keys=False,
         data_limits=DataLimits(record_bytes=3 * 1536 * 1024 // 4),  # base64 needs four bytes for three
-        address=lambda driver: ",".join(member.address for member in driver.members.connectors),
+        get_server_address=lambda driver: ",".join(member.address for member in driver.members.connectors),
         check_job=lambda driver, intent: driver.suggest_blind_updates(intent),
         check_server=lambda driver, intent: check_job_allowed(driver.request, intent),
         create_server_watcher=lambda driver: MemberWatcher(driver.members, driver.request),
@@ -78,7 +78,7 @@ class EtcdDriver(Driver):
     def from_config(cls, config: Config) -> Self:
         return cls(config)
 
-    def suggest_blind_updates(self, intent: JobIntent) -> None:
+    def suggest_blind_updates(self, intent: PlannedJob) -> None:
         if "UPDATE" in intent.operations and not intent.config.boolean("blindupdates"):
             self._info["remark"] = "an update reads and then writes; -p blindupdates=true makes it one call"
 

@@ -54,7 +54,7 @@ class EtcdAdapter(NativeProtocolAdapter):
     def unsupported_reason(self, work: EngineRequirements) -> str:
         return super().unsupported_reason(work) or json_unsupported_reason(self._config)
 
-    def record_constraints(self) -> RecordConstraints:
+    def get_record_constraints(self) -> RecordConstraints:
         return RecordConstraints(fields=field_names(self._config), is_supported_field_name=is_json_safe_name)
 
     def thread_count_for_clients(self, clients: int) -> int:

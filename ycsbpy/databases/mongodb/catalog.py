@@ -42,7 +42,7 @@ class _NotAllowedError(UsageError):
 
 
 class MongoCatalog(Catalog):
-    _ycsbpy_drops_whole = True
+    _ycsbpy_drop_is_atomic = True
 
     def __init__(self, databases: DatabaseLocator, calls: CallRunner, sessions: Pool[AsyncClientSession]) -> None:
         self._databases = databases
@@ -218,7 +218,7 @@ class MongoCatalog(Catalog):
 
         return await self.run_in_session(send)
 
-    async def run_in_session(self, work: Callable[[], Awaitable[T]], seconds: float = 0.0) -> T:
+    async def run_in_session(self, work: Callable[[], Awaitable[T]], timeout_s: float = 0.0) -> T:
         """Run ``work`` on a pooled session, with a timeout.
 
         A missing privilege raises ``UsageError``, because nothing was changed and a retry cannot help.
@@ -234,7 +234,7 @@ class MongoCatalog(Catalog):
                     raise
                 raise _NotAllowedError(f"mongodb: {short_error_message(error)}") from None
 
-        return await self._calls.run_admin_call(self._sessions, attempt, seconds=seconds)
+        return await self._calls.run_admin_call(self._sessions, attempt, seconds=timeout_s)
 
 
 def extract_binary_fields(document: Document) -> dict[str, bytes] | None:

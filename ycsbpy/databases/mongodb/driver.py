@@ -45,7 +45,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.databases.mongodb.connector import Document
-    from ycsbpy.drivers.capabilities import JobIntent
+    from ycsbpy.drivers.capabilities import PlannedJob
     from ycsbpy.ops import Operation, Row
 
 __all__ = ["MongoDriver"]
@@ -72,7 +72,7 @@ class MongoDriver(Driver):
         has_server=True,
         skips_noop_updates=True,
         data_limits=DataLimits(any_bytes=False, record_bytes=checks.MAX_COMMAND_BYTES),
-        address=lambda driver: driver.connector.address,
+        get_server_address=lambda driver: driver.connector.address,
         check_job=lambda driver, intent: driver.check_job(intent),
         check_server=lambda driver, intent: driver.check_server(intent),
         wait_for_cancellations=lambda driver: driver.connector.cancellations.wait_for_cancellations(),
@@ -115,7 +115,7 @@ class MongoDriver(Driver):
         if self.databases.must_search_admin_db:
             await self._calls.run_admin_call(self._sessions, lambda _: self.databases.cache_admin_db_table_names())
 
-    def check_job(self, intent: JobIntent) -> None:
+    def check_job(self, intent: PlannedJob) -> None:
         checks.check_record_size(intent)
         for transaction in intent.transaction_modes:
             if isinstance(transaction, str):
@@ -125,7 +125,7 @@ class MongoDriver(Driver):
         ):
             intent.warn(warning)
 
-    async def check_server(self, intent: JobIntent) -> None:
+    async def check_server(self, intent: PlannedJob) -> None:
         self._table = table = intent.table
         database = self.databases.database_of(table).name
         if warning := self.databases.warning_if_in_admin_db(table):
@@ -146,7 +146,7 @@ class MongoDriver(Driver):
         if intent.drops_table:
             self._catalog.prefer_truncate_to_drop(table)
 
-    async def _check_writes_possible(self, intent: JobIntent, database: str) -> None:
+    async def _check_writes_possible(self, intent: PlannedJob, database: str) -> None:
         run_command, copies = self._catalog.run_command_if_allowed, self._client.write_concern.document.get("w")
         # a scenario may use any type
         collections = [] if intent.is_scenario else await self._catalog.fetch_collection_info(intent.table)

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import bson
 
 from ycsbpy.databases.common.connections import one_line_message
-from ycsbpy.drivers.engine_adapter import NeedsPythonError
+from ycsbpy.drivers.engine_adapter import UnsupportedByNativeEngineError
 from ycsbpy.drivers.server_entry import install_command
 from ycsbpy.version import __version__
 
@@ -52,13 +52,13 @@ async def handshake(login_socket: LoginSocket, user: Credentials | None, applica
 async def log_in(login_socket: LoginSocket, user: Credentials, hello: Document) -> None:
     """Authenticate one of the native engine's connections with SCRAM.
 
-    If the login fails, raise ``NeedsPythonError``. The benchmark can then fall back to PyMongo, which has already
+    If the login fails, raise ``UnsupportedByNativeEngineError``. The benchmark can then fall back to PyMongo, which has already
     logged in successfully.
     """
     try:
         from scramp import ScramClient, ScramException
     except ImportError:
-        raise NeedsPythonError(
+        raise UnsupportedByNativeEngineError(
             f"this login needs the package scramp; install with: {install_command('scramp')}"
         ) from None
     mechanism, password = user.mechanism, user.password
@@ -69,7 +69,7 @@ async def log_in(login_socket: LoginSocket, user: Credentials, hello: Document) 
     try:
         await _run_scram_exchange(login_socket, user, ScramClient([mechanism], user.username, password))
     except (ScramException, PermissionError) as error:
-        raise NeedsPythonError(f"the engine cannot log in: {one_line_message(error)}") from None
+        raise UnsupportedByNativeEngineError(f"the engine cannot log in: {one_line_message(error)}") from None
 
 
 async def _run_scram_exchange(login_socket: LoginSocket, user: Credentials, scram: Any) -> None:

@@ -25,7 +25,7 @@ from ycsbpy.databases.mongodb.connector import (
     short_error_message,
 )
 from ycsbpy.databases.mongodb.login import SCRAM_MECHANISMS, Credentials, handshake, log_in
-from ycsbpy.drivers.engine_adapter import NeedsPythonError, RecordConstraints
+from ycsbpy.drivers.engine_adapter import RecordConstraints, UnsupportedByNativeEngineError
 from ycsbpy.drivers.leader_reads import must_read_leader
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.ops import Outcome, Result
@@ -94,7 +94,7 @@ class MongoAdapter(NativeProtocolAdapter):
                 return f"the engine does not support the option {printable(name)} of mongodb.url"
         return super().unsupported_reason(work)
 
-    def record_constraints(self) -> RecordConstraints:
+    def get_record_constraints(self) -> RecordConstraints:
         return RecordConstraints(fields=field_names(self._config), is_supported_field_name=is_plain_field_name)
 
     async def prepare_to_connect(self) -> None:
@@ -103,7 +103,7 @@ class MongoAdapter(NativeProtocolAdapter):
         options = {name.lower(): value for name, value in parts["options"].items()}
         options = {"username": parts["username"], "password": parts["password"], **options, **self._client_options}
         if options.get("loadbalanced"):
-            raise NeedsPythonError("the engine does not work behind MongoDB's load balancer")
+            raise UnsupportedByNativeEngineError("the engine does not work behind MongoDB's load balancer")
         self._application = options.get("appname") or ""
         if options["username"]:
             database = options.get("authsource") or parts["database"] or "admin"
@@ -131,7 +131,7 @@ class MongoAdapter(NativeProtocolAdapter):
             await login_socket.start_tls(self._tls, host)
         hello = await handshake(login_socket, self._user, self._application)
         if hello.get("maxWireVersion", 0) < _WIRE_VERSION_OF_4_2:
-            raise NeedsPythonError("the engine needs MongoDB 4.2 or newer")
+            raise UnsupportedByNativeEngineError("the engine needs MongoDB 4.2 or newer")
         reading: Document = {}
         if self._read_concern.document:
             reading["readConcern"] = self._read_concern.document

@@ -89,8 +89,8 @@ class MongoSessions(SessionFactory):
     def __init__(self, shared: SessionPoolAndTimeouts, table_database: MongoDatabaseHandles) -> None:
         self.shared, self._table_database = shared, table_database
         self.database = table_database.workload_handle
-        self.calls, self.seconds = shared.measured_calls, shared.measured_calls.timeout_s
-        self.statements = StatementCountersByText()
+        self.calls, self.call_timeout_s = shared.measured_calls, shared.measured_calls.timeout_s
+        self.statement_counters = StatementCountersByText()
         self.only_reads, self.resumes_load = False, shared.resumes_load
 
     def session(self) -> _MongoSession:
@@ -98,12 +98,12 @@ class MongoSessions(SessionFactory):
 
     def for_operation_kind(self, kind: int) -> Self:
         other = copy.copy(self)
-        other.statements = StatementCountersByText()
+        other.statement_counters = StatementCountersByText()
         return other
 
-    def copy_for_hooks(self, *, only_reads: bool) -> Self:
+    def copy_for_setup_and_checks(self, *, only_reads: bool) -> Self:
         other = self.for_operation_kind(0)
-        other.calls, other.seconds = self.shared.unmeasured_calls, self.shared.unmeasured_calls.timeout_s
+        other.calls, other.call_timeout_s = self.shared.unmeasured_calls, self.shared.unmeasured_calls.timeout_s
         other.database, other.only_reads = self._table_database.primary_handle, only_reads
         other.resumes_load = False
         return other
@@ -215,7 +215,7 @@ class _MongoSession(Session):
         Raises ``StatementError`` if the command fails.
         """
         counts, began_ns, has_failed = (
-            self._sessions.statements.counter_for_statement(command.text),
+            self._sessions.statement_counters.counter_for_statement(command.text),
             monotonic_ns(),
             True,
         )
@@ -285,7 +285,7 @@ class _MongoSession(Session):
         self._transactions = [*(each for each in self._transactions if not each.has_ended), transaction]
         return cast("Transaction", transaction)
 
-    def _key_value_error(self) -> NotSupportedError:
+    def _key_value_unsupported_error(self) -> NotSupportedError:
         return NotSupportedError("MongoDB has no key-value API; write db.command({…})")
 
     @property

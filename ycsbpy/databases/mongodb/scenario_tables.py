@@ -43,7 +43,7 @@ class MongoTables(ScenarioTableManager):
     def __init__(self, catalog: MongoCatalog, table_database: MongoDatabaseHandles) -> None:
         self._catalog, self._database = catalog, table_database.primary_handle
 
-    async def fetch_table_identities(self, names: Sequence[str]) -> dict[str, str]:
+    async def fetch_unique_table_ids(self, names: Sequence[str]) -> dict[str, str]:
         """Return the UUID of each existing collection.
 
         A view has no UUID, so a hash of its definition is used. A time series uses the UUID of its buckets.
@@ -58,7 +58,7 @@ class MongoTables(ScenarioTableManager):
             if name in listed
         }
 
-    async def tables_with_same_identity(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
+    async def tables_not_recreated(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
         """Return the names of the collections that have not been replaced since the scenario created them.
 
         - ``recorded``: each collection's UUID at its creation, by name.
@@ -76,7 +76,7 @@ class MongoTables(ScenarioTableManager):
     async def table_ids(self) -> set[str]:
         return set(map(_uuid_of, (await self._list_collections({})).values()))
 
-    def table_id_of(self, identity: str) -> str:
+    def extract_internal_table_id(self, identity: str) -> str:
         return identity
 
     async def database_name(self) -> str:
@@ -88,15 +88,15 @@ class MongoTables(ScenarioTableManager):
         MongoDB would create a collection at the first insert, but the caller must save the UUIDs before that. They
         later prove that a collection is still the scenario's, and not another one with the same name.
         """
-        present = await self.fetch_table_identities(names)
+        present = await self.fetch_unique_table_ids(names)
         for name in names:
             if name not in present:
                 await self._catalog.run_in_session(partial(self._database.command, {"create": name}))
-        return await self.fetch_table_identities(names)
+        return await self.fetch_unique_table_ids(names)
 
-    async def metadata_of_other_tables(self, table: str, name: str) -> dict[str, str]:
+    async def metadata_of_all_tables_except(self, table: str, metadata_key: str) -> dict[str, str]:
         entries = await self._catalog.run_in_session(
-            self._database[METADATA_COLLECTION].find({"_id.name": name}).to_list
+            self._database[METADATA_COLLECTION].find({"_id.name": metadata_key}).to_list
         )
         return {
             str(entry["_id"]["table"]): str(entry.get("text")) for entry in entries if entry["_id"]["table"] != table
@@ -138,7 +138,7 @@ class MongoTables(ScenarioTableManager):
     async def is_sharded(self) -> bool:
         return is_mongos(await self._catalog.run_in_session(partial(self._database.command, {"hello": 1})))
 
-    async def idempotency_predicate(self) -> Callable[[Any], bool]:
+    async def make_statement_idempotency_test(self) -> Callable[[Any], bool]:
         listing = {
             "listCollections": 1,
             "filter": {"type": "timeseries"},

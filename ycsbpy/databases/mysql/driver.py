@@ -72,7 +72,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.wire import LoginSocket
     from ycsbpy.databases.sql.job_checks import SqlJobChecks
     from ycsbpy.databases.sql.layout import TableName
-    from ycsbpy.drivers.capabilities import JobIntent
+    from ycsbpy.drivers.capabilities import PlannedJob
 
 __all__ = ["MysqlDriver"]
 
@@ -608,7 +608,7 @@ class MysqlDriver(SqlDriver):
         """Whether the server is TiDB. Valid once the driver is open."""
         return self.dialect.is_tidb
 
-    def create_job_checks(self, intent: JobIntent) -> SqlJobChecks:
+    def create_job_checks(self, intent: PlannedJob) -> SqlJobChecks:
         if intent.config.text("mysql.prepare") == "never":
             if intent.is_scenario:
                 self.dialect.prepares_statements = False
@@ -616,7 +616,7 @@ class MysqlDriver(SqlDriver):
                 intent.warn(no_effect_warning("mysql.prepare", "it is for scenarios, such as oltp"))
         return super().create_job_checks(intent)
 
-    async def check_server(self, intent: JobIntent) -> None:
+    async def check_server(self, intent: PlannedJob) -> None:
         await self.create_job_checks(intent).check_server()
         if self.dialect.is_used_for_run_phase and (
             seconds := sum(each.stale_read_lag_s for each in self.dialect.variables)

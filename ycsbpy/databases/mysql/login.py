@@ -11,7 +11,7 @@ from asyncmy.constants import CLIENT, COMMAND, ER
 from ycsbpy.databases.mysql.cancel import SessionIdentity, parse_session_identity
 from ycsbpy.databases.mysql.passwords import encrypted_password, scramble_native_password, scramble_sha2_password
 from ycsbpy.databases.mysql.session_setup import set_up_session
-from ycsbpy.drivers.engine_adapter import NeedsPythonError
+from ycsbpy.drivers.engine_adapter import UnsupportedByNativeEngineError
 from ycsbpy.drivers.server_entry import install_command
 
 if TYPE_CHECKING:
@@ -88,7 +88,7 @@ async def log_in(
     login, packets = dialect.login, _PacketStream(login_socket)
     number, offered, salt, plugin = _read_greeting(await packets.receive())
     if offered & _REQUIRED_CAPABILITIES != _REQUIRED_CAPABILITIES:
-        raise NeedsPythonError("the server's protocol is older than that of MySQL 5.5")
+        raise UnsupportedByNativeEngineError("the server's protocol is older than that of MySQL 5.5")
     flags = _REQUIRED_CAPABILITIES | _OPTIONAL_CAPABILITIES | (0 if dialect.tls is None else CLIENT.SSL)
     head = struct.pack("<IIB23x", flags, _MAX_PACKET_BYTES, _UTF8MB4)
     if dialect.tls is not None:
@@ -106,7 +106,7 @@ async def log_in(
     if reply.startswith(_AUTH_SWITCH):
         plugin, _, salt = reply[1:].partition(b"\0")
         if plugin not in _SCRAMBLER_BY_PLUGIN:
-            raise NeedsPythonError(
+            raise UnsupportedByNativeEngineError(
                 f"the engine does not support the authentication plugin {plugin[:64].decode(errors='replace')!r}",
                 "use a user with caching_sha2_password or mysql_native_password",
             )

@@ -200,7 +200,7 @@ class MysqlObjects(SchemaObjects):
         """
         return set((await self._fetch_table_ids("%")).values())
 
-    def table_id_of(self, identity: str) -> str:
+    def extract_internal_table_id(self, identity: str) -> str:
         identity_parts = _TableIdentity.parse(identity)
         return "" if identity_parts.ownership_marker == _VIEW_TYPE_MARKER else identity_parts.table_id
 

@@ -18,7 +18,7 @@ __all__ = ["MysqlTables"]
 
 
 class MysqlTables(SqlScenarioTableManager):
-    stores_in_key_order = True
+    keeps_rows_in_key_order = True
     _schema_objects_class = MysqlObjects
 
     async def manual_drop_statement(self, names: Sequence[str]) -> str:
@@ -50,7 +50,7 @@ class MysqlTables(SqlScenarioTableManager):
             engines |= {wanted[folded(table)]: engine for table, engine in rows if folded(table) in wanted}
         return engines
 
-    async def shadowed_table_names(self, names: Sequence[str], clients: SessionFactory) -> list[str]:
+    async def tables_shadowed_by_search_path(self, names: Sequence[str], clients: SessionFactory) -> list[str]:
         [(database,)] = await query_on_client_connection(clients, "SELECT DATABASE()")
         has_left = (database or "") != (await self._objects.session_state()).database
         return [name for name in names if has_left and len(split_table_name(name)) == 1]

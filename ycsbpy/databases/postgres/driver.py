@@ -41,7 +41,7 @@ from ycsbpy.databases.sql.layout import Column, KeyIndexInfo, TableDdlOptions
 from ycsbpy.databases.sql.native import SqlAdapter
 from ycsbpy.databases.sql.settings import KEY_COLUMN
 from ycsbpy.databases.sql.statements.parsing import POSTGRES_SYNTAX
-from ycsbpy.drivers.engine_adapter import NeedsPythonError
+from ycsbpy.drivers.engine_adapter import UnsupportedByNativeEngineError
 from ycsbpy.drivers.leader_reads import force_leader_reads, must_read_leader
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
@@ -192,12 +192,12 @@ class PostgresDialect(Dialect):
     async def log_in(self, attempt: Callable[[ConnectAttempt], Awaitable[T]]) -> T:
         """Call the login function ``attempt`` for each configured host until one succeeds, and return its result.
 
-        Raises ``ClusterError`` if all hosts fail, or ``NeedsPythonError`` if the native engine does not support the
+        Raises ``ClusterError`` if all hosts fail, or ``UnsupportedByNativeEngineError`` if the native engine does not support the
         login method.
         """
         try:
             connection = await self.hosts.connect(attempt)
-        except NeedsPythonError:
+        except UnsupportedByNativeEngineError:
             raise
         except Exception as error:
             raise ClusterError(f"cannot connect to {self.server_label}: {self.explain_connect_error(error)}") from error
@@ -419,7 +419,7 @@ class PostgresAdapter(SqlAdapter):
 
         async def log_in_by(attempt: ConnectAttempt) -> None:
             if attempt.tls is not None and settings.tls_option_unsupported_natively:
-                raise NeedsPythonError(
+                raise UnsupportedByNativeEngineError(
                     f"the engine's TLS cannot honour {settings.tls_option_unsupported_natively}",
                     "leave that setting out",
                 )

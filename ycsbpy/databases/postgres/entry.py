@@ -50,5 +50,5 @@ POSTGRESQL = DatabaseRegistryEntry(
         "yugabyte",
         "yugabytedb",
     ),
-    login_files=libpq.credential_files,
+    list_credential_files=libpq.credential_files,
 )

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, TypeVar
 from ycsbpy.databases.postgres.login import ConnectAttempt, RejectedBeforeAuthError, ServerRoleMismatchError
 from ycsbpy.databases.sql.dialect import NoTlsError
 from ycsbpy.drivers.connection_log import connection_log
-from ycsbpy.drivers.engine_adapter import NeedsPythonError
+from ycsbpy.drivers.engine_adapter import UnsupportedByNativeEngineError
 from ycsbpy.drivers.leader_reads import must_read_leader
 
 if TYPE_CHECKING:
@@ -60,7 +60,7 @@ class HostSelector:
                 try:
                     async with asyncio.timeout(settings.connect_timeout_s):
                         connection = await self._connect_to(server, role, log_in)
-                except NeedsPythonError:
+                except UnsupportedByNativeEngineError:
                     raise
                 except ServerRoleMismatchError as error:
                     reasons[server] = str(error)

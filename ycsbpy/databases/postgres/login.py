@@ -12,7 +12,7 @@ import struct
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from ycsbpy.databases.sql.dialect import NoTlsError
-from ycsbpy.drivers.engine_adapter import NeedsPythonError
+from ycsbpy.drivers.engine_adapter import UnsupportedByNativeEngineError
 from ycsbpy.drivers.server_entry import install_command
 
 if TYPE_CHECKING:
@@ -168,13 +168,13 @@ class Handshake:
     async def authenticate(self, request: AuthRequest, certificate: Callable[[], bytes]) -> AuthRequest:
         """Authenticate, and return the server's AuthenticationOk message.
 
-        ``certificate`` returns the server's certificate in DER. Raises ``NeedsPythonError`` for a method that only
+        ``certificate`` returns the server's certificate in DER. Raises ``UnsupportedByNativeEngineError`` for a method that only
         asyncpg supports.
         """
         if request.method == _AUTH_OK:
             return request
         if not request.needs_password:
-            raise NeedsPythonError(
+            raise UnsupportedByNativeEngineError(
                 "the engine knows only PostgreSQL's logins with a password or a certificate", "use such a user"
             )
         password = self._settings.password_for(self._attempt.server)
@@ -193,7 +193,7 @@ class Handshake:
         try:
             from scramp import ScramClient, ScramException
         except ImportError:
-            raise NeedsPythonError(
+            raise UnsupportedByNativeEngineError(
                 f"this login needs the package scramp; install with: {install_command('scramp')}"
             ) from None
         mechanism, binding = _SCRAM, None
@@ -206,7 +206,7 @@ class Handshake:
             client.set_server_first((await self._receive_auth_request(_AUTH_SASL_CONTINUE)).data.decode())
             await self._send(b"p", client.get_client_final().encode())
         except ScramException:
-            raise NeedsPythonError(
+            raise UnsupportedByNativeEngineError(
                 "scramp does not take this password, or this server's challenge", "try another password"
             ) from None
         client.set_server_final((await self._receive_auth_request(_AUTH_SASL_FINAL)).data.decode())

@@ -18,7 +18,7 @@ import asyncpg
 from ycsbpy.databases.common.cancellations import duplicate_socket
 from ycsbpy.databases.common.keepalive import enable_keepalive
 from ycsbpy.databases.postgres.login import Handshake, ServerRoleMismatchError
-from ycsbpy.drivers.engine_adapter import NeedsPythonError
+from ycsbpy.drivers.engine_adapter import UnsupportedByNativeEngineError
 
 if TYPE_CHECKING:
     import socket
@@ -63,7 +63,7 @@ async def connect_asyncpg(settings: PostgresSettings, attempt: ConnectAttempt) -
         stream.abort()
         if isinstance(error, asyncpg.TargetServerAttributeNotMatched):
             raise ServerRoleMismatchError(attempt.target_session_attrs) from None
-        if isinstance(error, NeedsPythonError):
+        if isinstance(error, UnsupportedByNativeEngineError):
             raise ConnectionError(str(error)) from None
         raise
     if stream.handed_over is None:  # its own connection has neither our TLS nor our settings

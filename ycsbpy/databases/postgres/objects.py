@@ -119,17 +119,17 @@ class PostgresObjects(SchemaObjects):
             for (oid,) in await self.fetch_text_rows("SELECT oid::text FROM pg_class WHERE relkind NOT IN ('i', 't')")
         }
 
-    def table_id_of(self, identity: str) -> str:
+    def extract_internal_table_id(self, identity: str) -> str:
         return identity.partition("/")[0]
 
     async def routine_body(self, routine: DatabaseObject) -> str:
         rows = await self.fetch_text_rows(
-            "SELECT prosrc FROM pg_proc WHERE oid = $1::text::oid", self.table_id_of(routine.identity)
+            "SELECT prosrc FROM pg_proc WHERE oid = $1::text::oid", self.extract_internal_table_id(routine.identity)
         )
         return rows[0][0] if rows else ""
 
     async def dependents(self, objects: Sequence[DatabaseObject]) -> list[DependentObject]:
-        numbers = json.dumps([self.table_id_of(each.identity) for each in objects])
+        numbers = json.dumps([self.extract_internal_table_id(each.identity) for each in objects])
         rows = await self.try_fetch_text_rows("what depends on the tables", _DEPENDENTS_QUERY, numbers)
         return [DependentObject(f"the {text}", bool(is_constraint)) for text, is_constraint in rows or ()]
 

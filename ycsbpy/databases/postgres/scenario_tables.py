@@ -51,8 +51,8 @@ class PostgresTables(SqlScenarioTableManager):
         readable = await self._rows(f"SELECT name {named} WHERE relispopulated", self._names_as_json(names))
         return await self._have_no_visible_rows([name for (name,) in readable])
 
-    async def shadowed_table_names(self, names: Sequence[str], clients: SessionFactory) -> list[str]:
+    async def tables_shadowed_by_search_path(self, names: Sequence[str], clients: SessionFactory) -> list[str]:
         sql = f"SELECT name, to_regclass(name)::oid::text FROM {JSON_ARRAY_TO_ROWS_SQL}"
         theirs = {row[0]: row[1] for row in await query_on_client_connection(clients, sql, self._names_as_json(names))}
-        ours = await self.fetch_table_identities(names)
+        ours = await self.fetch_unique_table_ids(names)
         return [name for name in names if theirs[self._objects.quoted_name(name)] not in (None, ours.get(name))]

@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.databases.redis.layouts import RecordWrite
-    from ycsbpy.drivers.capabilities import JobIntent
+    from ycsbpy.drivers.capabilities import PlannedJob
     from ycsbpy.ops import Operation
 
 __all__ = ["RedisDriver"]
@@ -188,14 +188,14 @@ class RedisDriver(Driver):
     def _address(self) -> str:
         return ",".join(master.connector.address for master in self._router.masters())
 
-    def _check_job(self, intent: JobIntent) -> None:
+    def _check_job(self, intent: PlannedJob) -> None:
         self._runs_scenario = intent.is_scenario
         if intent.transaction_modes:
             raise NotSupportedError(NO_TRANSACTIONS_MESSAGE)
         for warning in settings_without_effect(self._config):
             intent.warn(warning)
 
-    async def _check_server(self, intent: JobIntent) -> None:
+    async def _check_server(self, intent: PlannedJob) -> None:
         await check_job_allowed(self._catalog_router, intent, self._info)
 
     def _create_server_stats_watcher(self) -> RedisWatcher:
@@ -212,12 +212,12 @@ class RedisDriver(Driver):
         has_server=True,
         batches=True,
         data_limits=DataLimits(scans=False),
-        address=_address,
+        get_server_address=_address,
         set_wait_notifier=lambda driver, notify: driver.catalog().set_scan_progress_callback(notify),
         check_job=_check_job,
         check_server=_check_server,
         scenario_apis=frozenset({"command"}),
-        check_command=lambda _, arguments: check_command_or_pipeline(arguments),
+        validate_sql_or_command=lambda _, arguments: check_command_or_pipeline(arguments),
         scenario_tables=lambda driver: RedisPrefixTables(driver.catalog()),
         create_server_watcher=_create_server_stats_watcher,
         create_engine_adapter=_create_engine_adapter,

@@ -60,7 +60,7 @@ class RedisAdapter(NativeProtocolAdapter):
             return reason
         return super().unsupported_reason(work)
 
-    def record_constraints(self) -> RecordConstraints:
+    def get_record_constraints(self) -> RecordConstraints:
         return RecordConstraints(
             fields=field_names(self._config),
             is_supported_field_name=lambda name: self._is_hash or is_json_safe_name(name),

@@ -13,7 +13,7 @@ from ycsbpy.drivers.scenario_tables import ScriptRefusedError
 
 if TYPE_CHECKING:
     from ycsbpy.databases.redis.scenario_commands import CommandArgs, CommandInfo
-    from ycsbpy.drivers.scenario_tables import HookPermissions
+    from ycsbpy.drivers.scenario_tables import DdlSafetyContext
 
 __all__ = ["RenameCommandValidator"]
 
@@ -27,7 +27,7 @@ class RenameCommandValidator:
     may rename keys that it wrote itself.
     """
 
-    def __init__(self, rights: HookPermissions) -> None:
+    def __init__(self, rights: DdlSafetyContext) -> None:
         self._prefixes = tuple(name.encode(errors="surrogateescape") for name in rights.declared_tables)
         self._written: set[bytes | None] = set()
 

@@ -37,7 +37,7 @@ class RedisPrefixTables(ScenarioTableManager):
     def __init__(self, catalog: RedisCatalog) -> None:
         self._catalog = catalog
 
-    async def fetch_table_identities(self, names: Sequence[str]) -> dict[str, str]:
+    async def fetch_unique_table_ids(self, names: Sequence[str]) -> dict[str, str]:
         return {name: "" for name in names if not await self.are_empty([name])}
 
     async def take_ownership(self, names: Sequence[str]) -> dict[str, str]:
@@ -73,7 +73,7 @@ class RedisPrefixTables(ScenarioTableManager):
     async def is_sharded(self) -> bool:
         return self._catalog.is_cluster
 
-    async def idempotency_predicate(self) -> Callable[[Any], bool]:
+    async def make_statement_idempotency_test(self) -> Callable[[Any], bool]:
         return partial(is_idempotent, await self._catalog.fetch_command_table())
 
     async def _scan_key_pages(self, name: str) -> AsyncGenerator[list[bytes]]:

@@ -103,18 +103,18 @@ class RedisSessions(SessionFactory):
     def __init__(self, settings: RedisSettings, router: Router) -> None:
         self.router, self.command_table = router, CommandTable()
         self.is_cluster, self.redirects = settings.is_cluster, settings.max_redirects
-        self.seconds = self.connect_seconds = settings.call_timeout_s
-        self.statements = StatementCountersByText()
+        self.call_timeout_s = self.connect_seconds = settings.call_timeout_s
+        self.statement_counters = StatementCountersByText()
         self.command_cache: dict[object, _CommandType] = {}
         """The cache of validated commands, keyed by the name as the user wrote it."""
         self.multi_exec_cache: dict[object, _CommandType] = {}
         """A separate cache for ``MULTI`` and ``EXEC``, which are valid only in a pipeline and without arguments."""
         self._max_connection_sets = settings.pool_size or 1
-        self.connection_sets = [ConnectionSet(router, self.seconds)]
+        self.connection_sets = [ConnectionSet(router, self.call_timeout_s)]
         self._round_robin = itertools.count()
         self.idle_connection_sets: list[ConnectionSet] = []
         """The connection sets that no operation is using. Only filled with ``redis.pool_size``."""
-        self._unmeasured_connections = ConnectionSet(router, max(self.seconds, UNMEASURED_S))
+        self._unmeasured_connections = ConnectionSet(router, max(self.call_timeout_s, UNMEASURED_S))
         self.only_reads = False
         self.rename_check: RenameCommandValidator | None = None
 
@@ -130,12 +130,12 @@ class RedisSessions(SessionFactory):
 
     def for_operation_kind(self, kind: int) -> Self:
         other = copy.copy(self)
-        other.statements, other.command_cache, other.multi_exec_cache = StatementCountersByText(), {}, {}
+        other.statement_counters, other.command_cache, other.multi_exec_cache = StatementCountersByText(), {}, {}
         return other
 
-    def copy_for_hooks(self, *, only_reads: bool) -> Self:
+    def copy_for_setup_and_checks(self, *, only_reads: bool) -> Self:
         other = self.for_operation_kind(0)
-        other.seconds, other.only_reads = max(self.seconds, UNMEASURED_S), only_reads
+        other.call_timeout_s, other.only_reads = max(self.call_timeout_s, UNMEASURED_S), only_reads
         other.connection_sets, other.idle_connection_sets = [self._unmeasured_connections], []
         if (guard := CURRENT_SCHEMA_GUARD.get()) is not None and not guard.permissions.may_remove_user_objects:
             other.rename_check = RenameCommandValidator(guard.permissions)
@@ -144,7 +144,7 @@ class RedisSessions(SessionFactory):
     async def connect(self, clients: int) -> None:
         await self.command_table.load_from_server(self.router.masters())
         while len(self.connection_sets) < min(clients, self._max_connection_sets):
-            self.connection_sets.append(ConnectionSet(self.router, self.seconds))
+            self.connection_sets.append(ConnectionSet(self.router, self.call_timeout_s))
         self.idle_connection_sets[:] = self.connection_sets if len(self.connection_sets) > 1 else []
         for connections, master in itertools.product(self.connection_sets, self.router.masters()):
             await connections[master].open()
@@ -165,7 +165,7 @@ class RedisSessions(SessionFactory):
             raise UsageError(f"{READ_ONLY_HOOK_MESSAGE}; {advice}")
         reads_key = info.only_reads and info.key_index > 0 and not info.is_script
         command = _CommandType(
-            info, self.statements.counter_for_statement(info.name), int(not info.only_reads), reads_key
+            info, self.statement_counters.counter_for_statement(info.name), int(not info.only_reads), reads_key
         )
         if info.name in ("MULTI", "EXEC"):
             self.multi_exec_cache[args[0]] = command
@@ -246,7 +246,7 @@ class RedisSession(Session):
             self._owns_connections = False
             self._sessions.idle_connection_sets.append(self._connections)
 
-    def _key_value_error(self) -> NotSupportedError:
+    def _key_value_unsupported_error(self) -> NotSupportedError:
         return NotSupportedError('Redis has no key-value API; write db.command("GET", key) and the like')
 
     # -- routing

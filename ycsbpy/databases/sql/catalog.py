@@ -38,7 +38,7 @@ _UNKNOWN_TABLE_DDL_OPTIONS = TableDdlOptions(
 
 
 class SqlCatalog(Catalog):
-    _ycsbpy_drops_whole = True
+    _ycsbpy_drop_is_atomic = True
 
     def __init__(
         self,

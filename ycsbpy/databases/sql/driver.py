@@ -45,7 +45,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.record_statements import FieldNames
     from ycsbpy.databases.sql.schema.scenario_tables import SqlScenarioTableManager
     from ycsbpy.databases.sql.statements.postgres_types import ParameterTypes
-    from ycsbpy.drivers.capabilities import JobIntent
+    from ycsbpy.drivers.capabilities import PlannedJob
     from ycsbpy.ops import Operation, Row
 
 __all__ = ["SqlDriver"]
@@ -70,10 +70,10 @@ class SqlDriver(Driver):
         has_server=True,
         insert_overwrites=lambda driver, table: driver.statements.layout(table).can_upsert,
         data_limits=DataLimits(any_bytes=False, key_bytes=MAX_KEY_LENGTH),
-        address=lambda driver: driver.dialect.address,
+        get_server_address=lambda driver: driver.dialect.address,
         check_job=lambda driver, intent: driver.create_job_checks(intent).check_record_size_limits(),
         check_server=lambda driver, intent: driver.create_job_checks(intent).check_server(),
-        check_command=lambda driver, arguments: driver.validate_and_split_sql(*arguments),
+        validate_sql_or_command=lambda driver, arguments: driver.validate_and_split_sql(*arguments),
         scenario_apis=frozenset({"keys", "sql"}),
         scenario_tables=lambda driver: driver.create_table_manager(driver.catalog()),
         wait_for_cancellations=lambda driver: driver.dialect.cancellations.wait_for_cancellations(),
@@ -203,7 +203,7 @@ class SqlDriver(Driver):
         tables: SqlScenarioTableManager = pkgutil.resolve_name(self.table_manager_class_path)(self.dialect, catalog)
         return tables
 
-    def create_job_checks(self, intent: JobIntent) -> SqlJobChecks:
+    def create_job_checks(self, intent: PlannedJob) -> SqlJobChecks:
         self.dialect.is_used_for_run_phase = intent.command == "run" and not intent.verifies_data
         self._scenario_table_names = intent.scenario_tables
         self._total_clients = max(1, intent.config.integer("threadcount"))

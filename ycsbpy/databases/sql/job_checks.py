@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.dialect import Dialect
     from ycsbpy.databases.sql.layout import TableLayout
     from ycsbpy.databases.sql.record_statements import RecordStatements
-    from ycsbpy.drivers.capabilities import JobIntent
+    from ycsbpy.drivers.capabilities import PlannedJob
 
 __all__ = ["SqlJobChecks"]
 
@@ -42,7 +42,7 @@ class SqlJobChecks:
     dialect: Dialect
     catalog: SqlCatalog
     statements: RecordStatements
-    planned_job: JobIntent
+    planned_job: PlannedJob
     is_connected: bool
     """Whether the driver has connected and fetched the server's limits."""
 

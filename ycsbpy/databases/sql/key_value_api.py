@@ -22,7 +22,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, TypeVar, cast
 
 from ycsbpy.databases.sql.key_value_table import fits_one_statement
-from ycsbpy.drivers.access import AccessError, AutoCommitKeyValueApi, unsupported_call_error
+from ycsbpy.drivers.access import AutoCommitKeyValueApi, DatabaseCallError, unsupported_call_error
 from ycsbpy.drivers.buffered_transaction import (
     BufferedTransaction,
     validate_and_sort_keys,
@@ -49,7 +49,7 @@ class SqlKeyValueApi(AutoCommitKeyValueApi):
     """
 
     def __init__(self, session: SqlSession, table: KeyValueTable, *, atomic: bool) -> None:
-        super().__init__(session.sessions.seconds)
+        super().__init__(session.sessions.call_timeout_s)
         self._session, self._table, self._atomic = session, table, atomic
 
     def begin(self, *, pessimistic: bool = False) -> Transaction:
@@ -117,7 +117,7 @@ class SqlKeyValueApi(AutoCommitKeyValueApi):
         while True:
             try:
                 return await call()
-            except AccessError as error:
+            except DatabaseCallError as error:
                 if not error.is_conflict or time.monotonic() >= deadline:
                     raise
 
@@ -145,7 +145,7 @@ class _SnapshotTransaction(BufferedTransaction):
 
     async def _end_snapshot(self) -> None:
         """End the read-only snapshot transaction. Errors are ignored, because its reads remain valid."""
-        with suppress(AccessError):
+        with suppress(DatabaseCallError):
             await self._snapshot.commit()
         await self._snapshot.rollback()
 

@@ -100,7 +100,9 @@ class LoadBatchTransaction(SqlTransaction):
             sessions.statement(text)  # rejects invalid placeholders
             frame = sys._getframe(1)  # noqa: SLF001  an error comes when the caller has long returned
             caller = frame.f_code.co_filename, frame.f_lineno
-            insert = MergeableInsert(parts, sessions.dialect, sessions.statements.counter_for_statement(text), caller)
+            insert = MergeableInsert(
+                parts, sessions.dialect, sessions.statement_counters.counter_for_statement(text), caller
+            )
             sessions.mergeable_inserts[text] = insert
         if insert is None or self.has_ended or insert.placeholder_count != len(values):
             self._send_all_buffered_rows()

@@ -41,7 +41,7 @@ class SqlAdapter(NativeProtocolAdapter):
         if "," not in self._dialect.address and is_on_this_machine(self._dialect.address):
             self.max_client_threads_per_core = _MAX_CLIENT_THREADS_PER_CORE[self.codec]
 
-    def record_constraints(self) -> RecordConstraints:
+    def get_record_constraints(self) -> RecordConstraints:
         return RecordConstraints(fields=self._driver.statements.fields, needs_utf8_values=True)
 
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
@@ -50,7 +50,7 @@ class SqlAdapter(NativeProtocolAdapter):
     async def prepare_to_connect(self) -> None:
         await self._driver.release_connections()
 
-    def create_statement_adapter(self, work: SingleStatementOperation) -> NativeProtocolAdapter:
+    def create_adapter_for_custom_sql(self, work: SingleStatementOperation) -> NativeProtocolAdapter:
         from ycsbpy.databases.sql.native_statements import CustomSqlAdapter
 
         pool = self._driver.access("").pool

@@ -74,8 +74,8 @@ class CustomSqlAdapter(NativeProtocolAdapter):
         self._script_errors = {self._failure_without_rows.error}
         self._logged_evictions = 0
 
-    def record_constraints(self) -> RecordConstraints:
-        return RecordConstraints(fields=("unused",), holds_sql_calls=True)
+    def get_record_constraints(self) -> RecordConstraints:
+        return RecordConstraints(fields=("unused",), operations_are_raw_sql=True)
 
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
         return self._record_adapter.pool_sizes(clients, threads)
@@ -147,7 +147,9 @@ class CustomSqlAdapter(NativeProtocolAdapter):
             repeated_transactions=total("retries"),
             paused_ns=total("backoff_ns"),
             events={
-                name: each * without_rows for name, each in self._operation.events_if_no_rows.items() if without_rows
+                name: each * without_rows
+                for name, each in self._operation.counter_increments_if_no_rows.items()
+                if without_rows
             },
             statements=added([self._counts_by_name(counts) for counts in counted if counts["sent"]]),
         )

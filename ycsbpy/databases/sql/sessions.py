@@ -23,7 +23,7 @@ from ycsbpy.databases.sql.statements.mysql_literals import (
 )
 from ycsbpy.databases.sql.statements.parsing import StatementEffect, parse, parse_cache_capacity
 from ycsbpy.databases.sql.statements.session_changes import changes_session, restarts_transaction
-from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError, unsupported_call_error
+from ycsbpy.drivers.access import ISOLATION_LEVELS, DatabaseCallError, unsupported_call_error
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.drivers.sessions import (
     NO_KEY_VALUE_API_MESSAGE,
@@ -45,7 +45,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.dialect import Dialect
     from ycsbpy.databases.sql.statements.insert_targets import InsertTarget
     from ycsbpy.databases.sql.statements.postgres_types import ParameterTypes
-    from ycsbpy.drivers.access import Access, Transaction
+    from ycsbpy.drivers.access import KeyValueApi, Transaction
     from ycsbpy.drivers.sessions import ExampleStatement
 
 __all__ = ["OnConnectHook", "SqlSession", "SqlSessionFactory", "SqlTransaction"]
@@ -81,7 +81,7 @@ class _SingleUsePool(Pool["SqlChannel"]):
 
 
 class SqlSessionFactory(SessionFactory):
-    merges_inserts = continues_after_errors = True
+    merges_inserts = transactions_survive_errors = True
 
     def __init__(
         self,
@@ -90,7 +90,7 @@ class SqlSessionFactory(SessionFactory):
         batch_transaction_class: type[SqlTransaction],
         recoverable_transaction_class: Callable[[SqlSession, str, Callable[[StatementError], object]], SqlTransaction],
         script_session_class: type[SqlSession],
-        make_key_value_api: Callable[[SqlSession], Access],
+        make_key_value_api: Callable[[SqlSession], KeyValueApi],
         parameter_types: dict[str, ParameterTypes],
     ) -> None:
         self.recoverable_transaction_class, self.script_session_class = (
@@ -103,8 +103,8 @@ class SqlSessionFactory(SessionFactory):
             batch_transaction_class,
             make_key_value_api,
         )
-        self.seconds = self.connect_seconds = dialect.login.timeout_s
-        self.statements = StatementCountersByText()
+        self.call_timeout_s = self.connect_seconds = dialect.login.timeout_s
+        self.statement_counters = StatementCountersByText()
         self.known: dict[str, SqlStatement] = {}
         self.mergeable_inserts: dict[str, Any] = {}
         """A load's mergeable inserts, keyed by SQL text."""
@@ -121,7 +121,7 @@ class SqlSessionFactory(SessionFactory):
 
     def for_operation_kind(self, kind: int) -> Self:
         other = copy.copy(self)
-        other.statements, other.known, other.mergeable_inserts, other.insert_targets = (
+        other.statement_counters, other.known, other.mergeable_inserts, other.insert_targets = (
             StatementCountersByText(),
             {},
             {},
@@ -130,9 +130,9 @@ class SqlSessionFactory(SessionFactory):
         other.first_session_change = ""
         return other
 
-    def copy_for_hooks(self, *, only_reads: bool) -> Self:
+    def copy_for_setup_and_checks(self, *, only_reads: bool) -> Self:
         other = self.for_operation_kind(0)
-        other.seconds, other.only_reads = max(self.seconds, UNMEASURED_S), only_reads
+        other.call_timeout_s, other.only_reads = max(self.call_timeout_s, UNMEASURED_S), only_reads
         other.takes_scripts = not only_reads
         other.parameter_types = {}
         if not only_reads:  # it may change the types of columns
@@ -173,7 +173,7 @@ class SqlSessionFactory(SessionFactory):
     def _inlines_parameters(self) -> bool:
         return self.dialect.syntax.is_mysql and not self.dialect.prepares_statements
 
-    async def prepare(self, find_examples: Callable[[], Awaitable[list[ExampleStatement]]]) -> None:
+    async def prepare_statements(self, find_examples: Callable[[], Awaitable[list[ExampleStatement]]]) -> None:
         with self._idle_sessions() as sessions:
             channels = [
                 each._channel for each in sessions if each._channel and not each._channel.has_prepared_statements
@@ -189,7 +189,7 @@ class SqlSessionFactory(SessionFactory):
             async def prepare_on(channel: SqlChannel) -> None:
                 with suppress(StatementError):
                     for statement, values in examples:
-                        await channel.prepare(statement, values, self.seconds)
+                        await channel.prepare(statement, values, self.call_timeout_s)
                     channel.has_prepared_statements = True
 
             await asyncio.gather(*map(prepare_on, channels))
@@ -229,7 +229,7 @@ class SqlSessionFactory(SessionFactory):
             self.mergeable_inserts.clear()
         if len(self.parameter_types) >= parse_cache_capacity(text):
             self.parameter_types.clear()
-        counts = self.statements.counter_for_statement(report_label or text)
+        counts = self.statement_counters.counter_for_statement(report_label or text)
         if not is_key_value:
             if not self.first_session_change and changes_session(text, syntax):
                 self.first_session_change = text
@@ -258,10 +258,10 @@ class SqlSession(SqlSender, Session):
         ``db.get``."""
         return self.sessions.statement(text, report_label=report_label, is_key_value=True)
 
-    def _key_value_api(self) -> Access:
+    def _key_value_api(self) -> KeyValueApi:
         if self.sessions.has_scenario_tables:
             raise NotSupportedError(NO_KEY_VALUE_API_MESSAGE)
-        self.uses_keys = True
+        self.has_used_key_value_api = True
         return self.sessions.make_key_value_api(self)
 
     @property
@@ -326,7 +326,7 @@ class SqlTransaction(TransactionSender, SqlSession):
             self._ensure_begun()  # so that results list BEGIN first
         return super().build_statement_for_kv_api(text, report_label=report_label)
 
-    def _key_value_api(self) -> Access:
+    def _key_value_api(self) -> KeyValueApi:
         if self.has_ended:
             raise unsupported_call_error("ended")
         if self._key_value_transaction is None:
@@ -339,7 +339,7 @@ class SqlTransaction(TransactionSender, SqlSession):
                     '"pessimistic"'
                 )
             self._key_value_transaction = single_calls.begin(pessimistic=self.is_pessimistic)
-        return cast("Access", self._key_value_transaction)  # a swap goes to the operation's own session
+        return cast("KeyValueApi", self._key_value_transaction)  # a swap goes to the operation's own session
 
     def _sql_to_begin_transaction(self) -> Sequence[str]:
         if self.has_ended:
@@ -369,7 +369,7 @@ class SqlTransaction(TransactionSender, SqlSession):
             if self._key_value_transaction is not None:
                 await self._key_value_transaction.rollback()
             elif channel is not None and channel.is_open and not channel.is_busy and channel.is_in_transaction:
-                with suppress(AccessError):
+                with suppress(DatabaseCallError):
                     await self._send_transaction_control("ROLLBACK")
                     if self._must_read_rollback_warnings and self.sessions.dialect.syntax.is_mysql:
                         await self._read_warnings_of_rollback()
@@ -390,7 +390,7 @@ class SqlTransaction(TransactionSender, SqlSession):
         sessions, syntax = self.sessions, self.sessions.dialect.syntax
         if _SHOW_WARNINGS_SQL not in sessions.known:
             parsed = parse(_SHOW_WARNINGS_SQL, syntax)._replace(id=0)  # MySQL cannot prepare it
-            counts = sessions.statements.counter_for_statement(_SHOW_WARNINGS_SQL)
+            counts = sessions.statement_counters.counter_for_statement(_SHOW_WARNINGS_SQL)
             sessions.known[_SHOW_WARNINGS_SQL] = SqlStatement(
                 **parsed._asdict(), plain_value=syntax.encode_parameter, counts=counts
             )

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import TikvSettings
     from ycsbpy.databases.mysql.driver import MysqlDriver
     from ycsbpy.databases.tidb.nodes import NodeMetrics
-    from ycsbpy.drivers.capabilities import Watcher
+    from ycsbpy.drivers.capabilities import ServerStatsWatcher
     from ycsbpy.measure.progress import Progress
     from ycsbpy.measure.summary import Summary
 
@@ -61,7 +61,7 @@ class ClusterWatcher(NullObserver):
     counts of ``tables``.
     """
 
-    def __init__(self, sql: Watcher, driver: MysqlDriver, tikv: TikvSettings, tables: Sequence[str]) -> None:
+    def __init__(self, sql: ServerStatsWatcher, driver: MysqlDriver, tikv: TikvSettings, tables: Sequence[str]) -> None:
         self._sql, self._driver, self._tikv, self._tables = sql, driver, tikv, tables
         self._stores: StoreWatcher | None = None
         self._regions: RegionWatcher | None = None

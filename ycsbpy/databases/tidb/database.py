@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.mysql.driver import MysqlDriver
     from ycsbpy.drivers.base import Driver, SyncDriver
-    from ycsbpy.drivers.capabilities import JobIntent, Watcher
+    from ycsbpy.drivers.capabilities import PlannedJob, ServerStatsWatcher
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
 
@@ -35,7 +35,7 @@ class TidbDatabase(DatabaseUnderTest):
 
     @asynccontextmanager
     async def enforce_safety_checks(
-        self, running: RunningJob, driver: Driver | SyncDriver, intent: JobIntent
+        self, running: RunningJob, driver: Driver | SyncDriver, intent: PlannedJob
     ) -> AsyncIterator[None]:
         if running.job.requests_pre_split:
             check_server_can_split(_as_mysql_driver(driver))
@@ -60,7 +60,7 @@ class TidbDatabase(DatabaseUnderTest):
         if running.pre_splits_table:
             running.notify(await pre_split(running.job, _as_mysql_driver(driver), running.warn))
 
-    def add_storage_monitoring(self, watcher: Watcher, job: Job) -> Watcher:
+    def add_storage_monitoring(self, watcher: ServerStatsWatcher, job: Job) -> ServerStatsWatcher:
         if self._tikv_settings is None:
             return watcher
         from ycsbpy.databases.tidb.cluster import ClusterWatcher

@@ -33,7 +33,7 @@ from ycsbpy.databases.tikv.errors import Failure, NotAppliedGuarantee, snake_cas
 from ycsbpy.databases.tikv.keyspace import DEFAULT_KEYSPACE, KeyCodec
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
 from ycsbpy.databases.tikv.storage_api import check_api_version
-from ycsbpy.drivers.access import Access, AccessError, KeyValueCalls
+from ycsbpy.drivers.access import DatabaseCallError, KeyValueApi, KeyValueCalls
 from ycsbpy.drivers.base import Driver, modified
 from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.drivers.rowcodec import RowCodec, field_names, record_key, table_prefix
@@ -63,7 +63,7 @@ _NOT_FOUND_RESULT = Result(Outcome.NOT_FOUND)
 _OK = Outcome.OK
 _OK_RESULT = Result(_OK)
 _READ, _UPDATE, _INSERT = OpKind.READ, OpKind.UPDATE, OpKind.INSERT  # enum lookups are slow
-_OPERATION_ERRORS = (AccessError, DriverError, TypeError)
+_OPERATION_ERRORS = (DatabaseCallError, DriverError, TypeError)
 """The exceptions that become a failed ``Result``.
 
 ``DriverError`` (closed driver) and ``TypeError`` (key or value is not ``bytes``) are raised before anything is sent.
@@ -103,9 +103,9 @@ class TikvDriver(Driver):
 
     _ycsbpy_capabilities = Capabilities(
         needs_tikv=True,
-        address=lambda driver: ",".join(driver.settings.pd),
+        get_server_address=lambda driver: ",".join(driver.settings.pd),
         set_wait_notifier=lambda driver, say: driver.reports_waits_to(say),
-        get_insert_with_ttl=_insert_method_with_ttl,
+        get_ttl_insert_function=_insert_method_with_ttl,
     )
     reads_from_followers: ClassVar[bool] = False
     package: ClassVar[str]
@@ -165,7 +165,7 @@ class TikvDriver(Driver):
         """Close all clients, if there are any."""
 
     @abstractmethod
-    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Access: ...
+    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> KeyValueApi: ...
 
     @abstractmethod
     def failure(self, error: Exception) -> Failure:
@@ -416,7 +416,7 @@ class TikvDriver(Driver):
         if changed:
             try:
                 await calls.put_many(changed)
-            except AccessError as error:
+            except DatabaseCallError as error:
                 if self._is_txn:
                     raise
                 return _results_of_failed_write(results, error)
@@ -446,7 +446,7 @@ class TikvDriver(Driver):
         except _OPERATION_ERRORS as error:
             return [_result_of_error(error)] * count
 
-    async def _run_transaction(self, access: Access, work: OperationBody, count: int) -> list[Result]:
+    async def _run_transaction(self, access: KeyValueApi, work: OperationBody, count: int) -> list[Result]:
         settings = self.settings
         deadline, retries = time.monotonic() + settings.timeout_seconds, settings.txn_retries
         while True:
@@ -455,7 +455,7 @@ class TikvDriver(Driver):
             try:
                 results = await work(transaction)
                 await transaction.commit()
-            except AccessError as error:
+            except DatabaseCallError as error:
                 if not (error.is_conflict and retries and time.monotonic() < deadline):
                     return _results_of_failed_write(results, error)
                 retries -= 1
@@ -470,7 +470,7 @@ def _bad_row_result(error: ValueError) -> Result:
 
 
 def _result_of_error(error: Exception) -> Result:
-    if isinstance(error, AccessError):
+    if isinstance(error, DatabaseCallError):
         return error.result
     return Result(Outcome.FAILED, error=snake_case(type(error).__name__), detail=str(error))
 
@@ -484,7 +484,7 @@ async def _result_of_write(call: Awaitable[None]) -> Result:
     return _OK_RESULT
 
 
-def _results_of_failed_write(results: Sequence[Result], error: AccessError) -> list[Result]:
+def _results_of_failed_write(results: Sequence[Result], error: DatabaseCallError) -> list[Result]:
     """Return the result of each record in a batch whose write failed with ``error``.
 
     ``results`` are the results that a successful write would have given. Each success is replaced by the error. Other

@@ -31,9 +31,9 @@ class TikvEngine(NativeEngine):
         )
         self._lookups = PdLookupThread(engine, driver.directory(), needs_timestamps=is_txn)
 
-    def connect(self, seconds: float) -> None:
+    def connect(self, timeout_s: float) -> None:
         self._lookups.preload_regions(self._start, self._end)
-        self.engine.connect(time.monotonic_ns() + round(seconds * NS_PER_SECOND))
+        self.engine.connect(time.monotonic_ns() + round(timeout_s * NS_PER_SECOND))
 
     def start(self) -> None:
         self._lookups.start()

@@ -1,4 +1,4 @@
-"""Adapts a TiKV client library to the ``Access`` interface, adding table prefixes, timeouts and error conversion.
+"""Adapts a TiKV client library to the ``KeyValueApi`` interface, adding table prefixes, timeouts and error conversion.
 
 The libraries take full keys, and raise ``CallFailed`` with the failures of all attempts. A ``deadline`` is a time on
 the event loop's clock.
@@ -14,9 +14,9 @@ from ycsbpy.databases.tikv.errors import Failure, NotAppliedGuarantee, result_fr
 from ycsbpy.databases.tikv.region_client import CallFailed
 from ycsbpy.drivers.access import (
     CONFLICT_ERRORS,
-    Access,
-    AccessError,
     AutoCommitKeyValueApi,
+    DatabaseCallError,
+    KeyValueApi,
     Pair,
     Transaction,
     unsupported_call_error,
@@ -86,7 +86,7 @@ class _TableKeyPrefixer:
         return [(key[len(self.prefix) :], value) for key, value in pairs]
 
 
-class RawKeyValueApi(Access):
+class RawKeyValueApi(KeyValueApi):
     """Key-value access to one table through TiKV's raw API."""
 
     def __init__(self, library: RawClientLibrary, table: str, seconds: float, *, atomic: bool) -> None:
@@ -267,9 +267,9 @@ def _require_bytes(value: object) -> bytes:
     return value
 
 
-def _to_access_error(failures: Sequence[Failure], *, write: bool) -> AccessError:
+def _to_access_error(failures: Sequence[Failure], *, write: bool) -> DatabaseCallError:
     result = result_from_failures(failures, write=write)
-    return AccessError(result.outcome, result.error, result.detail)
+    return DatabaseCallError(result.outcome, result.error, result.detail)
 
 
 async def _await_and_convert_error(call: Awaitable[ResultT], *, write: bool = False) -> ResultT:
@@ -280,7 +280,7 @@ async def _await_and_convert_error(call: Awaitable[ResultT], *, write: bool = Fa
 
 
 async def _await_batch_write(call: Awaitable[None]) -> None:
-    """Await a raw multi-key write, and convert a failure to ``AccessError``.
+    """Await a raw multi-key write, and convert a failure to ``DatabaseCallError``.
 
     One Region may fail while others apply their keys, so the outcome is normally ``UNKNOWN``. It is ``FAILED`` only for
     errors that every Region would return, such as an invalid column family.

@@ -1,7 +1,7 @@
 """The native TiKV driver, which sends requests from C++ (``ext/tikv/worker``) without holding the GIL.
 
 Normally, the C++ engine runs a whole benchmark phase. Workloads that need each result in Python, such as scenarios,
-instead pass single calls to an engine thread (``create_call_engine``).
+instead pass single calls to an engine thread (``create_engine_for_python_clients``).
 
 Opening the cluster and resolving transaction locks are left to the base class, the pure Python driver.
 """
@@ -18,7 +18,7 @@ from ycsbpy.databases.tikv.engine import BackgroundEngineRunner, TikvEngine
 from ycsbpy.databases.tikv.pd_client import read_pem
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.drivers import access as contract
-from ycsbpy.drivers.engine_adapter import EngineAdapter, EngineRequirements, NativeEngine, RecordConstraints
+from ycsbpy.drivers.engine_adapter import EngineRequirements, NativeEngine, NativeEngineAdapter, RecordConstraints
 from ycsbpy.drivers.rowcodec import table_range
 from ycsbpy.errors import DriverError
 from ycsbpy.processes.shared_limits import max_engine_threads
@@ -42,7 +42,7 @@ needs several times as much CPU.
 """
 
 
-class _TikvEngineAdapter(EngineAdapter):
+class _TikvEngineAdapter(NativeEngineAdapter):
     def __init__(self, driver: TikvNativeDriver) -> None:
         self._driver = driver
 
@@ -51,7 +51,7 @@ class _TikvEngineAdapter(EngineAdapter):
             return "the engine leaves the steps of pessimistic transactions to Python"
         return ""
 
-    def record_constraints(self) -> RecordConstraints:
+    def get_record_constraints(self) -> RecordConstraints:
         return RecordConstraints(fields=self._driver.field_names, stores_field_names=True)
 
     def create_phase_engine(
@@ -69,7 +69,7 @@ class _TikvEngineAdapter(EngineAdapter):
         )
         return TikvEngine(engine, driver, table)
 
-    def create_call_engine(self, table: str, clients: int) -> NativeEngine:
+    def create_engine_for_python_clients(self, table: str, clients: int) -> NativeEngine:
         return TikvEngine(self._driver.new_engine(self._driver.caller, clients=clients), self._driver, table)
 
     async def route_calls_through(self, engine: NativeEngine) -> None:
@@ -168,7 +168,7 @@ class TikvNativeDriver(TikvPythonDriver):
         if before is not None:
             await before.close()
 
-    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> contract.Access:
+    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> contract.KeyValueApi:
         """Return the key-value API for a table, starting the native engine if necessary."""
         from ycsbpy._native.calls import NativeTableAccess
 

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from ycsbpy.clock import Clock
     from ycsbpy.config import TikvSettings
     from ycsbpy.databases.tikv.lock_resolver import LockResolver
-    from ycsbpy.drivers.access import Access
+    from ycsbpy.drivers.access import KeyValueApi
 
 __all__ = ["TikvPythonDriver", "check_table", "new_calls"]
 
@@ -159,7 +159,7 @@ class TikvPythonDriver(TikvDriver):
             connections=self.settings.conncount,
         )
 
-    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Access:
+    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> KeyValueApi:
         """Return the raw or transactional key-value API for a table."""
         seconds = self.settings.timeout_seconds
         if self._txn_client is None:

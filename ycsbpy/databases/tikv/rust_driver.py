@@ -63,7 +63,7 @@ from ycsbpy.databases.tikv.library_access import RawKeyValueApi, TxnKeyValueApi
 from ycsbpy.databases.tikv.python_driver import check_table, new_calls
 from ycsbpy.databases.tikv.raw_client import CallFailed, RawKvClient
 from ycsbpy.databases.tikv.region_client import MAX_SCAN_ROWS
-from ycsbpy.drivers.access import CONFLICT_ERRORS, Access, Pair, WriteOverlay
+from ycsbpy.drivers.access import CONFLICT_ERRORS, KeyValueApi, Pair, WriteOverlay
 from ycsbpy.errors import DriverError, NotSupportedError
 from ycsbpy.ops import Outcome
 from ycsbpy.wording import format_count
@@ -183,7 +183,7 @@ class TikvClientDriver(TikvDriver):
         except StopIteration:
             raise DriverError("tikv-client: the driver is not open") from None
 
-    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Access:
+    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> KeyValueApi:
         """Return the raw or transactional key-value API for a table."""
         seconds = self.settings.timeout_seconds
         if self.settings.type == "txn":

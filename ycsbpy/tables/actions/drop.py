@@ -160,7 +160,7 @@ class TableDropper:
         The caller then need not write a "drop in progress" flag to the database. Needless writes are risky: the
         database may be an application's, or a transactional TiKV cluster that raw keys would damage.
         """
-        return getattr(self._table.catalog, "_ycsbpy_drops_whole", False) or await self._table.is_empty()
+        return getattr(self._table.catalog, "_ycsbpy_drop_is_atomic", False) or await self._table.is_empty()
 
     async def _drop_without_progress_marker(self) -> None:
         try:

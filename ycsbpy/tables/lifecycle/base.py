@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.capabilities import Capabilities, JobIntent
+    from ycsbpy.drivers.capabilities import Capabilities, PlannedJob
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.scenario.load import ScenarioLoad
     from ycsbpy.tables.job_view import Broadcast, JobView
@@ -52,12 +52,12 @@ class DataLifecycle:
 
     # -- plan
 
-    def add_workload_details(self, intent: JobIntent) -> JobIntent:
+    def add_workload_details(self, intent: PlannedJob) -> PlannedJob:
         """Add workload-specific details, such as a scenario's table names, to the job description ``intent``, and
         return the result. Drivers use that description to check whether they support the job."""
         return intent
 
-    def check_supported_calls(self, capabilities: Capabilities, intent: JobIntent) -> None:
+    def check_supported_calls(self, capabilities: Capabilities, intent: PlannedJob) -> None:
         """Raise ``NotSupportedError`` if the load would make a call that the database does not support."""
 
     def compatibility_warnings(self, database: str, capabilities: Capabilities) -> Iterable[str]:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
-from ycsbpy.drivers.scenario_tables import SchemaHook
+from ycsbpy.drivers.scenario_tables import DdlHookKind
 from ycsbpy.errors import RunError, UsageError, YcsbpyError
 from ycsbpy.scenario.after_load import call_after_load
 from ycsbpy.scenario.before_drop import drop_with_hooks
@@ -50,9 +50,9 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.capabilities import Capabilities, JobIntent
+    from ycsbpy.drivers.capabilities import Capabilities, PlannedJob
     from ycsbpy.drivers.catalog import Selection
-    from ycsbpy.drivers.scenario_tables import SchemaGuard
+    from ycsbpy.drivers.scenario_tables import DestructiveStatementGuard
     from ycsbpy.scenario.workload import ScenarioWorkload
     from ycsbpy.tables.job_view import Broadcast, JobView
     from ycsbpy.tables.metadata.load_parts import ShardLoadRange
@@ -69,7 +69,7 @@ keys."""
 
 class ScenarioLifecycle(DataLifecycle):
     lacks_record_lookup = True
-    _after_load_guard: SchemaGuard | None = None
+    _after_load_guard: DestructiveStatementGuard | None = None
 
     def __init__(self, workload: ScenarioWorkload) -> None:
         assert isinstance(workload.config, ScenarioConfig)
@@ -79,11 +79,11 @@ class ScenarioLifecycle(DataLifecycle):
         if isinstance(workload, ScenarioLoad) and workload.config.has_sequential_steps:
             self.multi_step_load = workload
 
-    def add_workload_details(self, intent: JobIntent) -> JobIntent:
+    def add_workload_details(self, intent: PlannedJob) -> PlannedJob:
         transactions = [step.transaction for step in self._scenario.steps if step.transaction]
         return replace(intent, is_scenario=True, scenario_tables=self.declared_tables, transaction_modes=transactions)
 
-    def check_supported_calls(self, capabilities: Capabilities, intent: JobIntent) -> None:
+    def check_supported_calls(self, capabilities: Capabilities, intent: PlannedJob) -> None:
         may_lack_calls = capabilities.keeps_data and not capabilities.needs_tikv
         if may_lack_calls and (intent.loads_records or "keys" not in capabilities.scenario_apis):
             self._workload.check_load_apis_supported()
@@ -141,7 +141,7 @@ class ScenarioLifecycle(DataLifecycle):
             or CREATED_OBJECTS_KEY in table.metadata
         ):
             return
-        if all(map(str.isidentifier, table.name.split(".", 1))) and await catalog.table_manager.fetch_table_identities(
+        if all(map(str.isidentifier, table.name.split(".", 1))) and await catalog.table_manager.fetch_unique_table_ids(
             [table.name]
         ):
             reason = f"names only the scenario's metadata, so {table} would not be used"
@@ -207,7 +207,7 @@ class ScenarioLifecycle(DataLifecycle):
         """Create the scenario's schema on the first load generator. The others wait for the tables."""
         schema, catalog = partial(self._workload.create_schema, driver, notify), _scenario_catalog(table)
         if isinstance(catalog, KeyValueScenarioCatalog) and self._workload.load_uses_key_value_api:
-            await catalog.table_manager.create_key_table(self._workload.table)
+            await catalog.table_manager.create_key_value_table(self._workload.table)
         if table is not None and self._scenario.schema_steps:
             table.was_empty = bool(self.declared_tables) or await table.is_empty()
         has_own_objects = self.declared_tables or self.runs_custom_ddl or self._scenario._before_run_hooks_that_write  # noqa: SLF001  ours
@@ -232,12 +232,12 @@ class ScenarioLifecycle(DataLifecycle):
             return
         is_retry = self._after_load_guard is not None
         async with guard_schema_changes(
-            catalog.inventory, SchemaHook.AFTER_LOAD, notify, is_retry=is_retry
+            catalog.inventory, DdlHookKind.AFTER_LOAD, notify, is_retry=is_retry
         ) as self._after_load_guard:
             await call_after_load(self._config, driver, notify)
 
     def can_retry_finish_load(self) -> bool:
-        return self._after_load_guard is None or self._after_load_guard.is_retryable
+        return self._after_load_guard is None or self._after_load_guard.are_statements_retryable
 
     async def update_statistics(self, table: Table, notify: Callable[[str], None]) -> None:
         if (catalog := _scenario_catalog(table)) is not None and self.declared_tables:
@@ -316,7 +316,7 @@ class ScenarioLifecycle(DataLifecycle):
             async with (
                 nullcontext()
                 if catalog is None
-                else guard_schema_changes(catalog.inventory, SchemaHook.BEFORE_RUN, notify)
+                else guard_schema_changes(catalog.inventory, DdlHookKind.BEFORE_RUN, notify)
             ):
                 for step in resets:
                     notify(f"before the run: {step.name} …")
@@ -383,7 +383,7 @@ class ScenarioLifecycle(DataLifecycle):
         if (
             (catalog := _scenario_catalog(table)) is None
             or self.declared_tables
-            or await catalog.table_manager.has_key_table(table.name)
+            or await catalog.table_manager.has_key_value_table(table.name)
         ):
             return False
         created = (await catalog.inventory.read_ownership()).created_objects

@@ -12,7 +12,7 @@ from enum import Enum
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.scenario_tables import DatabaseObject, SchemaHook
+from ycsbpy.drivers.scenario_tables import DatabaseObject, DdlHookKind
 from ycsbpy.formats import VersionedFormat
 from ycsbpy.tables.metadata.created_objects import parse_database_object
 
@@ -35,7 +35,7 @@ class KeepOnDropReason(Enum):
     REPLACED = "which somebody has rebuilt or replaced since the load"
     INTERRUPTED = "which an interrupted load may have created"
 
-    def hook_may_replace_object(self, hook: SchemaHook) -> bool:
+    def hook_may_replace_object(self, hook: DdlHookKind) -> bool:
         """Return whether a benchmark script's function (``hook``) may drop, truncate or replace an object that ``ycsbpy
         drop`` would not delete.
 
@@ -43,7 +43,7 @@ class KeepOnDropReason(Enum):
         run.
         """
         if self is KeepOnDropReason.DOUBTFUL:
-            return hook is SchemaHook.BEFORE_RUN
+            return hook is DdlHookKind.BEFORE_RUN
         return self in (KeepOnDropReason.BEFORE_RUN, KeepOnDropReason.UNLISTED)
 
 

@@ -23,7 +23,7 @@ class ScenarioCatalog(Catalog):
     The tables share one set of metadata, stored under the name in the ``table`` property.
     """
 
-    _ycsbpy_drops_whole = True
+    _ycsbpy_drop_is_atomic = True
 
     def __init__(self, inventory: ScenarioObjectInventory, dropper: ScenarioDropper) -> None:
         self.inventory, self.dropper = inventory, dropper
@@ -67,10 +67,10 @@ class KeyValueScenarioCatalog(ScenarioCatalog):
         Check the table that backs the script's ``get`` and ``put`` calls. If that table does not exist, the script may
         have filled other tables, so return true only if the metadata shows no load.
         """
-        if await self.table_manager.has_key_table(table):
+        if await self.table_manager.has_key_value_table(table):
             return await self._catalog.is_empty(table)
         return self.inventory.uses_metadata and MANIFEST_METADATA_KEY not in await self.notes(table)
 
     async def analyze(self, table: str) -> None:
-        if await self.table_manager.has_key_table(table):
+        if await self.table_manager.has_key_value_table(table):
             await self._catalog.analyze(table)

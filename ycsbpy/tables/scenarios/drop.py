@@ -13,7 +13,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.scenario_tables import SchemaHook
+from ycsbpy.drivers.scenario_tables import DdlHookKind
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.scenario.before_drop import drop_with_hooks
 from ycsbpy.tables.metadata.created_objects import CreatedObjects, SchemaCreationState
@@ -87,7 +87,7 @@ class ScenarioDropper:
             selection.dropped_whole()
             raise ClusterError(f"{error}; gone already: {printable(', '.join(gone), 1000)}") from error
         if key_table := await self._existing_key_value_tables():
-            await self._table_manager.drop_key_table(self._inventory.table)
+            await self._table_manager.drop_key_value_table(self._inventory.table)
         shared, taken = self._remaining_objects.objects, self._removed_by_before_drop
         dropped = self._format_names_by_object_type(
             [name for name in (*key_table, *ownership.owned_tables) if name not in taken],
@@ -141,7 +141,9 @@ class ScenarioDropper:
     async def _check_no_rows(self, ownership: TableOwnership, kept: ObjectsKeptOnDrop) -> None:
         objects = list(ownership.created_objects.objects)
         if self._should_call_before_drop(ownership):
-            objects += [each for each, reason in kept.items() if reason.hook_may_replace_object(SchemaHook.BEFORE_DROP)]
+            objects += [
+                each for each, reason in kept.items() if reason.hook_may_replace_object(DdlHookKind.BEFORE_DROP)
+            ]
         names = [
             *ownership.owned_tables,
             *(each.reference for each in objects if each.kind in ("table", "materialized view")),
@@ -172,7 +174,7 @@ class ScenarioDropper:
         created = replace(
             created, objects=(*created.objects, *views)
         )  # like an index, such a view has no data of its own
-        tables = (await self._table_manager.fetch_table_identities(list(created.tables))).values() if kept else ()
+        tables = (await self._table_manager.fetch_unique_table_ids(list(created.tables))).values() if kept else ()
         kept = {
             each: reason for each, reason in kept.items() if each.identity not in tables and each not in created.objects
         }
@@ -191,7 +193,7 @@ class ScenarioDropper:
                 )
             )
         if self._should_call_before_drop(ownership):
-            rights = inventory.hook_permissions(SchemaHook.BEFORE_DROP, ownership, kept, notify)
+            rights = inventory.hook_permissions(DdlHookKind.BEFORE_DROP, ownership, kept, notify)
             rights.may_remove_user_objects = not self._can_validate_drop_hook(ownership)
             with use_schema_guard(manager.create_schema_guard(rights)):
                 drop_proven = partial(self._drop_still_owned_objects, ownership, notify)
@@ -211,7 +213,7 @@ class ScenarioDropper:
         """Drop the benchmark's tables and other objects that remain after the user's cleanup function (``before_drop``)
         has run. Tables that the function renamed or replaced are left alone."""
         manager, lasting = self._table_manager, self._table_manager.table_id_unaffected_by_ddl
-        present = await manager.fetch_table_identities(ownership.owned_tables)
+        present = await manager.fetch_unique_table_ids(ownership.owned_tables)
         tables = [name for name in present if lasting(present[name]) == lasting(ownership.existing_tables[name])]
         objects = await manager.objects_that_still_exist(ownership.created_objects.objects)
         if self._can_validate_drop_hook(ownership):
@@ -250,12 +252,12 @@ class ScenarioDropper:
 
     async def _existing_key_value_tables(self) -> list[str]:
         table = self._inventory.table
-        return [table] if self._has_keys and await self._table_manager.has_key_table(table) else []
+        return [table] if self._has_keys and await self._table_manager.has_key_value_table(table) else []
 
     async def _undeclared_tables(self, ownership: TableOwnership) -> dict[str, str]:
         """Return the tables that a load created but the scenario no longer declares, each with its current identity
         (such as an OID)."""
-        return await self._table_manager.fetch_table_identities(
+        return await self._table_manager.fetch_unique_table_ids(
             [name for name in ownership.created_objects.tables if name not in ownership.existing_tables]
         )
 
@@ -267,7 +269,7 @@ class ScenarioDropper:
         For brevity, indexes and triggers are omitted if their table is itself reported as dropped or kept.
         """
         unnamed = await self._undeclared_tables(ownership)
-        proven = await self._table_manager.tables_with_same_identity(ownership.created_objects.tables, unnamed)
+        proven = await self._table_manager.tables_not_recreated(ownership.created_objects.tables, unnamed)
         texts = [
             f"{text}, which tables= does not name any more" for text in self._format_names_by_object_type(proven, [])
         ]
@@ -302,7 +304,7 @@ class ScenarioDropper:
         gone = []
         with suppress(ClusterError):
             present, left = (
-                await self._table_manager.fetch_table_identities(ownership.owned_tables),
+                await self._table_manager.fetch_unique_table_ids(ownership.owned_tables),
                 await self._table_manager.objects_that_still_exist(ownership.created_objects.objects),
             )
             gone += [name for name in ownership.owned_tables if name not in present]

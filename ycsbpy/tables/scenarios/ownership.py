@@ -14,7 +14,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.scenario_tables import CURRENT_SCHEMA_GUARD, HookPermissions, SchemaHook, ScriptRefusedError
+from ycsbpy.drivers.scenario_tables import CURRENT_SCHEMA_GUARD, DdlHookKind, DdlSafetyContext, ScriptRefusedError
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.tables.metadata.created_objects import CreatedObjects, SchemaCreationState
 from ycsbpy.tables.metadata.kept_objects import KeepOnDropReason, KeptOnDropRegistry
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 
     from ycsbpy.drivers.catalog import Catalog
-    from ycsbpy.drivers.scenario_tables import ScenarioTableManager, SchemaGuard
+    from ycsbpy.drivers.scenario_tables import DestructiveStatementGuard, ScenarioTableManager
     from ycsbpy.scenario.workload import ScenarioWorkload
     from ycsbpy.tables.metadata.kept_objects import ObjectsKeptOnDrop
 
@@ -146,21 +146,20 @@ class ScenarioObjectInventory:
             created = infer_created_objects(manifest, self.scenario)
         elif created.hook_checksums is None:
             created, disowned = await correct_legacy_object_list(created, self.table_manager, self.scenario)
-        present = await self.table_manager.fetch_table_identities(
+        present = await self.table_manager.fetch_unique_table_ids(
             list(dict.fromkeys([*self.table_names, *created.tables_to_create]))
         )
         if self.scenario._tables_function is not None:  # noqa: SLF001  a load with other parameters has other names
-            others = await self.table_manager.fetch_table_identities(
+            others = await self.table_manager.fetch_unique_table_ids(
                 [name for name in created.tables if name not in self.table_names]
             )
             present |= {
-                name: others[name]
-                for name in await self.table_manager.tables_with_same_identity(created.tables, others)
+                name: others[name] for name in await self.table_manager.tables_not_recreated(created.tables, others)
             }
         unnamed = {each.identity for each in created.objects}  # tables= may name them only now
         recorded = {**{name: identity for name, identity in present.items() if identity in unnamed}, **created.tables}
         missing = [name for name in self.table_names if name not in present and recorded.get(name) != ""]
-        owned_tables = await self.table_manager.tables_with_same_identity(recorded, present)
+        owned_tables = await self.table_manager.tables_not_recreated(recorded, present)
         return TableOwnership(created, stored, disowned, bool(manifest), present, owned_tables, missing)
 
     async def verify_objects(self, state: TableOwnership) -> tuple[CreatedObjects, ObjectsKeptOnDrop]:
@@ -187,21 +186,21 @@ class ScenarioObjectInventory:
         return replace(state.created_objects, objects=tuple(proven)), kept
 
     def hook_permissions(
-        self, hook: SchemaHook, state: TableOwnership, kept: ObjectsKeptOnDrop, notify: Callable[[str], None]
-    ) -> HookPermissions:
+        self, hook: DdlHookKind, state: TableOwnership, kept: ObjectsKeptOnDrop, notify: Callable[[str], None]
+    ) -> DdlSafetyContext:
         replaceable = [each for each, reason in kept.items() if reason.hook_may_replace_object(hook)]
         created = state.created_objects
-        rights = HookPermissions(
+        rights = DdlSafetyContext(
             hook,
             self.table_names,
             state.owned_tables,
             created.objects,
             replaceable,
             notify,
-            is_schema_done=created.is_schema_ready,
+            is_schema_created=created.is_schema_ready,
         )
-        if hook is not SchemaHook.SCHEMA:
-            rights.colliding_tables = set(created.colliding_user_tables)
+        if hook is not DdlHookKind.SCHEMA:
+            rights.user_tables_with_name_clash = set(created.colliding_user_tables)
         return rights
 
     async def unowned_table_ids(self, state: TableOwnership) -> set[str]:
@@ -210,16 +209,21 @@ class ScenarioObjectInventory:
             *(state.existing_tables[name] for name in state.owned_tables),
             *(each.identity for each in state.created_objects.objects),
         ]
-        return await self.table_manager.table_ids() - {"", *map(self.table_manager.table_id_of, identities)}
+        return await self.table_manager.table_ids() - {
+            "",
+            *map(self.table_manager.extract_internal_table_id, identities),
+        }
 
     async def without_renamed_user_tables(self, names: Sequence[str], unowned_table_ids: Collection[str]) -> list[str]:
         """Return ``names`` without the user's tables, which are recognised by their internal ids.
 
         This keeps a scenario from taking over a user's table that was renamed to one of the scenario's table names.
         """
-        present = await self.table_manager.fetch_table_identities(names) if unowned_table_ids else {}
+        present = await self.table_manager.fetch_unique_table_ids(names) if unowned_table_ids else {}
         return [
-            name for name in names if self.table_manager.table_id_of(present.get(name, "")) not in unowned_table_ids
+            name
+            for name in names
+            if self.table_manager.extract_internal_table_id(present.get(name, "")) not in unowned_table_ids
         ]
 
     # -- for a run without a load, such as that of a cache
@@ -234,7 +238,7 @@ class ScenarioObjectInventory:
     async def claim_new_tables(self) -> None:
         """Add the tables that this run has created to the saved list of benchmark tables, so that ``ycsbpy drop`` may
         delete them."""
-        names = list(await self.table_manager.fetch_table_identities(sorted(self.absent_tables)))
+        names = list(await self.table_manager.fetch_unique_table_ids(sorted(self.absent_tables)))
         if appeared := await self.table_manager.take_ownership(
             await self.without_renamed_user_tables(names, self._table_ids_before_run)
         ):
@@ -283,11 +287,11 @@ class ScenarioObjectInventory:
         foreign = {name: state.existing_tables[name] for name in state.unowned_tables}
         with suppress(ClusterError, UsageError):  # the user may lack permission to read the metadata
             for other, text in (
-                await self.table_manager.metadata_of_other_tables(self.table, CREATED_OBJECTS_KEY)
+                await self.table_manager.metadata_of_all_tables_except(self.table, CREATED_OBJECTS_KEY)
             ).items():
                 created = CreatedObjects.parse(text, other)
                 if created is not None and len(
-                    await self.table_manager.tables_with_same_identity(created.tables, foreign)
+                    await self.table_manager.tables_not_recreated(created.tables, foreign)
                 ) == len(foreign):
                     return printable(other)
         return ""
@@ -304,7 +308,7 @@ def format_object_names(kind: str, names: Sequence[str]) -> str:
 
 
 @contextmanager
-def use_schema_guard(guard: SchemaGuard) -> Iterator[None]:
+def use_schema_guard(guard: DestructiveStatementGuard) -> Iterator[None]:
     """Within the context, check each statement with ``guard``, which protects the user's objects from the scenario. A
     rejected statement raises ``UsageError``."""
     token = CURRENT_SCHEMA_GUARD.set(guard)

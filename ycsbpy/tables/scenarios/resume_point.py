@@ -109,7 +109,7 @@ async def check_tables_not_emptied(table: Table, config: ScenarioConfig) -> None
 
 async def _scenario_tables_exist(table: Table) -> bool:
     assert isinstance(table.catalog, ScenarioCatalog)
-    return bool(await table.catalog.table_manager.fetch_table_identities(table.catalog.table_names))
+    return bool(await table.catalog.table_manager.fetch_unique_table_ids(table.catalog.table_names))
 
 
 async def _resume_from_batch_log(

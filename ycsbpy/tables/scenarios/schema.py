@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.scenario_tables import SchemaHook
+from ycsbpy.drivers.scenario_tables import DdlHookKind
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.scenario.builtin_identity import find_builtin_identity
 from ycsbpy.scenario.source_literals import collect_literals, literals_checksum
@@ -22,7 +22,7 @@ from ycsbpy.tables.scenarios.ownership import use_schema_guard
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 
-    from ycsbpy.drivers.scenario_tables import DatabaseObject, ScenarioOwnedObjects, SchemaGuard
+    from ycsbpy.drivers.scenario_tables import DatabaseObject, DestructiveStatementGuard, ScenarioOwnedObjects
     from ycsbpy.scenario.load_config import LoadConfig
     from ycsbpy.tables.metadata.created_objects import CreatedObjects
     from ycsbpy.tables.metadata.kept_objects import ObjectsKeptOnDrop
@@ -94,7 +94,7 @@ async def create_tables(
     else:
         created_objects, kept = await inventory.verify_objects(state)
     call = _SchemaHookCall(
-        inventory, SchemaHook.SCHEMA, replace(state, created_objects=created_objects, owned_tables=()), kept, notify
+        inventory, DdlHookKind.SCHEMA, replace(state, created_objects=created_objects, owned_tables=()), kept, notify
     )
     async with call.guard_and_track_objects():
         await schema()
@@ -125,8 +125,8 @@ async def wait_for_tables(inventory: ScenarioObjectInventory, notify: Notify) ->
 
 @asynccontextmanager
 async def guard_schema_changes(
-    inventory: ScenarioObjectInventory, hook: SchemaHook, notify: Notify, *, is_retry: bool = False
-) -> AsyncIterator[SchemaGuard]:
+    inventory: ScenarioObjectInventory, hook: DdlHookKind, notify: Notify, *, is_retry: bool = False
+) -> AsyncIterator[DestructiveStatementGuard]:
     """Check and track the DDL that a benchmark script sends within this context.
 
     Statements that would damage tables or other objects which the script did not create are rejected. On exit, the list
@@ -134,7 +134,7 @@ async def guard_schema_changes(
     """
     state = await inventory.read_ownership()
     created_objects, kept = await inventory.verify_objects(state)
-    if hook is SchemaHook.BEFORE_RUN and "schema" in hooks_changed_since_load(
+    if hook is DdlHookKind.BEFORE_RUN and "schema" in hooks_changed_since_load(
         created_objects, inventory.workload.config
     ):
         created_objects = replace(
@@ -173,9 +173,9 @@ async def check_no_user_rows_deleted(inventory: ScenarioObjectInventory, notify:
     state, workload = await inventory.read_ownership(), inventory.workload
     operations = [step for name, step in inventory.scenario.operations.items() if workload.weights[name]]
     guard = inventory.table_manager.create_schema_guard(
-        inventory.hook_permissions(SchemaHook.BEFORE_RUN, state, {}, notify)
+        inventory.hook_permissions(DdlHookKind.BEFORE_RUN, state, {}, notify)
     )
-    if reason := await guard.find_colliding_write(collect_literals(operations), only_removals=True):
+    if reason := await guard.find_write_to_user_table(collect_literals(operations), only_removals=True):
         raise UsageError(printable(f"nothing was run, because an operation {reason}{_IGNORE_MANIFEST_ADVICE}", 600))
 
 
@@ -202,7 +202,7 @@ class _SchemaHookCall:
     def __init__(
         self,
         inventory: ScenarioObjectInventory,
-        hook: SchemaHook,
+        hook: DdlHookKind,
         before: TableOwnership,
         kept: ObjectsKeptOnDrop,
         notify: Notify,
@@ -220,15 +220,15 @@ class _SchemaHookCall:
         self.missing_tables: Sequence[str] = ()
         """The tables in ``tables=`` that the schema function did not create."""
         self._permissions = rights = inventory.hook_permissions(hook, before, kept, notify)
-        if hook is SchemaHook.BEFORE_RUN:
+        if hook is DdlHookKind.BEFORE_RUN:
             rights.may_remove_user_objects = not inventory.uses_metadata or (
                 created_objects.lacks_object_list and not inventory.table_names
             )
-            rights.rejection_hint = _IGNORE_MANIFEST_ADVICE
+            rights.hint_for_rejected_sql = _IGNORE_MANIFEST_ADVICE
         else:
             rights.save_planned_objects = self._save_objects_to_be_created
-            rights.rejection_hint = _DROPDATA_ADVICE if created_objects.lacks_object_list else ""
-        if hook is SchemaHook.AFTER_LOAD:
+            rights.hint_for_rejected_sql = _DROPDATA_ADVICE if created_objects.lacks_object_list else ""
+        if hook is DdlHookKind.AFTER_LOAD:
             rights.save_ddl_checksums = lambda: inventory.write_created_objects(
                 self._with_sent_ddl_checksums(self._created_objects)
             )
@@ -237,7 +237,7 @@ class _SchemaHookCall:
         self._guard = self._table_manager.create_schema_guard(rights)
 
     @asynccontextmanager
-    async def guard_and_track_objects(self) -> AsyncIterator[SchemaGuard]:
+    async def guard_and_track_objects(self) -> AsyncIterator[DestructiveStatementGuard]:
         """Within the context, reject statements that would harm the user's objects. On exit, record the created
         objects, even after a failure."""
         self._permissions.unowned_table_ids = await self._inventory.unowned_table_ids(self._ownership_before)
@@ -259,12 +259,12 @@ class _SchemaHookCall:
         distinguish those from the user's.
         """
         if (
-            self._permissions.colliding_tables
+            self._permissions.user_tables_with_name_clash
             and self._inventory.uses_metadata
             and not self._created_objects.lacks_object_list
         ):
             texts = collect_literals(self._inventory.scenario.load_steps)
-            if reason := await self._guard.find_colliding_write(texts):
+            if reason := await self._guard.find_write_to_user_table(texts):
                 raise UsageError(printable(f"no records were loaded, because a load step {reason}", 600))
 
     async def _store_ids_that_survive_rebuild(self) -> None:
@@ -284,7 +284,7 @@ class _SchemaHookCall:
             objects=tuple(each._replace(identity=lasting(each.identity)) for each in before.created_objects.objects),
         )
         if (
-            self._permissions.hook is not SchemaHook.SCHEMA
+            self._permissions.hook is not DdlHookKind.SCHEMA
             and before.has_metadata
             and self._created_objects != before.objects_in_metadata
         ):
@@ -301,7 +301,7 @@ class _SchemaHookCall:
         for a few seconds.
         """
         deadline_s = time.monotonic()
-        if isinstance(error, ClusterError) and self._permissions.hook is SchemaHook.SCHEMA:
+        if isinstance(error, ClusterError) and self._permissions.hook is DdlHookKind.SCHEMA:
             deadline_s += _SERVER_RESTART_TIMEOUT_S
         while True:
             with suppress(ClusterError):  # the function's own error is more useful
@@ -320,7 +320,7 @@ class _SchemaHookCall:
         created_objects = self._with_sent_ddl_checksums(
             replace(self._created_objects, objects=tuple(owned_objects.objects))
         )
-        if hook is SchemaHook.SCHEMA:
+        if hook is DdlHookKind.SCHEMA:
             created_objects = await self._with_created_tables(created_objects, claimable, has_failed=has_failed)
         else:
             created_objects = await self._with_altered_tables(created_objects, claimable)
@@ -341,22 +341,22 @@ class _SchemaHookCall:
         created_objects = replace(
             created_objects,
             tables={**created_objects.tables, **created},
-            colliding_user_tables=frozenset(self._permissions.colliding_tables),
+            colliding_user_tables=frozenset(self._permissions.user_tables_with_name_clash),
         )
         if not has_failed and not self.missing_tables:
             return replace(created_objects, schema_state=SchemaCreationState.READY, hook_checksums={})
-        if has_failed and self.missing_tables and self._guard.may_still_be_running:
+        if has_failed and self.missing_tables and self._guard.statement_may_be_running:
             return replace(created_objects, schema_state=SchemaCreationState.IN_PROGRESS)
         return created_objects
 
     async def _with_altered_tables(self, created_objects: CreatedObjects, names: Sequence[str]) -> CreatedObjects:
         manager, before = self._table_manager, self._ownership_before
         self._inventory.absent_tables -= (
-            await manager.fetch_table_identities(sorted(self._inventory.absent_tables))
+            await manager.fetch_unique_table_ids(sorted(self._inventory.absent_tables))
         ).keys() - set(names)
         owned = created_objects.tables.keys() - before.unowned_tables
-        present = await manager.fetch_table_identities([name for name in names if name in owned])
-        same = await manager.tables_with_same_identity(created_objects.tables, present)
+        present = await manager.fetch_unique_table_ids([name for name in names if name in owned])
+        same = await manager.tables_not_recreated(created_objects.tables, present)
         present |= await manager.take_ownership([name for name in present if name not in same])
         # A name that has lost its table gets its exact identity back, which a copy of that table does not match.
         return replace(
@@ -373,13 +373,14 @@ class _SchemaHookCall:
         kept = {
             each: reason
             for each, reason in self._kept_objects.items()
-            if each not in self._permissions.replaceable_objects
+            if each not in self._permissions.objects_script_may_recreate
         }
         kept |= {
-            each: reasons.get(each.reference, KeepOnDropReason.DOUBTFUL) for each in owned_objects.replaceable_objects
+            each: reasons.get(each.reference, KeepOnDropReason.DOUBTFUL)
+            for each in owned_objects.objects_script_may_recreate
         }
-        kept |= dict.fromkeys(owned_objects.created_by_before_run, KeepOnDropReason.BEFORE_RUN)
-        if self._guard.may_still_be_running:
+        kept |= dict.fromkeys(owned_objects.created_during_run_setup, KeepOnDropReason.BEFORE_RUN)
+        if self._guard.statement_may_be_running:
             kept |= self._planned_objects
         return kept
 
@@ -388,6 +389,7 @@ class _SchemaHookCall:
             created_objects
             if created_objects.sent_ddl_checksums is None
             else replace(
-                created_objects, sent_ddl_checksums=created_objects.sent_ddl_checksums | self._permissions.ddl_checksums
+                created_objects,
+                sent_ddl_checksums=created_objects.sent_ddl_checksums | self._permissions.sent_ddl_checksums,
             )
         )

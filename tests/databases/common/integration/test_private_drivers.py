@@ -93,7 +93,7 @@ def test_pymongo_without_its_topology(server, monkeypatch):
 
     hide_in_pymongo(monkeypatch, "_topology")
     with use_connection_log(ConnectionLog()) as log:
-        log.record_reconnect_round("mongodb", "not primary")
+        log.record_failover_reconnect("mongodb", "not primary")
         asyncio.run(connect_after_failover())
     [problem] = log.problems()
     assert "keeps its old sockets" in problem.text

@@ -54,8 +54,8 @@ class SqlLoadProgressLog(NamedTuple):
         return CommittedBatchLog(
             _merge_ranges(entries),
             has_partial_batch=not all(entries),
-            batch_start_sql=lambda first: (insert, (self.metadata_key, str(first), str(first))),
-            batch_end_sql=lambda batch: (update, (self.metadata_key, str(batch.start), str(batch.stop))),
+            sql_to_log_batch_start=lambda first: (insert, (self.metadata_key, str(first), str(first))),
+            sql_to_log_batch_end=lambda batch: (update, (self.metadata_key, str(batch.start), str(batch.stop))),
             reload=self.read,
             compact=self.compact,
         )

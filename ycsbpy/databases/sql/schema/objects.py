@@ -123,7 +123,7 @@ class SchemaObjects(ABC):
         """Return the server's internal ids of all tables, if it exposes them."""
 
     @abstractmethod
-    def table_id_of(self, identity: str) -> str:
+    def extract_internal_table_id(self, identity: str) -> str:
         """Extract the server's internal table id, such as an OID, from a ``DatabaseObject.identity``. Return an empty
         string if there is none."""
 

@@ -88,7 +88,7 @@ class OwnershipTracker:
             self._remember_table_id(each, owner)
 
     def _remember_table_id(self, found: DatabaseObject, owner: DatabaseObjectOwner) -> None:
-        if serial := self._objects.table_id_of(found.identity):
+        if serial := self._objects.extract_internal_table_id(found.identity):
             self._owner_by_table_id[serial] = owner
 
     async def fetch_referenced_objects(self, references: Sequence[ObjectReference]) -> list[DatabaseObject]:
@@ -109,7 +109,7 @@ class OwnershipTracker:
 
     def owner_of(self, found: DatabaseObject) -> DatabaseObjectOwner | None:
         """Return an object's owner, or ``None`` if its origin is unknown."""
-        if owner := self._owner_by_table_id.get(self._objects.table_id_of(found.identity)):
+        if owner := self._owner_by_table_id.get(self._objects.extract_internal_table_id(found.identity)):
             return owner
         _, owner = self._known_objects.get(object_key(found), (None, None))
         if owner is DatabaseObjectOwner.USER:

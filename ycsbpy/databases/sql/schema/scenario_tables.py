@@ -30,9 +30,9 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.scenario_tables import (
         CommittedBatchLog,
         DatabaseObject,
-        HookPermissions,
+        DdlSafetyContext,
+        DestructiveStatementGuard,
         ObjectsNamedInDdl,
-        SchemaGuard,
     )
     from ycsbpy.drivers.sessions import SessionFactory
 
@@ -58,10 +58,10 @@ class SqlScenarioTableManager(ScenarioTableManager):
         self._objects = self._schema_objects_class(dialect, catalog)
         self._rows = self._objects.fetch_text_rows
 
-    async def fetch_table_identities(self, names: Sequence[str]) -> dict[str, str]:
+    async def fetch_unique_table_ids(self, names: Sequence[str]) -> dict[str, str]:
         return {name: table.identity for name, table in (await self._objects.fetch_tables(names)).items()}
 
-    async def tables_with_same_identity(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
+    async def tables_not_recreated(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
         return await self._objects.objects_not_recreated(recorded, present)
 
     def table_id_unaffected_by_ddl(self, identity: str) -> str:
@@ -70,17 +70,17 @@ class SqlScenarioTableManager(ScenarioTableManager):
     async def table_ids(self) -> set[str]:
         return await self._objects.table_ids()
 
-    def table_id_of(self, identity: str) -> str:
-        return self._objects.table_id_of(identity)
+    def extract_internal_table_id(self, identity: str) -> str:
+        return self._objects.extract_internal_table_id(identity)
 
     async def database_name(self) -> str:
         return (await self._objects.session_state()).database
 
     async def take_ownership(self, names: Sequence[str]) -> dict[str, str]:
         await self._objects.add_ownership_markers((await self._objects.fetch_tables(names)).values())
-        return await self.fetch_table_identities(names)
+        return await self.fetch_unique_table_ids(names)
 
-    def create_schema_guard(self, permissions: HookPermissions) -> SchemaGuard:
+    def create_schema_guard(self, permissions: DdlSafetyContext) -> DestructiveStatementGuard:
         return DestructiveSqlGuard(permissions, self._objects)
 
     async def objects_that_still_exist(self, recorded: Sequence[DatabaseObject]) -> list[DatabaseObject]:
@@ -114,10 +114,10 @@ class SqlScenarioTableManager(ScenarioTableManager):
     async def find_defined_objects(self, texts: Sequence[str]) -> ObjectsNamedInDdl:
         return await find_defined_objects(texts, self._objects)
 
-    async def metadata_of_other_tables(self, table: str, name: str) -> dict[str, str]:
+    async def metadata_of_all_tables_except(self, table: str, metadata_key: str) -> dict[str, str]:
         metadata_table, about = await self._catalog.metadata_location(table)
         rows = await self._rows(
-            f"SELECT about, note FROM {metadata_table} WHERE name = {self._dialect.placeholder(1)}", name
+            f"SELECT about, note FROM {metadata_table} WHERE name = {self._dialect.placeholder(1)}", metadata_key
         )
         return {row[0]: row[1] for row in rows if row[0] != about}
 
@@ -167,13 +167,13 @@ class SqlScenarioTableManager(ScenarioTableManager):
         calls = [partial(self._catalog.run_long_statement, statement) for statement in statements]
         await run_concurrently(calls, clients, notify, "updating the statistics")
 
-    async def create_key_table(self, table: str) -> None:
+    async def create_key_value_table(self, table: str) -> None:
         await KeyValueTable(self._dialect, self._catalog, table).create()
 
-    async def has_key_table(self, table: str) -> bool:
+    async def has_key_value_table(self, table: str) -> bool:
         return (await self._catalog.refresh_layout(table)).is_key_value_table
 
-    async def drop_key_table(self, table: str) -> None:
+    async def drop_key_value_table(self, table: str) -> None:
         name = self._dialect.qualified_name(self._catalog.cached_layout(table).name)
         await self._catalog.run_long_statement(f"DROP TABLE IF EXISTS {name}")
         await self._catalog.refresh_layout(table)
@@ -181,7 +181,7 @@ class SqlScenarioTableManager(ScenarioTableManager):
     async def read_load_log(self, table: str) -> CommittedBatchLog:
         return await (await SqlLoadProgressLog.for_table(self._dialect, self._catalog, table)).read()
 
-    async def idempotency_predicate(self) -> Callable[[Any], bool]:
+    async def make_statement_idempotency_test(self) -> Callable[[Any], bool]:
         return lambda text: isinstance(text, str) and _INSERT_IF_ABSENT_PATTERN.fullmatch(text) is not None
 
     async def clear_load_log(self, table: str) -> None:

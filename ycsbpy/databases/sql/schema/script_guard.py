@@ -25,10 +25,10 @@ from ycsbpy.databases.sql.schema.script_analyzer import CREATING_ACTIONS, DESTRU
 from ycsbpy.databases.sql.schema.source_analysis import parse_source_strings
 from ycsbpy.databases.sql.statements.scripts import tokenize_sql
 from ycsbpy.drivers.scenario_tables import (
-    COMPUTED_TEXT_PLACEHOLDER,
+    INTERPOLATED_VALUE_PLACEHOLDER,
+    DdlHookKind,
+    DestructiveStatementGuard,
     ScenarioOwnedObjects,
-    SchemaGuard,
-    SchemaHook,
     ScriptRefusedError,
 )
 
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.schema.objects import SchemaObjects, SessionState
     from ycsbpy.databases.sql.schema.script_analyzer import AnalyzedStatement
     from ycsbpy.databases.sql.statements.scripts import ScriptStatement
-    from ycsbpy.drivers.scenario_tables import DatabaseObject, HookPermissions
+    from ycsbpy.drivers.scenario_tables import DatabaseObject, DdlSafetyContext
     from ycsbpy.drivers.sessions import SessionFactory
 
 __all__ = ["DestructiveSqlGuard"]
@@ -50,16 +50,16 @@ _TABLE_CONTAINER_TYPES = frozenset({"database", "schema", "owned"})
 _NOT_OWNED_MESSAGE = "which exists and is not proven to be this scenario's"
 
 
-class DestructiveSqlGuard(SchemaGuard):
+class DestructiveSqlGuard(DestructiveStatementGuard):
     """Rejects SQL statements in a benchmark's setup or cleanup code that would destroy the user's tables or other
     objects."""
 
-    may_still_be_running = False
-    is_retryable = True
+    statement_may_be_running = False
+    are_statements_retryable = True
     _session_state: SessionState
     _ownership_tracker: OwnershipTracker
 
-    def __init__(self, permissions: HookPermissions, objects: SchemaObjects) -> None:
+    def __init__(self, permissions: DdlSafetyContext, objects: SchemaObjects) -> None:
         super().__init__(permissions)
         self.send_locks: defaultdict[SessionFactory, asyncio.Lock] = defaultdict(asyncio.Lock)
         """One lock per session factory. It keeps a later ``db.sql`` call from overtaking one that is still being
@@ -102,7 +102,7 @@ class DestructiveSqlGuard(SchemaGuard):
         statements = [
             each for each in map(reader.analyze, script_statements) if not (is_script and each.targets_metadata_table)
         ]
-        is_strict = is_script and hook is not SchemaHook.BEFORE_DROP
+        is_strict = is_script and hook is not DdlHookKind.BEFORE_DROP
         for statement in statements:
             if reason := (is_script and statement.rejection_reason) or self._find_access_outside_database(
                 statement, is_strict=is_strict
@@ -112,14 +112,14 @@ class DestructiveSqlGuard(SchemaGuard):
         found = await self._ownership_tracker.fetch_referenced_objects(
             [each for each in object_refs if self._needs_catalog_lookup(each, is_script=is_script)]
         )
-        if hook is SchemaHook.BEFORE_DROP:
+        if hook is DdlHookKind.BEFORE_DROP:
             return [each for each in statements if await self._should_send_cleanup_statement(each, found)]
         for statement in statements:
             if reason := await self._find_unsafe_partition_move(statement) or await self._find_rename_inside_procedure(
                 statement
             ):
-                raise _rejection_error(statement, reason + self.permissions.rejection_hint, is_script=is_script)
-        may_remove_any = hook is SchemaHook.BEFORE_RUN and not is_script
+                raise _rejection_error(statement, reason + self.permissions.hint_for_rejected_sql, is_script=is_script)
+        may_remove_any = hook is DdlHookKind.BEFORE_RUN and not is_script
         await self._record_colliding_tables(object_refs, found)
         for statement in statements:
             if (
@@ -129,18 +129,18 @@ class DestructiveSqlGuard(SchemaGuard):
             ):
                 reason += "; take that statement out, or drop the object yourself if nobody needs it"
             if reason := reason or await self._find_write_to_user_table(self._written_tables(statement)):
-                raise _rejection_error(statement, reason + self.permissions.rejection_hint, is_script=is_script)
+                raise _rejection_error(statement, reason + self.permissions.hint_for_rejected_sql, is_script=is_script)
         await self._save_objects_to_be_created(object_refs)
         return [each for each in statements if may_remove_any or not self._should_skip_replication_setting(each)]
 
-    async def find_colliding_write(self, texts: Sequence[str], *, only_removals: bool = False) -> str:
+    async def find_write_to_user_table(self, texts: Sequence[str], *, only_removals: bool = False) -> str:
         if self._single_statement_parser is None:
             await self._fetch_object_owners()
         statements = parse_source_strings(texts, self._objects.dialect.syntax, self._session_state)
         writes = [reference for each in statements for reference in self._written_tables(each)]
         if only_removals:
             writes = [each for each in writes if each.action.action_kind in DESTRUCTIVE_ACTIONS]
-        if any(each.action.name == COMPUTED_TEXT_PLACEHOLDER for each in writes):
+        if any(each.action.name == INTERPOLATED_VALUE_PLACEHOLDER for each in writes):
             writes += [
                 ObjectReference(ObjectAction(ActionKind.WRITES, "table", text), self._session_state.search_path)
                 for text in texts
@@ -155,7 +155,7 @@ class DestructiveSqlGuard(SchemaGuard):
         self._owned_before = [*await objects.objects_that_still_exist(permissions.owned_objects), *tables.values()]
         self._ownership_tracker = OwnershipTracker(objects, self._session_state.database, permissions.unowned_table_ids)
         self._ownership_tracker.assign_owner(
-            await objects.objects_that_still_exist(permissions.replaceable_objects),
+            await objects.objects_that_still_exist(permissions.objects_script_may_recreate),
             DatabaseObjectOwner.USER_BUT_SCRIPT_MAY_REPLACE,
         )
         self._ownership_tracker.assign_owner(self._owned_before, DatabaseObjectOwner.SCENARIO)
@@ -174,7 +174,7 @@ class DestructiveSqlGuard(SchemaGuard):
             return False
         if is_script or action.action_kind is not ActionKind.CREATES:
             return True
-        if action.object_type == "table" and self.permissions.hook is SchemaHook.AFTER_LOAD:
+        if action.object_type == "table" and self.permissions.hook is DdlHookKind.AFTER_LOAD:
             return True
         return action.object_type == "function" or not action.name or not reference.to_catalog_lookup_key().schema
 
@@ -265,9 +265,9 @@ class DestructiveSqlGuard(SchemaGuard):
             ):
                 if (
                     not ownership.scenario_may_change(table)
-                    and table.reference not in self.permissions.colliding_tables
+                    and table.reference not in self.permissions.user_tables_with_name_clash
                 ):
-                    self.permissions.colliding_tables.add(table.reference)
+                    self.permissions.user_tables_with_name_clash.add(table.reference)
                     self.permissions.notify(
                         f"warning: {printable(str(table))} exists already, and is not this scenario's"
                     )
@@ -293,10 +293,10 @@ class DestructiveSqlGuard(SchemaGuard):
         """
         if self.permissions.may_remove_user_objects:
             return ""
-        references = " ".join(self.permissions.colliding_tables).lower()
+        references = " ".join(self.permissions.user_tables_with_name_clash).lower()
         writes = [each for each in writes if each.action.name.lower() in references]  # this saves most queries
         for table in await self._ownership_tracker.fetch_referenced_objects(writes):
-            if table.reference in self.permissions.colliding_tables and any(
+            if table.reference in self.permissions.user_tables_with_name_clash and any(
                 self._ownership_tracker.may_refer_to(each, table) for each in writes
             ):
                 return (
@@ -444,13 +444,15 @@ class DestructiveSqlGuard(SchemaGuard):
         ):
             return False
         mistaken_write = await self._find_write_to_user_table(self._written_tables(statement))
-        if permissions.is_schema_done:  # the hook may undo the schema's changes to a user's table
+        if permissions.is_schema_created:  # the hook may undo the schema's changes to a user's table
             statement = statement._replace(
                 actions=[each for each in statement.actions if each.action_kind in _DROP_REPLACE_TRUNCATE_ACTIONS]
             )
             statement = statement._replace(has_destructive_dynamic_sql=False)
         if (
-            reason := await self._find_damage_to_user_data(statement, found, is_strict=not permissions.is_schema_done)
+            reason := await self._find_damage_to_user_data(
+                statement, found, is_strict=not permissions.is_schema_created
+            )
             or mistaken_write
         ):
             permissions.notify(f"skipped in before_drop: a statement that {printable(reason, 300)}")
@@ -475,7 +477,7 @@ class DestructiveSqlGuard(SchemaGuard):
         if not any(
             map(self._ownership_tracker.refers_to_user_object, tables)
         ):  # or a resumed load would claim the table
-            self.permissions.ddl_checksums.add(_checksum(statement))
+            self.permissions.sent_ddl_checksums.add(_checksum(statement))
             async with self._lock:
                 await self.permissions.save_ddl_checksums()
 
@@ -492,7 +494,7 @@ class DestructiveSqlGuard(SchemaGuard):
         halfway.
         """
         if is_certain and not statement.runs_procedural_code:
-            self.permissions.ddl_checksums.discard(_checksum(statement))
+            self.permissions.sent_ddl_checksums.discard(_checksum(statement))
             self._failed_creates += object_references(statement, CREATING_ACTIONS)
         else:
             looked_up = [
@@ -500,7 +502,7 @@ class DestructiveSqlGuard(SchemaGuard):
             ]
             self._ownership_tracker.update_owners_after_ddl(looked_up, is_certain=False)
             self._has_run_code = True
-        self.may_still_be_running |= not is_certain
+        self.statement_may_be_running |= not is_certain
 
     def may_have_run_before(self, statement: AnalyzedStatement) -> bool:
         """Return whether this statement may already have run in the ``after_load`` hook of an interrupted load."""
@@ -551,7 +553,7 @@ class DestructiveSqlGuard(SchemaGuard):
             by_owner[DatabaseObjectOwner.SCENARIO_JUST_CREATED],
         )
         if not self.permissions.hook.runs_during_load:
-            return ScenarioOwnedObjects(list(tables), owned, kept, created_by_before_run=new)
+            return ScenarioOwnedObjects(list(tables), owned, kept, created_during_run_setup=new)
         if await self._objects.add_ownership_markers(new):
             new = list((await self._objects.refetch(new)).values())
         return ScenarioOwnedObjects(list(tables), [*owned, *new], kept)
@@ -583,7 +585,7 @@ class DestructiveSqlGuard(SchemaGuard):
         Always false if the server exposes internal table ids, because a replacement is then detected by its different
         id.
         """
-        if not self._has_run_code or found.kind != "table" or self._objects.table_id_of(found.identity):
+        if not self._has_run_code or found.kind != "table" or self._objects.extract_internal_table_id(found.identity):
             return False
         if self._ownership_tracker.owner_of(found) is DatabaseObjectOwner.SCENARIO_JUST_CREATED:
             return False

@@ -107,7 +107,7 @@ class ScriptSession(SqlSession):
             order=(),
             returns_changed=False,
             plain_value=self.sessions.dialect.syntax.encode_parameter,
-            counts=self.sessions.statements.counter_for_statement("a script"),
+            counts=self.sessions.statement_counters.counter_for_statement("a script"),
         )
         try:
             return await _send_and_record_outcome(
@@ -203,9 +203,9 @@ async def _send_and_record_outcome(
     text, notify = statement.source.text, guard.permissions.notify
     may_be_repeated = guard.may_have_run_before(statement)
     await guard.before_send(statement)
-    guard.is_retryable &= _is_idempotent(statement)
+    guard.are_statements_retryable &= _is_idempotent(statement)
     try:
-        rows = await (_send_after_index_build(send, session.sessions.seconds) if may_be_repeated else send())
+        rows = await (_send_after_index_build(send, session.sessions.call_timeout_s) if may_be_repeated else send())
     except StatementError as error:
         result, channel = error.result, session._channel
         exists = result.error in _ALREADY_EXISTS_ERRORS or any(

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.databases.sql.schema.actions import ActionKind, normalize_object_type
 from ycsbpy.databases.sql.schema.script_analyzer import CREATING_ACTIONS, ScriptAnalyzer
 from ycsbpy.databases.sql.statements.scripts import ScriptStatement, split_script
-from ycsbpy.drivers.scenario_tables import COMPUTED_TEXT_PLACEHOLDER, ObjectsNamedInDdl
+from ycsbpy.drivers.scenario_tables import INTERPOLATED_VALUE_PLACEHOLDER, ObjectsNamedInDdl
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
@@ -31,7 +31,7 @@ def parse_source_strings(texts: Sequence[str], syntax: Syntax, state: SessionSta
     """Parse the string literals of a scenario's source code as SQL, to find the objects that they affect. A string that
     is not SQL affects none."""
     for template in texts:
-        text = _FORMAT_FIELD_PATTERN.sub(COMPUTED_TEXT_PLACEHOLDER, template)
+        text = _FORMAT_FIELD_PATTERN.sub(INTERPOLATED_VALUE_PLACEHOLDER, template)
         with suppress(UsageError):  # such as a quote without an end
             yield from map(
                 ScriptAnalyzer(syntax, state, {}).analyze, split_script(text, syntax) or [ScriptStatement(text, 1)]
@@ -54,8 +54,8 @@ async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> 
         return ObjectsNamedInDdl()
 
     def is_named(found: DatabaseObject, action: ObjectAction) -> bool:
-        is_all_computed = COMPUTED_TEXT_PLACEHOLDER in action.name and not action.name.replace(
-            COMPUTED_TEXT_PLACEHOLDER, ""
+        is_all_computed = INTERPOLATED_VALUE_PLACEHOLDER in action.name and not action.name.replace(
+            INTERPOLATED_VALUE_PLACEHOLDER, ""
         )
         if is_all_computed and action.action_kind is not ActionKind.RENAMES_TO and found.name not in texts:
             return False
@@ -86,7 +86,7 @@ def _find_renames_of_user_objects(actions: Sequence[ObjectAction]) -> list[Objec
     for action, following in pairwise(actions):
         if (
             action.action_kind in (ActionKind.CREATES, ActionKind.RENAMES_TO)
-            and COMPUTED_TEXT_PLACEHOLDER not in action.name
+            and INTERPOLATED_VALUE_PLACEHOLDER not in action.name
         ):
             created.add((action.schema, action.name))
         if following.action_kind is ActionKind.RENAMES_TO and (action.schema, action.name) not in created:
@@ -97,5 +97,6 @@ def _find_renames_of_user_objects(actions: Sequence[ObjectAction]) -> list[Objec
 def _matches_name_template(written: str, name: str) -> bool:
     return (
         not written
-        or re.fullmatch(re.escape(written).replace(COMPUTED_TEXT_PLACEHOLDER, ".*"), name, re.IGNORECASE) is not None
+        or re.fullmatch(re.escape(written).replace(INTERPOLATED_VALUE_PLACEHOLDER, ".*"), name, re.IGNORECASE)
+        is not None
     )
