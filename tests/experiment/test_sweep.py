@@ -125,7 +125,12 @@ def test_the_databases_take_turns_before_other_values_change() -> None:
     plan = SweepPlan.build(
         ["workloadc"], [("database", ["memory", "tikv"]), ("threads", [1, 2])], configure, SweepOptions("memory")
     )
-    assert [" ".join(run.case.values.values()) for run in plan.runs] == ["memory 1", "tikv 1", "memory 2", "tikv 2"]
+    assert [" ".join(run.case.varied_settings.values()) for run in plan.runs] == [
+        "memory 1",
+        "tikv 1",
+        "memory 2",
+        "tikv 2",
+    ]
 
 
 @pytest.mark.parametrize("databases", ["mysql://u:hunter2@a/x mysql://u:hunter2@b/x", "redis pg etcd"])

@@ -16,15 +16,15 @@ from ycsbpy.processes.child import ProcessSupervisor
 from ycsbpy.wording import format_seconds
 
 if TYPE_CHECKING:
-    from ycsbpy.experiment.plan import Before, SweepRun
+    from ycsbpy.experiment.plan import PreRunHook, SweepRun
 
-__all__ = ["run_before_hook"]
+__all__ = ["execute_pre_run_command"]
 
 _STDERR_FD = 2
 _SHELL = "/bin/sh"
 
 
-async def run_before_hook(command: Before, run: SweepRun, pd: str, timeout_s: float) -> None:
+async def execute_pre_run_command(command: PreRunHook, run: SweepRun, pd: str, timeout_s: float) -> None:
     """Execute the user's setup function or shell command (``--before``) ahead of one benchmark run. Raises ``RunError``
     if it fails.
 
@@ -32,11 +32,11 @@ async def run_before_hook(command: Before, run: SweepRun, pd: str, timeout_s: fl
     """
     if not isinstance(command, str):
         try:
-            await asyncio.to_thread(command, dict(run.case.values))
+            await asyncio.to_thread(command, dict(run.case.varied_settings))
         except Exception as error:
             raise RunError(f"before raised {type(error).__name__}: {error}") from error
         return
-    values = {"pd": pd, "repetition": str(run.repetition), **run.case.values}
+    values = {"pd": pd, "repetition": str(run.repetition), **run.case.varied_settings}
     variables = {_env_var_name(name): value for name, value in values.items()}
     with ProcessSupervisor(reaper_grace_s=0) as supervisor:
         process = _start_shell_command(command, variables, supervisor)

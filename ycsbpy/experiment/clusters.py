@@ -35,7 +35,7 @@ class SweepClusters:
         self._databases: dict[tuple[object, ...], DatabaseUnderTest] = {}
         self._has_tikv = False
 
-    async def locate_and_check(self, cases: Sequence[SweepCase], *, may_be_down: bool) -> None:
+    async def find_and_validate_clusters(self, cases: Sequence[SweepCase], *, may_be_down: bool) -> None:
         """Find or start the database cluster for each benchmark configuration in ``cases``.
 
         Raises ``UsageError`` if a configuration is unsafe for its cluster, such as raw writes to a transactional TiKV

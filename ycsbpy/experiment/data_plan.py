@@ -15,7 +15,7 @@ from ycsbpy.config.origins import Origin
 from ycsbpy.config.properties import PROPERTY_TABLE
 from ycsbpy.config.property_class import Section
 from ycsbpy.errors import ClusterError, UsageError, YcsbpyError
-from ycsbpy.experiment.existing_data import ExistingData, check_table_names_unused, find_existing_data
+from ycsbpy.experiment.existing_data import PreloadedTableInfo, check_table_names_unused, find_existing_data
 from ycsbpy.experiment.plan import checksum
 from ycsbpy.jobs.job import Job
 from ycsbpy.ops import Phase
@@ -62,11 +62,11 @@ class SweepDatasetPlanner:
         }
         first: dict[object, SweepCase] = {}
         self._representative_case = {
-            case: first.setdefault((self.dataset_key[case], self.table_key[case], *case.before_hook_env_values), case)
+            case: first.setdefault((self.dataset_key[case], self.table_key[case], *case.varied_env_var_values), case)
             for case in records
         }
         """Maps each variant to a representative: the first variant that needs the same records on the same server."""
-        self._existing: defaultdict[str, dict[SweepCase, ExistingData]] = defaultdict(dict)
+        self._existing: defaultdict[str, dict[SweepCase, PreloadedTableInfo]] = defaultdict(dict)
         """The user's existing tables, by variant group and server."""
         self._size_properties: dict[str, dict[str, str]] = {}
         """The size properties of the user's existing tables, by variant group. Servers without data are loaded to
@@ -88,10 +88,10 @@ class SweepDatasetPlanner:
             self._existing.clear()
         for case in (case for found in self._existing.values() for case in found):
             self._check_equal_table_sizes(case)
-            self._check_servers_reload_equally(case)
+            self._reject_mix_of_fresh_and_used_data(case)
             self._check_can_load(case, self.inherit_table_properties(case, config_of(case)))
 
-    def refresh_existing_data(self, case: SweepCase, config: Config) -> None:
+    def discover_existing_tables(self, case: SweepCase, config: Config) -> None:
         """Look for tables that the user has already loaded on the server that ``case`` runs against. Raises
         ``YcsbpyError`` on failure.
 
@@ -100,7 +100,7 @@ class SweepDatasetPlanner:
         """
         if self._plan.options.before or self._representative_case[case] not in self._existing[self.dataset_key[case]]:
             self._find_existing_data(case, config)
-            self._check_servers_reload_equally(case)
+            self._reject_mix_of_fresh_and_used_data(case)
 
     def inherit_table_properties(self, case: SweepCase, config: Config) -> Config:
         """Fill in unset properties of ``config``, such as ``recordcount``, from the tables already loaded on the
@@ -172,7 +172,7 @@ class SweepDatasetPlanner:
                     if not (case.may_share_table_names(other) and other.database_address == case.database_address)
                 }
                 ready[self.table_key[case]] = case
-            if case.needs_reload_after(reload):
+            if case.must_reload_table_after_run(reload):
                 del ready[self.table_key[case]]
         return loads
 
@@ -184,8 +184,8 @@ class SweepDatasetPlanner:
         if found.dataset_properties is not None:
             self._size_properties.setdefault(self.dataset_key[case], found.dataset_properties)
 
-    def _existing_data(self, case: SweepCase) -> ExistingData:
-        return self._existing[self.dataset_key[case]].get(self._representative_case[case], ExistingData())
+    def _existing_data(self, case: SweepCase) -> PreloadedTableInfo:
+        return self._existing[self.dataset_key[case]].get(self._representative_case[case], PreloadedTableInfo())
 
     def _check_equal_table_sizes(self, case: SweepCase) -> None:
         """Raise ``UsageError`` if the servers being compared were preloaded with different amounts of data."""
@@ -204,7 +204,7 @@ class SweepDatasetPlanner:
                 remedy = f"load them alike, or set {' and '.join(names)} with -p"
             raise UsageError(f"your tables have {sizes[0]} on {first}, but {sizes[1]} on {second}; {remedy}")
 
-    def _check_servers_reload_equally(self, case: SweepCase) -> None:
+    def _reject_mix_of_fresh_and_used_data(self, case: SweepCase) -> None:
         """Raise ``UsageError`` if one server would get fresh data for each run, while another keeps the changes of
         earlier runs.
 
@@ -284,8 +284,8 @@ def config_for_load(config: Config) -> Config:
 def _name_variants_by_differences(*cases: SweepCase) -> list[str]:
     """Label each benchmark configuration with the settings that distinguish it from the others, such as
     ``database=mysql``."""
-    names = differing_settings([case.masked_values for case in cases])
-    return [variant_name({name: case.masked_values[name] for name in names}) for case in cases]
+    names = differing_settings([case.masked_settings for case in cases])
+    return [variant_name({name: case.masked_settings[name] for name in names}) for case in cases]
 
 
 def _table_location_settings(case: SweepCase) -> list[object]:

@@ -15,10 +15,10 @@ from ycsbpy.commands.html_report import write_sweep_reports
 from ycsbpy.config.masking import mask_command_line
 from ycsbpy.config.property_class import Section
 from ycsbpy.errors import ClusterError, RunError, UsageError, YcsbpyError
-from ycsbpy.experiment.before_hook import run_before_hook
+from ycsbpy.experiment.before_hook import execute_pre_run_command
 from ycsbpy.experiment.clusters import SweepClusters
 from ycsbpy.experiment.folder import SweepFolder, lock_folder
-from ycsbpy.experiment.tables import SweepTables
+from ycsbpy.experiment.tables import SweepDatabaseTables
 from ycsbpy.fleet.launcher import check_dask_workers_usable, make_worker_executor
 from ycsbpy.jobs.database import make_database
 from ycsbpy.measure.problems import ProblemCause, ProblemKind, make_problem
@@ -91,7 +91,7 @@ class _SweepRunner:
         self._plan, self._options, self._folder = plan, plan.options, folder
         self._stop, self._notify, self._observer = stop, notify, observer
         self._clusters = SweepClusters(stack, notify)
-        self._tables = SweepTables(plan, folder, self._run_load_locally, self._notify_indented)
+        self._tables = SweepDatabaseTables(plan, folder, self._run_load_locally, self._notify_indented)
         self._groups_without_script_error = {_script_error_group_key(case) for case in plan.cases}
         """The groups of variants whose scenario has had no script error so far."""
         self._has_report = len(folder.remaining_runs) < len(plan.runs)
@@ -121,7 +121,7 @@ class _SweepRunner:
 
     async def _check_servers_and_data(self) -> None:
         await check_dask_workers_usable(self._options.workers)
-        await self._clusters.locate_and_check(self._plan.cases, may_be_down=bool(self._options.before))
+        await self._clusters.find_and_validate_clusters(self._plan.cases, may_be_down=bool(self._options.before))
         await asyncio.to_thread(self._tables.data_plan.find_and_check_existing_data, self._clusters.config_with_address)
         for line in self._tables.data_plan.describe_loads(self._folder.remaining_runs):
             self._notify(line)
@@ -140,7 +140,7 @@ class _SweepRunner:
             document = None
         if document is not None and not self._stop.reason:
             environment = {**document.environment, "arguments": _masked_command_line(self._plan)}
-            if "label" in run.case.values and not self._options.before:
+            if "label" in run.case.varied_settings and not self._options.before:
                 environment["unused_settings"] = {
                     **environment.get("unused_settings", {}),
                     "label": "it needs --before",
@@ -167,14 +167,14 @@ class _SweepRunner:
         options, case, config = self._options, run.case, self._clusters.config_with_address(run.case)
         if options.before:
             pd = ",".join(config.items("tikv.pd"))
-            await self._stop.unless_requested(run_before_hook(options.before, run, pd, options.before_timeout))
+            await self._stop.unless_requested(execute_pre_run_command(options.before, run, pd, options.before_timeout))
         if not self._stop.reason and case.can_manage_tables:
             config = await self._tables.prepare_table(case, config)
         elif not make_database(case.database, config).capabilities.keeps_data:  # each run loads its own data
             config = self._tables.data_plan.inherit_table_properties(case, config)
         if self._stop.reason:
             return None
-        if case.masked_values and not config.was_set("label"):
+        if case.masked_settings and not config.was_set("label"):
             config = config.with_value("label", case.name, "the sweep")
         executor = make_worker_executor(options.workers)
         executor = capacity_search(options.minutes, executor, options.max_rate) if options.capacity else executor
@@ -211,7 +211,7 @@ def _script_error_group_key(case: SweepCase) -> tuple[str, ...]:
     The key ignores settings such as the client count, rate and duration.
     """
     run_properties = {name for name, entry in case.config.properties.items() if entry.section is Section.RUN}
-    return tuple(value for name, value in case.values.items() if name not in run_properties)
+    return tuple(value for name, value in case.varied_settings.items() if name not in run_properties)
 
 
 def _masked_command_line(plan: SweepPlan) -> list[str]:

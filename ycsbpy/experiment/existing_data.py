@@ -20,10 +20,10 @@ if TYPE_CHECKING:
     from ycsbpy.report.sweep.state import SweepState
     from ycsbpy.tables.table import Table
 
-__all__ = ["ExistingData", "check_table_names_unused", "find_existing_data", "has_table_metadata"]
+__all__ = ["PreloadedTableInfo", "check_table_names_unused", "find_existing_data", "has_table_metadata"]
 
 
-class ExistingData(NamedTuple):
+class PreloadedTableInfo(NamedTuple):
     """Information about the tables that the user has already loaded, including whether a benchmark run can reuse
     them."""
 
@@ -39,11 +39,11 @@ class ExistingData(NamedTuple):
     names."""
 
 
-def find_existing_data(case: SweepCase, config: Config, state: SweepState) -> ExistingData:
+def find_existing_data(case: SweepCase, config: Config, state: SweepState) -> PreloadedTableInfo:
     """Look for already loaded tables on the server that ``case`` runs against. Raises ``YcsbpyError``."""
     database = case.database
     if case.has_external_tables:
-        return ExistingData(
+        return PreloadedTableInfo(
             _changed_properties(config, fetch_table_config(database, config)),
             has_needed_records=True,
             has_hardcoded_table_names=True,
@@ -55,19 +55,19 @@ def find_existing_data(case: SweepCase, config: Config, state: SweepState) -> Ex
     else:
         fits = (
             stored is None
-            and _may_use_tables_without_manifest(case, config, state)
+            and _may_use_externally_loaded_tables(case, config, state)
             and not is_table_empty(database, config)
         )
         if fits and case.hardcoded_table_names:
             properties = _changed_properties(config, fetch_table_config(database, config))
-    return ExistingData(
-        properties, fits, bool(case.hardcoded_table_names) or _has_loaded_undeclared_tables(case, config)
+    return PreloadedTableInfo(
+        properties, fits, bool(case.hardcoded_table_names) or _scenario_created_extra_tables(case, config)
     )
 
 
 def check_table_names_unused(case: SweepCase, config: Config) -> None:
     """Raise ``UsageError`` if the table names that a benchmark script hard-codes are already taken in the database."""
-    existing = "the tables" if _has_loaded_undeclared_tables(case, config) else ""
+    existing = "the tables" if _scenario_created_extra_tables(case, config) else ""
     if case.hardcoded_table_names:
         existing = query_table(
             case.database, config, None, lambda _, table: lifecycle_for(config).format_loaded_table_names(table), ""
@@ -98,7 +98,7 @@ def _apply_manifest(stored: Manifest, config: Config) -> tuple[Config, bool]:
     )
 
 
-def _may_use_tables_without_manifest(case: SweepCase, config: Config, state: SweepState) -> bool:
+def _may_use_externally_loaded_tables(case: SweepCase, config: Config, state: SweepState) -> bool:
     """Whether the sweep may run on existing tables that have no record of a ycsbpy load (no manifest), such as a
     restored backup.
 
@@ -127,8 +127,8 @@ def has_table_metadata(case: SweepCase, config: Config, name: str) -> bool:
     return bool(query_table(case.database, config, None, lambda _, table: table.catalog.notes(name), None))
 
 
-def _has_loaded_undeclared_tables(case: SweepCase, config: Config) -> bool:
-    if not case.has_undeclared_tables:
+def _scenario_created_extra_tables(case: SweepCase, config: Config) -> bool:
+    if not case.may_create_unknown_tables:
         return False
     return query_table(
         case.database, config, None, lambda _, table: lifecycle_for(config).has_undeclared_tables(table), False

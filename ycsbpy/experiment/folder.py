@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.experiment.changed_settings import describe_changed_settings
-from ycsbpy.experiment.legacy import legacy_checksums
+from ycsbpy.experiment.legacy import legacy_settings_checksums
 from ycsbpy.experiment.plan import SweepRun
 from ycsbpy.jobs.job_files import input_files, measurement_output_files
 from ycsbpy.report.files import check_writable
@@ -44,7 +44,7 @@ class SweepFolder:
         self.state = state = SweepState.read(path) if STATE_FILE in files else SweepState(secrets.randbits(32))
         case_checksums = {case: plan.checksum(case) for case in plan.cases}
         checksums = {run.report_file_name: case_checksums[run.case] for run in plan.runs}
-        legacy = {case: legacy_checksums(plan, case) for case in plan.cases}
+        legacy = {case: legacy_settings_checksums(plan, case) for case in plan.cases}
         for run in plan.runs:
             if state.checksums.get(run.report_file_name) in legacy[run.case]:
                 state.checksums[run.report_file_name] = checksums[run.report_file_name]
@@ -53,7 +53,7 @@ class SweepFolder:
         advice = _restart_advice(state, plan)
         if found := sorted(files.intersection(state.checksums)):
             before, now = (
-                ", ".join(each) or "nothing" for each in (state.variants[0].values, plan.cases[0].masked_values)
+                ", ".join(each) or "nothing" for each in (state.variants[0].values, plan.cases[0].masked_settings)
             )
             if before != now:
                 raise _settings_changed_error(
@@ -73,7 +73,7 @@ class SweepFolder:
             raise _settings_changed_error(path / found[0], f"the folder has no {STATE_FILE}", advice)
         numbers = range(1, plan.options.repeat + 1)
         state.variants = tuple(
-            PlannedVariant(case.masked_values, tuple(SweepRun(case, n).report_file_name for n in numbers))
+            PlannedVariant(case.masked_settings, tuple(SweepRun(case, n).report_file_name for n in numbers))
             for case in plan.cases
         )
         state.checksums |= checksums

@@ -15,26 +15,26 @@ from ycsbpy.tables.metadata.manifest import is_set_by_user
 if TYPE_CHECKING:
     from ycsbpy.experiment.plan import SweepCase, SweepPlan
 
-__all__ = ["default_output_folder", "legacy_checksums"]
+__all__ = ["default_output_folder", "legacy_settings_checksums"]
 
 _LEGACY_BATCH_SIZE_BY_WORKLOAD = {"scenario tpcb": "10000"}
 
 
-def legacy_checksums(plan: SweepPlan, case: SweepCase) -> list[str]:
+def legacy_settings_checksums(plan: SweepPlan, case: SweepCase) -> list[str]:
     """Return the checksums that older ycsbpy releases computed for these benchmark settings, the latest release
     first."""
     return [
         _checksum_v0_6(plan, case),
         _checksum_v0_5(plan, case),
         _checksum_v0_4(plan, case),
-        _checksum_release_b6362a7(plan, case),
+        _oldest_legacy_settings_checksum(plan, case),
     ]
 
 
 def default_output_folder(plan: SweepPlan) -> Path:
     """Return the folder for a sweep without ``--out``, reusing one that an earlier release created."""
     current = Path(plan.folder_name)
-    by_release = zip(*(legacy_checksums(plan, case) for case in plan.cases), strict=True)
+    by_release = zip(*(legacy_settings_checksums(plan, case) for case in plan.cases), strict=True)
     released = (Path(f"sweep-{checksum(*checksums)}") for checksums in by_release)
     return current if current.exists() else next((folder for folder in released if folder.is_dir()), current)
 
@@ -72,7 +72,7 @@ def _checksum_v0_4(plan: SweepPlan, case: SweepCase) -> str:
     return plan.checksum_from_settings(case, case.non_default_settings, case.scenario_identity.legacy_checksum_0_4)
 
 
-def _checksum_release_b6362a7(plan: SweepPlan, case: SweepCase) -> str:
+def _oldest_legacy_settings_checksum(plan: SweepPlan, case: SweepCase) -> str:
     """Hash a run's settings as the ycsbpy release at commit b6362a7 did, so that results saved by it are recognised.
 
     That release masked more values as secrets, and ignored the modules that a benchmark script imports.

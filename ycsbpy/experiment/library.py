@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ycsbpy.config import Config
-    from ycsbpy.experiment.plan import Before
+    from ycsbpy.experiment.plan import PreRunHook
     from ycsbpy.report.sweep_result import SweepResult
 
 __all__ = ["sweep"]
@@ -40,7 +40,7 @@ def sweep(
     capacity: bool = False,
     minutes: float = 3.0,
     max_rate: float | None = None,
-    before: Before | None = None,
+    before: PreRunHook | None = None,
     before_timeout: float = 600.0,
     reload: str = "changed",
     workers: str | int | None = None,

@@ -44,7 +44,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "RELOAD_MODES",
-    "Before",
+    "PreRunHook",
     "SweepCase",
     "SweepOptions",
     "SweepPlan",
@@ -53,7 +53,7 @@ __all__ = [
     "parse_vary_option",
 ]
 
-Before = str | Callable[[dict[str, str]], object]
+PreRunHook = str | Callable[[dict[str, str]], object]
 ConfigFactory = Callable[[str, Sequence[Any], Mapping[str, str]], Config]
 """A function that builds a configuration from a database name, workload files and overriding values."""
 
@@ -116,7 +116,7 @@ class SweepOptions:
     capacity: bool = False
     minutes: float = 3.0
     max_rate: float | None = None
-    before: Before | None = None
+    before: PreRunHook | None = None
     before_timeout: float = 600.0
     reload: str = "changed"
     workers: str | None = None
@@ -143,13 +143,13 @@ class SweepOptions:
 class SweepCase:
     """One variant of a sweep: a combination of varied settings, such as ``workload=a threadcount=8``.
 
-    - ``values``: the varied settings.
-    - ``masked_values``: the same settings with secrets hidden, for display.
+    - ``varied_settings``: the varied settings.
+    - ``masked_settings``: the same settings with secrets hidden, for display.
     - ``job``: the validated benchmark job. Its table is chosen later, before each run.
     """
 
-    values: dict[str, str]
-    masked_values: dict[str, str]
+    varied_settings: dict[str, str]
+    masked_settings: dict[str, str]
     config: Config
     job: Job
     secret_fingerprints: tuple[str, ...] = ()
@@ -158,7 +158,7 @@ class SweepCase:
 
     @property
     def name(self) -> str:
-        return variant_name(self.masked_values)
+        return variant_name(self.masked_settings)
 
     @property
     def database(self) -> str:
@@ -234,10 +234,10 @@ class SweepCase:
         return list(filter(_TABLE_STORAGE_SETTING_PATTERN.search, self.settings_that_identify_table))
 
     @property
-    def before_hook_env_values(self) -> list[str]:
+    def varied_env_var_values(self) -> list[str]:
         """The values of the environment variables that change from run to run, as in ``--vary env.CACHE=1G,4G``. Only
         the user's setup command receives them; they do not change the benchmark's settings."""
-        return [text for name, text in self.values.items() if name.startswith(_ENV_PREFIX)]
+        return [text for name, text in self.varied_settings.items() if name.startswith(_ENV_PREFIX)]
 
     @cached_property
     def can_manage_tables(self) -> bool:
@@ -255,7 +255,7 @@ class SweepCase:
         return bool(self.hardcoded_table_names) and not self.job.workload.needs_load
 
     @cached_property
-    def has_undeclared_tables(self) -> bool:
+    def may_create_unknown_tables(self) -> bool:
         """Whether the benchmark script runs its own DDL without listing the names of the tables that it creates."""
         if self.hardcoded_table_names or not lifecycle_for(self.config).runs_custom_ddl:
             return False
@@ -265,7 +265,7 @@ class SweepCase:
         """Return whether this configuration and ``other`` may use the same table names, so that their data cannot
         coexist in one database."""
         return bool(self.hardcoded_table_names & other.hardcoded_table_names) or (
-            self.has_undeclared_tables and other.has_undeclared_tables
+            self.may_create_unknown_tables and other.may_create_unknown_tables
         )
 
     @property
@@ -283,12 +283,12 @@ class SweepCase:
         growing = self.config.scenario._traits.inserting_operations  # noqa: SLF001  hidden from users
         return growing is None or bool(operations.intersection(growing) or self.row_deleting_operations)
 
-    def needs_reload_after(self, reload: str) -> bool:
+    def must_reload_table_after_run(self, reload_mode: str) -> bool:
         """Return whether the table must be reloaded after running this configuration.
 
         The mode is ``always``, ``never``, or ``changed`` (only if the run may change the row count).
         """
-        return reload == "always" or (reload == "changed" and self.may_change_row_count)
+        return reload_mode == "always" or (reload_mode == "changed" and self.may_change_row_count)
 
     @property
     def expected_duration_s(self) -> float | None:
@@ -307,7 +307,7 @@ class SweepRun(NamedTuple):
     @property
     def report_file_name(self) -> str:
         """The file name of the run's report. A checksum keeps it unique if unsafe characters had to be replaced."""
-        name = ",".join(f"{name}={value}" for name, value in self.case.masked_values.items()) or "run"
+        name = ",".join(f"{name}={value}" for name, value in self.case.masked_settings.items()) or "run"
         safe = re.sub(r"[^a-z0-9=,._-]+", "_", name.lower())[:120]
         return f"{safe}{f'-{checksum(name)}' * (safe != name)}.{self.repetition}.json"
 
@@ -347,7 +347,7 @@ class SweepPlan:
         for case in cases:
             if (same := by_settings.setdefault(_serialize_settings_with_secrets(case), case)) is not case:
                 raise UsageError(f"{same.name} and {case.name} would have the same settings in their reports")
-        if len({_secret_load_parameters(case.config) for case in cases} - {()}) > 1:
+        if len({_secrets_affecting_loaded_data(case.config) for case in cases} - {()}) > 1:
             options = replace(options, reload="always")  # their manifests would be identical
         return cls(tuple(cases), options)
 
@@ -360,7 +360,7 @@ class SweepPlan:
         """
         rivals: dict[str, list[SweepCase]] = {}
         for case in self.cases:
-            rivals.setdefault(variant_name({**case.masked_values, _DATABASE_VARIABLE: ""}), []).append(case)
+            rivals.setdefault(variant_name({**case.masked_settings, _DATABASE_VARIABLE: ""}), []).append(case)
         cases = [case for group in rivals.values() for case in group]
         return [SweepRun(case, number) for number in range(1, self.options.repeat + 1) for case in cases]
 
@@ -382,7 +382,7 @@ class SweepPlan:
         hash matches."""
         search = (float(self.options.minutes), float(self.options.max_rate or 0)) if self.options.capacity else ()
         return checksum(
-            settings, scenario_checksum, case.masked_values, case.database, search, *case.secret_fingerprints
+            settings, scenario_checksum, case.masked_settings, case.database, search, *case.secret_fingerprints
         )
 
     def describe(self, remaining: Sequence[SweepRun]) -> Iterator[str]:
@@ -392,8 +392,8 @@ class SweepPlan:
             f"{format_count(len(self.cases), 'variant')}, "
             f"{format_count(self.options.repeat, 'run')}{kind} for each, in turns"
         )
-        for name in self.cases[0].masked_values:
-            yield f"  {name}: {', '.join(dict.fromkeys(case.masked_values[name] for case in self.cases))}"
+        for name in self.cases[0].masked_settings:
+            yield f"  {name}: {', '.join(dict.fromkeys(case.masked_settings[name] for case in self.cases))}"
         writers = Counter(file for case in self.cases for file in measurement_output_files(case.job))
         if shared := dict.fromkeys(file.role for file, count in writers.items() if count * self.options.repeat > 1):
             yield f"warning: each run replaces {' and '.join(shared)} of the one before; see each run's JSON report"
@@ -504,17 +504,17 @@ def _disambiguate_masked_secrets(cases: Sequence[SweepCase]) -> list[SweepCase]:
     passwords become ``*** (1)`` and ``*** (2)``."""
     alike: dict[tuple[str, str], dict[str, int]] = {}
     for case in cases:
-        for name, text in case.values.items():
-            numbers = alike.setdefault((name, case.masked_values[name]), {})
+        for name, text in case.varied_settings.items():
+            numbers = alike.setdefault((name, case.masked_settings[name]), {})
             numbers.setdefault(text, len(numbers) + 1)
     numbered = []
     for case in cases:
-        shown, hidden = dict(case.masked_values), []
-        for name, text in case.values.items():
+        shown, hidden = dict(case.masked_settings), []
+        for name, text in case.varied_settings.items():
             if len(numbers := alike[name, shown[name]]) > 1:
                 shown[name] += f" ({numbers[text]})"
                 hidden.append(secret_fingerprint(text))
-        numbered.append(replace(case, masked_values=shown, secret_fingerprints=tuple(hidden)))
+        numbered.append(replace(case, masked_settings=shown, secret_fingerprints=tuple(hidden)))
     return numbered
 
 
@@ -522,10 +522,10 @@ def _serialize_settings_with_secrets(case: SweepCase) -> str:
     """Serialise a variant's settings, to detect duplicates. The result has secrets: never show or store it."""
     config = case.config
     values = {name: config.value(name) for name, entry in config.properties.items() if not entry.ignored}
-    return ascii((case.database, values, case.before_hook_env_values))
+    return ascii((case.database, values, case.varied_env_var_values))
 
 
-def _secret_load_parameters(config: Config) -> tuple[object, ...]:
+def _secrets_affecting_loaded_data(config: Config) -> tuple[object, ...]:
     """Return the values of the secrets, such as an encryption key, that affect which data a benchmark script loads.
 
     Secrets are never saved in a table's metadata, so the metadata cannot show which value a table was loaded with.

@@ -35,12 +35,12 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Notify
     from ycsbpy.report.document import Document
 
-__all__ = ["SweepTables"]
+__all__ = ["SweepDatabaseTables"]
 
 _SETTING_ORIGIN_LABEL = "the sweep"
 
 
-class SweepTables:
+class SweepDatabaseTables:
     """Loads, reuses and drops the database tables for a series of benchmark runs. Runs that need the same data on the
     same server share a table."""
 
@@ -76,7 +76,7 @@ class SweepTables:
 
     async def prepare_table(self, case: SweepCase, config: Config) -> Config:
         """Load a run's table if necessary, and return the configuration that selects it. Raises ``YcsbpyError``."""
-        await asyncio.to_thread(self.data_plan.refresh_existing_data, case, config)
+        await asyncio.to_thread(self.data_plan.discover_existing_tables, case, config)
         config = self.data_plan.inherit_table_properties(case, config)
         if self.data_plan.uses_existing_tables(case):
             self._announce_existing_tables(case, config)
@@ -85,11 +85,11 @@ class SweepTables:
             ):  # the user may have replaced the sweep's tables
                 self.untrack_table(case)
             return config
-        if self._has_hardcoded_table(config):
-            await self._load_hardcoded_table(case, config)
+        if self._has_fixed_table_name(config):
+            await self._load_table_with_fixed_name(case, config)
             return config
         if (
-            case.hardcoded_table_names or case.has_undeclared_tables
+            case.hardcoded_table_names or case.may_create_unknown_tables
         ):  # only their metadata prove that the sweep may drop them
             config = config.without("ignoremanifest")
         await self._resolve_name_collisions(case, config)
@@ -105,7 +105,10 @@ class SweepTables:
         if key not in self._state.tables or self._state.tables[key].state == "loading":
             await self._start_or_resume_load(case, config)
         return self._config_with_table(
-            config, self._save_table_state(key, "changed" if case.needs_reload_after(self._options.reload) else "ready")
+            config,
+            self._save_table_state(
+                key, "changed" if case.must_reload_table_after_run(self._options.reload) else "ready"
+            ),
         )
 
     def _announce_existing_tables(self, case: SweepCase, config: Config) -> None:
@@ -162,7 +165,7 @@ class SweepTables:
             self.untrack_table(case)
 
     async def _drop_table_on_server(self, case: SweepCase, config: Config) -> None:
-        if self._has_hardcoded_table(config):  # an earlier release recorded a table that it never created
+        if self._has_fixed_table_name(config):  # an earlier release recorded a table that it never created
             return
         table = make_workload(config, 0).table  # a class may add a suffix to the name
         config = with_default_table(disable_read_only_settings(config), table, _SETTING_ORIGIN_LABEL)
@@ -170,7 +173,7 @@ class SweepTables:
         has_any_keys = not isinstance(case.job.workload, CoreWorkload)
         dropped = await asyncio.to_thread(drop, case.database, config, all_keys=has_any_keys, notify=self._notify)
         lines = str(dropped).splitlines()
-        for remark in lines if case.hardcoded_table_names or case.has_undeclared_tables else lines[1:]:
+        for remark in lines if case.hardcoded_table_names or case.may_create_unknown_tables else lines[1:]:
             self._notify(remark)
 
     def untrack_table(self, case: SweepCase) -> None:
@@ -178,7 +181,7 @@ class SweepTables:
         if self._state.tables.pop(self.table_key[case], None):
             self._folder.save()
 
-    def _has_hardcoded_table(self, config: Config) -> bool:
+    def _has_fixed_table_name(self, config: Config) -> bool:
         """Whether the workload class hard-codes its table name, ignoring the name that the sweep sets.
 
         The sweep treats such a table as the user's, and never drops it.
@@ -186,7 +189,7 @@ class SweepTables:
         named = self._config_with_table(config, SweepOwnedTable(0, "loading"))
         return named.text("table") not in make_workload(named, 0).table
 
-    async def _load_hardcoded_table(self, case: SweepCase, config: Config) -> None:
+    async def _load_table_with_fixed_name(self, case: SweepCase, config: Config) -> None:
         """Load the table of a workload class that hard-codes its table name.
 
         That table may hold the user's data, so it is never dropped. Its records are overwritten before each run
@@ -248,5 +251,7 @@ def _describe_tables(case: SweepCase, table: str) -> str:
     """Name a run's tables for a message: ``table NAME``, or ``scenario's tables`` if a benchmark script chooses the
     names."""
     return (
-        "scenario's tables" if case.hardcoded_table_names or case.has_undeclared_tables else f"table {printable(table)}"
+        "scenario's tables"
+        if case.hardcoded_table_names or case.may_create_unknown_tables
+        else f"table {printable(table)}"
     )
