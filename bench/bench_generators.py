@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING
 from harness import Case, main
 
 from ycsbpy import MemoryDriver, load, run
-from ycsbpy._native.workload import DOMAIN_LOAD, DOMAIN_RUN, DrawSource, Operation, OperationSource, encode_row
+from ycsbpy._native.workload import PHASE_LOAD, PHASE_RUN, Operation, OperationRngFactory, OperationSource, encode_row
 from ycsbpy.config import WorkloadSettings, make_config
 from ycsbpy.config.settings import PROPORTION_PROPERTIES
 
@@ -61,7 +61,7 @@ def source(workload: str) -> OperationSource:
 
 def native(workload: str, domain: int) -> Callable[[int], object]:
     drawn = source(workload)
-    return lambda times: drawn.digest(domain, 0, times, row=True)
+    return lambda times: drawn.hash_operations(domain, 0, times, row=True)
 
 
 def as_python_objects(workload: str, domain: int) -> Callable[[int], object]:
@@ -77,7 +77,7 @@ def as_python_objects(workload: str, domain: int) -> Callable[[int], object]:
 
 def scenario_draws(times: int) -> None:
     """Choose one of three operations, a key by Zipf's law with the exponent 1.2, and a value of 72 bytes."""
-    new_draw = DrawSource(1, DOMAIN_RUN, (20, 30, 50)).draw
+    new_draw = OperationRngFactory(1, PHASE_RUN, (20, 30, 50)).rng_for_operation
     for number in range(times):
         draw = new_draw(number)
         draw.zipfian(RECORDS, 1.2)
@@ -114,21 +114,21 @@ CASES = [
         Case(
             f"native, workload {workload}",
             2_000_000,
-            partial(native, workload, DOMAIN_RUN),
+            partial(native, workload, PHASE_RUN),
             170 if workload == "A" else None,
-            partial(bytes_each, workload, DOMAIN_RUN),
+            partial(bytes_each, workload, PHASE_RUN),
         )
         for workload in MIXES
     ),
     Case(
         "native, load row of 10 x 100 B",
         1_000_000,
-        partial(native, "A", DOMAIN_LOAD),
+        partial(native, "A", PHASE_LOAD),
         570,
-        partial(bytes_each, "A", DOMAIN_LOAD),
+        partial(bytes_each, "A", PHASE_LOAD),
     ),
-    Case("as Python objects, workload A", 300_000, partial(as_python_objects, "A", DOMAIN_RUN)),
-    Case("as Python objects, load row", 200_000, partial(as_python_objects, "A", DOMAIN_LOAD)),
+    Case("as Python objects, workload A", 300_000, partial(as_python_objects, "A", PHASE_RUN)),
+    Case("as Python objects, load row", 200_000, partial(as_python_objects, "A", PHASE_LOAD)),
     Case("scenario: operation, key and value", 500_000, lambda: scenario_draws),
     Case("memory driver, asyncio runner, workload A", 200_000, partial(through_the_runner, "run")),
     Case("memory driver, asyncio runner, load", 200_000, partial(through_the_runner, "load")),

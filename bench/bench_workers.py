@@ -31,7 +31,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import psutil
 from harness import machine
 
-from ycsbpy._native.workload import DOMAIN_RUN
+from ycsbpy._native.workload import PHASE_RUN
 from ycsbpy.config import make_config
 from ycsbpy.minicluster import NullCluster
 from ycsbpy.workload.core import CoreWorkload
@@ -125,7 +125,7 @@ def insert_ns(_commands: Commands) -> float:
         mix = {"readproportion": 0.95, "updateproportion": 0, "insertproportion": 0.05, "requestdistribution": "latest"}
         source = CoreWorkload.from_config(make_config({**properties, **mix}), 1).source
         start = time.thread_time_ns()
-        source.digest(DOMAIN_RUN, 0, DRAWN)
+        source.hash_operations(PHASE_RUN, 0, DRAWN)
         return (time.thread_time_ns() - start) / DRAWN
 
     return (drawing_ns(SHARDS) - drawing_ns(1)) / SHARDS

@@ -24,7 +24,7 @@ from urllib.parse import parse_qsl
 
 import grpc
 
-from ycsbpy._native.nullstore import NullStores
+from ycsbpy._native.nullstore import FakeTikvStores
 from ycsbpy._native.workload import encode_row
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 from ycsbpy.proto import metapb_pb2 as metapb
@@ -223,8 +223,8 @@ def main() -> int:
     parser.add_argument("--http", action="store_true", help="serve PD's HTTP interface instead of gRPC")
     given = parser.parse_args()
     row = encode_row(dict.fromkeys(FIELDS, b"x" * 100), {field: place for place, field in enumerate(FIELDS)})
-    groups = [NullStores(given.stores - 1, row)] if given.stores > 1 else []
-    groups.append(NullStores(1, row, given.drop_after))
+    groups = [FakeTikvStores(given.stores - 1, row)] if given.stores > 1 else []
+    groups.append(FakeTikvStores(1, row, given.drop_after))
     for stores in groups:
         threading.Thread(target=stores.run, daemon=True).start()
     key_server, key_port = serve_grpc("tikvpb.Tikv", KeyStore(given.keys).methods(), given.delay)
@@ -237,7 +237,7 @@ def main() -> int:
     pd.address = f"127.0.0.1:{pd_port}"
     print(json.dumps({"pd": pd.address}), flush=True)
     for _ in sys.stdin:
-        counts = [stores.counts() for stores in groups]
+        counts = [stores.traffic_counters() for stores in groups]
         print(json.dumps({"others": counts[0], "last": counts[-1]}), flush=True)
     server.stop(None)
     key_server.stop(None)

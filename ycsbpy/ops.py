@@ -10,7 +10,7 @@ import enum
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from ycsbpy._native.workload import DOMAIN_LOAD, DOMAIN_RUN, DOMAIN_WARMUP, Operation
+from ycsbpy._native.workload import PHASE_LOAD, PHASE_RUN, PHASE_WARMUP, Operation
 
 __all__ = ["KIND_NAMES", "READING_KINDS", "TOTAL", "OpKind", "Operation", "Outcome", "Phase", "Result", "Row"]
 
@@ -98,6 +98,6 @@ class Phase(enum.IntEnum):
     1 of ``ext/common/generators/drawing.md``.
     """
 
-    LOAD = DOMAIN_LOAD
-    RUN = DOMAIN_RUN
-    WARMUP = DOMAIN_WARMUP
+    LOAD = PHASE_LOAD
+    RUN = PHASE_RUN
+    WARMUP = PHASE_WARMUP

@@ -11,7 +11,7 @@ from libcpp.string cimport string
 from libcpp.string_view cimport string_view
 from libcpp.vector cimport vector
 
-from cxx_calls cimport KeyValueCall, CallKind, CallQueue, CallKeyValue, PythonTransactionState, RowMutation, now_ns
+from cxx_calls cimport KeyValueCall, CallKind, CallQueue, KeyValueRow, InteractiveTxnState, RowMutation, now_ns
 
 include "future.pxi"
 
@@ -56,7 +56,7 @@ cdef inline string_view as_string_view(data) noexcept:
     return string_view(PyBytes_AS_STRING(data), PyBytes_GET_SIZE(data))
 
 
-cdef inline bint is_foreground_call(KeyValueCall* call) noexcept:
+cdef inline bint is_awaited_by_caller(KeyValueCall* call) noexcept:
     return call.kind != CallKind.roll_back and call.kind != CallKind.renew
 
 
@@ -110,7 +110,7 @@ cdef _PendingCall COMPLETED_CALL = make_completed_call(None)
 
 
 @cython.final
-cdef class EngineCallSender:
+cdef class TikvCallSender:
     cdef shared_ptr[CallQueue] queue
     cdef vector[KeyValueCall*] unsent
     cdef vector[KeyValueCall*] ended
@@ -136,7 +136,7 @@ cdef class EngineCallSender:
         self.timeout_ns = timeout_ns
         loop.add_reader(self.queue.get().ended.fd(), self._receive_completed_calls)
 
-    def _capsule(self):
+    def _cpp_pointer_capsule(self):
         return PyCapsule_New(&self.queue, "ycsbpy.CallQueue", NULL)
 
     def flush(self):
@@ -204,7 +204,7 @@ cdef class EngineCallSender:
     cdef _PendingCall complete_call(self, KeyValueCall* call):
         cdef _PendingCall pending = self.running[call.number]
         self.running[call.number] = None
-        self.in_flight -= is_foreground_call(call)
+        self.in_flight -= is_awaited_by_caller(call)
         error = None
         if call.outcome != 0:
             error = self.contract.DatabaseCallError(call.outcome, call.error.decode(), call.detail.decode("utf-8", "replace"))
@@ -214,7 +214,7 @@ cdef class EngineCallSender:
             pending.error = error
             pending.value = pending.build_result() if error is None else None
         if pending.transaction is not None:
-            pending.transaction.completed(call, error)
+            pending.transaction.on_call_completed(call, error)
         self.queue.get().release(call)
         return pending
 
@@ -225,7 +225,7 @@ cdef class EngineCallSender:
         while <size_t> len(self.running) <= call.number:
             self.running.append(None)
         self.running[call.number] = pending
-        self.in_flight += is_foreground_call(call)
+        self.in_flight += is_awaited_by_caller(call)
         self.unsent.push_back(call)
         if not self.will_flush:
             self.will_flush = True
@@ -242,7 +242,7 @@ cdef class EngineCallSender:
 
 @cython.final
 cdef class NativeTableAccess:
-    cdef EngineCallSender caller
+    cdef TikvCallSender caller
     cdef bytes prefix
     cdef bytes end
     cdef bint is_txn
@@ -253,7 +253,7 @@ cdef class NativeTableAccess:
 
     def __cinit__(
         self,
-        EngineCallSender caller not None,
+        TikvCallSender caller not None,
         bytes prefix not None,
         bytes end not None,
         *,
@@ -271,7 +271,7 @@ cdef class NativeTableAccess:
         self.ttl = ttl
         self.operation = UINT32_MAX  # not counted under any kind of operation
 
-    def for_operation_kind(self, uint16_t kind):
+    def copy_for_operation_type(self, uint16_t kind):
         cdef NativeTableAccess copy = NativeTableAccess(
             self.caller,
             self.prefix,
@@ -323,7 +323,7 @@ cdef class NativeTableAccess:
         return Transaction.__new__(Transaction, self, pessimistic)
 
     cdef _PendingCall send(self, _PendingCall pending):
-        cdef PythonTransactionState alone
+        cdef InteractiveTxnState alone
         if pending.is_done:
             return pending
         if self.is_txn:
@@ -353,13 +353,13 @@ cdef class NativeTableAccess:
         pending.call.operation = self.operation
         return pending
 
-    cdef CallKeyValue* add_key(self, KeyValueCall* call, key) except NULL:
-        return call.add(as_string_view(self.prefix), as_string_view(key), string_view(), RowMutation.none)
+    cdef KeyValueRow* add_key(self, KeyValueCall* call, key) except NULL:
+        return call.add_row(as_string_view(self.prefix), as_string_view(key), string_view(), RowMutation.none)
 
-    cdef CallKeyValue* add_write(self, KeyValueCall* call, key, value) except NULL:
+    cdef KeyValueRow* add_write(self, KeyValueCall* call, key, value) except NULL:
         if value is None:
-            return call.add(as_string_view(self.prefix), as_string_view(key), string_view(), RowMutation.remove)
-        return call.add(as_string_view(self.prefix), as_string_view(key), as_string_view(value), RowMutation.put)
+            return call.add_row(as_string_view(self.prefix), as_string_view(key), string_view(), RowMutation.remove)
+        return call.add_row(as_string_view(self.prefix), as_string_view(key), as_string_view(value), RowMutation.put)
 
     cdef _PendingCall build_get_call(self, CallKind kind, key):
         cdef _PendingCall pending = self.allocate_call(kind, VALUE)
@@ -421,7 +421,7 @@ cdef class Transaction:
     """
 
     cdef NativeTableAccess access
-    cdef PythonTransactionState state
+    cdef InteractiveTxnState state
     cdef dict writes  # buffered values by key; None deletes the key
     cdef dict locked  # values of the locked keys; None if the key is absent
     cdef object local_values  # written and locked values as `WriteOverlay`; None until a scan needs them
@@ -440,7 +440,7 @@ cdef class Transaction:
         require_bytes(key, "key")
         if self.is_key_written_or_locked(key):
             return make_completed_call(self.written_or_locked_value(key))
-        return self.send(self.access.build_get_call(self.choose_lock_or_get(to_write), key))
+        return self.send(self.access.build_get_call(self.call_kind_for_read(to_write), key))
 
     def get_many(self, keys, *, bint to_write=False):
         self.check_open()
@@ -450,7 +450,7 @@ cdef class Transaction:
                 others.append(key)
             elif (value := self.written_or_locked_value(key)) is not None:
                 local_values[key] = value
-        return self.send(self.access.build_multi_get_call(self.choose_lock_or_get(to_write), others, local_values))
+        return self.send(self.access.build_multi_get_call(self.call_kind_for_read(to_write), others, local_values))
 
     def scan(self, start, end, count, *, bint reverse=False, bint keys_only=False):
         if not self.writes and not self.locked:
@@ -520,7 +520,7 @@ cdef class Transaction:
     cdef object written_or_locked_value(self, key):
         return self.writes[key] if key in self.writes else self.locked[key]
 
-    cdef CallKind choose_lock_or_get(self, bint to_write) noexcept:
+    cdef CallKind call_kind_for_read(self, bint to_write) noexcept:
         return CallKind.lock if to_write and self.state.is_pessimistic else CallKind.get
 
     cdef release_locks(self):
@@ -533,7 +533,7 @@ cdef class Transaction:
         self.access.caller.send(pending)
 
     cdef _PendingCall send(self, _PendingCall pending):
-        cdef EngineCallSender caller = self.access.caller
+        cdef TikvCallSender caller = self.access.caller
         cdef KeyValueCall* call = pending.call
         if call == NULL:
             return pending
@@ -561,7 +561,7 @@ cdef class Transaction:
         return caller.send(pending)
 
     cdef bint has_failed(self) except -1:
-        cdef EngineCallSender caller = self.access.caller
+        cdef TikvCallSender caller = self.access.caller
         if self.failure is None and self.state.began_ns != 0 and now_ns() - self.state.began_ns > caller.timeout_ns:
             self.failure = caller.contract.DatabaseCallError(FAILED, "timeout", "the transaction is older than tikv.timeout")
         return self.failure is not None
@@ -573,7 +573,7 @@ cdef class Transaction:
             if key not in writes:
                 self.access.add_key(call, key).is_locked = True
 
-    cdef completed(self, KeyValueCall* call, error):
+    cdef on_call_completed(self, KeyValueCall* call, error):
         """Store the timestamps and locks that a completed call acquired, and send the calls queued behind it."""
         cdef size_t row
         self.state = call.transaction

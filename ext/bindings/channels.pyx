@@ -44,7 +44,7 @@ cdef class StatementCounter:
         self.max_ns = max(self.max_ns, ns)
 
 
-cdef class Channel:
+cdef class DatabaseChannel:
     """The base class of native SQL and Redis connections. It does the socket I/O and enforces timeouts.
 
     A subclass implements the wire protocol and tracks the pending requests.
@@ -68,7 +68,7 @@ cdef class Channel:
 
     cdef attach_socket(self, wire, int fd, str server, size_t max_message_bytes):
         self.wire = wire
-        self.stream = <ByteStream*> PyCapsule_GetPointer(wire._capsule(), "ycsbpy.ByteStream")
+        self.stream = <ByteStream*> PyCapsule_GetPointer(wire._cpp_pointer_capsule(), "ycsbpy.ByteStream")
         self.fd = fd
         self.server = server
         self.max_message_bytes = max_message_bytes

@@ -13,9 +13,9 @@ cdef class OperationDispenserBase:
     cdef readonly object deadline_ns
     cdef public uint64_t operations_taken
     cdef public uint64_t operations_begun
-    cdef public uint64_t dropped
+    cdef public uint64_t late_operations_dropped
     cdef readonly str stopped_by
-    cdef readonly object stopped_ns
+    cdef readonly object stopped_at_ns
     cdef uint64_t _max_count
     cdef uint64_t _first
     cdef uint64_t _step
@@ -28,14 +28,14 @@ cdef class OperationDispenserBase:
         self.schedule = schedule
         self.deadline_ns = deadline_ns
         self.stopped_by = ""
-        self.stopped_ns = 0
+        self.stopped_at_ns = 0
         self._max_count = UINT64_MAX if count is None or count > UINT64_MAX else count
         self._first = shard.index
         self._step = shard.count
         self._catch_up = catch_up
         self._late_start_ns = 0
 
-    cpdef take(self):
+    cpdef next_operation_number(self):
         if self.stopped_by or self.operations_taken == self._max_count:
             return None
         self.operations_taken += 1
@@ -48,9 +48,9 @@ cdef class OperationDispenserBase:
         ):
             return due_ns
         if self._catch_up == "none":
-            self.dropped += 1
+            self.late_operations_dropped += 1
             return None
-        gap = self.schedule.times.gap_before(number) * self._step
+        gap = self.schedule.times.interarrival_ns(number) * self._step
         # Catch up at twice the planned rate, and compensate for timers that fire late.
         self._late_start_ns = max(now_ns - kLateThresholdNs, self._late_start_ns + gap // 2)
         return self._late_start_ns
@@ -65,9 +65,9 @@ cdef class OperationDispenserBase:
         return True
 
     def stop(self, str reason not None, now_ns):
-        if not self.stopped_by and self.operations_begun + self.dropped != self._max_count:
+        if not self.stopped_by and self.operations_begun + self.late_operations_dropped != self._max_count:
             self.stopped_by = reason
-            self.stopped_ns = now_ns
+            self.stopped_at_ns = now_ns
 
     cdef bint is_past_deadline(self, now_ns) except -1:
         return self.deadline_ns is not None and now_ns >= self.deadline_ns
@@ -124,7 +124,7 @@ cdef class ClientLoop:
         phase, workload, clock = self._shared.plan.phase, self._shared.workload, self._shared.clock
         draw, checks, now_ns, record = workload.draw, workload.checks, clock.now_ns, self._shared.recorder.record
         task, result_type, intended = current_task(), type(self._not_started), 0
-        while not is_cancelled and (number := dispenser.take()) is not None:
+        while not is_cancelled and (number := dispenser.next_operation_number()) is not None:
             operation = None if draws_late else draw(phase, number)
             if key_order_slot is not None:
                 key_order_slot.take(operation)

@@ -26,13 +26,13 @@ cdef extern from "tikv/worker/calls.hpp" namespace "ycsbpy::engine" nogil:
         remove
         none
 
-    cdef cppclass CallKeyValue:
+    cdef cppclass KeyValueRow:
         string key
         string value
         bool exists
         bool is_locked
 
-    cdef cppclass PythonTransactionState:
+    cdef cppclass InteractiveTxnState:
         uint64_t start_ts
         int64_t began_ns
         bool is_pessimistic
@@ -51,16 +51,16 @@ cdef extern from "tikv/worker/calls.hpp" namespace "ycsbpy::engine" nogil:
         bool expects_value
         bool has_swapped
         size_t number
-        vector[CallKeyValue] row_buffer
+        vector[KeyValueRow] row_buffer
         string start
         string end
         string expected
-        PythonTransactionState transaction
+        InteractiveTxnState transaction
         int outcome
         string error
         string detail
         int64_t ended_ns
-        CallKeyValue* add(string_view, string_view, string_view, RowMutation) except +
+        KeyValueRow* add_row(string_view, string_view, string_view, RowMutation) except +
 
     cdef cppclass CallChannel:
         int fd()

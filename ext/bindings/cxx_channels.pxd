@@ -16,7 +16,7 @@ cdef extern from "servers/worker/bytes.hpp" namespace "ycsbpy::servers" nogil:
         size_t size()
         char* at(size_t)
         void drop_front(size_t)
-        void bytes(string_view) except +
+        void append_bytes(string_view) except +
         void clear()
         void shrink(size_t)
 
@@ -81,7 +81,7 @@ cdef extern from "servers/sql/scenario_statements.hpp" namespace "ycsbpy::sql" n
         void send(uint64_t, string_view) except +
         void describe(string_view) except +
         size_t receive(string_view) except +
-        void leave() except +
+        void write_disconnect_message() except +
 
 
 cdef extern from "servers/postgres/scenario_statements.hpp" nogil:
@@ -113,7 +113,7 @@ cdef extern from "servers/redis/scenario_replies.hpp" namespace "ycsbpy::redis" 
         size_t depth
         void begin_result()
         bool is_reply_complete()
-        bool take(string_view&) except +
+        bool try_parse_next(string_view&) except +
 
     void write_length_header(Output&, char, size_t) except +
     void write_bulk_string(Output&, string_view) except +

@@ -31,7 +31,7 @@ cdef extern from "network/loop/tls_files.hpp" namespace "ycsbpy::loop" nogil:
 # The other modules declare these classes with their headers. The engine's bindings only pass pointers and references to
 # them, so they compile without those headers.
 cdef extern from "tikv/worker/plan.hpp" namespace "ycsbpy" nogil:
-    cdef enum class Domain(uint8_t):
+    cdef enum class PhaseKind(uint8_t):
         pass
 
     cdef cppclass CxxOperationSource "ycsbpy::OperationSource":
@@ -70,7 +70,7 @@ cdef extern from "tikv/worker/plan.hpp" namespace "ycsbpy::engine" nogil:
     cdef cppclass PhasePlan:
         uint32_t threads
         uint64_t clients
-        Domain domain
+        PhaseKind phase_kind
         uint64_t count
         uint64_t shard
         uint64_t shards
@@ -107,7 +107,7 @@ cdef extern from "tikv/worker/plan.hpp" namespace "ycsbpy::engine" nogil:
 
 
 cdef extern from "tikv/worker/messages.hpp" namespace "ycsbpy::engine" nogil:
-    cdef cppclass PdQueries:
+    cdef cppclass PdQueryBatch:
         vector[KeyRange] ranges
         vector[uint64_t] stores
         bool pd_leader
@@ -187,7 +187,7 @@ cdef extern from "tikv/worker/messages.hpp" namespace "ycsbpy::engine" nogil:
 
 
 cdef extern from "tikv/worker/engine.hpp" namespace "ycsbpy::engine" nogil:
-    bool has_tls "ycsbpy::engine::Engine::has_tls"()
+    bool has_tls "ycsbpy::engine::TikvClientEngine::has_tls"()
 
     cdef cppclass CxxPhaseEngine "ycsbpy::engine::PhaseEngine":
         void connect(int64_t) except +
@@ -203,19 +203,19 @@ cdef extern from "tikv/worker/engine.hpp" namespace "ycsbpy::engine" nogil:
         void merge_rmw_latencies_into(CxxRecorder&) except +
         string thread_error()
 
-    cdef cppclass CxxEngine "ycsbpy::engine::Engine"(CxxPhaseEngine):
-        CxxEngine(const TikvPhasePlan&) except +
-        CxxEngine(const TikvPhasePlan&, const CxxOperationSource&) except +
+    cdef cppclass CxxTikvClientEngine "ycsbpy::engine::TikvClientEngine"(CxxPhaseEngine):
+        CxxTikvClientEngine(const TikvPhasePlan&) except +
+        CxxTikvClientEngine(const TikvPhasePlan&, const CxxOperationSource&) except +
         RegionScanSummary update_regions(string_view, uint32_t) except +
         void set_store_address(uint64_t, const string&) except +
         vector[uint64_t] stores_without_address() except +
-        PdQueries pd_queries(int64_t) except +
+        PdQueryBatch wait_for_pd_queries(int64_t) except +
         void complete_pd_queries(string) except +
         void set_pd_leader(const string&, uint64_t) except +
-        optional[LockResolveRequest] take_lock_query(int64_t) except +
-        void complete_lock_query(LockResolution) except +
+        optional[LockResolveRequest] take_lock_resolver_request(int64_t) except +
+        void deliver_lock_resolution(LockResolution) except +
         vector[LostStore] lost_stores() except +
-        cppmap[uint64_t, string] addresses() except +
-        vector[StoreStatsRow] take_store_counts() except +
+        cppmap[uint64_t, string] store_addresses() except +
+        vector[StoreStatsRow] take_store_request_stats() except +
         vector[TimeBreakdownRow] take_latency_breakdown() except +
         vector[SampledRequest] take_key_sample() except +

@@ -20,7 +20,7 @@ cdef extern from "<array>" namespace "std" nogil:
 
 
 cdef extern from "common/generators/rng.hpp" namespace "ycsbpy" nogil:
-    cdef enum class Domain(uint8_t):
+    cdef enum class PhaseKind(uint8_t):
         load
         run
         warmup
@@ -134,7 +134,7 @@ cdef extern from "common/generators/draws.hpp" namespace "ycsbpy" nogil:
         pass
 
     cdef cppclass CxxOperationRandom "ycsbpy::OperationRandom":
-        void start(uint64_t, Domain, uint64_t)
+        void seed_for_operation(uint64_t, PhaseKind, uint64_t)
         uint64_t random_uint64()
         double random()
         uint64_t uniform(uint64_t)
@@ -150,27 +150,27 @@ cdef extern from "common/generators/key_names.hpp" namespace "ycsbpy" nogil:
 
     cdef cppclass KeyFormatter:
         KeyFormatter(string, size_t, KeyOrder) except +
-        size_t buffer_space()
+        size_t output_buffer_bytes()
         size_t write(uint64_t, char*)
 
 
 cdef extern from "common/generators/live_keys.hpp" namespace "ycsbpy" nogil:
-    cdef cppclass LiveKeys:
+    cdef cppclass ExistingRecords:
         uint64_t oldest_live_record() except +
-        uint64_t limit()
+        uint64_t selectable_record_limit()
         uint64_t issued_insert_count()
         uint64_t first_unfinished_insert_number()
-        uint64_t failed_insert_hits()
-        vector[pair[uint64_t, uint64_t]] failed(uint64_t, uint64_t) except +
+        uint64_t unwritten_record_accesses()
+        vector[pair[uint64_t, uint64_t]] failed_insert_ranges(uint64_t, uint64_t) except +
         vector[pair[uint64_t, uint64_t]] records_written_by_inserts(uint64_t, uint64_t) except +
         void acknowledge(uint64_t, bool) except +
 
 
 cdef extern from "common/generators/loaded_records.hpp" namespace "ycsbpy" nogil:
     cdef cppclass LoadProgressTracker:
-        uint64_t count()
+        uint64_t loaded_record_count()
         uint64_t first_unfinished_insert_number()
-        vector[pair[uint64_t, uint64_t]] failed(uint64_t, uint64_t) except +
+        vector[pair[uint64_t, uint64_t]] failed_insert_ranges(uint64_t, uint64_t) except +
         void acknowledge(uint64_t, bool) except +
 
 
@@ -178,14 +178,14 @@ cdef extern from "common/generators/operation_source.hpp" namespace "ycsbpy" nog
     cdef cppclass CxxOperationSource "ycsbpy::OperationSource":
         CxxOperationSource(const WorkloadSpec&) except +
         CxxOperationSource(const CxxOperationSource&) except +
-        void draw(Domain, uint64_t, CxxOperation&) except +
-        void draw_as(OpKind, Domain, uint64_t, CxxOperation&) except +
+        void generate(PhaseKind, uint64_t, CxxOperation&) except +
+        void generate_with_kind(OpKind, PhaseKind, uint64_t, CxxOperation&) except +
         size_t key_buffer_size()
         size_t write_key(uint64_t, char*)
         char* write_value(const CxxOperation&, const FieldValueSpec&, string_view, char*)
         void set_value_seed(uint64_t)
-        LiveKeys& keys()
-        LoadProgressTracker& loaded()
+        ExistingRecords& existing_records()
+        LoadProgressTracker& load_progress()
         const WorkloadSpec& spec()
 
 
@@ -195,9 +195,9 @@ cdef extern from "common/generators/values.hpp" namespace "ycsbpy::values" nogil
 
 
 cdef extern from "common/generators/digest.hpp" namespace "ycsbpy" nogil:
-    cdef cppclass OperationDigester:
-        OperationDigester(const CxxOperationSource&) except +
-        uint64_t run(Domain, uint64_t, uint64_t, bool) except +
+    cdef cppclass OperationHasher:
+        OperationHasher(const CxxOperationSource&) except +
+        uint64_t run(PhaseKind, uint64_t, uint64_t, bool) except +
 
 
 cdef extern from "common/generators/row_codec.hpp" namespace "ycsbpy::row" nogil:

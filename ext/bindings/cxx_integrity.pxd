@@ -20,9 +20,9 @@ cdef extern from "common/integrity/strict_data.hpp" namespace "ycsbpy::integrity
 
     cdef cppclass CxxIntegrityChecker "ycsbpy::integrity::IntegrityChecker":
         CxxIntegrityChecker(uint64_t, uint64_t, int64_t) except +
-        uint64_t writer()
+        uint64_t writer_id()
         WriteLog& log()
         void load_write_log(const string&) except +
-        uint64_t logged_records_end()
-        void allow_missing_from(uint64_t)
+        uint64_t last_logged_record_plus_one()
+        void set_first_optional_record(uint64_t)
         vector[IntegrityFinding] findings() except +

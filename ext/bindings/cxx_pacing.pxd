@@ -24,7 +24,7 @@ cdef extern from "common/pacing/schedule.hpp" namespace "ycsbpy::pacing" nogil:
         Schedule(const vector[RateStage]&) except +
         void use_poisson_arrivals(uint64_t) except +
         int64_t due_ns(uint64_t) except +
-        uint64_t due_before(int64_t) except +
-        int64_t gap_before(uint64_t) except +
+        uint64_t count_operations_due_before(int64_t) except +
+        int64_t interarrival_ns(uint64_t) except +
         double rate_at(int64_t)
         int64_t end_ns()

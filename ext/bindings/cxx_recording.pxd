@@ -29,8 +29,8 @@ cdef extern from "common/recording/hdr_counts.hpp" namespace "ycsbpy" nogil:
         void add_counts "add"(CountsSpan, Sum128, uint64_t, uint64_t) except +
         void reset()
         uint64_t value_at_percentile(double)
-        uint64_t at_or_below(uint64_t)
-        uint64_t total()
+        uint64_t count_at_or_below(uint64_t)
+        uint64_t total_count()
         Sum128 sum()
         uint64_t min()
         uint64_t max()
@@ -42,15 +42,15 @@ cdef extern from "common/recording/coarse_counts.hpp" namespace "ycsbpy" nogil:
     cdef cppclass PackedHistogram "ycsbpy::coarse::PackedHistogram":
         PackedHistogram()
         PackedHistogram(const string&) except +
-        void check() except +
-        uint64_t total()
+        void validate_encoding() except +
+        uint64_t total_count()
         uint64_t sum()
         uint64_t max()
         uint64_t value_at_percentile(double) except +
-        uint64_t at_or_below(uint64_t) except +
+        uint64_t count_at_or_below(uint64_t) except +
 
-    cdef cppclass CxxCoarseCounts "ycsbpy::CoarseCounts":
-        CxxCoarseCounts() except +
+    cdef cppclass CxxCoarseHistogram "ycsbpy::CoarseHistogram":
+        CxxCoarseHistogram() except +
         void add(const HdrCounts&)
         void add_packed "add"(const PackedHistogram&) except +
         string pack() except +
@@ -67,7 +67,7 @@ cdef extern from "common/recording/samples.hpp" namespace "ycsbpy" nogil:
         vector[vector[Sample]] take(int64_t) except +
         void close()
         bool is_closed()
-        int64_t blocked_ns()
+        int64_t producer_wait_ns()
 
 
 cdef extern from "common/recording/sample_csv.hpp" namespace "ycsbpy" nogil:
@@ -86,7 +86,7 @@ cdef extern from "common/recording/recorder.hpp" namespace "ycsbpy" nogil:
     cdef cppclass CxxRecorder "ycsbpy::Recorder":
         CxxRecorder(size_t, size_t, bool, CxxSampleQueue*) except +
         void record(size_t, size_t, int64_t, int64_t, int64_t) except +
-        void record_dropped(size_t, int64_t, int64_t) except +
+        void record_unsent_operation(size_t, int64_t, int64_t) except +
         void flush_samples() except +
-        unique_ptr[HdrCounts] take(size_t, size_t, bool)
+        unique_ptr[HdrCounts] take_histogram(size_t, size_t, bool)
         uint64_t recorded()

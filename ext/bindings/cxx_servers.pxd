@@ -27,7 +27,7 @@ cdef extern from "servers/worker/server_engine.hpp" namespace "ycsbpy::servers" 
     cdef cppclass QueryCallback:
         pass
 
-    cdef cppclass ServerPlan(PhasePlan):
+    cdef cppclass DatabaseClientPlan(PhasePlan):
         string codec
         uint64_t max_message_bytes
 
@@ -36,7 +36,7 @@ cdef extern from "servers/worker/server_engine.hpp" namespace "ycsbpy::servers" 
     cdef cppclass ByteStream:
         pass
 
-    cdef cppclass CxxWire "ycsbpy::servers::Wire"(ByteStream):
+    cdef cppclass CxxNonBlockingSocket "ycsbpy::servers::NonBlockingSocket"(ByteStream):
         void start_tls(const TlsContext&, const string&) except +
         bool handshake() except +
         string read(size_t) except +
@@ -50,9 +50,9 @@ cdef extern from "servers/worker/server_engine.hpp" namespace "ycsbpy::servers" 
         int64_t sum_ns, max_ns, backoff_ns
         uint64_t rows, empty_queries, empty_writes, bytes_read, bytes_written, evictions, retries
 
-    cdef cppclass CxxServerEngine "ycsbpy::servers::ServerEngine"(CxxPhaseEngine):
-        CxxServerEngine(const ServerPlan&, const CxxOperationSource&, QueryCallback) except +
-        void add(uint32_t, uint32_t, uint64_t, CxxWire&, const vector[string]&) except +
+    cdef cppclass CxxDatabaseClientEngine "ycsbpy::servers::DatabaseClientEngine"(CxxPhaseEngine):
+        CxxDatabaseClientEngine(const DatabaseClientPlan&, const CxxOperationSource&, QueryCallback) except +
+        void add(uint32_t, uint32_t, uint64_t, CxxNonBlockingSocket&, const vector[string]&) except +
         int lost_connection_event_fd()
         vector[uint64_t] take_lost_connections() except +
         vector[pair[uint64_t, int]] take_interrupted_connections() except +

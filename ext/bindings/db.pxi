@@ -61,27 +61,27 @@ cdef class _KeyCallCounts:
 
 @cython.final
 cdef class CallCounters:
-    cdef readonly CallSums sums
-    cdef readonly dict events
-    cdef readonly dict expected
+    cdef readonly CallSums call_totals
+    cdef readonly dict custom_event_counts
+    cdef readonly dict expected_error_counts
     cdef public object statements
-    cdef readonly dict key_calls
+    cdef readonly dict stats_by_kv_method
 
     def __cinit__(self):
-        self.events = {}
-        self.expected = {}
+        self.custom_event_counts = {}
+        self.expected_error_counts = {}
         self.statements = {}
-        self.key_calls = {}
+        self.stats_by_kv_method = {}
 
     def count_retried_statement(self, int64_t backoff_ns):
-        self.sums.calls += 1
-        self.sums.repeated_transactions += 1
-        self.sums.paused_ns += backoff_ns
+        self.call_totals.calls += 1
+        self.call_totals.repeated_transactions += 1
+        self.call_totals.paused_ns += backoff_ns
 
     cdef _KeyCallCounts counters_for_method(self, str name):
-        counts = self.key_calls.get(name)
+        counts = self.stats_by_kv_method.get(name)
         if counts is None:
-            counts = self.key_calls[name] = _KeyCallCounts()
+            counts = self.stats_by_kv_method[name] = _KeyCallCounts()
         return <_KeyCallCounts> counts
 
 
@@ -103,19 +103,19 @@ cdef size_t total_key_value_bytes(pairs) except? 0:
     return size
 
 
-cdef class DbCalls:
-    """DbCalls(table, calls)\n--\n\n"""
+cdef class DbHandleBase:
+    """DbHandleBase(table, calls)\n--\n\n"""
 
     cdef readonly object _table
-    cdef readonly object _calls
+    cdef readonly object _session
     cdef readonly CallCounters _call_counters
-    cdef readonly DbCalls _outer  # in a transaction: the db of the enclosing operation
+    cdef readonly DbHandleBase _parent_db  # in a transaction: the db of the enclosing operation
     cdef readonly Py_ssize_t _pending_calls  # calls that were made and have not ended
-    cdef public Py_ssize_t _possible_write_count  # writes that may have taken effect
-    cdef public object _failure
+    cdef public Py_ssize_t _writes_possibly_applied  # writes that may have taken effect
+    cdef public object _unhandled_db_error
     cdef public object _unawaited_error  # the exception for a coroutine that nobody has awaited
-    cdef public dict _pending_event_counts  # a transaction's event counts; discarded if it is retried
-    cdef public dict _pending_expected_errors  # a transaction's expected outcomes; discarded if it is retried
+    cdef public dict _txn_event_counts  # a transaction's event counts; discarded if it is retried
+    cdef public dict _txn_expected_error_counts  # a transaction's expected outcomes; discarded if it is retried
     cdef size_t _written  # bytes written by a transaction; counted when it commits
     cdef Py_ssize_t _in_flight
     cdef int64_t _code_since_ns
@@ -125,58 +125,58 @@ cdef class DbCalls:
 
     def __cinit__(self, table, calls):
         self._table = table
-        self._calls = calls
+        self._session = calls
 
     def get(self, key, *, lock=True):
-        return self.track_key_value_call("db.get", self._calls.get(key, to_write=lock), VALUE, key, 0)
+        return self.track_key_value_call("db.get", self._session.get(key, to_write=lock), VALUE, key, 0)
 
     def get_many(self, keys, *, lock=True):
         keys = tuple(keys)
-        return self.track_key_value_call("db.get_many", self._calls.get_many(keys, to_write=lock), VALUES, keys, 0)
+        return self.track_key_value_call("db.get_many", self._session.get_many(keys, to_write=lock), VALUES, keys, 0)
 
     def put(self, key, value, *, ttl=None):
         return self.track_key_value_call(
-            "db.put", self._calls.put(key, value, ttl=ttl), WRITE, bytes_length(key) + bytes_length(value), 1
+            "db.put", self._session.put(key, value, ttl=ttl), WRITE, bytes_length(key) + bytes_length(value), 1
         )
 
     def put_many(self, pairs, *, ttl=None):
         cdef dict plain = pairs if type(pairs) is dict else dict(pairs)
         return self.track_key_value_call(
-            "db.put_many", self._calls.put_many(plain, ttl=ttl), WRITE, total_key_value_bytes(plain), 1
+            "db.put_many", self._session.put_many(plain, ttl=ttl), WRITE, total_key_value_bytes(plain), 1
         )
 
     def delete(self, key):
-        return self.track_key_value_call("db.delete", self._calls.delete(key), WRITE, bytes_length(key), 1)
+        return self.track_key_value_call("db.delete", self._session.delete(key), WRITE, bytes_length(key), 1)
 
     def delete_many(self, keys):
         cdef dict different = dict.fromkeys(keys)
-        call = self._calls.delete_many(list(different))
+        call = self._session.delete_many(list(different))
         return self.track_key_value_call("db.delete_many", call, WRITE, total_key_value_bytes(different), 1)
 
     def compare_and_swap(self, key, expected, value, *, ttl=None):
-        call = (self._outer or self)._calls.compare_and_swap(key, expected, value, ttl=ttl)
+        call = (self._parent_db or self)._session.compare_and_swap(key, expected, value, ttl=ttl)
         return self.track_key_value_call("db.compare_and_swap", call, SWAP, bytes_length(key) + bytes_length(value), 1)
 
     def sql(self, text, /, *values):
         if self._try_merge is not None and (size := self._try_merge(text, values)) is not None:
             return self.track_buffered_insert(size)
         try:
-            request = self._calls.sql(text, values)
+            request = self._session.sql(text, values)
         except AttributeError:
-            if hasattr(self._calls, "sql"):
+            if hasattr(self._session, "sql"):
                 raise
             raise self._sql_unsupported_error() from None
-        cdef _CountedCall call = self.track_call(request, ROWS, text, 0)
+        cdef _MeasuredDbCall call = self.track_call(request, ROWS, text, 0)
         call.values = values
         return call
 
-    def _track_command(self, call):
+    def _measure_db_request(self, call):
         return self.track_call(call, REPLY, None, 0)
 
-    def _track_scan(self, call):
+    def _measure_scan(self, call):
         return self.track_key_value_call("db.scan", call, PAIRS, None, 0)
 
-    def _track_multi_call_helper(self, calls, writes):
+    def _wrap_with_error_tracking(self, calls, writes):
         return self.track_call(calls, COMPOSITE, None, writes)
 
     def _run_transaction(self, work, tuple arguments not None, dict mode not None):
@@ -186,19 +186,19 @@ cdef class DbCalls:
         cdef _BufferedInsertAwaitable call = _BufferedInsertAwaitable.__new__(_BufferedInsertAwaitable)
         call.db = self
         self._pending_calls += 1
-        self._call_counters.sums.calls += 1
+        self._call_counters.call_totals.calls += 1
         self.count_bytes_written(size)
         return call
 
-    cdef _CountedCall track_key_value_call(self, str name, awaitable, CallCategory category, subject, int writes):
-        cdef _CountedCall call = self.track_call(awaitable, category, subject, writes)
+    cdef _MeasuredDbCall track_key_value_call(self, str name, awaitable, CallCategory category, subject, int writes):
+        cdef _MeasuredDbCall call = self.track_call(awaitable, category, subject, writes)
         call.counts = self.call_counters().counters_for_method(name)
         if call.counts.needs_locations:
             call.counts.needs_locations = self._record_call_site(call.counts.places, call.counts.count)
         return call
 
-    cdef _CountedCall track_call(self, awaitable, CallCategory category, subject, int writes):
-        cdef _CountedCall call = _CountedCall.__new__(_CountedCall)
+    cdef _MeasuredDbCall track_call(self, awaitable, CallCategory category, subject, int writes):
+        cdef _MeasuredDbCall call = _MeasuredDbCall.__new__(_MeasuredDbCall)
         call.db = self
         call.awaitable = awaitable
         call.category = category
@@ -208,42 +208,42 @@ cdef class DbCalls:
         return call
 
     cdef int count_keys_and_bytes(self, CallCategory category, subject, response) except -1:
-        cdef CallSums* sums = &self._call_counters.sums
+        cdef CallSums* call_totals = &self._call_counters.call_totals
         if category == VALUE and response is None:
-            sums.keys_absent += 1
+            call_totals.keys_absent += 1
         elif category == VALUE:
-            sums.keys_found += 1
-            sums.bytes_read += bytes_length(subject) + bytes_length(response)
+            call_totals.keys_found += 1
+            call_totals.bytes_read += bytes_length(subject) + bytes_length(response)
         elif category == VALUES:
-            sums.keys_found += len(response)
-            sums.bytes_read += total_key_value_bytes(response)
+            call_totals.keys_found += len(response)
+            call_totals.bytes_read += total_key_value_bytes(response)
             if len(response) < len(subject):
-                sums.keys_absent += len(set(subject)) - len(response)
+                call_totals.keys_absent += len(set(subject)) - len(response)
         elif category == PAIRS:
-            sums.keys_found += len(response)
-            sums.keys_absent += not response
+            call_totals.keys_found += len(response)
+            call_totals.keys_absent += not response
             for key, value in response:
-                sums.bytes_read += bytes_length(key) + bytes_length(value)
+                call_totals.bytes_read += bytes_length(key) + bytes_length(value)
         elif category == ROWS:
             if len(response) != 0:
-                sums.keys_found += len(response)
-                sums.bytes_read += <size_t> response._bytes_read
+                call_totals.keys_found += len(response)
+                call_totals.bytes_read += <size_t> response._bytes_read
             elif response._is_query:
-                sums.keys_absent += 1
+                call_totals.keys_absent += 1
             self.count_bytes_written(response._bytes_written)
         elif category == SWAP:
-            sums.swaps += 1
+            call_totals.swaps += 1
             if response[0]:
-                sums.bytes_written += <size_t> subject
+                call_totals.bytes_written += <size_t> subject
             else:
-                sums.lost_swaps += 1
+                call_totals.lost_swaps += 1
         elif category == WRITE:
             self.count_bytes_written(subject)
         return 0
 
     cdef void count_bytes_written(self, size_t size) noexcept:
-        if self._outer is None:
-            self._call_counters.sums.bytes_written += size
+        if self._parent_db is None:
+            self._call_counters.call_totals.bytes_written += size
         else:
             self._written += size
 
@@ -252,39 +252,39 @@ cdef class DbCalls:
             self._call_counters = CallCounters()
         return self._call_counters
 
-    cdef void begin_db_wait(self) noexcept:
+    cdef void pause_python_code_timer(self) noexcept:
         """Stop timing the scenario's Python code, because the operation now waits for the database."""
-        cdef DbCalls operation_db = self if self._outer is None else self._outer
+        cdef DbHandleBase operation_db = self if self._parent_db is None else self._parent_db
         cdef int64_t own_ns
         if operation_db._in_flight == 0 and operation_db._code_since_ns != 0:
             own_ns = monotonic_ns() - operation_db._code_since_ns
-            operation_db._call_counters.sums.own_ns += own_ns
-            if self._outer is not None and self._has_called:
-                operation_db._call_counters.sums.own_in_transactions_ns += own_ns
+            operation_db._call_counters.call_totals.own_ns += own_ns
+            if self._parent_db is not None and self._has_called:
+                operation_db._call_counters.call_totals.own_in_transactions_ns += own_ns
         self._has_called = True
         operation_db._in_flight += 1
 
-    cdef void end_db_wait(self) noexcept:
-        cdef DbCalls operation_db = self if self._outer is None else self._outer
+    cdef void resume_python_code_timer(self) noexcept:
+        cdef DbHandleBase operation_db = self if self._parent_db is None else self._parent_db
         operation_db._in_flight -= 1
         if operation_db._in_flight == 0:
             operation_db._code_since_ns = monotonic_ns()
 
     cdef int check_unhandled_errors(self) except -1:
-        if self._pending_calls or self._failure is not None or self._unawaited_error is not None:
+        if self._pending_calls or self._unhandled_db_error is not None or self._unawaited_error is not None:
             self._raise_unhandled_errors()
         return 0
 
 
 @cython.final
-cdef class _CountedCall(_DelegatingCoroutine):
+cdef class _MeasuredDbCall(_DelegatingCoroutine):
     """Wraps one database call of a scenario, and updates the call statistics when it completes.
 
     The field `subject` describes the request: the keys of a read, the byte size of a write, or the text of an SQL
     statement.
     """
 
-    cdef DbCalls db
+    cdef DbHandleBase db
     cdef object awaitable
     cdef object subject
     cdef tuple values  # a statement's parameters, until its retries begin
@@ -293,12 +293,12 @@ cdef class _CountedCall(_DelegatingCoroutine):
     cdef _KeyCallCounts counts  # None for statements and commands, which their sessions count
     cdef int64_t began_ns
 
-    cdef object begin(self):
+    cdef object first_awaitable(self):
         cdef CallCounters call_counters = self.db.call_counters()
-        self.db._possible_write_count += self.writes
+        self.db._writes_possibly_applied += self.writes
         if self.category != COMPOSITE:
-            call_counters.sums.calls += 1
-            self.db.begin_db_wait()
+            call_counters.call_totals.calls += 1
+            self.db.pause_python_code_timer()
         if self.counts is not None:
             self.began_ns = monotonic_ns()
         awaitable, self.awaitable = self.awaitable, None
@@ -311,7 +311,7 @@ cdef class _CountedCall(_DelegatingCoroutine):
         self.record_call_end(False)
         return response
 
-    cdef object failed(self, error):
+    cdef object on_error(self, error):
         values, self.values = self.values, None
         if values is not None and getattr(error, "is_autocommit_conflict", False):
             return self.delegate_to(self.db._retry_statement(error, self.subject, values))
@@ -324,7 +324,7 @@ cdef class _CountedCall(_DelegatingCoroutine):
             self.counts.record_call(self.began_ns, has_failed)
         self.db._pending_calls -= 1
         if self.category != COMPOSITE:
-            self.db.end_db_wait()
+            self.db.resume_python_code_timer()
 
 
 @cython.final
@@ -336,7 +336,7 @@ cdef class _BufferedInsertAwaitable:
     It completes at once, which avoids the overhead of tracking a real database call.
     """
 
-    cdef DbCalls db  # None once the call was awaited
+    cdef DbHandleBase db  # None once the call was awaited
 
     def __await__(self):
         return self
@@ -358,7 +358,7 @@ cdef class _BufferedInsertAwaitable:
         return db._merged_result
 
 
-cdef PySendResult send_to_merged_insert(call, _, PyObject** given) except PYGEN_ERROR:
+cdef PySendResult resume_buffered_insert(call, _, PyObject** given) except PYGEN_ERROR:
     given[0] = NULL
     result = (<_BufferedInsertAwaitable> call).result()
     Py_INCREF(result)
@@ -370,8 +370,8 @@ cdef PySendResult send_to_merged_insert(call, _, PyObject** given) except PYGEN_
 cdef class _RetryingTransaction(_DelegatingCoroutine):
     """Runs `work` in a new transaction and commits, retrying after conflicts."""
 
-    cdef DbCalls outer
-    cdef DbCalls db
+    cdef DbHandleBase outer
+    cdef DbHandleBase db
     cdef object work
     cdef tuple arguments
     cdef Draw draw  # if set, replaces the arguments; restarted for each attempt
@@ -383,9 +383,9 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
     cdef int64_t failed_ns
     cdef int64_t commit_began_ns
 
-    cdef object begin(self):
+    cdef object first_awaitable(self):
         cdef CallCounters call_counters = self.outer.call_counters()
-        call_counters.sums.transactions += 1
+        call_counters.call_totals.transactions += 1
         self.began_ns = monotonic_ns()
         return self.start_attempt()
 
@@ -393,8 +393,8 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
         table = self.outer._table
         self.state = WORKING
         self.db = None
-        self.db = type(self.outer)(table, self.outer._calls.begin(**self.mode))
-        self.db._outer = self.outer
+        self.db = type(self.outer)(table, self.outer._session.begin(**self.mode))
+        self.db._parent_db = self.outer
         self.db._call_counters = self.outer._call_counters
         if self.draw is None:
             return self.work(self.db, *self.arguments)
@@ -403,37 +403,37 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
         return self.work(self.db, self.draw)
 
     cdef object on_result(self, response):
-        cdef CallSums* sums = &self.outer._call_counters.sums
+        cdef CallSums* call_totals = &self.outer._call_counters.call_totals
         if self.state == WORKING:
             self.db.check_unhandled_errors()
             if self.outer._unawaited_error is not None:
                 raise self.outer._unawaited_error
             self.response = response
             self.state = COMMITTING
-            self.db.begin_db_wait()
+            self.db.pause_python_code_timer()
             self.commit_began_ns = monotonic_ns()
-            return self.delegate_to(self.db._calls.commit())
-        self.outer.end_db_wait()
+            return self.delegate_to(self.db._session.commit())
+        self.outer.resume_python_code_timer()
         if self.state == COMMITTING:
             self.outer._call_counters.counters_for_method("commit").record_call(self.commit_began_ns, False)
-            sums.bytes_written += self.db._written
+            call_totals.bytes_written += self.db._written
             self.publish_event_counts()
             return self.response
         self.conflicts += 1
-        sums.repeated_transactions += 1
-        sums.paused_ns += monotonic_ns() - self.failed_ns
+        call_totals.repeated_transactions += 1
+        call_totals.paused_ns += monotonic_ns() - self.failed_ns
         self.outer._unawaited_error = None  # the conflict may have come between making a coroutine and awaiting it
         return self.delegate_to(self.start_attempt())
 
-    cdef object failed(self, error):
+    cdef object on_error(self, error):
         if self.db is None:
             raise error
         if self.state == BACKING_OFF:
-            self.outer.end_db_wait()
+            self.outer.resume_python_code_timer()
             self.publish_event_counts()
             raise error
         if self.state == WORKING:
-            self.db.begin_db_wait()
+            self.db.pause_python_code_timer()
         else:
             self.outer._call_counters.counters_for_method("commit").record_call(self.commit_began_ns, True)
         self.state = BACKING_OFF
@@ -442,20 +442,20 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
         return self.delegate_to(self.db._prepare_retry(error, self.conflicts, seconds))
 
     cdef int publish_event_counts(self) except -1:
-        if self.db._pending_event_counts is not None:
-            add_counts(self.outer._call_counters.events, self.db._pending_event_counts)
-        if self.db._pending_expected_errors is not None:
-            add_counts(self.outer._call_counters.expected, self.db._pending_expected_errors)
+        if self.db._txn_event_counts is not None:
+            add_counts(self.outer._call_counters.custom_event_counts, self.db._txn_event_counts)
+        if self.db._txn_expected_error_counts is not None:
+            add_counts(self.outer._call_counters.expected_error_counts, self.db._txn_expected_error_counts)
         return 0
 
 
-cdef int add_counts(dict sums, dict counts) except -1:
+cdef int add_counts(dict call_totals, dict counts) except -1:
     for name, amount in counts.items():
-        sums[name] = sums.get(name, 0) + amount
+        call_totals[name] = call_totals.get(name, 0) + amount
     return 0
 
 
-cdef _RetryingTransaction make_transaction(DbCalls outer, work, tuple arguments, dict mode):
+cdef _RetryingTransaction make_transaction(DbHandleBase outer, work, tuple arguments, dict mode):
     cdef _RetryingTransaction transaction = _RetryingTransaction.__new__(_RetryingTransaction)
     transaction.outer = outer
     transaction.work = work
@@ -464,6 +464,6 @@ cdef _RetryingTransaction make_transaction(DbCalls outer, work, tuple arguments,
     return transaction
 
 
-set_send_slot(<PyTypeObject*> _CountedCall, resume_delegating_coroutine)
+set_send_slot(<PyTypeObject*> _MeasuredDbCall, resume_delegating_coroutine)
 set_send_slot(<PyTypeObject*> _RetryingTransaction, resume_delegating_coroutine)
-set_send_slot(<PyTypeObject*> _BufferedInsertAwaitable, send_to_merged_insert)
+set_send_slot(<PyTypeObject*> _BufferedInsertAwaitable, resume_buffered_insert)

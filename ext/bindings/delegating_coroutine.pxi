@@ -29,13 +29,13 @@ cdef class _DelegatingCoroutine:
     cdef bint is_awaited
     cdef bint has_begun
 
-    cdef object begin(self):
+    cdef object first_awaitable(self):
         raise NotImplementedError
 
     cdef object on_result(self, response):
         raise NotImplementedError
 
-    cdef object failed(self, error):
+    cdef object on_error(self, error):
         raise NotImplementedError
 
     @cython.final
@@ -56,7 +56,7 @@ cdef class _DelegatingCoroutine:
             try:
                 if not self.has_begun:
                     self.has_begun = True
-                    self.delegate_to(self.begin())
+                    self.delegate_to(self.first_awaitable())
                 if thrown is None:
                     status = PyIter_Send(self.iterator, value, &given)
                     value = <object> given
@@ -74,7 +74,7 @@ cdef class _DelegatingCoroutine:
                 value = self.on_result(value)
             except BaseException as error:
                 self.iterator = None
-                value = self.failed(error)
+                value = self.on_error(error)
             if self.iterator is None:
                 return value
             value = thrown = None

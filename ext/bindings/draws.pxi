@@ -67,18 +67,18 @@ cdef int accumulate_weights(weights, vector[double]& sums, str name) except -1:
 
 
 @cython.final
-cdef class DrawSource:
+cdef class OperationRngFactory:
     cdef uint64_t _seed
-    cdef Domain _domain
+    cdef PhaseKind _phase_kind
     cdef vector[double] _sums
     cdef ZipfCache _zipf
 
-    def __cinit__(self, uint64_t seed, int domain, weights=(1,)):
+    def __cinit__(self, uint64_t seed, int phase_kind, weights=(1,)):
         self._seed = seed
-        self._domain = to_phase_enum(domain)
+        self._phase_kind = to_phase_enum(phase_kind)
         accumulate_weights(weights, self._sums, "the weight of each operation")
 
-    def draw(self, uint64_t number):
+    def rng_for_operation(self, uint64_t number):
         return Draw.__new__(Draw, self, number)
 
 
@@ -88,16 +88,16 @@ cdef class DrawSource:
 cdef class Draw:
     cdef readonly unsigned long long number
     cdef readonly Py_ssize_t operation
-    cdef DrawSource _source
+    cdef OperationRngFactory _source
     cdef CxxOperationRandom _draws
 
-    def __cinit__(self, DrawSource source not None, uint64_t number):
+    def __cinit__(self, OperationRngFactory source not None, uint64_t number):
         self._source = source
         self.number = number
         self._restart_rng()
 
     cdef void _restart_rng(self) noexcept:
-        self._draws.start(self._source._seed, self._source._domain, self.number)
+        self._draws.seed_for_operation(self._source._seed, self._source._phase_kind, self.number)
         self.operation = self._draws.weighted_index(self._source._sums)
 
     def __repr__(self):

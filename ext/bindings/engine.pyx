@@ -18,13 +18,13 @@ from libcpp.vector cimport vector
 
 from cxx_engine cimport (
     CallQueue,
-    CxxEngine,
+    CxxTikvClientEngine,
     CxxOperationSource,
     CxxPhaseEngine,
     CxxRecorder,
     CxxSampleQueue,
     CxxIntegrityChecker,
-    Domain,
+    PhaseKind,
     ErrorRow,
     RegionScanSummary,
     LockResolution,
@@ -41,7 +41,7 @@ from cxx_engine cimport (
     TimeBreakdownRow,
     TlsFiles,
     PhaseTotals,
-    PdQueries,
+    PdQueryBatch,
     has_tls,
     merge_ranges,
     kNoCount,
@@ -49,7 +49,7 @@ from cxx_engine cimport (
 from cxx_pacing cimport CatchUp, Schedule as CxxSchedule
 from cxx_queue cimport CxxOperationQueue, OperationBlock, OperationHeader, OpKind, QueueSettings, now_ns
 from cxx_servers cimport (
-    QueryCallback, ByteStream, CxxServerEngine, CxxWire, ServerPlan, TlsCheck, TlsContext, TlsOptions, make_tls,
+    QueryCallback, ByteStream, CxxDatabaseClientEngine, CxxNonBlockingSocket, DatabaseClientPlan, TlsCheck, TlsContext, TlsOptions, make_tls,
 )
 
 
@@ -62,7 +62,7 @@ include "server_engine.pxi"
 
 @cython.final
 @cython.no_gc_clear
-cdef class Engine(PhaseEngine):
+cdef class TikvClientEngine(PhaseEngine):
     def __init__(
         self,
         source,
@@ -104,21 +104,21 @@ cdef class Engine(PhaseEngine):
         plan.strict = NULL
         if strict is not None:
             self._keep_alive.append(strict)
-            plan.strict = <CxxIntegrityChecker*> PyCapsule_GetPointer(strict._capsule(), "ycsbpy.StrictData")
+            plan.strict = <CxxIntegrityChecker*> PyCapsule_GetPointer(strict._cpp_pointer_capsule(), "ycsbpy.StrictData")
         plan.tls.ca, plan.tls.cert, plan.tls.key = tls
-        capsule = source._capsule()
+        capsule = source._cpp_pointer_capsule()
         if PyCapsule_IsValid(capsule, "ycsbpy.CallQueue"):
             plan.calls = dereference(<shared_ptr[CallQueue]*> PyCapsule_GetPointer(capsule, "ycsbpy.CallQueue"))
-            self._engine.reset(new CxxEngine(plan))
+            self._engine.reset(new CxxTikvClientEngine(plan))
             return
         cdef CxxOperationSource* drawn = <CxxOperationSource*> PyCapsule_GetPointer(capsule, "ycsbpy.OperationSource")
-        self._engine.reset(new CxxEngine(plan, dereference(drawn)))
+        self._engine.reset(new CxxTikvClientEngine(plan, dereference(drawn)))
 
-    cdef CxxEngine* require_native(self) except NULL:
-        return <CxxEngine*> self.require_engine()
+    cdef CxxTikvClientEngine* require_native(self) except NULL:
+        return <CxxTikvClientEngine*> self.require_engine()
 
     def update_regions(self, bytes response not None, uint32_t field):
-        cdef CxxEngine* engine = self.require_native()
+        cdef CxxTikvClientEngine* engine = self.require_native()
         cdef char* text
         cdef Py_ssize_t size
         cdef RegionScanSummary summary
@@ -134,11 +134,11 @@ cdef class Engine(PhaseEngine):
     def stores_without_address(self):
         return self.require_native().stores_without_address()
 
-    def pd_queries(self, int64_t wait_ns):
-        cdef CxxEngine* engine = self.require_native()
-        cdef PdQueries wanted
+    def wait_for_pd_queries(self, int64_t wait_ns):
+        cdef CxxTikvClientEngine* engine = self.require_native()
+        cdef PdQueryBatch wanted
         with nogil:
-            wanted = engine.pd_queries(wait_ns)
+            wanted = engine.wait_for_pd_queries(wait_ns)
         ranges = [(<bytes> one.start, <bytes> one.end) for one in merge_ranges(wanted.ranges)]
         return ranges, wanted.stores, wanted.pd_leader
 
@@ -148,11 +148,11 @@ cdef class Engine(PhaseEngine):
     def set_pd_leader(self, str address not None, uint64_t cluster_id):
         self.require_native().set_pd_leader(address.encode(), cluster_id)
 
-    def take_lock_query(self, int64_t wait_ns):
-        cdef CxxEngine* engine = self.require_native()
+    def take_lock_resolver_request(self, int64_t wait_ns):
+        cdef CxxTikvClientEngine* engine = self.require_native()
         cdef optional[LockResolveRequest] taken
         with nogil:
-            taken = engine.take_lock_query(wait_ns)
+            taken = engine.take_lock_resolver_request(wait_ns)
         if not taken.has_value():
             return None
         cdef LockResolveRequest query = taken.value()
@@ -167,7 +167,7 @@ cdef class Engine(PhaseEngine):
             query.deadline_ns,
         )
 
-    def complete_lock_query(
+    def deliver_lock_resolution(
         self, lock_ticket, state, *, int64_t pause_ns=0, uint64_t commit_ts=0, str problem not None=""
     ):
         cdef LockResolution response
@@ -179,10 +179,10 @@ cdef class Engine(PhaseEngine):
         response.pause_ns = pause_ns
         response.commit_ts = commit_ts
         response.problem = problem.encode()
-        self.require_native().complete_lock_query(response)
+        self.require_native().deliver_lock_resolution(response)
 
     def lost_stores(self):
-        cdef CxxEngine* engine = self.require_native()
+        cdef CxxTikvClientEngine* engine = self.require_native()
         cdef vector[LostStore] stores
         with nogil:
             stores = engine.lost_stores()
@@ -190,25 +190,25 @@ cdef class Engine(PhaseEngine):
             (store.id, store.address.decode(errors="replace"), store.since_ns, store.operations) for store in stores
         ]
 
-    def addresses(self):
-        return {one.first: one.second.decode(errors="replace") for one in self.require_native().addresses()}
+    def store_addresses(self):
+        return {one.first: one.second.decode(errors="replace") for one in self.require_native().store_addresses()}
 
-    def take_store_counts(self):
-        cdef CxxEngine* engine = self.require_native()
+    def take_store_request_stats(self):
+        cdef CxxTikvClientEngine* engine = self.require_native()
         cdef vector[StoreStatsRow] rows
         with nogil:
-            rows = engine.take_store_counts()
+            rows = engine.take_store_request_stats()
         return [(row.id, <bytes> row.service, row.failed) for row in rows]
 
     def take_latency_breakdown(self):
-        cdef CxxEngine* engine = self.require_native()
+        cdef CxxTikvClientEngine* engine = self.require_native()
         cdef vector[TimeBreakdownRow] rows
         with nogil:
             rows = engine.take_latency_breakdown()
         return [(row.kind, row.name.decode(), row.sum) for row in rows]
 
     def take_key_sample(self):
-        cdef CxxEngine* engine = self.require_native()
+        cdef CxxTikvClientEngine* engine = self.require_native()
         cdef vector[SampledRequest] keys
         with nogil:
             keys = engine.take_key_sample()

@@ -60,7 +60,7 @@ cdef class _Future:
     cpdef _resume_with(self, callback, context):
         """Register the callback to run when this future completes.
 
-        `DirectResumeCoroutine` tests for this method to distinguish native futures from other awaitables.
+        `SchedulerBypassCoroutine` tests for this method to distinguish native futures from other awaitables.
         """
         if self.callback is not None:
             raise RuntimeError("the call is being awaited already")

@@ -28,18 +28,18 @@ cdef extern from "tikv/nullstore/null_stores.hpp" namespace "ycsbpy::nullstore" 
         int64_t spike_ns
         size_t workers
 
-    cdef cppclass CxxNullStores "ycsbpy::nullstore::NullStores":
-        CxxNullStores(size_t, const string&, uint64_t, const DelayConfig&) except +
-        void merge_into(CxxRecorder&) except +
+    cdef cppclass CxxFakeTikvStores "ycsbpy::nullstore::FakeTikvStores":
+        CxxFakeTikvStores(size_t, const string&, uint64_t, const DelayConfig&) except +
+        void merge_latencies_into(CxxRecorder&) except +
         vector[uint16_t] ports() except +
         void run() except +
         void stop()
-        TrafficCounters counts() except +
+        TrafficCounters traffic_counters() except +
 
 
 @cython.final
-cdef class NullStores:
-    cdef unique_ptr[CxxNullStores] _stores
+cdef class FakeTikvStores:
+    cdef unique_ptr[CxxFakeTikvStores] _stores
 
     def __init__(
         self, size_t stores, bytes value not None, uint64_t drop_after=0, delay=(0, 0, 0.0, 0), size_t workers=0
@@ -47,9 +47,9 @@ cdef class NullStores:
         cdef DelayConfig config
         config.floor_ns, config.mean_ns, config.spike_probability, config.spike_ns = delay
         config.workers = workers
-        self._stores = make_unique[CxxNullStores](stores, <string> value, drop_after, config)
+        self._stores = make_unique[CxxFakeTikvStores](stores, <string> value, drop_after, config)
 
-    cdef CxxNullStores* require_native(self) except NULL:
+    cdef CxxFakeTikvStores* require_native(self) except NULL:
         if self._stores == NULL:
             raise ValueError("the stores were made without their parameters")
         return self._stores.get()
@@ -59,23 +59,23 @@ cdef class NullStores:
         return list(self.require_native().ports())
 
     def run(self):
-        cdef CxxNullStores* stores = self.require_native()
+        cdef CxxFakeTikvStores* stores = self.require_native()
         with nogil:
             stores.run()
 
     def stop(self):
         self.require_native().stop()
 
-    def merge_into(self, recorder):
-        cdef CxxRecorder* into = <CxxRecorder*> PyCapsule_GetPointer(recorder._capsule(), "ycsbpy.Recorder")
-        self.require_native().merge_into(dereference(into))
+    def merge_latencies_into(self, recorder):
+        cdef CxxRecorder* into = <CxxRecorder*> PyCapsule_GetPointer(recorder._cpp_pointer_capsule(), "ycsbpy.Recorder")
+        self.require_native().merge_latencies_into(dereference(into))
 
-    def counts(self):
-        cdef TrafficCounters counts = self.require_native().counts()
+    def traffic_counters(self):
+        cdef TrafficCounters traffic_counters = self.require_native().traffic_counters()
         return {
-            "connections": counts.connections,
-            "commands": counts.commands,
-            "batches": counts.batches,
-            "bytes_in": counts.bytes_in,
-            "bytes_out": counts.bytes_out,
+            "connections": traffic_counters.connections,
+            "commands": traffic_counters.commands,
+            "batches": traffic_counters.batches,
+            "bytes_in": traffic_counters.bytes_in,
+            "bytes_out": traffic_counters.bytes_out,
         }

@@ -48,7 +48,7 @@ cdef class OperationQueue:
     cdef int64_t _last_due_ns
     cdef size_t _record_bytes
     cdef bint _names_in_values, _text_keys, _text_values, _scans, _has_ttls, _are_statements
-    cdef readonly uint64_t count
+    cdef readonly uint64_t operations_added
     cdef readonly str unsupported_reason
     cdef readonly object rejected_operation
 
@@ -72,7 +72,7 @@ cdef class OperationQueue:
         self._are_statements = form.operations_are_raw_sql
         self.unsupported_reason = ""
 
-    def _capsule(self):
+    def _cpp_pointer_capsule(self):
         """Return a PyCapsule with the C++ object that the engine uses to serialise this queue's keys and values."""
         return PyCapsule_New(<void*> &dereference(self._queue).source(), "ycsbpy.OperationSource", NULL)
 
@@ -94,7 +94,7 @@ cdef class OperationQueue:
                 head.due_ns = self._due_ns(number)
                 head.gap_ns, self._last_due_ns = head.due_ns - self._last_due_ns, head.due_ns
             self._block.end_operation(head)
-            self.count += 1
+            self.operations_added += 1
             if self._block.size() >= MAX_BLOCK_BYTES or now_ns() >= until_ns:
                 return
 
@@ -105,7 +105,7 @@ cdef class OperationQueue:
         """
         cdef int64_t integer
         cdef Py_ssize_t position
-        self._block.add_row(OpKind.update, as_utf8_view(call[0]), 0, 0)
+        self._block.add_operation_on_key(OpKind.update, as_utf8_view(call[0]), 0, 0)
         for position in range(1, len(call)):
             if type(call[position]) is int:
                 integer = call[position]
@@ -141,7 +141,7 @@ cdef class OperationQueue:
             return f"scans {scan_length:,} records"
         if self._text_keys and not is_utf8_without_nul(<bytes> key):
             return "has a key that is no text"
-        self._block.add_row(kind, as_string_view(<bytes> key), scan_length, ttl)
+        self._block.add_operation_on_key(kind, as_string_view(<bytes> key), scan_length, ttl)
         if kind == OpKind.read or kind == OpKind.scan or kind == OpKind.read_modify_write:
             if (
                 (fields := op.fields) is not None
@@ -216,8 +216,8 @@ cdef class OperationQueue:
     def is_full(self):
         return dereference(self._queue).is_full()
 
-    def free_space_fd(self):
-        return dereference(self._queue).free_space_fd()
+    def not_full_event_fd(self):
+        return dereference(self._queue).not_full_event_fd()
 
     def is_exhausted(self):
         return dereference(self._queue).is_exhausted()

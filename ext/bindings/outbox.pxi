@@ -17,7 +17,7 @@ cdef class SqlSendBatcher:
     cdef object loop
     cdef list pending_channels  # the channels that have a statement to send
     cdef bint is_deferring_sends  # true while a response is being processed
-    cdef bint is_scheduled  # whether the event loop will call `_flush_after_iteration`
+    cdef bint is_scheduled  # whether the event loop will call `_flush_from_event_loop`
     cdef int64_t began_ns  # arrival time of the response that led to the first held statement
     cdef object __weakref__
 
@@ -33,10 +33,10 @@ cdef class SqlSendBatcher:
         finally:
             self.is_deferring_sends = False
             if self.pending_channels and not self.is_scheduled:
-                self.loop.call_soon(self._flush_after_iteration)
+                self.loop.call_soon(self._flush_from_event_loop)
                 self.is_scheduled = True
 
-    def _flush_after_iteration(self):
+    def _flush_from_event_loop(self):
         self.is_scheduled = False
         self.send_pending()
 
@@ -55,7 +55,7 @@ cdef class SqlSendBatcher:
             channel.send_output()
 
 
-cdef SqlSendBatcher send_batcher_for_loop(loop):
+cdef SqlSendBatcher get_or_create_send_batcher(loop):
     cdef SqlSendBatcher outbox = outboxes.get(id(loop))
     if outbox is None:
         outbox = outboxes[id(loop)] = SqlSendBatcher.__new__(SqlSendBatcher)

@@ -16,14 +16,14 @@ cdef class PhaseEngine:
     cdef fill_phase_settings(self, PhasePlan* plan, source, dict given):
         plan.threads = given.pop("threads", 1)
         plan.clients = given.pop("clients", 0)
-        plan.domain = <Domain> <unsigned char> given.pop("domain", 0)
+        plan.phase_kind = <PhaseKind> <unsigned char> given.pop("domain", 0)
         count = given.pop("count", None)
         plan.count = kNoCount if count is None else count
         plan.shard, plan.shards = given.pop("shard", (0, 1))
         schedule = given.pop("schedule", None)
         plan.paced = schedule is not None
         if schedule is not None:
-            plan.schedule = dereference(<CxxSchedule*> PyCapsule_GetPointer(schedule._capsule(), "ycsbpy.Schedule"))
+            plan.schedule = dereference(<CxxSchedule*> PyCapsule_GetPointer(schedule._cpp_pointer_capsule(), "ycsbpy.Schedule"))
         plan.catch_up = <CatchUp> <unsigned char> given.pop("catch_up", 0)
         plan.timeout_ns = given.pop("timeout_ns")
         if type(source) is OperationQueue:
@@ -32,7 +32,7 @@ cdef class PhaseEngine:
         samples = given.pop("samples", None)
         if samples is not None:
             self._keep_alive.append(samples)
-            plan.samples = <CxxSampleQueue*> PyCapsule_GetPointer(samples._capsule(), "ycsbpy.SampleQueue")
+            plan.samples = <CxxSampleQueue*> PyCapsule_GetPointer(samples._cpp_pointer_capsule(), "ycsbpy.SampleQueue")
         plan.samples_inner = given.pop("samples_inner", False)
         plan.batch_size = given.pop("batch_size", 1)
         plan.absent_as = given.pop("absent_as", 0)
@@ -69,14 +69,14 @@ cdef class PhaseEngine:
             engine.join()
 
     @property
-    def running(self):
+    def is_running(self):
         return self.require_engine().is_running()
 
     @property
     def thread_error(self):
         return self.require_engine().thread_error().decode(errors="replace")
 
-    def totals(self):
+    def operation_totals(self):
         cdef CxxPhaseEngine* engine = self.require_engine()
         cdef PhaseTotals totals
         with nogil:
@@ -110,21 +110,21 @@ cdef class PhaseEngine:
             for row in rows
         ]
 
-    def attempts(self):
+    def failed_attempts_by_error(self):
         cdef CxxPhaseEngine* engine = self.require_engine()
         cdef cppmap[string, uint64_t] counts
         with nogil:
             counts = engine.attempts()
         return {one.first.decode(): one.second for one in counts}
 
-    def merge_into(self, recorder):
-        cdef CxxRecorder* into = <CxxRecorder*> PyCapsule_GetPointer(recorder._capsule(), "ycsbpy.Recorder")
+    def merge_latencies_into(self, recorder):
+        cdef CxxRecorder* into = <CxxRecorder*> PyCapsule_GetPointer(recorder._cpp_pointer_capsule(), "ycsbpy.Recorder")
         cdef CxxPhaseEngine* engine = self.require_engine()
         with nogil:  # an engine thread may wait for the writer of samples, which needs the GIL
             engine.merge_into(dereference(into))
 
     def merge_rmw_latencies_into(self, recorder):
-        cdef CxxRecorder* into = <CxxRecorder*> PyCapsule_GetPointer(recorder._capsule(), "ycsbpy.Recorder")
+        cdef CxxRecorder* into = <CxxRecorder*> PyCapsule_GetPointer(recorder._cpp_pointer_capsule(), "ycsbpy.Recorder")
         cdef CxxPhaseEngine* engine = self.require_engine()
         with nogil:
             engine.merge_rmw_latencies_into(dereference(into))
@@ -134,10 +134,10 @@ cdef class PhaseEngine:
     def lost_stores(self):
         return []
 
-    def addresses(self):
+    def store_addresses(self):
         return {}
 
-    def take_store_counts(self):
+    def take_store_request_stats(self):
         return []
 
     def take_latency_breakdown(self):

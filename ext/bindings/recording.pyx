@@ -26,7 +26,7 @@ from libcpp.vector cimport vector
 
 from cxx_recording cimport (
     CountsSpan,
-    CxxCoarseCounts,
+    CxxCoarseHistogram,
     CxxRecorder,
     CxxSampleQueue,
     HdrCounts,
@@ -99,14 +99,14 @@ cdef class CoarseCounts:
     @staticmethod
     def unpack(bytes packed_counts not None):
         cdef string data = packed_counts
-        PackedHistogram(data).check()
+        PackedHistogram(data).validate_encoding()
         return histogram_from_bytes(data)
 
     def encode(self):
         return _base64.b64encode(self._packed).decode("ascii")
 
     def __add__(self, CoarseCounts other not None):
-        cdef CxxCoarseCounts counts
+        cdef CxxCoarseHistogram counts
         counts.add_packed(PackedHistogram(self._packed))
         counts.add_packed(PackedHistogram(other._packed))
         return histogram_from_bytes(counts.pack())
@@ -115,11 +115,11 @@ cdef class CoarseCounts:
         return PackedHistogram(self._packed).value_at_percentile(validate_percentile(percentile))
 
     def at_or_below(self, int64_t value_ns):
-        return PackedHistogram(self._packed).at_or_below(require_non_negative(value_ns))
+        return PackedHistogram(self._packed).count_at_or_below(require_non_negative(value_ns))
 
     @property
     def total(self):
-        return PackedHistogram(self._packed).total()
+        return PackedHistogram(self._packed).total_count()
 
     @property
     def sum_ns(self):
@@ -194,7 +194,7 @@ cdef class LatencyCounts:
         finally:
             PyBuffer_Release(&buffer)
 
-    def sparse_bytes(self):
+    def serialise_nonempty_buckets(self):
         cdef HdrCounts* histogram = self._counts.get()
         cdef const uint64_t* counts = histogram.counts()
         cdef vector[uint64_t] used
@@ -207,8 +207,8 @@ cdef class LatencyCounts:
                 used.push_back(counts[index] << INDEX_BITS | index)
         return (<const char*> used.data())[:used.size() * sizeof(uint64_t)] if used.size() else b""
 
-    def coarse(self):
-        cdef CxxCoarseCounts joined
+    def to_low_resolution(self):
+        cdef CxxCoarseHistogram joined
         joined.add(dereference(self._counts))
         return histogram_from_bytes(joined.pack())
 
@@ -216,11 +216,11 @@ cdef class LatencyCounts:
         return dereference(self._counts).value_at_percentile(validate_percentile(percentile))
 
     def at_or_below(self, int64_t value_ns):
-        return dereference(self._counts).at_or_below(require_non_negative(value_ns))
+        return dereference(self._counts).count_at_or_below(require_non_negative(value_ns))
 
     @property
     def total(self):
-        return dereference(self._counts).total()
+        return dereference(self._counts).total_count()
 
     @property
     def sum_ns(self):
@@ -311,7 +311,7 @@ cdef class SampleQueue:
         )
 
     @property
-    def header(self):
+    def csv_header(self):
         return (<bytes> dereference(self._text).header()).decode()
 
     def take(self, int64_t wait_ns):
@@ -333,10 +333,10 @@ cdef class SampleQueue:
         dereference(self._queue).close()
 
     @property
-    def blocked_ns(self):
-        return dereference(self._queue).blocked_ns()
+    def producer_wait_ns(self):
+        return dereference(self._queue).producer_wait_ns()
 
-    def _capsule(self):
+    def _cpp_pointer_capsule(self):
         """Return a PyCapsule that passes the C++ sample queue to the engine. It must not outlive this object."""
         return PyCapsule_New(self._queue.get(), "ycsbpy.SampleQueue", NULL)
 
@@ -368,10 +368,10 @@ cdef class Recorder:
         if self._samples is not None and dereference(self._samples._queue).is_full():
             self.wait_for_space()
 
-    def record_dropped(self, int kind, int64_t intended_ns, int64_t now_ns):
+    def record_unsent_operation(self, int kind, int64_t intended_ns, int64_t now_ns):
         if kind < 0 or kind >= self._kinds or not self._response:
             raise ValueError(f"there are no response times of a kind {kind}")
-        dereference(self._recorder).record_dropped(kind, intended_ns, now_ns)
+        dereference(self._recorder).record_unsent_operation(kind, intended_ns, now_ns)
 
     cdef wait_for_space(self):
         """Wait for the CSV writer to free space in the sample queue.
@@ -385,11 +385,11 @@ cdef class Recorder:
     def flush_samples(self):
         dereference(self._recorder).flush_samples()
 
-    def _capsule(self):
+    def _cpp_pointer_capsule(self):
         """Return a capsule with the C++ recorder, into which the engine merges its latencies."""
         return PyCapsule_New(self._recorder.get(), "ycsbpy.Recorder", NULL)
 
-    def take(self):
+    def take_histograms(self):
         cdef unique_ptr[HdrCounts] taken
         cdef LatencyCounts counts
         cdef int kind, outcome
@@ -398,7 +398,7 @@ cdef class Recorder:
         for kind in range(self._kinds):
             for outcome in range(self._outcomes):
                 for response in (False, True):
-                    taken = dereference(self._recorder).take(kind, outcome, response)
+                    taken = dereference(self._recorder).take_histogram(kind, outcome, response)
                     if taken != NULL:
                         counts = LatencyCounts.__new__(LatencyCounts)
                         counts._counts = move(taken)
@@ -406,5 +406,5 @@ cdef class Recorder:
         return taken_counts
 
     @property
-    def recorded(self):
+    def operation_count(self):
         return dereference(self._recorder).recorded()

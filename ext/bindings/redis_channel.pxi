@@ -61,7 +61,7 @@ set_send_slot(<PyTypeObject*> RedisRequest, send_to_future)
 
 
 @cython.final
-cdef class RedisChannel(Channel):
+cdef class RedisChannel(DatabaseChannel):
     cdef Output out
     cdef ScenarioReplyParser parser
     cdef object errors
@@ -112,7 +112,7 @@ cdef class RedisChannel(Channel):
             self.set_deadline(sent_ns, self.call_timeout_ns)
         for request in self.unsent:
             request.sent_ns = sent_ns
-            self.out.bytes(as_string_view(request.commands))
+            self.out.append_bytes(as_string_view(request.commands))
         self.waiting.extend(self.unsent)
         self.unsent.clear()
         self.send_output()
@@ -123,7 +123,7 @@ cdef class RedisChannel(Channel):
     cdef Py_ssize_t parse_received_bytes(self, string_view arrived) except -1:
         cdef string_view left = arrived
         cdef RedisRequest request
-        while self.parser.take(left):
+        while self.parser.try_parse_next(left):
             if not self.waiting:
                 raise RuntimeError("the server said something without being asked")
             request = self.waiting[0]

@@ -63,12 +63,12 @@ cdef class NativeTlsContext:
 
 @cython.final
 cdef class NativeSocket:
-    cdef unique_ptr[CxxWire] _wire
+    cdef unique_ptr[CxxNonBlockingSocket] _wire
 
     def __cinit__(self, int fd):
-        self._wire = make_unique[CxxWire](fd)
+        self._wire = make_unique[CxxNonBlockingSocket](fd)
 
-    cdef CxxWire* require_native(self) except NULL:
+    cdef CxxNonBlockingSocket* require_native(self) except NULL:
         if self._wire == NULL:
             raise RuntimeError("the connection is closed")
         return self._wire.get()
@@ -94,7 +94,7 @@ cdef class NativeSocket:
     def close(self):
         self._wire.reset()
 
-    def _capsule(self):
+    def _cpp_pointer_capsule(self):
         """Return a capsule with the C++ stream, for other native modules. It is valid until the connection is
         closed."""
         return PyCapsule_New(<ByteStream*> self.require_native(), "ycsbpy.ByteStream", NULL)
@@ -102,24 +102,24 @@ cdef class NativeSocket:
 
 @cython.final
 @cython.no_gc_clear
-cdef class ServerEngine(PhaseEngine):
+cdef class DatabaseClientEngine(PhaseEngine):
     def __init__(self, source, str codec not None, reply, *, uint64_t max_message_bytes, **general):
-        cdef ServerPlan plan
+        cdef DatabaseClientPlan plan
         self.fill_phase_settings(&plan, source, general)
         plan.codec = codec.encode()
         plan.max_message_bytes = max_message_bytes
         self._keep_alive.append(reply)
         cdef CxxOperationSource* drawn = <CxxOperationSource*> PyCapsule_GetPointer(
-            source._capsule(), "ycsbpy.OperationSource"
+            source._cpp_pointer_capsule(), "ycsbpy.OperationSource"
         )
         self._engine.reset(
-            new CxxServerEngine(plan, dereference(drawn), make_query_callback(call_python_handler, <void*> reply))
+            new CxxDatabaseClientEngine(plan, dereference(drawn), make_query_callback(call_python_handler, <void*> reply))
         )
 
-    cdef CxxServerEngine* require_native(self) except NULL:
-        return <CxxServerEngine*> self.require_engine()
+    cdef CxxDatabaseClientEngine* require_native(self) except NULL:
+        return <CxxDatabaseClientEngine*> self.require_engine()
 
-    def add(self, uint32_t thread, uint32_t pool, uint64_t slot_id, NativeSocket wire not None, login):
+    def add_connection(self, uint32_t thread, uint32_t pool, uint64_t slot_id, NativeSocket wire not None, login):
         self.require_native().add(thread, pool, slot_id, dereference(wire.require_native()), encode_arguments(login))
         wire.close()
 
@@ -139,13 +139,13 @@ cdef class ServerEngine(PhaseEngine):
         self.require_native().broadcast(encode_arguments(update))
 
     def statement_counts(self):
-        cdef CxxServerEngine* engine = self.require_native()
+        cdef CxxDatabaseClientEngine* engine = self.require_native()
         cdef vector[StatementCounts] counts
         with nogil:
             counts = engine.statement_counts()
         return counts
 
     def disconnect(self):
-        cdef CxxServerEngine* engine = self.require_native()
+        cdef CxxDatabaseClientEngine* engine = self.require_native()
         with nogil:
             engine.disconnect()

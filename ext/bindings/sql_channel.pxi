@@ -37,7 +37,7 @@ cdef class Rows(list):
 @cython.final
 cdef class TransactionGuard:
     cdef public object failure
-    cdef readonly object statement
+    cdef readonly object failed_statement
 
 
 include "outbox.pxi"
@@ -64,12 +64,12 @@ cdef object decode_cell(Reply* reply, Cell* cell):
     return int(Decimal(text)) if "." not in text and text.lstrip("-").isdigit() else Decimal(text)
 
 
-cdef Rows decode_result_rows(Reply* reply, bint only_counts_rows=False):
+cdef Rows decode_result_rows(Reply* reply, bint skips_row_decoding=False):
     cdef Rows rows = Rows.__new__(Rows)
     cdef size_t number, column
     cdef tuple row
     for number in range(reply.rows):
-        if only_counts_rows:
+        if skips_row_decoding:
             (<list> rows).append(())
             continue
         row = PyTuple_New(reply.columns)
@@ -85,7 +85,7 @@ cdef Rows decode_result_rows(Reply* reply, bint only_counts_rows=False):
 
 
 @cython.final
-cdef class SqlChannel(Channel):
+cdef class SqlChannel(DatabaseChannel):
     cdef public bint has_committed
     cdef public bint has_prepared_statements
     cdef unique_ptr[StatementCodec] codec
@@ -110,7 +110,7 @@ cdef class SqlChannel(Channel):
         self.errors = errors
         self.queued = []
         self.attach_socket(wire, fd, server, max_bytes)
-        self.outbox = send_batcher_for_loop(self.loop)
+        self.outbox = get_or_create_send_batcher(self.loop)
 
     @property
     def is_busy(self):
@@ -137,9 +137,9 @@ cdef class SqlChannel(Channel):
         self.submit(request)
         return request
 
-    def leave(self):
+    def close_gracefully(self):
         if self.is_open and self.current is None:
-            self.codec.get().leave()
+            self.codec.get().write_disconnect_message()
             self.send_output()
         self.close()
 
@@ -192,7 +192,7 @@ cdef class SqlChannel(Channel):
         if types is not None and types.lookup is None:
             self.lookup = types.lookup = self.loop.create_future()
         self.type_queries = self.current.make_type_lookup_queries(self.was_in_transaction)
-        self.send_next_type_query(None)
+        self.continue_parameter_type_lookup(None)
 
     cdef end_type_lookup(self):
         if self.lookup is not None:
@@ -210,14 +210,14 @@ cdef class SqlChannel(Channel):
         codec.is_uncached = statement.is_uncached
         codec.send(statement.id, as_string_view(statement.text))
         if codec.reply.is_complete:  # the codec has rejected the statement, or has nothing to prepare
-            self.loop.call_soon(self._finish_unsent_request)
+            self.loop.call_soon(self._process_locally_made_reply)
         elif self.outbox.is_deferring_sends:
             self.deadline_ns = 0  # until it is sent
             self.outbox.pending_channels.append(self)
         else:
             self.send_output()
 
-    cdef send_next_type_query(self, response):
+    cdef continue_parameter_type_lookup(self, response):
         """Continue looking up the current statement's parameter types, given the previous lookup's `response`.
 
         Once all types are known, send the statement itself.
@@ -253,10 +253,10 @@ cdef class SqlChannel(Channel):
         code = reply.error_code.decode("utf-8", "replace")
         if code and (reply.has_run or not code.startswith(("0/42", "0/22", "0/0A"))):
             return False
-        self.send_next_type_query(code or decode_result_rows(reply))
+        self.continue_parameter_type_lookup(code or decode_result_rows(reply))
         return True
 
-    def _finish_unsent_request(self):
+    def _process_locally_made_reply(self):
         self.complete_answered_requests()
 
     cdef Output* output(self) except NULL:
@@ -310,7 +310,7 @@ cdef class SqlChannel(Channel):
         return None
 
     cdef Rows build_result(self, SqlRequest request, Reply* reply):
-        cdef Rows rows = decode_result_rows(reply, request.origin.only_counts_rows)
+        cdef Rows rows = decode_result_rows(reply, request.origin.skips_row_decoding)
         cdef int effect = request.statement.effect
         if request.statement.returns_changed and reply.rows != 0:  # MariaDB does not count them with RETURNING
             rows.changed = reply.rows
@@ -332,7 +332,7 @@ cdef class SqlChannel(Channel):
         if error is not None:
             self.has_committed |= error.may_have_written
             if request.guard is not None and request.guard.failure is None:
-                request.guard.failure, request.guard.statement = error, request.origin
+                request.guard.failure, request.guard.failed_statement = error, request.origin
 
     cdef fail_pending_requests(self, str error, str detail):
         cdef SqlRequest request = self.current

@@ -38,7 +38,7 @@ cdef inline bint is_naive_datetime(value) except -1:
     return type(value) is datetime and value.tzinfo is None
 
 
-cdef bint has_non_basic_value_type(tuple values) except -1:
+cdef bint any_value_needs_conversion(tuple values) except -1:
     for value in values:
         kind = type(value)
         if kind is int or kind is str or value is None or kind is float or kind is bytes or kind is Decimal:
@@ -64,7 +64,7 @@ cdef class SqlStatement:
     cdef readonly object rewriter
     cdef bint is_uncached
     cdef public bint restarts_transaction
-    cdef public bint only_counts_rows
+    cdef public bint skips_row_decoding
     cdef object loop  # cached, because asyncio makes a system call to find it
 
     def __cinit__(
@@ -99,7 +99,7 @@ cdef class SqlStatement:
             )
         cdef SqlRequest request
         if (
-            self.rewriter is not None and has_non_basic_value_type(values)
+            self.rewriter is not None and any_value_needs_conversion(values)
             and (shaped := self.rewriter.rewrite_for_values(values)) is not None
         ):
             request = (<SqlStatement?> shaped[0]).request(shaped[1], timeout_ns, guard)
@@ -169,15 +169,15 @@ cdef class SqlRequest(_Future):
             digits = str(value)  # several times as fast as format
             if "E" in digits or "e" in digits:
                 digits = format(value, "f")
-            self.set_text_parameter(parameter, self.keep_alive(digits))
+            self.set_text_parameter(parameter, self.retain_reference(digits))
             parameter.type = Type.decimal
             is_integer = len(digits) <= MAX_INT64_DIGITS and "." not in digits and digits.lstrip("-").isdigit()
             parameter.kind = KIND_WHOLE_DECIMAL if is_integer else KIND_DECIMAL
         elif is_naive_datetime(value):
-            self.set_text_parameter(parameter, self.keep_alive(value.isoformat(" ")))
+            self.set_text_parameter(parameter, self.retain_reference(value.isoformat(" ")))
             parameter.kind = KIND_DATETIME
         elif value is not None:
-            self.set_converted_parameter(parameter, self.keep_alive(self.statement.plain_value(value)))
+            self.set_converted_parameter(parameter, self.retain_reference(self.statement.plain_value(value)))
         return 0
 
     cdef int set_converted_parameter(self, Parameter* parameter, plain) except -1:
@@ -208,7 +208,7 @@ cdef class SqlRequest(_Future):
                 continue
             parameter.oid = chosen
             if parameter.kind >= KIND_LIST and (text := statement.types.text_of_list(self.values[position], chosen)):
-                self.set_text_parameter(parameter, self.keep_alive(text))
+                self.set_text_parameter(parameter, self.retain_reference(text))
         return is_complete
 
     cdef bint try_rewrite_for_column_types(self) except -1:
@@ -235,7 +235,7 @@ cdef class SqlRequest(_Future):
         ]
         return statement.types.resolve_and_cache_types(kinds, is_in_transaction)
 
-    cdef object keep_alive(self, value):
+    cdef object retain_reference(self, value):
         if self.converted is None:
             self.converted = []
         self.converted.append(value)

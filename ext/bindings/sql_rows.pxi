@@ -59,8 +59,8 @@ cdef class InsertBuffer:
         self.last_batches = {}
 
     @property
-    def current_record_rows(self):
-        self.move_last_row_to_list()
+    def unbatched_rows(self):
+        self.append_last_row_to_earlier_rows()
         return self.earlier_rows
 
     @property
@@ -86,7 +86,7 @@ cdef class InsertBuffer:
         return size
 
     cpdef add(self, BufferedInsert insert, tuple values, Py_ssize_t size):
-        self.move_last_row_to_list()
+        self.append_last_row_to_earlier_rows()
         self.last_insert, self.last_values = insert, values
         self.size += size + insert.row_bytes
 
@@ -100,7 +100,7 @@ cdef class InsertBuffer:
             self.add_to_batch(self.last_insert, self.last_values)
             self.last_insert = self.last_values = None
 
-    cdef move_last_row_to_list(self):
+    cdef append_last_row_to_earlier_rows(self):
         if self.last_insert is not None:
             self.earlier_rows.append((self.last_insert, self.last_values))
             self.last_insert = self.last_values = None
@@ -158,7 +158,7 @@ def build_multirow_insert(
     cdef SqlRequest request
     cdef Py_ssize_t row = first, placeholder_count = batch.insert.placeholder_count
     cdef size_t end = 0
-    text.bytes(as_string_view(head))
+    text.append_bytes(as_string_view(head))
     while row < batch.rows:
         request = single.request(tuple(batch.values[row * placeholder_count : (row + 1) * placeholder_count]), 0, None)
         has_literals = write_with_literals(
@@ -167,7 +167,7 @@ def build_multirow_insert(
         if not has_literals or request.deferred_values is not None or text.size() > max_bytes:
             break
         end = text.size()
-        text.bytes(as_string_view(b","))
+        text.append_bytes(as_string_view(b","))
         row += 1
     return PyBytes_FromStringAndSize(text.at(0), end), row - first
 

@@ -3,7 +3,7 @@
 
 
 cdef class SqlSender:
-    cdef readonly object sessions
+    cdef readonly object session_factory
     cdef public TransactionGuard guard
     cdef public SqlChannel _channel
     cdef public object _connect_task  # the task that makes a connection
@@ -13,10 +13,10 @@ cdef class SqlSender:
     cdef int64_t timeout_ns
     cdef list transactions
 
-    def __init__(self, sessions):
-        self.sessions = sessions
-        self.known = sessions.known
-        self.timeout_ns = <int64_t> (<double> sessions.call_timeout_s * 1e9)
+    def __init__(self, session_factory):
+        self.session_factory = session_factory
+        self.known = session_factory.known
+        self.timeout_ns = <int64_t> (<double> session_factory.call_timeout_s * 1e9)
 
     def sql(self, text, values=()):
         self.ensure_transaction_begun()
@@ -29,10 +29,10 @@ cdef class SqlSender:
     def begin(self, *, bint pessimistic=False, isolation="", bint is_block=False, is_expected=None):
         cdef TransactionSender transaction, earlier
         if is_expected is not None:
-            transaction = self.sessions.recoverable_transaction_class(self, isolation, is_expected)
+            transaction = self.session_factory.recoverable_transaction_class(self, isolation, is_expected)
         else:
             transaction = (
-                (self.sessions.batch_transaction_class if is_block else self._transaction_class)(self, isolation)
+                (self.session_factory.batch_transaction_class if is_block else self._transaction_class)(self, isolation)
             )
         transaction.is_pessimistic = pessimistic
         if self.transactions is None:
@@ -41,7 +41,7 @@ cdef class SqlSender:
             self.transactions = [earlier for earlier in self.transactions if not earlier.has_ended] + [transaction]
         return transaction
 
-    def check_ended(self):
+    def raise_if_transaction_open(self):
         if self._channel is not None and self._channel.codec.get().reply.is_in_transaction:
             self._refuse_open_transaction()
 
@@ -52,7 +52,7 @@ cdef class SqlSender:
             for transaction in transactions:
                 if not transaction._is_released:
                     transaction.release()
-        self.give_back()
+        self.return_connection_to_pool()
 
     def _detach_channel(self):
         return self.detach_channel()
@@ -61,13 +61,13 @@ cdef class SqlSender:
         """Do nothing. Transactions override this hook to send BEGIN before their first statement."""
 
     @cython.final
-    cdef give_back(self):
+    cdef return_connection_to_pool(self):
         self._is_released = True
         if self._connect_task is not None:
             self._stop_connecting()
         channel = self.detach_channel()
         if channel is not None:
-            self.sessions.pool.give_back(channel)
+            self.session_factory.pool.give_back(channel)
 
     @cython.final
     cdef SqlChannel detach_channel(self):
@@ -77,7 +77,7 @@ cdef class SqlSender:
         self._channel = None
         cdef bint is_reusable = channel.is_reusable()
         if not is_reusable:  # its statement fails now, and may have written
-            self.sessions.pool.discard(channel, is_lost=not channel.is_open)
+            self.session_factory.pool.discard(channel, is_lost=not channel.is_open)
         self._has_committed |= channel.has_committed
         channel.has_committed = False
         return channel if is_reusable else None
@@ -85,13 +85,13 @@ cdef class SqlSender:
     @cython.final
     cdef SqlStatement get_parsed_statement(self, text):
         statement = self.known.get(text)
-        return self.sessions.statement(text) if statement is None else statement
+        return self.session_factory.statement(text) if statement is None else statement
 
     @cython.final
     cdef SqlRequest send(self, SqlStatement statement, values):
         cdef SqlRequest request = statement.request(tuple(values), self.timeout_ns, self.guard)
         if self._channel is None and self._connect_task is None and not self._is_released:
-            self._channel = self.sessions.pool.take_idle()
+            self._channel = self.session_factory.pool.take_idle()
         if self._channel is None:
             self._connect_for(request)
         else:
@@ -100,7 +100,7 @@ cdef class SqlSender:
 
 
 cdef class TransactionSender(SqlSender):
-    cdef readonly SqlSender _outer_session
+    cdef readonly SqlSender _owning_session
     cdef readonly object isolation
     cdef readonly bint is_pessimistic
     cdef public bint has_ended
@@ -110,9 +110,9 @@ cdef class TransactionSender(SqlSender):
     cdef bint has_statements  # whether the user has sent a statement
 
     def __init__(self, SqlSender outer not None, isolation):
-        self.sessions, self.known, self.timeout_ns = outer.sessions, outer.known, outer.timeout_ns
+        self.session_factory, self.known, self.timeout_ns = outer.session_factory, outer.known, outer.timeout_ns
         self.guard = TransactionGuard.__new__(TransactionGuard)
-        self._outer_session = outer
+        self._owning_session = outer
         self.isolation = isolation
 
     def sql(self, text, values=()):
@@ -132,11 +132,11 @@ cdef class TransactionSender(SqlSender):
         return request
 
     def release(self):
-        cdef SqlSender outer = self._outer_session
+        cdef SqlSender outer = self._owning_session
         self.has_ended = True
         if outer._channel is None and outer._connect_task is None and not outer._is_released:
             outer._channel = self.detach_channel()
-        self.give_back()
+        self.return_connection_to_pool()
         outer._has_committed |= self._has_committed
 
     def _send_transaction_control(self, text):
@@ -151,8 +151,8 @@ cdef class TransactionSender(SqlSender):
         is_usual = not self.has_ended and self._key_value_transaction is None and not self.isolation
         texts = ("BEGIN",) if is_usual else self._sql_to_begin_transaction()
         self._has_begun = True
-        if self._outer_session._channel is not None and self._outer_session._channel.is_reusable():
-            self._channel = self._outer_session.detach_channel()
+        if self._owning_session._channel is not None and self._owning_session._channel.is_reusable():
+            self._channel = self._owning_session.detach_channel()
         for text in texts:
             # nobody waits for it; if it fails, so do the statements after it
             self.send(self.get_parsed_statement(text), ())

@@ -5,19 +5,19 @@ from cpython.contextvars cimport get_value
 
 
 cdef class OperationChooser:
-    cdef DrawSource _choices
+    cdef OperationRngFactory _choices
     cdef int _first_kind
 
     def __init__(self, seed, weights, int first_kind):
-        self._choices = DrawSource(seed, DOMAIN_RUN, weights)
+        self._choices = OperationRngFactory(seed, PHASE_RUN, weights)
         self._first_kind = first_kind
 
     def draw(self, int phase, uint64_t number):
-        cdef Domain domain = to_phase_enum(phase)
+        cdef PhaseKind phase_kind = to_phase_enum(phase)
         cdef CxxOperationRandom draws
         cdef Operation operation = Operation.__new__(Operation)
-        assert domain != Domain.load, "only ScenarioLoad draws the operations of a load"
-        draws.start(self._choices._seed, domain, number)
+        assert phase_kind != PhaseKind.load, "only ScenarioLoad draws the operations of a load"
+        draws.seed_for_operation(self._choices._seed, phase_kind, number)
         operation.key = b""
         operation.number = number
         operation.kind = self._first_kind + draws.weighted_index(self._choices._sums)
@@ -26,7 +26,7 @@ cdef class OperationChooser:
 
 @cython.final
 cdef class ClientContext:
-    cdef public DbCalls db
+    cdef public DbHandleBase db
 
 
 cdef class ScenarioFunctionCaller:
@@ -34,14 +34,14 @@ cdef class ScenarioFunctionCaller:
     cdef object _function
     cdef object _table
     cdef object _access
-    cdef DrawSource _source
+    cdef OperationRngFactory _source
     cdef dict _mode  # the arguments of `begin`; None without a transaction
     cdef bint _has_sessions
     cdef object _db_type
     cdef object _client
     cdef object _done
 
-    def __init__(self, function, table, DrawSource source not None, dict mode, *, db_type, client, done):
+    def __init__(self, function, table, OperationRngFactory source not None, dict mode, *, db_type, client, done):
         self.call_counters = CallCounters()
         self._function = function
         self._table = table
@@ -68,10 +68,10 @@ cdef class _OperationExecution(_DelegatingCoroutine):
 
     cdef ScenarioFunctionCaller step
     cdef uint64_t number
-    cdef DbCalls db
+    cdef DbHandleBase db
     cdef ClientContext client
 
-    cdef object begin(self):
+    cdef object first_awaitable(self):
         cdef ScenarioFunctionCaller step = self.step
         cdef _RetryingTransaction transaction
         self.db._call_counters = step.call_counters
@@ -89,42 +89,42 @@ cdef class _OperationExecution(_DelegatingCoroutine):
     cdef object on_result(self, response):
         self.db.check_unhandled_errors()
         if self.step._has_sessions:
-            self.db._calls.check_ended()
+            self.db._session.raise_if_transaction_open()
         self.finish_operation()
         return self.step._done
 
-    cdef object failed(self, error):
+    cdef object on_error(self, error):
         self.finish_operation()
         if not isinstance(error, (Exception, SystemExit)):
             raise error
         return self.step._result_of_error(self.db, error)
 
     cdef finish_operation(self):
-        self.db.begin_db_wait()  # never ended, so that leftover calls add no time to the scenario's code
+        self.db.pause_python_code_timer()  # never ended, so that leftover calls add no time to the scenario's code
         if self.client is not None:
             self.client.db = None
         if self.step._has_sessions:
-            self.db._calls.release()
+            self.db._session.release()
 
 
 @cython.final
-cdef class RecordLoadLoop(_DelegatingCoroutine):
-    cdef DbCalls db
+cdef class LoadFunctionLoop(_DelegatingCoroutine):
+    cdef DbHandleBase db
     cdef object function
-    cdef DrawSource source
+    cdef OperationRngFactory source
     cdef object end_record
     cdef object blocks
     cdef uint64_t first  # the number of the first record
     cdef uint64_t size
     cdef uint64_t count  # records loaded so far
 
-    def __init__(self, DbCalls db not None, function, DrawSource source not None, records, blocks):
+    def __init__(self, DbHandleBase db not None, function, OperationRngFactory source not None, records, blocks):
         self.db, self.function, self.source, self.blocks = db, function, source, blocks
-        self.end_record = db._calls.end_record
-        db._try_merge, db._merged_result = db._calls.try_merge, db._calls.result_for_buffered_insert()
+        self.end_record = db._session.end_record
+        db._try_merge, db._merged_result = db._session.try_merge, db._session.result_for_buffered_insert()
         self.first, self.size = records.start, len(records)
 
-    cdef object begin(self):
+    cdef object first_awaitable(self):
         return self.function(self.db, Draw.__new__(Draw, self.source, self.first + self.count))
 
     cdef object on_result(self, response):
@@ -133,11 +133,11 @@ cdef class RecordLoadLoop(_DelegatingCoroutine):
         self.count += 1
         if self.count == self.size or self.count >= <uint64_t> self.blocks.max_transaction_records:
             return self.count
-        return self.delegate_to(self.begin())
+        return self.delegate_to(self.first_awaitable())
 
-    cdef object failed(self, error):
+    cdef object on_error(self, error):
         raise error
 
 
 set_send_slot(<PyTypeObject*> _OperationExecution, resume_delegating_coroutine)
-set_send_slot(<PyTypeObject*> RecordLoadLoop, resume_delegating_coroutine)
+set_send_slot(<PyTypeObject*> LoadFunctionLoop, resume_delegating_coroutine)

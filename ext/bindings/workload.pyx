@@ -27,8 +27,8 @@ from cxx_generators cimport (
     ByteSpan,
     CxxOperation,
     CxxOperationSource,
-    OperationDigester,
-    Domain,
+    OperationHasher,
+    PhaseKind,
     KeyFormatter,
     KeyOrder,
     OpKind,
@@ -62,18 +62,18 @@ cdef extern from "Python.h":
 
 cdef const char* SOURCE_CAPSULE = "ycsbpy.OperationSource"
 
-DOMAIN_LOAD = 1
-DOMAIN_RUN = 2
-DOMAIN_WARMUP = 3
+PHASE_LOAD = 1
+PHASE_RUN = 2
+PHASE_WARMUP = 3
 
 ABSENT_KEY_FLAG = kAbsentKeyFlag
 INTEGRITY_HEADER_BYTES = kIntegrityHeaderBytes
 
 LATE_THRESHOLD_NS = kLateThresholdNs
 NEVER_NS = kNever
-CATCH_UP_BURST = <int> CatchUp.burst
-CATCH_UP_PACED = <int> CatchUp.paced
-CATCH_UP_NONE = <int> CatchUp.none
+LATE_OPERATIONS_BURST = <int> CatchUp.burst
+LATE_OPERATIONS_DOUBLE_RATE = <int> CatchUp.paced
+LATE_OPERATIONS_DROP = <int> CatchUp.none
 
 
 @cython.final
@@ -117,14 +117,14 @@ cdef inline string_view as_string_view(bytes text) noexcept:
     return string_view(PyBytes_AS_STRING(text), PyBytes_GET_SIZE(text))
 
 
-cdef Domain to_phase_enum(int domain) except *:
-    if domain == 1:
-        return Domain.load
-    if domain == 2:
-        return Domain.run
-    if domain == 3:
-        return Domain.warmup
-    raise ValueError(f"there is no domain {domain}")
+cdef PhaseKind to_phase_enum(int phase_kind) except *:
+    if phase_kind == 1:
+        return PhaseKind.load
+    if phase_kind == 2:
+        return PhaseKind.run
+    if phase_kind == 3:
+        return PhaseKind.warmup
+    raise ValueError(f"there is no domain {phase_kind}")
 
 
 cdef int _set_numeric_parameters(WorkloadSpec& spec, dict numbers) except -1:
@@ -214,7 +214,7 @@ cdef class OperationSource:
             raise ValueError("the source was made without its parameters")
         return self._source.get()
 
-    def _capsule(self):
+    def _cpp_pointer_capsule(self):
         """Return a PyCapsule that passes the C++ operation generator to the engine.
 
         Each engine thread copies the generator. All copies share the counters that choose the keys to insert and
@@ -235,15 +235,15 @@ cdef class OperationSource:
     def set_value_seed(self, uint64_t seed):
         self.require_native().set_value_seed(seed)
 
-    def draw(self, int domain, uint64_t number):
-        self.require_native().draw(to_phase_enum(domain), number, self._generated)
-        return self._build_operation(number)
+    def draw(self, int phase_kind, uint64_t operation_number):
+        self.require_native().generate(to_phase_enum(phase_kind), operation_number, self._generated)
+        return self._build_operation(operation_number)
 
-    def draw_as(self, int kind, int domain, uint64_t number):
+    def draw_as(self, int kind, int phase_kind, uint64_t operation_number):
         if kind < 0 or kind >= <int> kOpKinds or kind == <int> OpKind.scan:
             raise ValueError(f"no row of a batch is of kind {kind}")
-        self.require_native().draw_as(<OpKind> <unsigned char> kind, to_phase_enum(domain), number, self._generated)
-        return self._build_operation(number)
+        self.require_native().generate_with_kind(<OpKind> <unsigned char> kind, to_phase_enum(phase_kind), operation_number, self._generated)
+        return self._build_operation(operation_number)
 
     cdef Operation _build_operation(self, uint64_t number):
         cdef Operation op = Operation.__new__(Operation)
@@ -288,47 +288,47 @@ cdef class OperationSource:
         return values
 
     def acknowledge(self, uint64_t key_number, cbool ok):
-        self.require_native().keys().acknowledge(key_number, ok)
+        self.require_native().existing_records().acknowledge(key_number, ok)
 
     def acknowledge_load_insert(self, uint64_t number, cbool ok):
-        self.require_native().loaded().acknowledge(number, ok)
+        self.require_native().load_progress().acknowledge(number, ok)
 
     @property
-    def loaded(self):
-        return self.require_native().loaded().count()
+    def loaded_record_count(self):
+        return self.require_native().load_progress().loaded_record_count()
 
     @property
-    def finished_load_inserts(self):
-        return self.require_native().loaded().first_unfinished_insert_number()
+    def first_unfinished_load_insert(self):
+        return self.require_native().load_progress().first_unfinished_insert_number()
 
     def failed_load_inserts(self, uint64_t start, uint64_t stop):
-        return _to_ranges(self.require_native().loaded().failed(start, stop))
+        return _to_ranges(self.require_native().load_progress().failed_insert_ranges(start, stop))
 
     @property
     def finished_inserts(self):
-        return self.require_native().keys().first_unfinished_insert_number()
+        return self.require_native().existing_records().first_unfinished_insert_number()
 
     def failed_inserts(self, uint64_t start, uint64_t stop):
-        return _to_ranges(self.require_native().keys().failed(start, stop))
+        return _to_ranges(self.require_native().existing_records().failed_insert_ranges(start, stop))
 
-    def records_of_inserts(self, uint64_t start, uint64_t stop):
-        return _to_ranges(self.require_native().keys().records_written_by_inserts(start, stop))
+    def records_written_by_inserts(self, uint64_t start, uint64_t stop):
+        return _to_ranges(self.require_native().existing_records().records_written_by_inserts(start, stop))
 
     @property
-    def failed_insert_hits(self):
-        return self.require_native().keys().failed_insert_hits()
+    def unwritten_record_accesses(self):
+        return self.require_native().existing_records().unwritten_record_accesses()
 
     @property
     def oldest_live_record(self):
-        return self.require_native().keys().oldest_live_record()
+        return self.require_native().existing_records().oldest_live_record()
 
     @property
-    def limit(self):
-        return self.require_native().keys().limit()
+    def selectable_record_limit(self):
+        return self.require_native().existing_records().selectable_record_limit()
 
     @property
     def issued_insert_count(self):
-        return self.require_native().keys().issued_insert_count()
+        return self.require_native().existing_records().issued_insert_count()
 
     def expected_values(self, bytes key not None, fields):
         cdef size_t size = self.require_native().spec().fieldlength
@@ -351,9 +351,9 @@ cdef class OperationSource:
             as_string_view(value), as_string_view(key), as_string_view(name), buffer_space, as_go_ycsb
         )
 
-    def digest(self, int domain, uint64_t first, uint64_t count, cbool row=False):
-        cdef Domain which = to_phase_enum(domain)
-        cdef unique_ptr[OperationDigester] digester = make_unique[OperationDigester](dereference(self.require_native()))
+    def hash_operations(self, int phase_kind, uint64_t first, uint64_t count, cbool row=False):
+        cdef PhaseKind which = to_phase_enum(phase_kind)
+        cdef unique_ptr[OperationHasher] digester = make_unique[OperationHasher](dereference(self.require_native()))
         cdef uint64_t digest
         with nogil:  # safe, because the digester has its own copy of the source
             digest = dereference(digester).run(which, first, count, row)
@@ -381,9 +381,9 @@ def key_name(uint64_t number, *, str prefix not None, uint64_t zeropadding, str 
     cdef unique_ptr[KeyFormatter] names = (
         make_unique[KeyFormatter](<string> prefix.encode(), <size_t> zeropadding, names_order)
     )
-    cdef vector[char] buffer_space
-    buffer_space.resize(dereference(names).buffer_space())
-    return PyBytes_FromStringAndSize(buffer_space.data(), dereference(names).write(number, buffer_space.data()))
+    cdef vector[char] output_buffer_bytes
+    output_buffer_bytes.resize(dereference(names).output_buffer_bytes())
+    return PyBytes_FromStringAndSize(output_buffer_bytes.data(), dereference(names).write(number, output_buffer_bytes.data()))
 
 
 cdef enum:
@@ -534,14 +534,14 @@ cdef class Schedule:
         if seed is not None:
             self._schedule.use_poisson_arrivals(seed)
 
-    def due_ns(self, uint64_t number):
-        return self._schedule.due_ns(number)
+    def due_ns(self, uint64_t operation_number):
+        return self._schedule.due_ns(operation_number)
 
-    def due_before(self, int64_t offset_ns):
-        return self._schedule.due_before(offset_ns)
+    def count_operations_due_before(self, int64_t offset_ns):
+        return self._schedule.count_operations_due_before(offset_ns)
 
-    def gap_before(self, uint64_t number):
-        return self._schedule.gap_before(number)
+    def interarrival_ns(self, uint64_t operation_number):
+        return self._schedule.interarrival_ns(operation_number)
 
     def rate_at(self, int64_t offset_ns):
         return self._schedule.rate_at(offset_ns)
@@ -550,7 +550,7 @@ cdef class Schedule:
     def end_ns(self):
         return self._schedule.end_ns()
 
-    def _capsule(self):
+    def _cpp_pointer_capsule(self):
         """Return a capsule with the C++ schedule, which the engine copies."""
         return PyCapsule_New(&self._schedule, "ycsbpy.Schedule", NULL)
 
@@ -567,7 +567,7 @@ cdef class IntegrityChecker:
             raise ValueError("the object was made without its parameters")
         return self._data.get()
 
-    def _capsule(self):
+    def _cpp_pointer_capsule(self):
         """Return a PyCapsule that passes the C++ integrity checker to the engine. It must not outlive this object."""
         return PyCapsule_New(self.require_native(), "ycsbpy.StrictData", NULL)
 
@@ -575,7 +575,7 @@ cdef class IntegrityChecker:
         cdef CxxIntegrityChecker* data = self.require_native()
         cdef string name = path
         with nogil:
-            data.log().save(name, data.writer(), began_ns, ended_ns)
+            data.log().save(name, data.writer_id(), began_ns, ended_ns)
 
     def load_write_log(self, bytes path not None):
         cdef CxxIntegrityChecker* data = self.require_native()
@@ -584,11 +584,11 @@ cdef class IntegrityChecker:
             data.load_write_log(name)
 
     @property
-    def logged_records_end(self):
-        return self.require_native().logged_records_end()
+    def last_logged_record_plus_one(self):
+        return self.require_native().last_logged_record_plus_one()
 
-    def allow_missing_from(self, uint64_t record):
-        self.require_native().allow_missing_from(record)
+    def set_first_optional_record(self, uint64_t record):
+        self.require_native().set_first_optional_record(record)
 
     def findings(self):
         cdef vector[IntegrityFinding] findings = self.require_native().findings()

@@ -10,7 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ycsbpy._native.workload import DOMAIN_LOAD, DOMAIN_RUN, OperationSource
+from ycsbpy._native.workload import PHASE_LOAD, PHASE_RUN, OperationSource
 from ycsbpy.config import AllowedErrors, Config, Latency, load_config, make_config
 from ycsbpy.config.settings import PROPORTION_PROPERTIES, RunSettings, TikvSettings, WorkloadSettings
 from ycsbpy.errors import PropertyError, UsageError
@@ -216,7 +216,7 @@ def test_counts_have_64_bits(count: int) -> None:
     assert (settings.recordcount, settings.insertcount, settings.operationcount) == (count, count, count)
     assert RunSettings.from_config(config, "run").operations == count
     source = OperationSource(seed=1, **settings.source_arguments())
-    assert source.draw(DOMAIN_LOAD, count - 1).key == f"user{count - 1}".encode()
+    assert source.draw(PHASE_LOAD, count - 1).key == f"user{count - 1}".encode()
 
 
 def test_all_of_a_run() -> None:
@@ -369,7 +369,7 @@ def test_all_of_a_workload() -> None:
     )  # fmt: skip
     arguments = settings.source_arguments()
     assert {name: arguments[name] for name in expected} == expected
-    assert OperationSource(seed=1, **settings.source_arguments()).draw(DOMAIN_LOAD, 0).key == b"k000000000010"
+    assert OperationSource(seed=1, **settings.source_arguments()).draw(PHASE_LOAD, 0).key == b"k000000000010"
 
 
 @pytest.mark.parametrize(
@@ -431,7 +431,7 @@ def test_whatever_passes_can_be_drawn(written: dict[str, str]) -> None:
         return
     source = OperationSource(seed=1, **settings.source_arguments())
     for number in range(5):
-        source.draw(DOMAIN_RUN, number)
+        source.draw(PHASE_RUN, number)
 
 
 # TiKV

@@ -35,7 +35,7 @@ inline WorkloadSpec workload() {
 }
 
 struct Setup {
-    std::function<std::unique_ptr<servers::Codec>(servers::Context&)> codec;
+    std::function<std::unique_ptr<servers::Codec>(servers::CodecContext&)> codec;
     servers::QueryCallback response;  ///< for all topics but errors, which are failures that are named by their code
     CodecArgs login = {};
     WorkloadSpec spec = workload();
@@ -65,11 +65,11 @@ class Rig {
         _client.batch->begin(rows);
         std::string room(_source.key_buffer_size(), '\0');
         for (engine::BatchRow& row : _client.batch->rows) {
-            _source.draw_as(kind, Domain::run, _drawn++, row.op);
+            _source.generate_with_kind(kind, PhaseKind::run, _drawn++, row.op);
             row.key.assign(room.data(), _source.write_key(row.op.record, room.data()));
         }
         _client.op = _client.batch->rows[0].op;
-        _client.begin_operation_call(_context);
+        _client.start_operation(_context);
         _is_waiting = true;
         guarded([&] { _session->begin(_client.call); });
     }
@@ -141,8 +141,8 @@ class Rig {
     }
 
     OperationSource _source;
-    engine::Violations _violations;
-    servers::Context _context;
+    engine::DataIntegrityViolations _violations;
+    servers::CodecContext _context;
     std::unique_ptr<servers::Codec> _codec;
     std::unique_ptr<servers::Session> _session;
     servers::Client _client;

@@ -37,10 +37,10 @@ WorkloadSpec spec_of(int records, int lengths) {
 int main() {
     for (int records = 0; records < 7; ++records) {
         for (int lengths = 0; lengths < 4; ++lengths) {
-            for (const Domain domain : {Domain::load, Domain::run, Domain::warmup}) {
+            for (const PhaseKind phase_kind : {PhaseKind::load, PhaseKind::run, PhaseKind::warmup}) {
                 const OperationSource source(spec_of(records, lengths));
-                std::printf("%d %d %d %" PRIu64 "\n", records, lengths, static_cast<int>(domain),
-                            OperationDigester(source).run(domain, 0, kDrawn, domain != Domain::warmup));
+                std::printf("%d %d %d %" PRIu64 "\n", records, lengths, static_cast<int>(phase_kind),
+                            OperationHasher(source).run(phase_kind, 0, kDrawn, phase_kind != PhaseKind::warmup));
             }
         }
     }

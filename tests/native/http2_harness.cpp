@@ -116,9 +116,9 @@ class Peer {
     void on_settings(const PeerSettings& s) {
         log("settings", json(s.max_concurrent_streams), json(s.initial_window), json(s.max_frame_size));
     }
-    void on_head(StreamRef stream, Fields fields, bool end) {
+    void on_headers(StreamRef stream, Fields fields, bool end) {
         if (grpc::Call* const call = call_of(stream.id)) {
-            progress(stream.id, call->on_head(fields, end));
+            progress(stream.id, call->on_headers(fields, end));
         } else {
             log("head", json(stream.id), json(fields), json(end));
         }
@@ -138,7 +138,7 @@ class Peer {
             log("trailers", json(stream.id), json(fields));
         }
     }
-    void on_closed(StreamRef stream, const Closed& closed) {
+    void on_closed(StreamRef stream, const StreamCloseReason& closed) {
         if (grpc::Call* const call = call_of(stream.id)) {
             progress(stream.id, call->on_closed(closed));
         } else {
@@ -146,7 +146,7 @@ class Peer {
                 json(static_cast<std::uint32_t>(closed.code)), json(closed.reason), json(closed.unprocessed));
         }
     }
-    void on_released(std::uint64_t tag, Sent sent) {
+    void on_send_buffer_released(std::uint64_t tag, Sent sent) {
         CHECK(payloads.erase(tag) + blocks.erase(tag) == 1);  // freed, so that sanitizers report later accesses
         log("released", json(tag), json(static_cast<std::uint32_t>(sent)));
     }
@@ -250,7 +250,7 @@ class Harness {
             CHECK(out[i].iov_len != 0);
             bytes.append(static_cast<const char*>(out[i].iov_base), std::min(out[i].iov_len, limit - bytes.size()));
         }
-        peer.connection.wrote(bytes.size());
+        peer.connection.on_bytes_written(bytes.size());
         return bytes;
     }
 
@@ -296,11 +296,11 @@ class Harness {
         const Failure& failure = connection.failure();
         return record({{"failure", failure ? json(static_cast<std::uint32_t>(failure.code)) : "null"},
                        {"reason", failure ? json(failure.reason) : "null"},
-                       {"can_open", json(connection.can_open())},
+                       {"can_open", json(connection.can_open_stream())},
                        {"open_streams", json(static_cast<std::uint64_t>(connection.open_streams()))},
                        {"settled", json(connection.has_peer_settings())},
                        {"wants_write", json(connection.wants_write())},
-                       {"queued", json(connection.queued(id))},
+                       {"queued", json(connection.unsent_byte_count(id))},
                        {"stream_window", json(connection.send_window(id))},
                        {"window", json(peer.connection.send_window())}});
     }
@@ -322,7 +322,7 @@ class Harness {
             return send(peer, words, bytes);
         }
         if (verb == "head") {
-            return json(connection.send_head(argument(2), block(bytes), argument(3) != 0));
+            return json(connection.send_response_headers(argument(2), block(bytes), argument(3) != 0));
         }
         if (verb == "trailers") {
             return trailers(peer, words, bytes);
@@ -364,7 +364,7 @@ class Harness {
             return "null";
         }
         if (verb == "acknowledged") {
-            _decoder->acknowledged();
+            _decoder->on_settings_ack();
             return "null";
         }
         if (verb == "decode") {
@@ -398,7 +398,7 @@ class Harness {
             entries += (age == 0 ? "" : ",") + list(hex(table.name(age)), hex(table.value(age)));
         }
         return record({{"decoded", json(static_cast<std::uint32_t>(decoded))},
-                       {"reason", _decoder->reason() == nullptr ? "null" : json(_decoder->reason())},
+                       {"reason", _decoder->error_message() == nullptr ? "null" : json(_decoder->error_message())},
                        {"fields", decoded == hpack::Decoded::ok ? json(_decoder->fields()) : "[]"},
                        {"table", entries + "]"},
                        {"size", json(std::uint64_t{table.size()})}});

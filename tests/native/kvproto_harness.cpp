@@ -115,7 +115,7 @@ void put_command(const std::string& name, std::istream& words, std::string_view 
         keys.push_back(bytes(words));
         rests.push_back(bytes(words));
     }
-    const auto key_at = [&](std::size_t i) { return kvproto::PrefixedKey{keys[i], rests[i]}; };
+    const auto key_at = [&](std::size_t i) { return kvproto::KeyWithTablePrefix{keys[i], rests[i]}; };
     if (name == "get" || name == "delete") {
         const auto command = name == "get" ? kvproto::Command::raw_get : kvproto::Command::raw_delete;
         kvproto::commands::raw_get_or_delete(batch, command, context, key_at(0), options);
@@ -166,7 +166,7 @@ std::string requests(std::istream& words) {
         put_command(name, words, context, options, batch);
         ids.push_back(7 + ids.size());
     }
-    kvproto::commands::close(batch, ids);
+    kvproto::commands::append_request_ids(batch, ids);
     return hex(http2::as_text(batch.view()));
 }
 

@@ -77,7 +77,7 @@ struct Ran {
     std::int64_t ended_ns = 0;  ///< when the worker ended
     std::vector<ErrorRow> error_rows;
     std::map<std::string, std::uint64_t> attempts;
-    std::vector<LostStore> lost;
+    std::vector<LostStore> unresponsive_stores;
 };
 
 void put_in_order(std::vector<Sample>& samples) {
@@ -102,7 +102,7 @@ Ran run_with(World& world, TikvPhasePlan plan, Directory directory, const Worklo
     ran.error_rows = worker.errors().rows();
     ran.attempts = worker.attempts().counts();
     ran.worst_lag_ns = worker.worst_lag_ns();
-    ran.lost = worker.stores().lost(ran.ended_ns);
+    ran.unresponsive_stores = worker.store_health().unresponsive_stores(ran.ended_ns);
     ran.recorded = worker.recorder().recorded();
     worker.recorder().flush_samples();
     for (const SampleQueue::Block& block : queue.take(0)) {
@@ -112,10 +112,10 @@ Ran run_with(World& world, TikvPhasePlan plan, Directory directory, const Worklo
         sample.intended = plan.paced ? sample.intended : 0;
     }
     put_in_order(ran.samples);
-    for (std::size_t kind = 0; kind < worker.recorder().kinds(); ++kind) {
+    for (std::size_t kind = 0; kind < worker.recorder().operation_kind_count(); ++kind) {
         for (std::size_t outcome = 0; outcome < kOutcomeCount; ++outcome) {
             for (const bool response : {false, true}) {
-                if (const auto counts = worker.recorder().take(kind, outcome, response)) {
+                if (const auto counts = worker.recorder().take_histogram(kind, outcome, response)) {
                     (response ? ran.response : ran.service).add(*counts);
                 }
             }
@@ -132,7 +132,7 @@ Ran run(World& world, const TikvPhasePlan& plan, std::vector<std::uint16_t> port
         ports.push_back(world.port());
     }
     std::size_t next = 0;
-    const auto directory = [&](SharedEngineState& shared, const PdQueries&) {
+    const auto directory = [&](SharedEngineState& shared, const PdQueryBatch&) {
         tell(shared.regions, local(ports[next]));
         next = std::min(next + 1, ports.size() - 1);
     };
@@ -193,8 +193,8 @@ void check_run(const Ran& ran, const TikvPhasePlan& plan, std::vector<Sample> wa
         late += timed_out ? 1 : 0;
         worst_lag_ns = std::max(worst_lag_ns, plan.paced ? sample.start - sample.intended : 0);
     }
-    CHECK(ran.begun == wanted.size() && ran.recorded == wanted.size() && ran.service.total() == wanted.size());
-    CHECK(ran.response.total() == (plan.paced ? wanted.size() + ran.dropped : 0));
+    CHECK(ran.begun == wanted.size() && ran.recorded == wanted.size() && ran.service.total_count() == wanted.size());
+    CHECK(ran.response.total_count() == (plan.paced ? wanted.size() + ran.dropped : 0));
     CHECK(ran.errors == late);
     CHECK(ran.worst_lag_ns == worst_lag_ns);
     for (const ErrorRow& row : ran.error_rows) {
@@ -243,7 +243,7 @@ void stages_and_random_arrivals_are_kept_to_the_nanosecond() {
             if (random) {
                 plan.schedule.use_poisson_arrivals(7);
             }
-            plan.count = pacing::Schedule(plan.schedule).due_before(4 * kSecond);
+            plan.count = pacing::Schedule(plan.schedule).count_operations_due_before(4 * kSecond);
             CHECK(random ? plan.count > 900 && plan.count < 1100 : plan.count == 1000);
             const Ran ran = run(world, plan);
             check_run(ran, plan, expected(plan));
@@ -392,8 +392,10 @@ void attempts_end_with_the_time_of_the_operation() {
     CHECK(ran.attempts == std::map<std::string, std::uint64_t>{{"store_unreachable", attempts}});
     CHECK(ran.samples[0].outcome == static_cast<int>(Outcome::failed));  // nothing was sent
     CHECK(ran.samples[0].end == kStart + plan.timeout_ns);
-    CHECK(ran.lost.size() == 1 && ran.lost[0].id == 3 && ran.lost[0].since_ns == kStart);
-    CHECK(ran.lost[0].address == "127.0.0.1:" + std::to_string(dead.port()) && ran.lost[0].operations >= 1);
+    CHECK(ran.unresponsive_stores.size() == 1 && ran.unresponsive_stores[0].id == 3 &&
+          ran.unresponsive_stores[0].since_ns == kStart);
+    CHECK(ran.unresponsive_stores[0].address == "127.0.0.1:" + std::to_string(dead.port()) &&
+          ran.unresponsive_stores[0].operations >= 1);
 }
 
 /// A store that does not respond is reported as lost since then, until it responds again.
@@ -406,11 +408,12 @@ void a_store_that_does_not_answer_is_lost() {
         plan.deadline_ns = kStart + limit_ns;
         const Ran ran = run(world, plan);
         if (plan.deadline_ns > stall.to) {
-            CHECK(ran.lost.empty());
+            CHECK(ran.unresponsive_stores.empty());
             continue;
         }
-        CHECK(ran.lost.size() == 1 && ran.lost[0].operations == 16 * 6);
-        CHECK(ran.lost[0].since_ns >= stall.from && ran.lost[0].since_ns <= stall.from + 250 * kMs);
+        CHECK(ran.unresponsive_stores.size() == 1 && ran.unresponsive_stores[0].operations == 16 * 6);
+        CHECK(ran.unresponsive_stores[0].since_ns >= stall.from &&
+              ran.unresponsive_stores[0].since_ns <= stall.from + 250 * kMs);
     }
 }
 
@@ -457,7 +460,7 @@ void a_store_that_stands_still_is_left_alone() {
     }
     CHECK(unknown > 0 && unknown < 16 && ran.errors == unknown);
     CHECK(ran.samples.size() == 14'000 && ran.samples.back().end == ran.samples.back().intended);
-    CHECK(ran.lost.empty());
+    CHECK(ran.unresponsive_stores.empty());
 }
 
 /// Only a part of a write was sent before the store stopped responding. So it was not applied, and is sent again.
@@ -512,7 +515,7 @@ struct Leader {
 /// There are ten Regions, one for each first digit of the records' keys. Like PD, tell the leaders of those that were
 /// asked about.
 template <class LeaderOf>
-void tell_some(SharedEngineState& shared, const PdQueries& wanted, LeaderOf&& leader_of) {
+void tell_some(SharedEngineState& shared, const PdQueryBatch& wanted, LeaderOf&& leader_of) {
     const auto bound = [](std::uint64_t digit) {
         return digit == 0 || digit == 10 ? std::string() : "usertable:user" + std::to_string(digit);
     };
@@ -536,10 +539,12 @@ void a_store_that_answers_only_pings_is_left(std::uint64_t clients) {
     World world;
     const std::string hung = local(world.add_store({3600 * kSecond, 0, 0, 0}));
     const std::int64_t moved_ns = kStart + 10 * kSecond;
-    const Ran ran = run_with(world, plan_of(clients, 1000, 0), [&](SharedEngineState& shared, const PdQueries& wanted) {
-        const bool has_moved = world.now_ns() >= moved_ns;
-        tell_some(shared, wanted, [&](auto) { return has_moved ? Leader{4, local(world.port())} : Leader{3, hung}; });
-    });
+    const Ran ran =
+        run_with(world, plan_of(clients, 1000, 0), [&](SharedEngineState& shared, const PdQueryBatch& wanted) {
+            const bool has_moved = world.now_ns() >= moved_ns;
+            tell_some(shared, wanted,
+                      [&](auto) { return has_moved ? Leader{4, local(world.port())} : Leader{3, hung}; });
+        });
     CHECK(ran.samples.size() == 1000 && ran.ended_ns >= moved_ns && ran.ended_ns < moved_ns + 3 * kSecond);
     CHECK(ran.errors <= 2 * clients);
     for (const ErrorRow& row : ran.error_rows) {  // writes that had been sent
@@ -552,7 +557,7 @@ void a_store_that_answers_only_pings_is_left(std::uint64_t clients) {
 void a_forgotten_region_is_no_failed_attempt() {
     World world;
     int pd_queries = 0;
-    const Ran ran = run_with(world, plan_of(4, 20, 0), [&](SharedEngineState& shared, const PdQueries&) {
+    const Ran ran = run_with(world, plan_of(4, 20, 0), [&](SharedEngineState& shared, const PdQueryBatch&) {
         tell(shared.regions, local(world.port()));
         if (++pd_queries <= 2) {  // the first one comes before the clients start
             const std::string key = "usertable:user1";
@@ -568,11 +573,12 @@ void a_slow_store_is_not_lost() {
     World world({}, {2100 * kMs, 0, 0, 0});
     TikvPhasePlan plan = plan_of(2, 2, 1);
     plan.schedule = pacing::Schedule(1200 * kMs, 1);
-    const Ran ran = run_with(world, plan, [&](SharedEngineState& shared, const PdQueries& wanted) {
+    const Ran ran = run_with(world, plan, [&](SharedEngineState& shared, const PdQueryBatch& wanted) {
         CHECK(wanted.stores.empty());
         tell(shared.regions, local(world.port()));
     });
-    CHECK(ran.ended_ns == kStart + 3300 * kMs && ran.lost.empty());  // between the PING and the next check
+    CHECK(ran.ended_ns == kStart + 3300 * kMs &&
+          ran.unresponsive_stores.empty());  // between the PING and the next check
 }
 
 /// The Regions of a slow store get new leaders. The store still answers the writes that it has received.
@@ -581,7 +587,7 @@ void writes_to_a_slow_store_are_waited_for() {
     const std::string slow = local(world.add_store({2 * kSecond, 0, 0, 0}));
     WorkloadSpec spec = workload();
     spec.proportions = {0, 0, 1, 0, 0, 0};
-    const auto directory = [&](SharedEngineState& shared, const PdQueries& wanted) {
+    const auto directory = [&](SharedEngineState& shared, const PdQueryBatch& wanted) {
         const bool has_moved = world.now_ns() >= kStart + 5 * kSecond;
         tell_some(shared, wanted, [&](auto) { return has_moved ? Leader{4, local(world.port())} : Leader{3, slow}; });
     };
@@ -594,7 +600,7 @@ void writes_to_a_slow_store_are_waited_for() {
 void commands_that_were_held_back_go_to_the_new_leader() {
     const DeadPort stopped(true);
     World world;
-    const Ran ran = run_with(world, plan_of(16, 1000, 0), [&](SharedEngineState& shared, const PdQueries& wanted) {
+    const Ran ran = run_with(world, plan_of(16, 1000, 0), [&](SharedEngineState& shared, const PdQueryBatch& wanted) {
         const bool has_moved = world.now_ns() != kStart;
         tell_some(shared, wanted,
                   [&](auto) { return has_moved ? Leader{4, local(world.port())} : Leader{3, local(stopped.port())}; });
@@ -610,7 +616,7 @@ void a_store_without_regions_can_be_found_again(bool is_removed) {
     const DeadPort dead;
     World world;
     const std::string other_address = is_removed ? "" : local(world.add_store({}));
-    const Ran ran = run_with(world, plan_of(4, 5000, 1000), [&](SharedEngineState& shared, const PdQueries& wanted) {
+    const Ran ran = run_with(world, plan_of(4, 5000, 1000), [&](SharedEngineState& shared, const PdQueryBatch& wanted) {
         const bool has_moved = world.now_ns() >= kStart + 2 * kSecond;
         tell_some(shared, wanted,
                   [&](auto) { return has_moved ? Leader{4, local(world.port())} : Leader{3, local(dead.port())}; });
@@ -619,15 +625,17 @@ void a_store_without_regions_can_be_found_again(bool is_removed) {
         }
     });
     CHECK(ran.samples.size() == 5000 && ran.errors == 0);
-    CHECK(ran.lost.empty());
+    CHECK(ran.unresponsive_stores.empty());
 }
 
 /// A connection was lost, and no operation has needed the store since.
 void a_store_is_tried_again_while_it_is_reported_as_lost() {
     StoreHealthTracker stores;
-    stores.lost(3, "127.0.0.1:1", kStart, 1);
-    CHECK(stores.lost(kStart + kSecond - 1).empty() && stores.stores_to_reconnect(kStart + kSecond - 1).empty());
-    CHECK(stores.lost(kStart + kSecond).size() == 1 && stores.stores_to_reconnect(kStart + kSecond).size() == 1);
+    stores.record_lost_connection(3, "127.0.0.1:1", kStart, 1);
+    CHECK(stores.unresponsive_stores(kStart + kSecond - 1).empty() &&
+          stores.stores_to_reconnect(kStart + kSecond - 1).empty());
+    CHECK(stores.unresponsive_stores(kStart + kSecond).size() == 1 &&
+          stores.stores_to_reconnect(kStart + kSecond).size() == 1);
 }
 
 std::string by_name(const World& world) {
@@ -640,7 +648,7 @@ void a_slow_name_delays_only_its_store() {
     names_are_slow = true;
     TikvPhasePlan plan = plan_of(16, 500, 0);
     plan.timeout_ns = 300 * kMs;
-    const Ran ran = run_with(world, plan, [&](SharedEngineState& shared, const PdQueries& wanted) {
+    const Ran ran = run_with(world, plan, [&](SharedEngineState& shared, const PdQueryBatch& wanted) {
         tell_some(shared, wanted, [&](std::uint64_t digit) {
             return digit < 5 ? Leader{3, by_name(world)} : Leader{4, local(world.port())};
         });
@@ -661,7 +669,7 @@ void nothing_is_sent_after_its_time() {
     TikvPhasePlan plan = plan_of(16, 1000, 0);
     plan.connections = 1;  // the clock does not stand still during a later lookup
     plan.timeout_ns = 300 * kMs;
-    const Ran ran = run_with(world, plan, [&](SharedEngineState& shared, const PdQueries&) {
+    const Ran ran = run_with(world, plan, [&](SharedEngineState& shared, const PdQueryBatch&) {
         tell(shared.regions, by_name(world));
         if (world.now_ns() >= kStart + 2 * kSecond && names_are_slow.exchange(false)) {
             const auto lookup = shared.resolver.look_up(by_name(world), std::make_shared<const loop::Waker>());

@@ -38,7 +38,7 @@ void follows_the_model(std::uint64_t seed, std::size_t inserts, std::size_t in_f
             ++completed_prefix_length;
         }
         CHECK(counter.completed_prefix_length() == completed_prefix_length);
-        CHECK(counter.failed(offset) == !ok);
+        CHECK(counter.has_insert_failed(offset) == !ok);
     };
     while (ended.size() < inserts) {
         CHECK(counter.next_insert_number() == ended.size());
@@ -56,7 +56,7 @@ void follows_the_model(std::uint64_t seed, std::size_t inserts, std::size_t in_f
     CHECK(counter.completed_prefix_length() == inserts && counter.issued_insert_count() == inserts);
     bool any = false;
     for (std::uint64_t offset = 0; offset < inserts; ++offset) {
-        CHECK(counter.failed(offset) == (ended[offset] == 2));
+        CHECK(counter.has_insert_failed(offset) == (ended[offset] == 2));
         any = any || ended[offset] == 2;
     }
     CHECK(counter.any_failed() == any);
@@ -119,7 +119,7 @@ void threads_lose_nothing(std::size_t writers, std::uint64_t inserts, std::size_
         CHECK(completed_prefix_length >= seen);
         for (; seen < std::min(completed_prefix_length, inserts); ++seen) {
             CHECK(ended[seen].load() != 0);
-            CHECK(counter.failed(seen) == (ended[seen].load() == 2));
+            CHECK(counter.has_insert_failed(seen) == (ended[seen].load() == 2));
         }
     }
     for (std::thread& thread : threads) {
@@ -170,14 +170,14 @@ void neighbours_lose_nothing(std::uint64_t rounds, std::uint64_t distance) {
 void threads_delete_each_key_once() {
     WorkloadSpec spec;
     spec.recordcount = spec.insertcount = 10'000;
-    LiveKeys keys(spec);
+    ExistingRecords keys(spec);
     const auto deleted = std::make_unique<std::atomic<int>[]>(10'000);
     std::vector<std::thread> threads;
     for (int i = 0; i < 4; ++i) {
         threads.emplace_back([&] {
             for (int k = 0; k < 2500; ++k) {
                 deleted[keys.take_record_to_delete()].fetch_add(1);
-                const LiveKeys::Range live = keys.range();
+                const ExistingRecords::Range live = keys.range();
                 CHECK(live.front <= live.limit);
             }
         });
@@ -202,14 +202,14 @@ void threads_agree_on_the_inserts_of_a_shard() {
     ShardInsertNumbering alone(spec);
     std::vector<std::uint64_t> expected;
     for (std::uint64_t local = 0; local < kInserts; ++local) {
-        expected.push_back(alone.global_number(local));
+        expected.push_back(alone.to_global_insert_number(local));
     }
     std::vector<std::thread> threads;
     for (int i = 0; i < 4; ++i) {
         threads.emplace_back([&] {
-            for (std::uint64_t local = 0; local < kInserts; ++local) {
-                CHECK(shared.global_number(local) == expected[local]);
-                CHECK(shared.local(expected[local]) == local);
+            for (std::uint64_t local_insert_number = 0; local_insert_number < kInserts; ++local_insert_number) {
+                CHECK(shared.to_global_insert_number(local_insert_number) == expected[local_insert_number]);
+                CHECK(shared.local_insert_number(expected[local_insert_number]) == local_insert_number);
             }
         });
     }

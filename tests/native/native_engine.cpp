@@ -79,13 +79,13 @@ template <class Disturb>
 Outcomes run(const TikvPhasePlan& plan, const std::string& address, Disturb&& disturb,
              const WorkloadSpec& spec = workload()) {
     const OperationSource source = plan.queue == nullptr ? OperationSource(spec) : plan.queue->source();
-    Engine engine(plan, source);
+    TikvClientEngine engine(plan, source);
     Outcomes outcomes;
     Recorder all(kOpKinds, kOutcomeCount, plan.paced);
     engine.start(loop::now_ns(), -1);
     std::thread guide([&] {
         while (engine.is_running()) {
-            if (!engine.pd_queries(10'000'000).empty()) {
+            if (!engine.wait_for_pd_queries(10'000'000).empty()) {
                 tell(engine.regions(), address);
                 engine.set_pd_leader(address, 1);
                 engine.complete_pd_queries("");
@@ -113,10 +113,10 @@ Outcomes run(const TikvPhasePlan& plan, const std::string& address, Disturb&& di
 }
 
 void all_operations_are_done_once() {
-    nullstore::NullStores stores(1, row_of_two());
+    nullstore::FakeTikvStores stores(1, row_of_two());
     std::thread server([&] { stores.run(); });
     constexpr std::uint64_t kCount = 20'000;
-    const Outcomes done = run(plan_of(kCount), local(stores.ports()[0]), [](Engine&) {});
+    const Outcomes done = run(plan_of(kCount), local(stores.ports()[0]), [](TikvClientEngine&) {});
     CHECK(done.totals.begun == kCount && done.totals.errors == 0 && done.totals.violations == 0);
     CHECK(done.moved == kCount);
     CHECK(done.totals.requests >= kCount);
@@ -126,7 +126,7 @@ void all_operations_are_done_once() {
 
 /// The queue is filled while the engine runs, with all kinds of operations on a few keys, whose order is kept.
 void given_operations_are_done_once(std::uint64_t rows) {
-    nullstore::NullStores stores(1, row_of_two());
+    nullstore::FakeTikvStores stores(1, row_of_two());
     std::thread server([&] { stores.run(); });
     constexpr std::uint64_t kCount = 1000;
     constexpr OpKind kKinds[] = {OpKind::read, OpKind::update, OpKind::insert, OpKind::read_modify_write,
@@ -135,11 +135,12 @@ void given_operations_are_done_once(std::uint64_t rows) {
     TikvPhasePlan plan = plan_of(kCount * rows);
     plan.queue = &queue;
     plan.batch_size = rows;
-    const Outcomes done = run(plan, local(stores.ports()[0]), [&](Engine&) {
+    const Outcomes done = run(plan, local(stores.ports()[0]), [&](TikvClientEngine&) {
         OperationBlock block;
         for (std::uint64_t number = 0; number < kCount; ++number) {
             for (std::uint64_t row = 0; row < rows; ++row) {
-                block.add_row(kKinds[number % std::size(kKinds)], "key" + std::to_string((number + row) % 7), 0, 0);
+                block.add_operation_on_key(kKinds[number % std::size(kKinds)],
+                                           "key" + std::to_string((number + row) % 7), 0, 0);
                 block.add_value(1, "configured");
                 block.add_named_value("other", std::string(number % 50, 'x'));
             }
@@ -158,7 +159,7 @@ void given_operations_are_done_once(std::uint64_t rows) {
 
 /// With each kind of commit, for single operations and for batches. The stores also give out the timestamps.
 void all_transactions_are_done_once(bool one_pc, bool async_commit, std::uint64_t rows) {
-    nullstore::NullStores stores(1, row_of_two(), 2'000);  // connections are lost in between
+    nullstore::FakeTikvStores stores(1, row_of_two(), 2'000);  // connections are lost in between
     std::thread server([&] { stores.run(); });
     constexpr std::uint64_t kCount = 20'000;
     TikvPhasePlan plan = plan_of(kCount);
@@ -168,18 +169,18 @@ void all_transactions_are_done_once(bool one_pc, bool async_commit, std::uint64_
     if (rows != 1) {
         spec.proportions = {0.4, 0.3, 0.1, 0, 0.1, 0.1};
     }
-    const Outcomes done = run(plan, local(stores.ports()[0]), [](Engine&) {}, spec);
+    const Outcomes done = run(plan, local(stores.ports()[0]), [](TikvClientEngine&) {}, spec);
     CHECK(done.totals.begun == kCount / rows && done.totals.errors == 0 && done.totals.violations == 0);
     CHECK(done.moved == kCount / rows);
     stores.stop();
     server.join();
-    CHECK(stores.counts().timestamps >= kCount / rows);
+    CHECK(stores.traffic_counters().timestamps >= kCount / rows);
 }
 
 /// Everything that is ready in a pass is sent as one message, with one system call for each connection. At the start
 /// there are a few more, for HTTP/2's preface and settings.
 void a_pass_is_one_message_and_one_write() {
-    nullstore::NullStores stores(1, row_of_two());
+    nullstore::FakeTikvStores stores(1, row_of_two());
     std::thread server([&] {
         is_store = true;
         stores.run();
@@ -187,37 +188,39 @@ void a_pass_is_one_message_and_one_write() {
     constexpr std::uint64_t kCount = 20'000;
     constexpr std::uint64_t kGreetings = 8;
     const std::uint64_t before = writes.load();
-    const Outcomes done = run(plan_of(kCount), local(stores.ports()[0]), [](Engine&) {});
+    const Outcomes done = run(plan_of(kCount), local(stores.ports()[0]), [](TikvClientEngine&) {});
     const std::uint64_t made = writes.load() - before;
     stores.stop();
     server.join();
-    const nullstore::TrafficCounters counts = stores.counts();
-    CHECK(done.totals.begun == kCount && counts.commands >= kCount);
-    CHECK(made >= counts.batches);
-    CHECK(made <= counts.batches + kGreetings * counts.connections);
-    CHECK(counts.commands >= 4 * counts.batches);  // of the eight that a thread's clients could make
+    const nullstore::TrafficCounters traffic_counters = stores.traffic_counters();
+    CHECK(done.totals.begun == kCount && traffic_counters.commands >= kCount);
+    CHECK(made >= traffic_counters.batches);
+    CHECK(made <= traffic_counters.batches + kGreetings * traffic_counters.connections);
+    CHECK(traffic_counters.commands >=
+          4 * traffic_counters.batches);  // of the eight that a thread's clients could make
 }
 
 /// The first operations do not wait for connections.
 void connections_are_made_before_the_start() {
-    nullstore::NullStores stores(1, row_of_two());
+    nullstore::FakeTikvStores stores(1, row_of_two());
     std::thread server([&] { stores.run(); });
     const TikvPhasePlan plan = plan_of(100);
-    Engine engine(plan, OperationSource(workload()));
+    TikvClientEngine engine(plan, OperationSource(workload()));
     tell(engine.regions(), local(stores.ports()[0]));
     engine.connect(loop::now_ns() + 60'000'000'000);
-    wait_until([&] { return stores.counts().connections >= plan.connections; });  // hangs if they are not opened
+    wait_until(
+        [&] { return stores.traffic_counters().connections >= plan.connections; });  // hangs if they are not opened
     engine.start(loop::now_ns(), -1);
     engine.join();
     CHECK(engine.totals().recorded == 100 && engine.totals().errors == 0);
-    CHECK(stores.counts().connections == plan.connections);
+    CHECK(stores.traffic_counters().connections == plan.connections);
     stores.stop();
     server.join();
 }
 
 /// Other files can still be opened if there are more connections than may be open.
 void connections_leave_room_for_other_files() {
-    const nullstore::NullStores stores(1, row_of_two());  // the system accepts the connections
+    const nullstore::FakeTikvStores stores(1, row_of_two());  // the system accepts the connections
     rlimit usual{};
     CHECK(::getrlimit(RLIMIT_NOFILE, &usual) == 0);
     const rlimit low{256, usual.rlim_max};
@@ -225,7 +228,7 @@ void connections_leave_room_for_other_files() {
     TikvPhasePlan plan = plan_of(100);
     plan.connections = 1000;
     {
-        Engine engine(plan, OperationSource(workload()));
+        TikvClientEngine engine(plan, OperationSource(workload()));
         tell(engine.regions(), local(stores.ports()[0]));
         engine.connect(0);
         CHECK(loop::open_socket(AF_INET));
@@ -239,7 +242,7 @@ void threads_have_enough_clients_for_all_stores() {
         for (const std::uint64_t stores : {1, 2, 100}) {
             TikvPhasePlan plan = plan_of(100);
             plan.clients_per_store = fewest;
-            Engine engine(plan, OperationSource(workload()));
+            TikvClientEngine engine(plan, OperationSource(workload()));
             for (std::uint64_t i = 1; i <= stores; ++i) {
                 const kvproto::Peer leader{i, i, kvproto::PeerRole::voter, false};
                 const std::string end = i == stores ? "" : std::to_string(1000 + i);
@@ -255,7 +258,7 @@ void threads_have_enough_clients_for_all_stores() {
 void counts_of_stores_start_from_zero() {
     StoreRequestStats counts;
     counts.on_response(1, 5'000'000);
-    counts.failed(1);
+    counts.record_failed_request(1);
     StoreRequestStats first;
     counts.drain_into(first);
     CHECK(first.rows().size() == 1 && first.rows()[0].failed == 1);
@@ -274,13 +277,13 @@ void counts_of_stores_start_from_zero() {
 }
 
 void batches_are_done_once(std::uint64_t drop_after) {
-    nullstore::NullStores stores(1, row_of_two(), drop_after);
+    nullstore::FakeTikvStores stores(1, row_of_two(), drop_after);
     std::thread server([&] { stores.run(); });
     TikvPhasePlan plan = plan_of(9'999);
     plan.batch_size = 700;  // more than one request carries
     WorkloadSpec spec = workload();
     spec.proportions = {0.4, 0.3, 0.1, 0, 0.1, 0.1};
-    const Outcomes done = run(plan, local(stores.ports()[0]), [](Engine&) {}, spec);
+    const Outcomes done = run(plan, local(stores.ports()[0]), [](TikvClientEngine&) {}, spec);
     CHECK(done.totals.begun == 15 && done.moved == 15);
     CHECK(done.totals.requests > 15);  // rows of one key share a request, so how many more is a matter of timing
     CHECK(drop_after != 0 || done.totals.errors == 0);
@@ -289,37 +292,37 @@ void batches_are_done_once(std::uint64_t drop_after) {
 }
 
 void connections_that_are_lost_lose_no_operation() {
-    nullstore::NullStores stores(1, row_of_two(), 40);
+    nullstore::FakeTikvStores stores(1, row_of_two(), 40);
     std::thread server([&] { stores.run(); });
     constexpr std::uint64_t kCount = 3'000;
-    const Outcomes done = run(plan_of(kCount), local(stores.ports()[0]), [](Engine&) {});
+    const Outcomes done = run(plan_of(kCount), local(stores.ports()[0]), [](TikvClientEngine&) {});
     CHECK(done.totals.begun == kCount && done.moved == kCount);
-    CHECK(stores.counts().connections > 20);
+    CHECK(stores.traffic_counters().connections > 20);
     stores.stop();
     server.join();
 }
 
 /// The next connection shows whether the store is still there. PD is asked only if it is not.
 void a_lost_connection_is_no_question_for_pd() {
-    nullstore::NullStores stores(1, row_of_two(), 40);
+    nullstore::FakeTikvStores stores(1, row_of_two(), 40);
     std::thread server([&] { stores.run(); });
     TikvPhasePlan plan = plan_of(3'000);
     plan.connections = plan.threads;  // with more, commands go to another one by the time that one is closed
-    Engine engine(plan, OperationSource(workload()));
+    TikvClientEngine engine(plan, OperationSource(workload()));
     tell(engine.regions(), local(stores.ports()[0]));
     engine.start(loop::now_ns(), -1);
     engine.join();
     CHECK(engine.totals().recorded == 3'000 && engine.attempts().contains("connection_lost"));
-    CHECK(engine.pd_queries(0).empty());
+    CHECK(engine.wait_for_pd_queries(0).empty());
     stores.stop();
     server.join();
 }
 
 /// Stop the engine after `enough` operations. Returns how many had begun.
 std::uint64_t begun_before_a_stop(const TikvPhasePlan& plan, std::uint64_t enough, bool at_once) {
-    nullstore::NullStores stores(1, row_of_two());
+    nullstore::FakeTikvStores stores(1, row_of_two());
     std::thread server([&] { stores.run(); });
-    const Outcomes done = run(plan, local(stores.ports()[0]), [&](Engine& engine) {
+    const Outcomes done = run(plan, local(stores.ports()[0]), [&](TikvClientEngine& engine) {
         wait_until([&] { return engine.totals().recorded >= enough; });
         engine.stop(at_once);
     });
@@ -337,28 +340,28 @@ void a_stop_from_outside_ends_it(bool at_once) {
     CHECK(begun_before_a_stop(plan, 1, at_once) == 1);
 }
 
-std::string by_name(const nullstore::NullStores& stores) {
+std::string by_name(const nullstore::FakeTikvStores& stores) {
     return "store.test:" + std::to_string(stores.ports()[0]);
 }
 
 /// A host's addresses are tried in turn, and its name is looked up again for each connection.
 void all_addresses_of_a_name_are_tried() {
-    nullstore::NullStores stores(1, row_of_two(), 400);
+    nullstore::FakeTikvStores stores(1, row_of_two(), 400);
     std::thread server([&] { stores.run(); });
-    const Outcomes done = run(plan_of(10'000), by_name(stores), [](Engine&) {});
+    const Outcomes done = run(plan_of(10'000), by_name(stores), [](TikvClientEngine&) {});
     CHECK(done.totals.begun == 10'000 && done.moved == 10'000);
-    CHECK(stores.counts().connections > 10 && lookups.load() > 2);
+    CHECK(stores.traffic_counters().connections > 10 && lookups.load() > 2);
     stores.stop();
     server.join();
 }
 
 /// Only connections that need a DNS lookup wait for it.
 void a_slow_resolver_holds_no_thread_up() {
-    nullstore::NullStores stores(1, row_of_two());
+    nullstore::FakeTikvStores stores(1, row_of_two());
     std::thread server([&] { stores.run(); });
     const int before = lookups.load();
     names_are_slow = true;
-    const Outcomes done = run(plan_of(kNoCount), by_name(stores), [&](Engine& engine) {
+    const Outcomes done = run(plan_of(kNoCount), by_name(stores), [&](TikvClientEngine& engine) {
         wait_until([&] { return lookups.load() != before; });
         engine.stop(true);
     });
@@ -370,7 +373,7 @@ void a_slow_resolver_holds_no_thread_up() {
 
 /// Clients wait while the queue of samples is full. Counts can still be read, and a stop ends the wait.
 void a_writer_that_stands_still_does_not_keep_the_run_from_ending() {
-    nullstore::NullStores stores(1, row_of_two());
+    nullstore::FakeTikvStores stores(1, row_of_two());
     std::thread server([&] { stores.run(); });
     SampleQueue samples;
     while (!samples.is_full()) {
@@ -378,8 +381,8 @@ void a_writer_that_stands_still_does_not_keep_the_run_from_ending() {
     }
     TikvPhasePlan plan = plan_of(kNoCount);
     plan.samples = &samples;
-    const Outcomes done = run(plan, local(stores.ports()[0]), [&](Engine& engine) {
-        wait_until([&] { return samples.blocked_ns() != 0; });
+    const Outcomes done = run(plan, local(stores.ports()[0]), [&](TikvClientEngine& engine) {
+        wait_until([&] { return samples.producer_wait_ns() != 0; });
         CHECK(engine.totals().recorded <= 24);
         engine.stop(false);
     });

@@ -70,14 +70,14 @@ void permutations_leave_nothing_out() {
         const Permutation permutation(n);
         std::vector<bool> seen(n);
         for (std::uint64_t x = 0; x < n; ++x) {
-            const std::uint64_t place = permutation.of(x);
+            const std::uint64_t place = permutation.permute(x);
             CHECK(place < n && !seen[place]);
             seen[place] = true;
         }
     }
     const std::uint64_t most = std::uint64_t{1} << 62;
     const Permutation widest(most);
-    CHECK(widest.of(0) < most && widest.of(most - 1) < most && widest.of(0) != widest.of(most - 1));
+    CHECK(widest.permute(0) < most && widest.permute(most - 1) < most && widest.permute(0) != widest.permute(most - 1));
 }
 
 void bits_are_counted() {
@@ -98,7 +98,7 @@ void remainders_are_exact() {
         const std::uint64_t x = random() >> (random() % 64);
         for (const std::uint64_t y : {x, x / divisor * divisor, x / divisor * divisor - 1, ~std::uint64_t{0},
                                       std::uint64_t{1} << 63, std::uint64_t{0}}) {
-            CHECK(modulo.of(y) == y % divisor);
+            CHECK(modulo.remainder(y) == y % divisor);
         }
     }
 }
@@ -112,7 +112,7 @@ void portable_math_is_accurate() {
         CHECK(std::abs(e / std::exp(x) - 1) < 1e-13);  // |x| * epsilon, and a little
         CHECK(std::abs(portable::log(e) - std::log(e)) <= 4e-16 * std::max(1.0, std::abs(std::log(e))));
         const double y = std::abs(x) / 700;
-        CHECK(std::abs(portable::pow100(y) - std::pow(y, 100)) <= 1e-13 * std::pow(y, 100) + 1e-300);
+        CHECK(std::abs(portable::raise_to_100th_power(y) - std::pow(y, 100)) <= 1e-13 * std::pow(y, 100) + 1e-300);
         CHECK(portable::floor_to_integer(x) == static_cast<std::int64_t>(std::floor(x)));
     }
     CHECK(portable::exp(-1e6) == 0 && std::isinf(portable::exp(1e6)) && portable::exp(0) == 1);
@@ -163,8 +163,8 @@ void digits_are_those_of_printf() {
 void keys_are_those_of_java_ycsb() {
     const auto key = [](std::uint64_t record, std::size_t padding, bool hashed, const std::string& prefix) {
         const KeyFormatter names(prefix, padding, hashed ? KeyOrder::hashed : KeyOrder::ordered);
-        std::vector<char> buffer_space(names.buffer_space());
-        return std::string(buffer_space.data(), names.write(record, buffer_space.data()));
+        std::vector<char> output_buffer_bytes(names.output_buffer_bytes());
+        return std::string(output_buffer_bytes.data(), names.write(record, output_buffer_bytes.data()));
     };
     CHECK(key(0, 1, true, "user") == "user6284781860667377211");
     CHECK(key(1, 1, true, "user") == "user8517097267634966620");
@@ -209,8 +209,8 @@ void operations_are_well_formed() {
             OperationSource source(spec);
             Operation op;
             for (std::uint64_t i = 0; i < 3000; ++i) {
-                const auto domain = static_cast<Domain>(1 + i % 3);
-                source.draw(domain, domain == Domain::load ? i % 1000 : i, op);
+                const auto phase_kind = static_cast<PhaseKind>(1 + i % 3);
+                source.generate(phase_kind, phase_kind == PhaseKind::load ? i % 1000 : i, op);
                 CHECK(op.values.empty() || op.values.size() == 1 || op.values.size() == 10);
                 CHECK((op.scan_length != 0) == (op.kind == OpKind::scan) && op.scan_length <= 1000);
                 CHECK(op.reads || op.read_field == kAllFields || op.kind != OpKind::read);
@@ -225,7 +225,7 @@ void operations_are_well_formed() {
                 }
                 CHECK(reader.done());
                 if (op.kind == OpKind::insert) {
-                    source.keys().acknowledge(op.record, i % 5 != 0);
+                    source.existing_records().acknowledge(op.record, i % 5 != 0);
                 }
             }
         }
@@ -238,14 +238,14 @@ void drawing_does_not_allocate_once_warm() {
     OperationSource source(spec);
     Operation op;
     std::vector<char> buffer(1 << 16);
-    source.draw(Domain::load, 0, op);
+    source.generate(PhaseKind::load, 0, op);
     const std::size_t before = allocations;
     for (std::uint64_t i = 0; i < 20'000; ++i) {
-        source.draw(Domain::run, i, op);
+        source.generate(PhaseKind::run, i, op);
         const std::size_t size = source.write_key(op.record, buffer.data());
         source.write_row(op, {buffer.data(), size}, buffer.data() + size);
         if (op.kind == OpKind::insert) {
-            source.keys().acknowledge(op.record, true);
+            source.existing_records().acknowledge(op.record, true);
         }
     }
     CHECK(allocations == before);
@@ -255,19 +255,19 @@ void copies_share_the_counters() {
     OperationSource first(spec_of(RequestDistribution::latest, {0, 0, 1, 0, 0, 0}));
     OperationSource second(first);
     Operation op;
-    first.draw(Domain::run, 0, op);
+    first.generate(PhaseKind::run, 0, op);
     CHECK(op.record == 1000);
-    second.draw(Domain::run, 0, op);
-    CHECK(op.record == 1001 && first.keys().issued_insert_count() == 2);
-    second.keys().acknowledge(1000, true);
-    CHECK(first.keys().limit() == 1001);
+    second.generate(PhaseKind::run, 0, op);
+    CHECK(op.record == 1001 && first.existing_records().issued_insert_count() == 2);
+    second.existing_records().acknowledge(1000, true);
+    CHECK(first.existing_records().selectable_record_limit() == 1001);
 }
 
 void digests_of_parts_add_up() {
     for (const bool row : {false, true}) {
         const auto digest = [&](std::uint64_t first, std::uint64_t count) {
             const OperationSource source(spec_of(RequestDistribution::zipfian, {1, 1, 0, 1, 1, 0}));
-            return OperationDigester(source).run(Domain::run, first, count, row);
+            return OperationHasher(source).run(PhaseKind::run, first, count, row);
         };
         CHECK(digest(0, 1000) == digest(0, 1) + digest(1, 99) + digest(100, 900));
         CHECK(digest(0, 1000) != digest(1, 1000));
@@ -295,7 +295,7 @@ void hostile_rows_are_refused() {
     std::mt19937_64 random(6);
     std::size_t refused = 0;
     for (std::uint64_t i = 0; i < 20'000; ++i) {
-        source.draw(Domain::load, i % 1000, op);
+        source.generate(PhaseKind::load, i % 1000, op);
         op.values.resize(1 + random() % 3);
         for (FieldValueSpec& plan : op.values) {
             plan.length = static_cast<std::uint32_t>(random() % 20);
@@ -339,7 +339,7 @@ void contradicting_parameters_are_refused() {
     refused([](WorkloadSpec& s) { s.minscanlength = 1001; });
     refused([](WorkloadSpec& s) { s.fieldlengthdistribution = LengthDistribution::histogram; });
     OperationSource accepted(spec_of(RequestDistribution::exponential, {1, 0, 0, 0, 0, 0}));
-    CHECK(accepted.keys().limit() == 1000);
+    CHECK(accepted.existing_records().selectable_record_limit() == 1000);
 }
 
 }  // namespace

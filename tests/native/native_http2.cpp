@@ -55,19 +55,19 @@ struct Peer {
     explicit Peer(Role role, const Config& config = {}) : connection(role, config, *this) {}
 
     void on_settings(const PeerSettings&) { ++settings; }
-    void on_head(StreamRef stream, Fields, bool end) { react(head, stream, Bytes(), end); }
+    void on_headers(StreamRef stream, Fields, bool end) { react(head, stream, Bytes(), end); }
     void on_data(StreamRef stream, Bytes bytes, bool end) {
         received += bytes.size();
         last = bytes;
         react(data, stream, bytes, end);
     }
     void on_trailers(StreamRef stream, Fields) { react(trailers, stream, Bytes(), true); }
-    void on_closed(StreamRef stream, const Closed& closed) {
+    void on_closed(StreamRef stream, const StreamCloseReason& closed) {
         ++closes;
         unprocessed += closed.unprocessed ? 1 : 0;
         react(closing, stream, Bytes(), true);
     }
-    void on_released(std::uint64_t tag, Sent) {
+    void on_send_buffer_released(std::uint64_t tag, Sent) {
         ++releases;
         if (releasing) {
             releasing(tag);
@@ -100,7 +100,7 @@ std::size_t pass(Peer& from, Peer& to, std::vector<std::byte>& wire) {
         std::memcpy(wire.data() + size, places[i].iov_base, places[i].iov_len);
         size += places[i].iov_len;
     }
-    from.connection.wrote(size);
+    from.connection.on_bytes_written(size);
     if (size != 0) {
         static_cast<void>(to.connection.receive(Bytes(wire.data(), size), 0));
     }
@@ -154,7 +154,7 @@ void handlers_may_open_as_many_as_they_like() {
     const auto head = request();
     int opened = 1;
     pair.server.head = [&](StreamRef stream, Bytes, bool) {
-        CHECK(pair.server.connection.send_head(stream.id, grpc::trailers_only(grpc::StatusCode::ok), true));
+        CHECK(pair.server.connection.send_response_headers(stream.id, grpc::trailers_only(grpc::StatusCode::ok), true));
     };
     pair.client.head = [&](StreamRef stream, Bytes, bool end) {  // streams move in memory while this one is looked at
         CHECK(end && stream.context == 77);
@@ -175,7 +175,7 @@ void handlers_may_disconnect() {
         CHECK(pair.client.connection.send(id, payload, id));
     }
     pair.server.data = [&](StreamRef stream, Bytes, bool) {
-        CHECK(pair.server.connection.send_head(stream.id, grpc::encode_response_headers()));
+        CHECK(pair.server.connection.send_response_headers(stream.id, grpc::encode_response_headers()));
         CHECK(pair.server.connection.send(stream.id, payload, stream.id));
     };
     pair.client.data = [&](StreamRef, Bytes, bool) { pair.client.connection.disconnect(); };
@@ -209,7 +209,7 @@ void a_reset_between_two_pieces_of_a_frame() {
     const auto payload = bytes_of(10'000);
     const auto id = pair.client.connection.open(request(), 0, true);
     pair.settle_all();
-    CHECK(pair.server.connection.send_head(id, grpc::encode_response_headers()));
+    CHECK(pair.server.connection.send_response_headers(id, grpc::encode_response_headers()));
     CHECK(pair.server.connection.send(id, payload, 1));
     std::array<iovec, 16> places;
     const std::size_t used = pair.server.connection.gather(places);
@@ -238,7 +238,7 @@ void a_long_stream_takes_no_memory() {
         grpc::write_prefix(message.data(), static_cast<std::uint32_t>(message.size() - grpc::kPrefixSize));
     }
     pair.server.head = [&](StreamRef stream, Bytes, bool) {
-        CHECK(pair.server.connection.send_head(stream.id, grpc::encode_response_headers()));
+        CHECK(pair.server.connection.send_response_headers(stream.id, grpc::encode_response_headers()));
     };
     pair.server.data = [&](StreamRef stream, Bytes bytes, bool) {
         CHECK(reader.feed(bytes, [&](Bytes) { ++read; }));
@@ -269,7 +269,7 @@ void short_calls_take_no_memory() {
     grpc::Call call;
     int finished = 0;
     pair.server.data = [&](StreamRef stream, Bytes, bool) {
-        CHECK(pair.server.connection.send_head(stream.id, answer));
+        CHECK(pair.server.connection.send_response_headers(stream.id, answer));
         CHECK(pair.server.connection.send(stream.id, message, 2));
         CHECK(pair.server.connection.send_trailers(stream.id, end, 3));
     };
@@ -300,7 +300,7 @@ void payloads_are_not_copied() {
     std::array<iovec, 64> places;
     const std::size_t used = pair.client.connection.gather(places);
     CHECK(used == 2 && places[1].iov_base == payload.data() && places[1].iov_len == payload.size());  // one large frame
-    pair.client.connection.wrote(0);
+    pair.client.connection.on_bytes_written(0);
     CHECK(pass(pair.client, pair.server, pair.wire) == 50'009);
     CHECK(pair.server.last.data() == pair.wire.data() + kFrameHeaderSize && pair.server.last.size() == payload.size());
 
@@ -321,7 +321,7 @@ void every_state_has_an_answer_to_every_input() {
         CHECK(violation(state).failure.reason != nullptr);
         for (std::size_t i = 0; i < kStreamInputCount; ++i) {
             const auto input = static_cast<StreamInput>(i);
-            const auto to = next(state, input);
+            const auto to = next_state(state, input);
             allowed += to.has_value() ? 1 : 0;
             CHECK(!is_closed(state) || !to || *to == state);  // nothing leads out of the end
             CHECK(!to || *to != StreamState::idle);           // nor back to the beginning
@@ -333,8 +333,9 @@ void every_state_has_an_answer_to_every_input() {
         CHECK(check_frame_type_allowed(Phase::closed, static_cast<FrameType>(t)).reason != nullptr);
         CHECK(check_frame_type_allowed(Phase::preface, static_cast<FrameType>(t)).reason != nullptr);
     }
-    static_assert(next(MessageState::body, MessageInput::trailers) == MessageState::ended);
-    static_assert(!next(MessageState::ended, MessageInput::data) && !next(MessageState::head, MessageInput::data));
+    static_assert(next_state(MessageState::body, MessageInput::trailers) == MessageState::ended);
+    static_assert(!next_state(MessageState::ended, MessageInput::data) &&
+                  !next_state(MessageState::head, MessageInput::data));
     CHECK(name(ErrorCode::enhance_your_calm) == "ENHANCE_YOUR_CALM" && name(ErrorCode{99}) == "unknown code");
 }
 
@@ -416,16 +417,18 @@ void resets_are_remembered_or_forgiven() {
 
 void coins_come_back_with_time() {
     FloodGuard guard(3, 10);
-    CHECK(guard.take_token(0) && guard.take_token(0) && guard.take_token(0) && !guard.take_token(99'999'999));
-    CHECK(guard.take_token(100'000'000) && !guard.take_token(150'000'000));
-    CHECK(guard.take_token(200'000'000));
-    CHECK(!guard.take_token(0));  // time that goes back has no effect
+    CHECK(guard.check_frame_rate_limit(0) && guard.check_frame_rate_limit(0) && guard.check_frame_rate_limit(0) &&
+          !guard.check_frame_rate_limit(99'999'999));
+    CHECK(guard.check_frame_rate_limit(100'000'000) && !guard.check_frame_rate_limit(150'000'000));
+    CHECK(guard.check_frame_rate_limit(200'000'000));
+    CHECK(!guard.check_frame_rate_limit(0));  // time that goes back has no effect
     const std::uint64_t late = 1'000'000'000'000'000'000;
-    CHECK(guard.take_token(late) && guard.take_token(late) && guard.take_token(late) && !guard.take_token(late));
+    CHECK(guard.check_frame_rate_limit(late) && guard.check_frame_rate_limit(late) &&
+          guard.check_frame_rate_limit(late) && !guard.check_frame_rate_limit(late));
     guard.add_token();
-    CHECK(guard.take_token(late) && !guard.take_token(late));
+    CHECK(guard.check_frame_rate_limit(late) && !guard.check_frame_rate_limit(late));
     FloodGuard never(1, 0);
-    CHECK(never.take_token(late) && !never.take_token(2 * late));
+    CHECK(never.check_frame_rate_limit(late) && !never.check_frame_rate_limit(2 * late));
 }
 
 void what_no_peer_may_be_told_is_refused() {

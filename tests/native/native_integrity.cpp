@@ -53,7 +53,7 @@ void keeps_the_possible_last_writes(std::uint64_t seed, std::uint64_t records, i
     for (int i = 0; i != count; ++i) {
         const std::int64_t began = static_cast<std::int64_t>(random() % 10'000) * 4 * kUnit;
         const std::int64_t length = static_cast<std::int64_t>(random() % static_cast<std::uint64_t>(longest));
-        const std::uint64_t number = make_write_id(static_cast<std::uint64_t>(i), Domain::run);
+        const std::uint64_t number = make_write_id(static_cast<std::uint64_t>(i), PhaseKind::run);
         writes.push_back({100 + random() % records, number, began, began + length * 4 * kUnit, random() % 50 != 0});
     }
     std::ranges::sort(writes, {}, &Write::ended);  // they are logged when they end
@@ -72,7 +72,7 @@ void keeps_the_possible_last_writes(std::uint64_t seed, std::uint64_t records, i
         }
         CHECK(kept == possible(writes, record));
     }
-    CHECK(expected.end() <= 100 + records);
+    CHECK(expected.last_logged_record_plus_one() <= 100 + records);
     CHECK(std::filesystem::file_size(kFile) >= 64);
 }
 
@@ -95,12 +95,13 @@ void threads_lose_nothing() {
     }
     log.save(kFile, 1, 1, 2);
     const SavedWriteLog saved(kFile);
-    CHECK(saved.end() == kThreads * kWrites);
+    CHECK(saved.last_logged_record_plus_one() == kThreads * kWrites);
     for (std::uint64_t record = 7; record != kThreads * kWrites; ++record) {
-        CHECK(saved.last(record).number() == record / kThreads + 1);
+        CHECK(saved.last(record).write_id() == record / kThreads + 1);
     }
     for (std::uint64_t record = 0; record != 7; ++record) {
-        CHECK(saved.candidates(record).size() == kThreads - 1);  // each thread has written it last at the same time
+        CHECK(saved.final_value_candidates(record).size() ==
+              kThreads - 1);  // each thread has written it last at the same time
     }
 }
 

@@ -74,7 +74,7 @@ void test_batch() {
     char* const value = kvproto::commands::raw_put(batch, kContext, {"k", "1"}, 2);
     std::memcpy(value, "v1", 2);
     kvproto::commands::raw_get_or_delete(batch, kvproto::Command::raw_get, kContext, {"", "k1"});
-    kvproto::commands::close(batch, {0, 1});
+    kvproto::commands::append_request_ids(batch, {0, 1});
     const std::string golden = from_hex(
         "0a1e7a1c0a1208021204080110011a040803100170b0ea0112026b311a0276310a1a6a180a1208021204080110011a0408031001"
         "70b0ea0112026b3112020001");
@@ -82,7 +82,7 @@ void test_batch() {
     http2::Buffer others;
     kvproto::commands::raw_get_or_delete(others, kvproto::Command::raw_delete, "", {"t:", "k"});
     kvproto::commands::raw_scan(others, "", {"t:", "a"}, 300, "t;");
-    kvproto::commands::close(others, {1ULL << 40});
+    kvproto::commands::append_request_ids(others, {1ULL << 40});
     CHECK(text(others) == from_hex("0a0a8a01070a001203743a6b"
                                    "0a119a010e0a001203743a6118ac023a02743b"
                                    "1206808080808020"));
@@ -92,7 +92,7 @@ void test_batch() {
 void test_options() {
     const kvproto::RawOptions options{"lock", 300};
     http2::Buffer batch;
-    const std::vector<kvproto::PrefixedKey> keys{{"t:", "a"}, {"t:", "b"}};
+    const std::vector<kvproto::KeyWithTablePrefix> keys{{"t:", "a"}, {"t:", "b"}};
     const auto key_at = [&](std::size_t i) { return keys[i]; };
     const std::string values[] = {"v1", ""};
     kvproto::commands::raw_batch_get_or_delete(batch, kvproto::Command::raw_batch_get, "", 2, key_at, options);
@@ -101,7 +101,7 @@ void test_options() {
         [&](std::size_t i, char* out) { return std::copy(values[i].begin(), values[i].end(), out); }, options);
     kvproto::commands::raw_batch_get_or_delete(batch, kvproto::Command::raw_batch_delete, "", 1, key_at, options);
     *kvproto::commands::raw_put(batch, "", keys[0], 1, options) = 'v';
-    kvproto::commands::close(batch, {1});
+    kvproto::commands::append_request_ids(batch, {1});
     CHECK(text(batch) == from_hex("0a1472120a001203743a611203743a621a046c6f636b"
                                   "0a268201230a0012091203743a611a02763112071203743a621a00"
                                   "1a046c6f636b20ac023202ac02"

@@ -79,7 +79,7 @@ class Trial {
     }
 
   private:
-    struct Client : PhaseClient {
+    struct Client : ClientStateBase {
         OperationHeader head;
     };
 
@@ -87,14 +87,14 @@ class Trial {
         OperationBlock block;
         for (std::uint64_t number = 0; number < kOperations; ++number) {
             const Planned& planned = _planned[number];
-            block.add_row(planned.reads ? OpKind::read : OpKind::insert, key_text(planned.key), 0, 0);
+            block.add_operation_on_key(planned.reads ? OpKind::read : OpKind::insert, key_text(planned.key), 0, 0);
             const std::int64_t field = _queue.add_field("field of " + std::to_string(number));
             CHECK(field > 0);
             block.add_value(static_cast<std::uint32_t>(field), planned.value);
             block.end_operation({.number = number, .rows = 1});
             if (_random() % 8 == 0) {
                 while (_queue.is_full()) {
-                    sleep_until_readable(_queue.free_space_fd());
+                    sleep_until_readable(_queue.not_full_event_fd());
                 }
                 _queue.put(block);
             }
@@ -113,7 +113,7 @@ class Trial {
             if (without_operation.empty()) {
                 while (!reader.has_clients_to_resume()) {
                     sleep_until_readable(reader.waker().fd());
-                    reader.waker().take();
+                    reader.waker().clear_notifications();
                 }
                 may_begin = reader.take_unblocked();
                 without_operation.swap(idle);

@@ -53,7 +53,7 @@ void index_is_hdr_histograms() {
 }
 
 bool same(const HdrCounts& a, const HdrCounts& b) {
-    return std::equal(a.counts(), a.counts() + hdr::kBucketCount, b.counts()) && a.total() == b.total() &&
+    return std::equal(a.counts(), a.counts() + hdr::kBucketCount, b.counts()) && a.total_count() == b.total_count() &&
            a.sum().low == b.sum().low && a.sum().high == b.sum().high && a.min() == b.min() && a.max() == b.max() &&
            a.out_of_range_count() == b.out_of_range_count();
 }
@@ -76,7 +76,7 @@ void merging_is_concatenating() {
         HdrCounts foreign;
         foreign.add(std::span<const std::uint64_t, hdr::kBucketCount>(whole.counts(), hdr::kBucketCount), whole.sum(),
                     whole.min(), whole.max());
-        CHECK(foreign.total() == whole.total() &&
+        CHECK(foreign.total_count() == whole.total_count() &&
               std::equal(foreign.counts(), foreign.counts() + hdr::kBucketCount, whole.counts()));
         merged.reset();
         CHECK(same(merged, HdrCounts()));
@@ -99,7 +99,7 @@ void sums_carry() {
     counts.record(huge, 1000);
     counts.record(7, 0);
     CHECK(counts.sum().high == 1001 && counts.sum().low == 0 - std::uint64_t{1002});
-    CHECK(counts.total() == 1002 && counts.out_of_range_count() == 1002 && counts.min() == huge &&
+    CHECK(counts.total_count() == 1002 && counts.out_of_range_count() == 1002 && counts.min() == huge &&
           counts.max() == huge);
     CHECK(counts.counts()[hdr::bucket_index_of(hdr::kMaxTrackableNs)] == 1002);
     CHECK(counts.value_at_percentile(50) == hdr::highest_equivalent(hdr::bucket_index_of(hdr::kMaxTrackableNs)));
@@ -111,14 +111,14 @@ void recorders_keep_cells_apart() {
     recorder.record(1, 1, 10, 20, 60);
     recorder.record(2, 0, 0, 0, 0);
     CHECK(recorder.recorded() == 3);
-    const std::unique_ptr<HdrCounts> service = recorder.take(1, 1, false);
-    const std::unique_ptr<HdrCounts> response = recorder.take(1, 1, true);
-    CHECK(service->total() == 2 && service->sum().low == 70 && response->sum().low == 90);
-    CHECK(recorder.take(1, 1, false) == nullptr && recorder.take(0, 0, false) == nullptr);
-    CHECK(recorder.take(2, 0, false)->max() == 0);
+    const std::unique_ptr<HdrCounts> service = recorder.take_histogram(1, 1, false);
+    const std::unique_ptr<HdrCounts> response = recorder.take_histogram(1, 1, true);
+    CHECK(service->total_count() == 2 && service->sum().low == 70 && response->sum().low == 90);
+    CHECK(recorder.take_histogram(1, 1, false) == nullptr && recorder.take_histogram(0, 0, false) == nullptr);
+    CHECK(recorder.take_histogram(2, 0, false)->max() == 0);
     Recorder unpaced(1, 1, false);
     unpaced.record(0, 0, 1, 2, 3);
-    CHECK(unpaced.take(0, 0, true) == nullptr && unpaced.take(0, 0, false)->total() == 1);
+    CHECK(unpaced.take_histogram(0, 0, true) == nullptr && unpaced.take_histogram(0, 0, false)->total_count() == 1);
 }
 
 /// Two threads record more than the queue holds while a third one takes the samples. Each sample is taken once, in the

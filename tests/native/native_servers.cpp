@@ -14,8 +14,8 @@
 
 using namespace kit;
 using servers::Call;
-using servers::ServerEngine;
-using servers::ServerPlan;
+using servers::DatabaseClientEngine;
+using servers::DatabaseClientPlan;
 
 namespace {
 
@@ -31,7 +31,7 @@ class ByteSession final : public servers::Session {
         if (call.is_write()) {
             Call::mark_write_sent(call.rows);
         }
-        out.byte('?');
+        out.append_byte('?');
     }
     [[nodiscard]] std::size_t receive(std::string_view bytes, std::int64_t) override {
         if (bytes.starts_with('.')) {  // a message that never ends
@@ -63,11 +63,11 @@ struct ByteCodec final : servers::Codec {
 /// The server's end of a connection. It gives one reply to each request, and closes after `requests` of them.
 class Peer {
   public:
-    Peer(ServerEngine& engine, std::uint32_t thread, const char* kind, std::string reply,
+    Peer(DatabaseClientEngine& engine, std::uint32_t thread, const char* kind, std::string reply,
          std::uint64_t requests = engine::kNoCount) {
         int ends[2];
         CHECK(socketpair(AF_UNIX, SOCK_STREAM, 0, ends) == 0 && fcntl(ends[0], F_SETFL, O_NONBLOCK) == 0);
-        servers::Wire wire(ends[0]);
+        servers::NonBlockingSocket wire(ends[0]);
         engine.add(thread, 0, thread, wire, {kind});
         _thread = std::thread([this, fd = loop::Fd(ends[1]), reply, requests] {
             for (char request = 0; ::read(fd.get(), &request, 1) == 1 && ++served < requests;) {
@@ -90,9 +90,9 @@ struct Phase {
                  [](const CodecArgs&) { return CodecArgs{"refused", "", "2", "0"}; }) {}
     ~Phase() { engine.disconnect(); }
 
-    static ServerPlan plan_of(std::uint32_t threads, std::uint64_t clients, std::uint64_t count,
-                              std::int64_t timeout_ms) {
-        ServerPlan plan;
+    static DatabaseClientPlan plan_of(std::uint32_t threads, std::uint64_t clients, std::uint64_t count,
+                                      std::int64_t timeout_ms) {
+        DatabaseClientPlan plan;
         plan.threads = threads;
         plan.clients = clients;
         plan.count = count;
@@ -129,7 +129,7 @@ struct Phase {
     }
 
     std::deque<Peer> peers;
-    ServerEngine engine;
+    DatabaseClientEngine engine;
 };
 
 void threads_share_the_operations() {
@@ -215,7 +215,7 @@ void a_timeout_and_a_forced_stop_end_a_blocking_read() {
 
 }  // namespace
 
-std::unique_ptr<servers::Codec> servers::make_codec(std::string_view, Context&) {
+std::unique_ptr<servers::Codec> servers::make_codec(std::string_view, CodecContext&) {
     return std::make_unique<ByteCodec>();
 }
 

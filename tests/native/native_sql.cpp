@@ -143,8 +143,8 @@ void postgres_results() {
 /// The types of the messages in a request.
 std::string types(const std::string& request) {
     std::string all;
-    for (servers::Reader reader(request); !reader.empty(); reader.bytes(reader.big_endian(4) - 4)) {
-        all += static_cast<char>(reader.byte());
+    for (servers::Reader reader(request); !reader.empty(); reader.read_bytes(reader.read_big_endian(4) - 4)) {
+        all += static_cast<char>(reader.read_byte());
     }
     return all;
 }

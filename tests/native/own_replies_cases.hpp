@@ -22,7 +22,7 @@ inline std::string parsed(std::string_view bytes, std::size_t step) {
     std::size_t open_arrays = 0;
     const auto receive = [&](std::string_view arrived) {
         std::string_view left = arrived;
-        while (parser.take(left)) {
+        while (parser.try_parse_next(left)) {
             CHECK(parser.depth <= open_arrays);  // the bindings look up the array around a value by this
             open_arrays = parser.is_reply_complete() ? 0 : parser.depth + (parser.kind == Kind::array ? 1 : 0);
             const bool is_number = parser.kind == Kind::integer || parser.kind == Kind::array;

@@ -28,7 +28,7 @@ Setup sql_setup(bool is_batch, std::size_t max_prepared) {
         }
         return CodecArgs{text};
     };
-    const auto codec = [](servers::Context& context) { return std::make_unique<sql::SqlCodec<Session>>(context); };
+    const auto codec = [](servers::CodecContext& context) { return std::make_unique<sql::SqlCodec<Session>>(context); };
     return {codec, response, {"s_"}};
 }
 

@@ -19,7 +19,7 @@ import pytest
 from native.programs import compiled
 from op_sources import DISTRIBUTIONS, source
 
-from ycsbpy._native.workload import DOMAIN_LOAD, DOMAIN_RUN, DOMAIN_WARMUP
+from ycsbpy._native.workload import PHASE_LOAD, PHASE_RUN, PHASE_WARMUP
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -43,7 +43,7 @@ pytestmark = [
 CHECKED = ("-O1", "-D_GLIBCXX_ASSERTIONS")
 LENGTHS = ("constant", "uniform", "zipfian", "histogram")
 ORDERS = ("ordered", "hashed", "hashed-big-endian")
-DOMAINS = (DOMAIN_LOAD, DOMAIN_RUN, DOMAIN_WARMUP)
+DOMAINS = (PHASE_LOAD, PHASE_RUN, PHASE_WARMUP)
 
 
 def flags_of_the_package() -> list[str]:
@@ -95,7 +95,7 @@ def digests_here() -> str:
             fieldlengthblocksize=9,
             insertorder=ORDERS[(records + lengths) % 3],
         )
-        digest = drawn.digest(domain, 0, 3000, row=domain != DOMAIN_WARMUP)
+        digest = drawn.hash_operations(domain, 0, 3000, row=domain != PHASE_WARMUP)
         lines.append(f"{records} {lengths} {domain} {digest}\n")
     return "".join(lines)
 

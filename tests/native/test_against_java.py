@@ -12,7 +12,7 @@ import pytest
 from chisquare import histogram, same_law
 from op_sources import INSERT, READ, grow, source
 
-from ycsbpy._native.workload import DOMAIN_RUN
+from ycsbpy._native.workload import PHASE_RUN
 
 RECORDED = json.loads((Path(__file__).parents[1] / "samples" / "java-ycsb-requests.json").read_text())
 REQUESTS = 300_000
@@ -37,8 +37,8 @@ def requests(case: dict[str, Any], **changes: Any) -> list[int]:
     }
     records = case["recordcount"]
     drawn = source(records, **properties)
-    number = grow(drawn, drawn.limit + case["inserted"])
-    operations = (drawn.draw(DOMAIN_RUN, i) for i in range(number, number + REQUESTS))
+    number = grow(drawn, drawn.selectable_record_limit + case["inserted"])
+    operations = (drawn.draw(PHASE_RUN, i) for i in range(number, number + REQUESTS))
     asked = (operation.key_number for operation in operations if operation.kind == READ)
     return histogram(asked, len(case["requests"]))
 
@@ -69,7 +69,7 @@ def test_a_large_operationcount_does_not_flatten_zipfian(operationcount: int) ->
     )
     asked: Counter[int] = Counter()
     for number in range(100_000):
-        operation = drawn.draw(DOMAIN_RUN, number)
+        operation = drawn.draw(PHASE_RUN, number)
         if operation.kind == INSERT:
             drawn.acknowledge(operation.key_number, ok=True)
         else:

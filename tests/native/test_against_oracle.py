@@ -59,7 +59,7 @@ class Both:
             self.model.acknowledge(key_number, ok)
             self.natives[key_number % 3].acknowledge(key_number, ok)
         for native in self.natives:
-            assert native.limit == self.model.limit
+            assert native.selectable_record_limit == self.model.limit
             assert native.issued_insert_count == self.model.inserted
 
 
@@ -332,11 +332,11 @@ def test_the_model_is_what_it_was() -> None:
 @pytest.mark.release
 def test_a_million_operations_are_the_same_for_any_number_of_workers() -> None:
     source = OperationSource(**parameters(operationcount=A_MILLION, **WORKLOADS["a"]))
-    assert source.digest(RUN, 0, A_MILLION) == DIGEST_OF_A_MILLION
-    assert source.clone().digest(RUN, 0, A_MILLION) == DIGEST_OF_A_MILLION
+    assert source.hash_operations(RUN, 0, A_MILLION) == DIGEST_OF_A_MILLION
+    assert source.clone().hash_operations(RUN, 0, A_MILLION) == DIGEST_OF_A_MILLION
 
     def piece(first: int) -> int:
-        return source.clone().digest(RUN, first, A_MILLION // 64)
+        return source.clone().hash_operations(RUN, first, A_MILLION // 64)
 
     starts = range(0, A_MILLION, A_MILLION // 64)
     alone = [piece(first) for first in starts]

@@ -29,9 +29,9 @@ from op_sources import (
 )
 
 from ycsbpy._native.workload import (
-    DOMAIN_LOAD,
-    DOMAIN_RUN,
-    DOMAIN_WARMUP,
+    PHASE_LOAD,
+    PHASE_RUN,
+    PHASE_WARMUP,
     Operation,
     OperationSource,
     fnv64,
@@ -43,7 +43,7 @@ RMW_ONLY = (0.0, 0.0, 0.0, 0.0, 1.0, 0.0)
 ALL_KINDS = (1.0, 1.0, 1.0, 1.0, 1.0, 1.0)
 
 
-def draws(drawn: OperationSource, count: int, domain: int = DOMAIN_RUN) -> list[Operation]:
+def draws(drawn: OperationSource, count: int, domain: int = PHASE_RUN) -> list[Operation]:
     return [drawn.draw(domain, number) for number in range(count)]
 
 
@@ -185,7 +185,7 @@ def test_what_each_kind_carries() -> None:
         assert (op.values is not None) == (op.kind in {UPDATE, INSERT, READ_MODIFY_WRITE})
         assert (op.scan_length > 0) == (op.kind == SCAN)
         assert op.key == f"user{op.key_number}".encode()
-    for op in draws(source(), 100, DOMAIN_LOAD):
+    for op in draws(source(), 100, PHASE_LOAD):
         assert op.kind == INSERT
         assert op.key_number == op.number
         assert list(op.values or {}) == [f"field{i}" for i in range(10)]
@@ -194,7 +194,7 @@ def test_what_each_kind_carries() -> None:
 def test_bytes_are_evenly_printable() -> None:
     """Each of the 64 characters is equally frequent at each place of a value, and all values differ."""
     drawn = source(fieldlength=37)
-    values = [value for op in draws(drawn, 3000, DOMAIN_LOAD) for value in (op.values or {}).values()]
+    values = [value for op in draws(drawn, 3000, PHASE_LOAD) for value in (op.values or {}).values()]
     assert len(set(values)) == len(values)
     uneven = [(1 + 0.1 * (-1) ** i) / 64 for i in range(64)]
     for place in (0, 7, 8, 15, 31, 36):
@@ -205,7 +205,7 @@ def test_bytes_are_evenly_printable() -> None:
 
 def test_deterministic_values() -> None:
     drawn = source(dataintegrity=True, fieldlength=50, insertorder="hashed")
-    for op in draws(drawn, 100, DOMAIN_LOAD):
+    for op in draws(drawn, 100, PHASE_LOAD):
         assert op.values == drawn.expected_values(op.key, [f"field{i}" for i in range(10)])
         assert all(value.startswith(op.key + b":" + name.encode() + b":") for name, value in (op.values or {}).items())
     assert drawn.expected_values(b"user0", ["field9", "field1"]).keys() == {"field9", "field1"}
@@ -229,20 +229,20 @@ def test_operations_are_functions_of_seed_domain_and_number() -> None:
     mix = (1.0, 1.0, 0.0, 1.0, 1.0, 0.0)
     first, second = source(proportions=mix), source(proportions=mix)
     forward = [seen(op) for op in draws(first, 500)]
-    backward = [seen(second.draw(DOMAIN_RUN, number)) for number in reversed(range(500))][::-1]
+    backward = [seen(second.draw(PHASE_RUN, number)) for number in reversed(range(500))][::-1]
     assert forward == backward
     assert forward != [seen(op) for op in draws(source(proportions=mix, seed=1), 500)]
-    assert forward != [seen(op) for op in draws(first, 500, DOMAIN_WARMUP)]
+    assert forward != [seen(op) for op in draws(first, 500, PHASE_WARMUP)]
 
 
 def test_a_record_is_the_same_however_the_load_is_cut() -> None:
-    whole = [op.values for op in draws(source(100), 100, DOMAIN_LOAD)]
+    whole = [op.values for op in draws(source(100), 100, PHASE_LOAD)]
     part = source(100, insertstart=40, insertcount=60)
-    assert [op.values for op in draws(part, 60, DOMAIN_LOAD)] == whole[40:]
-    assert part.draw(DOMAIN_LOAD, 0).key_number == 40
+    assert [op.values for op in draws(part, 60, PHASE_LOAD)] == whole[40:]
+    assert part.draw(PHASE_LOAD, 0).key_number == 40
 
 
-@given(st.integers(0, 2**64 - 1), st.integers(0, 2**64 - 1), st.sampled_from([DOMAIN_LOAD, DOMAIN_RUN, DOMAIN_WARMUP]))
+@given(st.integers(0, 2**64 - 1), st.integers(0, 2**64 - 1), st.sampled_from([PHASE_LOAD, PHASE_RUN, PHASE_WARMUP]))
 def test_any_seed_and_number_will_do(seed: int, number: int, domain: int) -> None:
     drawn = source(10, seed=seed)
     op = drawn.draw(domain, number)
@@ -282,7 +282,7 @@ def digest_of(op: Operation, names: list[str]) -> int:
     return mix64(total & MASK)
 
 
-@pytest.mark.parametrize("domain", [DOMAIN_LOAD, DOMAIN_RUN])
+@pytest.mark.parametrize("domain", [PHASE_LOAD, PHASE_RUN])
 def test_digest_is_of_the_operations_that_are_drawn(domain: int) -> None:
     changes: dict[str, Any] = {
         "proportions": (1.0, 1.0, 1.0, 1.0, 1.0, 0.0), "readallfields": False, "fieldlengthdistribution": "uniform",
@@ -294,23 +294,25 @@ def test_digest_is_of_the_operations_that_are_drawn(domain: int) -> None:
         expected += digest_of(op, [f"field{i}" for i in range(10)])
         if op.kind == INSERT:
             drawn.acknowledge(op.key_number, ok=True)
-    assert source(**changes).digest(domain, 0, 300) == expected & MASK
+    assert source(**changes).hash_operations(domain, 0, 300) == expected & MASK
 
 
 def test_digest_of_rows_differs_and_parts_add_up() -> None:
     drawn = source(proportions=UPDATE_ONLY)
-    whole = drawn.digest(DOMAIN_RUN, 0, 1000, row=True)
-    assert whole != drawn.digest(DOMAIN_RUN, 0, 1000)
-    parts = [drawn.digest(DOMAIN_RUN, first, 100, row=True) for first in range(0, 1000, 100)]
+    whole = drawn.hash_operations(PHASE_RUN, 0, 1000, row=True)
+    assert whole != drawn.hash_operations(PHASE_RUN, 0, 1000)
+    parts = [drawn.hash_operations(PHASE_RUN, first, 100, row=True) for first in range(0, 1000, 100)]
     assert sum(parts) & MASK == whole
 
 
 def test_digest_lets_other_threads_run() -> None:
     """Several threads can compute digests and draw from the same source at once."""
     drawn = source(requestdistribution="latest")
-    expected = drawn.digest(DOMAIN_RUN, 0, 200_000)
+    expected = drawn.hash_operations(PHASE_RUN, 0, 200_000)
     results: list[int] = []
-    threads = [threading.Thread(target=lambda: results.append(drawn.digest(DOMAIN_RUN, 0, 200_000))) for _ in range(3)]
+    threads = [
+        threading.Thread(target=lambda: results.append(drawn.hash_operations(PHASE_RUN, 0, 200_000))) for _ in range(3)
+    ]
     for thread in threads:
         thread.start()
     here = [seen(op) for op in draws(drawn, 2000)]
@@ -352,7 +354,7 @@ def test_key_names(number: int, prefix: str, zeropadding: int, order: str) -> No
     key = key_name(number, prefix=prefix, zeropadding=zeropadding, order=order)
     assert key == (prefix + str(shown).zfill(zeropadding)).encode()
     drawn = source(0, keyprefix=prefix, zeropadding=zeropadding, insertorder=order)
-    assert drawn.draw(DOMAIN_LOAD, number).key == key
+    assert drawn.draw(PHASE_LOAD, number).key == key
 
 
 @pytest.mark.long
@@ -448,12 +450,17 @@ def test_a_domain_that_there_is_not() -> None:
         with pytest.raises(ValueError, match="no domain"):
             source().draw(domain, 0)
         with pytest.raises(ValueError, match="no domain"):
-            source().digest(domain, 0, 1)
+            source().hash_operations(domain, 0, 1)
 
 
 def test_a_source_that_was_not_initialised_is_refused() -> None:
     empty = OperationSource.__new__(OperationSource)
-    for use in (lambda: empty.draw(2, 0), lambda: empty.limit, empty.clone, lambda: empty.expected_values(b"", [])):
+    for use in (
+        lambda: empty.draw(2, 0),
+        lambda: empty.selectable_record_limit,
+        empty.clone,
+        lambda: empty.expected_values(b"", []),
+    ):
         with pytest.raises(ValueError, match="parameters"):
             use()
 
@@ -477,7 +484,7 @@ def test_deletes_take_the_oldest_once() -> None:
     drawn = source(50, proportions=(1.0, 0.0, 0.0, 0.0, 0.0, 1.0))
     deleted, front = [], 0
     for number in range(400):
-        op = drawn.draw(DOMAIN_RUN, number)
+        op = drawn.draw(PHASE_RUN, number)
         if op.kind == DELETE:
             deleted.append(op.key_number)
             front = min(front + 1, 50)
@@ -490,8 +497,8 @@ def test_deletes_take_the_oldest_once() -> None:
 def test_inserts_are_numbered_in_order_over_clones() -> None:
     first = source(10, proportions=INSERT_ONLY)
     second = first.clone()
-    numbers = [(first if i % 3 else second).draw(DOMAIN_RUN, i).key_number for i in range(100)]
+    numbers = [(first if i % 3 else second).draw(PHASE_RUN, i).key_number for i in range(100)]
     assert numbers == list(range(10, 110))
     assert first.issued_insert_count == second.issued_insert_count == 100
     second.acknowledge(10, ok=True)
-    assert first.limit == 11
+    assert first.selectable_record_limit == 11

@@ -13,7 +13,7 @@ from chisquare import assert_follows, follows, histogram, rank_edges, uniform_la
 from op_sources import DISTRIBUTIONS, INSERT, READ, grow, records, source
 from oracle import permuted
 
-from ycsbpy._native.workload import DOMAIN_RUN, OperationSource, fnv64
+from ycsbpy._native.workload import PHASE_RUN, OperationSource, fnv64
 
 SIZES = [3, 1000, *(pytest.param(n, marks=pytest.mark.long) for n in (2, 10, 1_000_000))]
 FACTORS = [2, *(pytest.param(factor, marks=pytest.mark.long) for factor in (1, 10, 100))]
@@ -45,7 +45,7 @@ def reads_only(drawn: OperationSource, count: int, number: int) -> list[int]:
     the same."""
     found: list[int] = []
     while len(found) < count:
-        operation = drawn.draw(DOMAIN_RUN, number)
+        operation = drawn.draw(PHASE_RUN, number)
         number += 1
         if operation.kind == READ:
             found.append(operation.key_number)
@@ -115,7 +115,7 @@ def test_laws_without_preference_ask_for_loaded_records_only(distribution: str) 
     deleting = source(5, requestdistribution=distribution, proportions=(0.6, 0.0, 0.3, 0.0, 0.0, 0.1))
     read = []
     for number in range(2000):
-        operation = deleting.draw(DOMAIN_RUN, number)
+        operation = deleting.draw(PHASE_RUN, number)
         if operation.kind == INSERT:
             deleting.acknowledge(operation.key_number, ok=True)
         if operation.kind == READ:
@@ -208,7 +208,7 @@ def test_zipfian_over_growing_records(factor: int, operationcount: int) -> None:
     n = 100
     drawn = source(n, requestdistribution="zipfian", proportions=READ_AND_INSERT, operationcount=operationcount)
     number = grow(drawn, n * factor)
-    live = drawn.limit
+    live = drawn.selectable_record_limit
     places = places_for(n, operationcount or 10**9, live, spare=1)
     bins = min(live, 1000)
     sample = [record % bins for record in reads_only(drawn, 50_000, number)]
@@ -221,7 +221,7 @@ def test_deletes_do_not_flatten_zipfian() -> None:
     drawn = source(1000, requestdistribution="zipfian", proportions=(0.5, 0.0, 0.25, 0.0, 0.0, 0.25))
     read: Counter[int] = Counter()
     for number in range(200_000):
-        operation = drawn.draw(DOMAIN_RUN, number)
+        operation = drawn.draw(PHASE_RUN, number)
         if operation.kind == INSERT:
             drawn.acknowledge(operation.key_number, ok=True)
         if operation.kind == READ and number >= 198_000:
@@ -278,7 +278,7 @@ def test_zipfian_exact_over_growing_records(factor: int) -> None:
     n = 100
     drawn = source(n, requestdistribution="zipfian-exact", proportions=READ_AND_INSERT, operationcount=20_000)
     number = grow(drawn, n * factor)
-    live = drawn.limit
+    live = drawn.selectable_record_limit
     places = places_for(n, 20_000, live)
     bins = min(live, 500)
     inside = [0.0] * bins
@@ -305,7 +305,7 @@ def test_latest_over_growing_records(factor: int) -> None:
     n = 500
     drawn = source(n, requestdistribution="latest", proportions=READ_AND_INSERT)
     number = grow(drawn, n * factor)
-    live = drawn.limit
+    live = drawn.selectable_record_limit
     assert live == n * factor
     edges = rank_edges(live)
     sample = [live - record for record in reads_only(drawn, 100_000, number)]
@@ -348,7 +348,7 @@ def test_exponential_over_growing_records(factor: int) -> None:
     n = 700
     drawn = source(n, requestdistribution="exponential", proportions=READ_AND_INSERT, exponential_frac=6 / 7)
     number = grow(drawn, n * factor)
-    live = drawn.limit
+    live = drawn.selectable_record_limit
     edges = [*range(0, 1200, 100), live]
     sample = [live - 1 - record for record in reads_only(drawn, 50_000, number)]
     of_the_whole = exponential_law(live, 0.95, live * 6 / 7, edges)
@@ -369,9 +369,9 @@ def test_every_record_of_a_small_table_is_drawn_and_no_other(distribution: str, 
 def test_an_empty_table_gives_the_first_record_that_will_be(distribution: str) -> None:
     drawn = source(0, requestdistribution=distribution, proportions=READ_AND_INSERT)
     assert set(reads_only(drawn, 100, 0)) == {0}
-    first = next(op for op in (drawn.draw(DOMAIN_RUN, i) for i in range(100)) if op.kind == INSERT)
+    first = next(op for op in (drawn.draw(PHASE_RUN, i) for i in range(100)) if op.kind == INSERT)
     drawn.acknowledge(first.key_number - drawn.issued_insert_count + 1, ok=True)
-    assert drawn.limit == 1
+    assert drawn.selectable_record_limit == 1
 
 
 def test_the_start_does_not_grow_with_the_table() -> None:

@@ -223,19 +223,19 @@ def test_recorder(records: list[tuple[int, int, int, int, int]], response: bool,
     first: dict[tuple[int, int, bool], LatencyCounts] = {}
     for place, (kind, outcome, intended, wait, service) in enumerate(records):
         if place == taken_after:
-            first = recorder.take()
+            first = recorder.take_histograms()
         recorder.record(kind, outcome, intended, intended + wait, intended + wait + service)
         expected.setdefault((kind, outcome, False), []).append(service)
         if response:
             expected.setdefault((kind, outcome, True), []).append(wait + service)
-    both = recorder.take()
-    assert recorder.take() == {}
+    both = recorder.take_histograms()
+    assert recorder.take_histograms() == {}
     for cell, counts in first.items():
         both.setdefault(cell, LatencyCounts()).add(counts)
     assert {cell: facts(counts) for cell, counts in both.items()} == {
         cell: facts(counted(values)) for cell, values in expected.items()
     }
-    assert recorder.recorded == len(records)
+    assert recorder.operation_count == len(records)
 
 
 def test_what_a_recorder_refuses() -> None:
@@ -246,8 +246,8 @@ def test_what_a_recorder_refuses() -> None:
     for intended, start in ((5, 0), (0, 5)):
         with pytest.raises(ValueError, match="ended at 4 ns, before"):
             recorder.record(0, 0, intended, start, 4)
-    assert recorder.recorded == 0
-    assert recorder.take() == {}
+    assert recorder.operation_count == 0
+    assert recorder.take_histograms() == {}
     Recorder(6, 4, response=False).record(0, 0, 5, 0, 4)  # nobody asks when it was meant to start
     for kinds, outcomes in ((0, 1), (1, 0), (-1, 4), (10**6, 4)):
         with pytest.raises(ValueError, match="kinds, outcomes"):
@@ -257,8 +257,8 @@ def test_what_a_recorder_refuses() -> None:
 @given(st.lists(values_ns, max_size=50), st.lists(values_ns, max_size=50))
 def test_coarse_counts_keep_totals_and_come_close_to_percentiles(values: list[int], more: list[int]) -> None:
     exact = counted(values + more)
-    coarse = counted(values).coarse() + counted(more).coarse()
-    assert coarse == exact.coarse() == CoarseCounts.decode(coarse.encode())
+    coarse = counted(values).to_low_resolution() + counted(more).to_low_resolution()
+    assert coarse == exact.to_low_resolution() == CoarseCounts.decode(coarse.encode())
     assert (coarse.total, coarse.sum_ns, coarse.max_ns) == (exact.total, exact.sum_ns, exact.max_ns)
     for percentile in PERCENTILES:
         assert coarse.value_at_percentile(percentile) == pytest.approx(
@@ -271,7 +271,7 @@ def test_coarse_counts_interpolate() -> None:
     counts = LatencyCounts()
     for value in range(1_000_000, 2_000_000, 100):
         counts.record(value)
-    coarse = counts.coarse()
+    coarse = counts.to_low_resolution()
     assert coarse.value_at_percentile(50) == pytest.approx(1_500_000, rel=0.002)
     assert coarse.at_or_below(1_250_000) == pytest.approx(2500, rel=0.01)
 

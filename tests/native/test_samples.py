@@ -37,7 +37,7 @@ def test_lines_are_what_was_recorded() -> None:
     recorder.record(1, 1, 0, 8_000, 9_000)  # has no name
     assert samples.take(NO_WAIT) == b""  # still with the recorder
     recorder.flush_samples()
-    assert samples.header == "operation,timestamp_us,latency_us\n"
+    assert samples.csv_header == "operation,timestamp_us,latency_us\n"
     assert lines(samples.take(NO_WAIT)) == ["READ,1000005,4", "UPDATE,1000007,1000", "READ,1000008,1"]
 
 
@@ -47,7 +47,7 @@ def test_the_wide_form_tells_the_response_time_and_the_outcome(paced: bool, resp
     recorder = Recorder(2, 2, response=paced, samples=samples)
     recorder.record(0, 1, 2_000, 5_000, 10_000)
     recorder.flush_samples()
-    assert samples.header == "operation,timestamp_us,latency_us,response_us,outcome\n"
+    assert samples.csv_header == "operation,timestamp_us,latency_us,response_us,outcome\n"
     assert lines(samples.take(NO_WAIT)) == [f"READ,5,5,{response},FAILED"]
 
 
@@ -82,15 +82,15 @@ def test_a_full_queue_makes_them_wait_and_nothing_is_lost() -> None:
         done.set()
 
     threading.Thread(target=record, daemon=True).start()
-    assert until(lambda: recorder.recorded >= BOUND * BLOCK, 60)
+    assert until(lambda: recorder.operation_count >= BOUND * BLOCK, 60)
     assert not done.is_set()
-    assert recorder.recorded < (BOUND + 1) * BLOCK  # it waits a moment for each: the queue takes no more
+    assert recorder.operation_count < (BOUND + 1) * BLOCK  # it waits a moment for each: the queue takes no more
     first = lines(samples.take(NO_WAIT))
     assert until(done.is_set, 60)
     recorder.flush_samples()
     found = first + lines(samples.take(NO_WAIT))
     assert found == [f"READ,{number},0" for number in range(wanted)]
-    assert samples.blocked_ns > 0
+    assert samples.producer_wait_ns > 0
 
 
 def test_a_closed_queue_lets_everybody_go() -> None:

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from op_sources import INSERT, READ_ONLY, WORKLOADS, parameters, seen, source
 
-from ycsbpy._native.workload import DOMAIN_LOAD, DOMAIN_RUN, DOMAIN_WARMUP, Operation, OperationSource
+from ycsbpy._native.workload import PHASE_LOAD, PHASE_RUN, PHASE_WARMUP, Operation, OperationSource
 
 OPERATIONS = 6000
 """More than a block of eight shards has."""
@@ -20,9 +20,9 @@ def run(shard: int = 0, shards: int = 1, *, batch: int = 1, count: int = OPERATI
     )
     rows = []
     for first in range(shard * batch, count, shards * batch):
-        kind = drawn.draw(DOMAIN_RUN, first)
+        kind = drawn.draw(PHASE_RUN, first)
         rows.append(kind)
-        rows += [drawn.draw_as(kind.kind, DOMAIN_RUN, row) for row in range(first + 1, min(first + batch, count))]
+        rows += [drawn.draw_as(kind.kind, PHASE_RUN, row) for row in range(first + 1, min(first + batch, count))]
         for row in rows[-batch:]:
             if row.kind == INSERT:
                 drawn.acknowledge(row.key_number, ok=True)
@@ -69,7 +69,7 @@ def test_inserts_after_the_planned_end_are_different_too() -> None:
     records: list[int] = []
     for shard in range(3):
         drawn = source(shard=shard, shards=3, operationcount=500, proportions=(0.5, 0.0, 0.5, 0.0, 0.0, 0.0))
-        for domain in (DOMAIN_WARMUP, DOMAIN_RUN):
+        for domain in (PHASE_WARMUP, PHASE_RUN):
             rows = [drawn.draw(domain, number) for number in range(shard, 5000, 3)]
             records += inserted(rows)
     assert len(set(records)) == len(records)
@@ -80,18 +80,18 @@ def test_answers_about_records_of_other_shards_change_nothing() -> None:
     drawn = source(shard=1, shards=2, proportions=(0.0, 0.0, 1.0, 0.0, 0.0, 0.0))
     for record in (1000, 5000):
         drawn.acknowledge(record, ok=True)
-    first = drawn.draw(DOMAIN_RUN, 1).key_number
+    first = drawn.draw(PHASE_RUN, 1).key_number
     for record in (1000, first - 1, first + 1, first + 512, first + 10_000):
         drawn.acknowledge(record, ok=True)
-    assert (first, drawn.limit) == (1512, 1000)
+    assert (first, drawn.selectable_record_limit) == (1512, 1000)
     drawn.acknowledge(first, ok=True)
-    assert drawn.limit == 1001
+    assert drawn.selectable_record_limit == 1001
 
 
 def test_a_load_is_divided_by_its_numbers_alone() -> None:
     alone, part = source(), source(shard=2, shards=3)
     for number in range(2, 50, 3):
-        assert seen(alone.draw(DOMAIN_LOAD, number)) == seen(part.draw(DOMAIN_LOAD, number))
+        assert seen(alone.draw(PHASE_LOAD, number)) == seen(part.draw(PHASE_LOAD, number))
 
 
 @pytest.mark.parametrize(

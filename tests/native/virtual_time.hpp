@@ -81,7 +81,7 @@ class Traffic {
 inline Traffic traffic;
 
 /// Answers questions to PD by updating the map of Regions. The first question has one range without bounds.
-using Directory = std::function<void(engine::SharedEngineState&, const engine::PdQueries&)>;
+using Directory = std::function<void(engine::SharedEngineState&, const engine::PdQueryBatch&)>;
 
 /// A time in which the stores do not respond, in nanoseconds.
 struct Stall {
@@ -113,7 +113,7 @@ class World {
     /// The port of the first store.
     [[nodiscard]] std::uint16_t port() const { return _stores.front().ports()[0]; }
     /// The number of requests that the first store has received.
-    [[nodiscard]] std::uint64_t requests() { return _stores.front().counts().commands; }
+    [[nodiscard]] std::uint64_t requests() { return _stores.front().traffic_counters().commands; }
 
     /// Add a store, and return its port. It answers PINGs at once, but requests after a delay.
     [[nodiscard]] std::uint16_t add_store(const nullstore::DelayConfig& delay) {
@@ -127,7 +127,7 @@ class World {
     void run(engine::SharedEngineState& shared, engine::Worker& worker, Directory directory) {
         _shared = &shared;
         _directory = std::move(directory);
-        engine::PdQueries everything;
+        engine::PdQueryBatch everything;
         everything.ranges.emplace_back();
         _directory(shared, everything);
         worker.run();
@@ -172,20 +172,20 @@ class World {
         _store_due_ns = -1;
         _store_events = 0;
         traffic.is_store = true;
-        for (nullstore::NullStores& store : _stores) {
-            store.pass();
+        for (nullstore::FakeTikvStores& store : _stores) {
+            store.run_event_loop_once();
         }
         traffic.is_store = false;
         return _store_events != 0 || (_store_due_ns >= 0 && _store_due_ns <= _now_ns);
     }
 
     [[nodiscard]] bool question_was_answered() {
-        engine::PdQueries wanted = _shared->take_due_pd_queries(0);
+        engine::PdQueryBatch wanted = _shared->take_due_pd_queries(0);
         if (wanted.empty()) {
             return false;
         }
         _directory(*_shared, wanted);
-        _shared->reply(std::move(wanted), "");
+        _shared->broadcast_pd_query_result(std::move(wanted), "");
         return true;
     }
 
@@ -197,7 +197,7 @@ class World {
     void go_on(std::int64_t deadline_ns) {
         std::int64_t next = deadline_ns;
         for (const std::int64_t other :
-             {_store_due_ns, _shared->pd_queries.due_ns(), is_stalled() ? _stall.to : _stall.from}) {
+             {_store_due_ns, _shared->pd_queries.earliest_send_time_ns(), is_stalled() ? _stall.to : _stall.from}) {
             if (other > _now_ns && (next < 0 || other < next)) {
                 next = other;
             }
@@ -208,7 +208,7 @@ class World {
 
     inline static World* _present = nullptr;
 
-    std::list<nullstore::NullStores> _stores;
+    std::list<nullstore::FakeTikvStores> _stores;
     Stall _stall;
     std::int64_t _now_ns = kStart;
     engine::SharedEngineState* _shared = nullptr;

@@ -14,12 +14,12 @@ def per_second(rate: int) -> Schedule:
 
 def test_numbers_go_out_once_and_in_order() -> None:
     dispenser = OperationDispenser(3)
-    assert [dispenser.take() for _ in range(5)] == [0, 1, 2, None, None]
+    assert [dispenser.next_operation_number() for _ in range(5)] == [0, 1, 2, None, None]
 
 
 def test_all_done_leaves_nothing() -> None:
     dispenser = OperationDispenser(2)
-    while dispenser.take() is not None:
+    while dispenser.next_operation_number() is not None:
         assert dispenser.try_begin_operation(0)
     dispenser.stop("interrupt", 99)
     assert dispenser.stopped_by == ""
@@ -28,21 +28,21 @@ def test_all_done_leaves_nothing() -> None:
 
 def test_an_interrupt_without_a_schedule_drops_nothing() -> None:
     dispenser = OperationDispenser(10)
-    dispenser.take()
+    dispenser.next_operation_number()
     dispenser.try_begin_operation(0)
-    dispenser.take()
+    dispenser.next_operation_number()
     dispenser.stop("interrupt", 5)
     assert not dispenser.try_begin_operation(6)
-    assert dispenser.take() is None
+    assert dispenser.next_operation_number() is None
     assert dispenser.count_unstarted() == UnstartedCounts(10, 0, 9)
 
 
 def test_due_and_not_begun_is_dropped() -> None:
     dispenser = OperationDispenser(100, per_second(10), deadline_ns=1_000_000_000)
     for _ in range(4):
-        dispenser.take()
+        dispenser.next_operation_number()
         assert dispenser.try_begin_operation(900_000_000)
-    dispenser.take()
+    dispenser.next_operation_number()
     assert not dispenser.try_begin_operation(1_000_000_000)
     assert dispenser.stopped_by == "time limit"
     assert dispenser.count_unstarted() == UnstartedCounts(100, 6, 90)
@@ -51,7 +51,7 @@ def test_due_and_not_begun_is_dropped() -> None:
 def test_without_a_count_what_was_due_is_what_was_planned() -> None:
     dispenser = OperationDispenser(None, per_second(10), deadline_ns=1_000_000_000)
     for _ in range(4):
-        dispenser.take()
+        dispenser.next_operation_number()
         dispenser.try_begin_operation(0)
     dispenser.stop("time limit", 1_000_000_000)
     assert dispenser.count_unstarted() == UnstartedCounts(10, 6, 0)
@@ -66,14 +66,14 @@ def test_late_operations_start_at_once_or_paced_or_never() -> None:
         assert burst.allowed_start_ns(number, due, now) == due
         assert paced.allowed_start_ns(number, due, now) == now - LATE_THRESHOLD_NS + number * 10**8 // 2
         assert none.allowed_start_ns(number, due, now) is None
-    assert none.dropped == 9
+    assert none.late_operations_dropped == 9
     for dispenser in (paced, none):
         assert dispenser.allowed_start_ns(20, now - LATE_THRESHOLD_NS, now) == now - LATE_THRESHOLD_NS
 
 
 def test_given_up_operations_are_dropped() -> None:
     dispenser = OperationDispenser(3, per_second(10), catch_up="none")
-    while (number := dispenser.take()) is not None:
+    while (number := dispenser.next_operation_number()) is not None:
         if dispenser.allowed_start_ns(number, number * 10**8, 150_000_000) is not None:
             assert dispenser.try_begin_operation(200_000_000)
     assert dispenser.count_unstarted() == UnstartedCounts(3, 2, 0)
@@ -94,7 +94,7 @@ def test_what_begun_and_what_did_not_make_up_the_plan(
     begun = 0
     for step in steps:
         now += step
-        if dispenser.take() is None:
+        if dispenser.next_operation_number() is None:
             break
         begun += dispenser.try_begin_operation(now)
     if interrupt:

@@ -71,14 +71,14 @@ SCHEDULES = st.one_of(
 @given(SCHEDULES, st.integers(0, 300), st.integers(0, 10**10))
 def test_due_before_counts_what_is_due(schedule: Schedule, number: int, later: int) -> None:
     due = schedule.due_ns(number)
-    assert schedule.due_before(due) <= number
+    assert schedule.count_operations_due_before(due) <= number
     if due != NEVER_NS:
-        assert schedule.due_before(due + 1) >= number + 1
-    count = schedule.due_before(later)
+        assert schedule.count_operations_due_before(due + 1) >= number + 1
+    count = schedule.count_operations_due_before(later)
     assert schedule.due_ns(count) >= later
     assert count == 0 or schedule.due_ns(count - 1) < later
     assert schedule.due_ns(number) == due  # in any order
-    assert schedule.due_before(0) == schedule.due_before(-1) == 0
+    assert schedule.count_operations_due_before(0) == schedule.count_operations_due_before(-1) == 0
 
 
 @pytest.mark.parametrize("rate", [-1, float("nan")])
@@ -143,7 +143,7 @@ def test_counts_vary_like_those_of_a_poisson_process(rate: int) -> None:
     """The variance of the numbers in seconds and in their parts equals their mean (within four standard errors)."""
     schedule = times(rate, seed=1)
     for parts in (1, 4):
-        before = [schedule.due_before(part * SECOND // parts) for part in range(1001)]
+        before = [schedule.count_operations_due_before(part * SECOND // parts) for part in range(1001)]
         counts = [after - count for count, after in pairwise(before)]
         mean = rate / parts
         assert sum(counts) == pytest.approx(1000 * mean, abs=4 * math.sqrt(1000 * mean))

@@ -162,7 +162,7 @@ def test_stages_start_operations_when_they_are_due(seed: int | None) -> None:
     plan = PhasePlan(Phase.RUN, None, clients=50, seconds=7, stages=stages, arrival_seed=seed)
     times = make_relative_schedule(plan)
     assert times is not None
-    plan = replace(plan, count=times.due_before(times.end_ns))
+    plan = replace(plan, count=times.count_operations_due_before(times.end_ns))
     summary = go(clock, plan, answer, observer=watching)
     assert starts == [origin + times.due_ns(number) for number in range(summary.accounting.ok)]
     assert summary.accounting.ok == summary.accounting.planned == (200 if seed is None else pytest.approx(200, abs=60))

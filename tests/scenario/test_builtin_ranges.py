@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from ycsbpy._native.workload import DrawSource
+from ycsbpy._native.workload import OperationRngFactory
 from ycsbpy.ops import Phase
 from ycsbpy.scenario.config import load_config_with_scenario
 from ycsbpy.scenario.step_executor import bind_parameters
@@ -19,7 +19,7 @@ class SentError(Exception):
 
 
 def draws():
-    return map(DrawSource(1, Phase.RUN).draw, range(DRAWS))
+    return map(OperationRngFactory(1, Phase.RUN).rng_for_operation, range(DRAWS))
 
 
 def first_statements(name, operation, **properties):

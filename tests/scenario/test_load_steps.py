@@ -215,7 +215,7 @@ def test_each_block_is_due_with_its_first_record(sizes):
     for number in range(len(blocks)):
         assert count_records_in_batches(steps, number) == sum(blocks[:number])
         assert times.due_ns(number) == sum(blocks[:number]) * 1_000_000
-        assert times.due_before(times.due_ns(number) + 1) == number + 1
+        assert times.count_operations_due_before(times.due_ns(number) + 1) == number + 1
 
 
 @pytest.mark.parametrize(

@@ -3,7 +3,7 @@
 import pytest
 from click.testing import CliRunner
 
-from ycsbpy._native.workload import DrawSource
+from ycsbpy._native.workload import OperationRngFactory
 from ycsbpy.cli.app import app
 from ycsbpy.config.builtin_workloads import OLTP_TEST_BY_SYSBENCH_NAME
 from ycsbpy.ops import Phase
@@ -40,7 +40,7 @@ def test_each_test_has_its_name_in_sysbench():
     ],
 )
 def test_the_share_of_draws_in_a_range(properties, first, last, share):
-    keys, draw = keys_for(properties), DrawSource(1, Phase.RUN).draw(0)
+    keys, draw = keys_for(properties), OperationRngFactory(1, Phase.RUN).rng_for_operation(0)
     drawn = [keys.next_key(draw) for _ in range(10_000)]
     assert 1 <= min(drawn) <= max(drawn) <= 1000
     assert sum(first <= key <= last for key in drawn) / len(drawn) == pytest.approx(share, abs=0.015)

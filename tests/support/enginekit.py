@@ -6,9 +6,9 @@ import time
 from collections import Counter
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ycsbpy._native.engine import Engine
+from ycsbpy._native.engine import TikvClientEngine
 from ycsbpy._native.recording import Recorder
-from ycsbpy._native.workload import DOMAIN_LOAD, OperationSource
+from ycsbpy._native.workload import PHASE_LOAD, OperationSource
 from ycsbpy.config import TikvSettings, WorkloadSettings, make_config
 from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.databases.tikv.lock_dispatcher import LockRequestDispatcher
@@ -29,7 +29,7 @@ class Ended(NamedTuple):
     counts: Counter[tuple[int, int]]
     errors: list[tuple[int, int, str, int, str]]
     attempts: dict[str, int]
-    engine: Engine
+    engine: TikvClientEngine
 
 
 def source_of(**properties: Any) -> OperationSource:
@@ -54,11 +54,11 @@ def run_engine(
     do not include connecting."""
     settings = TikvSettings.from_config(make_config({"tikv.pd": pd, **(properties or {})}))
     defaults: dict[str, Any] = {"threads": 1, "clients": 4, "connections": 1, "batch_limit": 128}
-    defaults |= {"domain": DOMAIN_LOAD, "count": 60, "schedule": None, "timeout_ns": 5_000_000_000}
+    defaults |= {"domain": PHASE_LOAD, "count": 60, "schedule": None, "timeout_ns": 5_000_000_000}
     defaults |= {"retries_inserts": False, "key_prefix": b"usertable:", "key_end": b"usertable;"}
     if resolver is not None:
         defaults["transactions"] = (True, True, 0)
-    engine = Engine(source, **{**defaults, **arguments})
+    engine = TikvClientEngine(source, **{**defaults, **arguments})
     directory = PdDirectory(settings, KeyCodec(is_txn=resolver is not None))
     lookups = PdLookupThread(engine, directory, needs_timestamps=resolver is not None)
     locks = None if resolver is None else LockRequestDispatcher(engine, resolver, 5.0)
@@ -75,6 +75,8 @@ def run_engine(
     if locks is not None:
         locks.close()
     assert engine.thread_error == ""
-    engine.merge_into(recorder)
-    counts = Counter({(kind, outcome): latencies.total for (kind, outcome, _), latencies in recorder.take().items()})
-    return Ended(engine.totals(), counts, engine.errors(), engine.attempts(), engine)
+    engine.merge_latencies_into(recorder)
+    counts = Counter(
+        {(kind, outcome): latencies.total for (kind, outcome, _), latencies in recorder.take_histograms().items()}
+    )
+    return Ended(engine.operation_totals(), counts, engine.errors(), engine.failed_attempts_by_error(), engine)

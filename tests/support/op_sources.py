@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy._native.workload import DOMAIN_RUN, OperationSource
+from ycsbpy._native.workload import PHASE_RUN, OperationSource
 from ycsbpy.config import WorkloadSettings, make_config
 
 if TYPE_CHECKING:
@@ -42,14 +42,14 @@ def source(records: int = 1000, **changes: Any) -> OperationSource:
 def records(drawn: OperationSource, count: int, first: int = 0) -> list[int]:
     """The records that the operations ``first`` to ``first + count - 1`` of a run use."""
     draw = drawn.draw
-    return [draw(DOMAIN_RUN, number).key_number for number in range(first, first + count)]
+    return [draw(PHASE_RUN, number).key_number for number in range(first, first + count)]
 
 
 def grow(drawn: OperationSource, limit: int, number: int = 0) -> int:
     """Draw operations and acknowledge all inserts until the number of records reaches the limit. Return the number of
     the next operation."""
-    while drawn.limit < limit:
-        operation = drawn.draw(DOMAIN_RUN, number)
+    while drawn.selectable_record_limit < limit:
+        operation = drawn.draw(PHASE_RUN, number)
         number += 1
         if operation.kind == INSERT:
             drawn.acknowledge(operation.key_number, ok=True)

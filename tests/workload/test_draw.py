@@ -8,7 +8,7 @@ import oracle
 import pytest
 from chisquare import assert_follows, histogram, uniform_law
 
-from ycsbpy._native.workload import DrawSource
+from ycsbpy._native.workload import OperationRngFactory
 from ycsbpy.ops import Phase
 
 EXPONENTS = [0, 0.3, 0.99, 1 - 1e-9, 1, 1.00001, 1.21, 2.68, 100]
@@ -21,14 +21,14 @@ def text_of(stream, length):
 
 
 def draws(count, weights=(1,)):
-    return map(DrawSource(7, Phase.RUN, weights).draw, range(count))
+    return map(OperationRngFactory(7, Phase.RUN, weights).rng_for_operation, range(count))
 
 
 @pytest.mark.parametrize("phase", Phase)
 def test_each_call_is_as_defined_also_after_a_restart(phase):
-    source = DrawSource(2**64 - 1, phase, [1, 0, 3])
+    source = OperationRngFactory(2**64 - 1, phase, [1, 0, 3])
     for number in [*range(100), 2**60]:
-        draw = source.draw(number)
+        draw = source.rng_for_operation(number)
         for _ in range(2):
             stream = oracle.Stream(2**64 - 1, phase, number)
             assert (draw.number, draw.operation) == (number, 0 if stream.unit() < 0.25 else 2)

@@ -118,7 +118,7 @@ def test_operations_begin_when_they_were_recorded() -> None:
     assert [(at - began[0]) // MS for at in began] == [0, 0, 125, 750, 1000, 1000]  # then it begins again
     assert times.mean_ops_per_second == 4
     assert summary.throughput == pytest.approx(6 / 1.125)
-    assert [times.due_before(ms * MS) for ms in (0, 1, 125, 126, 1000, 1001)] == [0, 2, 2, 3, 4, 6]
+    assert [times.count_operations_due_before(ms * MS) for ms in (0, 1, 125, 126, 1000, 1001)] == [0, 2, 2, 3, 4, 6]
 
 
 def test_a_trace_has_the_speed_of_its_run_or_another_one(tmp_path: Path) -> None:

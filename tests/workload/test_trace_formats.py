@@ -286,7 +286,7 @@ def test_blocks_of_the_store_change_nothing(job_of):
         for place in (*range(700), 0, 699, 256, 255):
             operation = job.workload.draw(Phase.RUN, place)
             assert (operation.key, len(operation.values["a"])) == (b"%d" % (699 - place), sizes[699 - place])
-            assert (times.due_ns(place), times.due_before(place * 10**9)) == (place * 10**9, place)
+            assert (times.due_ns(place), times.count_operations_due_before(place * 10**9)) == (place * 10**9, place)
             assert job.workload.draw(Phase.LOAD, place).key == operation.key
 
 

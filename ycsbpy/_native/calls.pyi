@@ -10,10 +10,10 @@ from types import ModuleType
 from typing import Self, final
 
 @final
-class EngineCallSender:
+class TikvCallSender:
     """Passes key-value calls from an asyncio event loop to the C++ TiKV client.
 
-    Use this object as the ``source`` argument of ``Engine``. The constructor takes:
+    Use this object as the ``source`` argument of ``TikvClientEngine``. The constructor takes:
 
     - ``contract``: the module with the exception classes to raise, ``ycsbpy.drivers.access``.
     - ``timeout_ns``: how long a transaction may last before it fails.
@@ -43,7 +43,7 @@ class NativeTableAccess:
 
     def __new__(
         cls,
-        caller: EngineCallSender,
+        caller: TikvCallSender,
         prefix: bytes,
         end: bytes,
         *,
@@ -64,7 +64,7 @@ class NativeTableAccess:
     def compare_and_swap(
         self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
     ) -> Awaitable[tuple[bool, bytes | None]]: ...
-    def for_operation_kind(self, kind: int) -> NativeTableAccess: ...
+    def copy_for_operation_type(self, kind: int) -> NativeTableAccess: ...
     def begin(self, *, pessimistic: bool = False) -> Transaction: ...
 
 @final

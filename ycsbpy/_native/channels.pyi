@@ -28,7 +28,7 @@ class StatementCounter:
     """
     def record_call(self, ns: int, has_failed: bool) -> None: ...
 
-class Channel:
+class DatabaseChannel:
     """An authenticated connection to a server. It closes if a reply times out or cannot be parsed."""
 
     before_closing: Callable[[Any], None] | None
@@ -62,7 +62,7 @@ class TransactionGuard:
 
     failure: BaseException | None
     @property
-    def statement(self) -> SqlStatement:
+    def failed_statement(self) -> SqlStatement:
         """The statement that failed."""
 
 @final
@@ -87,7 +87,7 @@ class SqlStatement:
 
     The server's reply cannot reveal such a commit, because its status is still "in a transaction".
     """
-    only_counts_rows: bool
+    skips_row_decoding: bool
     """Whether result rows are returned as empty tuples, because the caller only counts them."""
 
     @property
@@ -118,7 +118,7 @@ class SqlRequest:
         """Fail a request that has not been sent."""
 
 @final
-class SqlChannel(Channel):
+class SqlChannel(DatabaseChannel):
     """A connection to an SQL server that executes one statement at a time, in the order of ``submit``.
 
     The argument ``errors`` is a factory that turns server errors and disconnects into Python exceptions; see
@@ -154,7 +154,7 @@ class SqlChannel(Channel):
         ``values`` are sample arguments. They are used only to choose the SQL types of the parameters.
         """
 
-    def leave(self) -> None:
+    def close_gracefully(self) -> None:
         """Send the protocol's termination message, and close the connection."""
 
 class SqlSender:
@@ -168,14 +168,14 @@ class SqlSender:
     - ``_transaction_class``: the type that ``begin`` creates.
     """
 
-    sessions: Any
+    session_factory: Any
     guard: TransactionGuard | None
     _channel: SqlChannel | None
     _connect_task: Task[None] | None
     _has_committed: bool
     _is_released: bool
 
-    def __init__(self, sessions: object) -> None: ...
+    def __init__(self, session_factory: object) -> None: ...
     def sql(self, text: str, values: Sequence[object] = ()) -> Awaitable[Rows]:
         """Execute an SQL statement. Raises ``TypeError`` if the number or the types of the values are wrong."""
 
@@ -190,7 +190,7 @@ class SqlSender:
         is_block: bool = False,
         is_expected: Callable[[Any], object] | None = None,
     ) -> Transaction: ...
-    def check_ended(self) -> None: ...
+    def raise_if_transaction_open(self) -> None: ...
     def release(self) -> None: ...
     def _detach_channel(self) -> SqlChannel | None:
         """Detach the connection from this session. Return the connection if it can be reused."""
@@ -209,7 +209,7 @@ class TransactionSender(SqlSender):
     isolation: str
     is_pessimistic: bool
     has_ended: bool
-    _outer_session: Any
+    _owning_session: Any
     _key_value_transaction: Transaction | None
     _has_begun: bool
     _has_implicitly_committed: bool
@@ -262,7 +262,7 @@ class InsertBuffer:
 
     def __init__(self, inserts: dict[str, Any], max_bytes: int) -> None: ...
     @property
-    def current_record_rows(self) -> list[tuple[Any, tuple[object, ...]]]:
+    def unbatched_rows(self) -> list[tuple[Any, tuple[object, ...]]]:
         """The rows that the current call of the scenario's load function has inserted, as (statement, values).
 
         They are not yet in a batch, and the caller may modify the list.
@@ -334,7 +334,7 @@ class RedisRequest:
         """The total size of the strings in the replies."""
 
 @final
-class RedisChannel(Channel):
+class RedisChannel(DatabaseChannel):
     """A Redis connection that pipelines all commands of one event loop iteration in one write.
 
     ``seconds`` is the timeout of a request, and ``max_bytes`` limits the size of its replies. ``errors`` creates the

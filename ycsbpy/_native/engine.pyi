@@ -1,13 +1,13 @@
 """The C++ load generators, which run one phase of a workload on threads that do not need the GIL.
 
-``Engine`` is for TiKV, and relies on Python to send its routing lookups to PD. ``ServerEngine`` is for all other
+``TikvClientEngine`` is for TiKV, and relies on Python to send its routing lookups to PD. ``DatabaseClientEngine`` is for all other
 databases, and relies on Python to open its connections.
 """
 
 from collections.abc import Callable, Sequence
 from typing import Any, final
 
-from ycsbpy._native.calls import EngineCallSender
+from ycsbpy._native.calls import TikvCallSender
 from ycsbpy._native.recording import Recorder
 from ycsbpy._native.workload import IntegrityChecker, OperationSource
 from ycsbpy.drivers.data_limits import DataLimits
@@ -41,7 +41,7 @@ class OperationQueue:
         """
 
     @property
-    def count(self) -> int:
+    def operations_added(self) -> int:
         """The number of operations added to the queue so far."""
 
     @property
@@ -78,10 +78,10 @@ class OperationQueue:
     def is_full(self) -> bool:
         """Return whether the queue is at its size limit.
 
-        If so, the caller can wait on ``free_space_fd``, which becomes readable once a quarter of the queue is free.
+        If so, the caller can wait on ``not_full_event_fd``, which becomes readable once a quarter of the queue is free.
         """
 
-    def free_space_fd(self) -> int: ...
+    def not_full_event_fd(self) -> int: ...
     def is_exhausted(self) -> bool:
         """Return whether a client has reached the end of the queue, after which no more operations will come."""
 
@@ -97,8 +97,8 @@ class PhaseEngine:
     What to run:
 
     - ``threads``, ``clients``: the numbers of engine threads and of simulated clients.
-    - ``domain``: the phase, which is ``DOMAIN_LOAD``, ``DOMAIN_RUN`` or ``DOMAIN_WARMUP``.
-    - ``count``: the number of operations, or of rows if they are batched. ``None`` means unlimited.
+    - ``domain``: the phase, which is ``PHASE_LOAD``, ``PHASE_RUN`` or ``PHASE_WARMUP``.
+    - ``operations_added``: the number of operations, or of rows if they are batched. ``None`` means unlimited.
     - ``batch_size``: the rows per batch; the last batch may have fewer. A batch is measured as one operation, and all
       its rows get the operation type of the first.
     - ``shard``: (index, count) if several engines share the phase. The other arguments describe the whole phase.
@@ -106,7 +106,7 @@ class PhaseEngine:
     Timing and retries:
 
     - ``schedule``: when operations are due. ``None`` means as fast as possible.
-    - ``catch_up``: the policy for operations more than ``LATE_THRESHOLD_NS`` late, such as ``CATCH_UP_NONE``.
+    - ``catch_up``: the policy for operations more than ``LATE_THRESHOLD_NS`` late, such as ``LATE_OPERATIONS_DROP``.
     - ``timeout_ns``: the timeout of an operation.
     - ``backoff_ns``: the delay before each retry; the last delay repeats. An empty list disables retries.
     - ``transient_from_start``: the errors to retry before a thread's first successful operation.
@@ -134,7 +134,7 @@ class PhaseEngine:
     def join(self) -> None:
         """Wait for the threads to end."""
 
-    def totals(self) -> dict[str, int | str]:
+    def operation_totals(self) -> dict[str, int | str]:
         """Return the counters of all threads combined.
 
         - ``begun``, ``recorded``: the numbers of operations started and measured.
@@ -151,15 +151,15 @@ class PhaseEngine:
     def errors(self) -> list[tuple[int, int, str, int, str]]:
         """Return the errors as (operation kind, outcome, name, count, example message)."""
 
-    def attempts(self) -> dict[str, int]:
+    def failed_attempts_by_error(self) -> dict[str, int]:
         """Return the number of failed attempts by error name, including attempts that were retried."""
 
     def lost_stores(self) -> list[tuple[int, str, int, int]]: ...
-    def addresses(self) -> dict[int, str]: ...
-    def take_store_counts(self) -> list[tuple[int, bytes, int]]: ...
+    def store_addresses(self) -> dict[int, str]: ...
+    def take_store_request_stats(self) -> list[tuple[int, bytes, int]]: ...
     def take_latency_breakdown(self) -> list[tuple[int, str, int]]: ...
     def take_key_sample(self) -> list[tuple[bytes, int, int]]: ...
-    def merge_into(self, recorder: Recorder) -> None:
+    def merge_latencies_into(self, recorder: Recorder) -> None:
         """Move the latencies measured since the last call into ``recorder``.
 
         Raises ``ValueError`` if the recorder has too few operation types.
@@ -169,13 +169,13 @@ class PhaseEngine:
         """Move the separate latencies of each read-modify-write's read step and write step into ``recorder``."""
 
     @property
-    def running(self) -> bool: ...
+    def is_running(self) -> bool: ...
     @property
     def thread_error(self) -> str:
         """The error that ended a thread unexpectedly; empty if there was none."""
 
 @final
-class Engine(PhaseEngine):
+class TikvClientEngine(PhaseEngine):
     """The C++ load generator for TiKV. It runs one load, warm-up or run with the operations from ``source``.
 
     Threads and connections:
@@ -201,9 +201,9 @@ class Engine(PhaseEngine):
       for RawKV.
 
     With ``transactions``, each operation or batch is one transaction. The caller must call ``set_pd_leader`` and poll
-    ``take_lock_query``.
+    ``take_lock_resolver_request``.
 
-    If ``source`` is a ``EngineCallSender``, the clients run in Python, and one thread serves their calls until
+    If ``source`` is a ``TikvCallSender``, the clients run in Python, and one thread serves their calls until
     ``stop``. Leave the key range empty, because their keys already include the table's prefix.
 
     Raises ``ValueError`` if ``batch_size`` is more than 1 and the workload has scans. Raises ``RuntimeError`` if a
@@ -212,7 +212,7 @@ class Engine(PhaseEngine):
 
     def __init__(
         self,
-        source: OperationSource | OperationQueue | EngineCallSender,
+        source: OperationSource | OperationQueue | TikvCallSender,
         *,
         clients_per_store: int = 1,
         connections: int,
@@ -245,7 +245,7 @@ class Engine(PhaseEngine):
     def stores_without_address(self) -> list[int]:
         """Return the ids of the stores that lead Regions but whose address is unknown."""
 
-    def pd_queries(self, wait_ns: int) -> tuple[list[tuple[bytes, bytes]], list[int], bool]:
+    def wait_for_pd_queries(self, wait_ns: int) -> tuple[list[tuple[bytes, bytes]], list[int], bool]:
         """Return the lookups that the engine needs Python to send to PD.
 
         If there are none, wait up to ``wait_ns``, unless the phase has ended. The tuple has:
@@ -258,20 +258,20 @@ class Engine(PhaseEngine):
     def complete_pd_queries(self, problem: str = "") -> None:
         """Notify the engine that its last PD queries are complete.
 
-        Pass the results to ``Engine.update_regions``, ``set_store_address`` and ``set_pd_leader`` first. ``problem`` is
+        Pass the results to ``TikvClientEngine.update_regions``, ``set_store_address`` and ``set_pd_leader`` first. ``problem`` is
         the error message if PD did not respond.
         """
 
     def set_pd_leader(self, address: str, cluster_id: int) -> None:
         """Set the PD member from which timestamps are requested."""
 
-    def take_lock_query(
+    def take_lock_resolver_request(
         self, wait_ns: int
     ) -> tuple[tuple[int, int, int, int], int, bytes, bool, bytes, list[bytes], int] | None:
         """Wait for the engine's next request to the Python lock resolver.
 
         Returns ``None`` if no request arrives within ``wait_ns``, or if the phase has ended. Otherwise returns (ticket,
-        start_ts, lock, is_write, primary, keys, deadline_ns). Pass the ticket to ``complete_lock_query`` with the
+        start_ts, lock, is_write, primary, keys, deadline_ns). Pass the ticket to ``deliver_lock_resolution`` with the
         result. ``start_ts`` identifies the requesting transaction, and the deadline is in ``time.monotonic_ns()``.
         There are two kinds of request:
 
@@ -281,7 +281,7 @@ class Engine(PhaseEngine):
           key, and ``keys`` are all its written keys.
         """
 
-    def complete_lock_query(
+    def deliver_lock_resolution(
         self,
         lock_ticket: tuple[int, int, int, int],
         state: int | None,
@@ -292,7 +292,7 @@ class Engine(PhaseEngine):
     ) -> None:
         """Send the lock resolver's result to the engine, so that the waiting transaction can continue.
 
-        ``lock_ticket`` identifies the request, and comes from ``take_lock_query``. There are three cases:
+        ``lock_ticket`` identifies the request, and comes from ``take_lock_resolver_request``. There are three cases:
 
         - A blocking lock was examined: pass its ``LockState`` as ``state``. If the lock is still held, ``pause_ns``
           limits the wait before the next attempt.
@@ -306,10 +306,10 @@ class Engine(PhaseEngine):
         Each is (id, address, time of the first failure, number of operations that have waited for it since then).
         """
 
-    def addresses(self) -> dict[int, str]:
+    def store_addresses(self) -> dict[int, str]:
         """Return the addresses of the stores that lead Regions, by store id."""
 
-    def take_store_counts(self) -> list[tuple[int, bytes, int]]:
+    def take_store_request_stats(self) -> list[tuple[int, bytes, int]]:
         """Return and reset the request statistics of each store.
 
         Each entry is (store id, service times as packed ``CoarseCounts``, number of failed requests).
@@ -357,7 +357,7 @@ class NativeSocket:
     def close(self) -> None: ...
 
 @final
-class ServerEngine(PhaseEngine):
+class DatabaseClientEngine(PhaseEngine):
     """The native engine for databases other than TiKV. It runs one phase of a workload.
 
     - ``codec``: the name of the wire protocol's implementation in ``ext/servers/worker/codecs.cpp``.
@@ -374,7 +374,9 @@ class ServerEngine(PhaseEngine):
         max_message_bytes: int,
         **general: Any,
     ) -> None: ...
-    def add(self, thread: int, pool: int, slot_id: int, wire: NativeSocket, login: Sequence[bytes | str | int]) -> None:
+    def add_connection(
+        self, thread: int, pool: int, slot_id: int, wire: NativeSocket, login: Sequence[bytes | str | int]
+    ) -> None:
         """Hand an authenticated connection to an engine thread. ``slot_id`` identifies it if it is later lost."""
 
     def lost_connection_event_fd(self) -> int:
@@ -384,7 +386,7 @@ class ServerEngine(PhaseEngine):
     def take_interrupted_connections(self) -> list[tuple[int, int]]:
         """Return the connections that the engine abandoned mid-request, so that the caller can cancel those requests.
 
-        This happens, for example, at a forced stop. Each item is (``slot_id`` as passed to ``add``, the socket's file
+        This happens, for example, at a forced stop. Each item is (``slot_id`` as passed to ``add_connection``, the socket's file
         descriptor or -1). The caller must close the socket.
 
         A connection appears here before it appears in ``take_lost_connections``.

@@ -5,7 +5,7 @@ from typing import final
 from ycsbpy._native.recording import Recorder
 
 @final
-class NullStores:
+class FakeTikvStores:
     """Fake TiKV stores that accept raw and transactional commands. Every write succeeds, but nothing is stored.
 
     - ``value``: the result of every read.
@@ -31,12 +31,12 @@ class NullStores:
         """Serve in the calling thread until another thread calls ``stop``. Releases the GIL."""
 
     def stop(self) -> None: ...
-    def merge_into(self, recorder: Recorder) -> None:
+    def merge_latencies_into(self, recorder: Recorder) -> None:
         """Move the server-side latencies measured since the last call into ``recorder``.
 
         The recorder must have one operation type and one outcome. Latencies are measured only if a delay is simulated.
         """
 
-    def counts(self) -> dict[str, int]:
+    def traffic_counters(self) -> dict[str, int]:
         """Totals since the start: accepted ``connections``, ``commands``, ``batches`` (BatchCommands messages),
         ``bytes_in`` and ``bytes_out``."""

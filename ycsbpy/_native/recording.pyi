@@ -39,10 +39,10 @@ class LatencyCounts:
         bucket, and `max_ns` in its last. A mismatch raises ``ValueError`` and changes nothing.
         """
 
-    def sparse_bytes(self) -> bytes:
+    def serialise_nonempty_buckets(self) -> bytes:
         """Serialise the non-empty buckets in native byte order. ``add_sparse_histogram`` reads the result."""
 
-    def coarse(self) -> CoarseCounts:
+    def to_low_resolution(self) -> CoarseCounts:
         """Return a copy of the histogram with fewer, wider buckets."""
 
     def value_at_percentile(self, percentile: float) -> int:
@@ -66,7 +66,7 @@ class LatencyCounts:
     def out_of_range_count(self) -> int: ...
 
 def add_sparse_histogram(counters: Buffer, sparse_bytes: bytes) -> None:
-    """Add a histogram serialised by ``LatencyCounts.sparse_bytes`` to an array of ``BUCKET_COUNT`` unsigned 64-bit
+    """Add a histogram serialised by ``LatencyCounts.serialise_nonempty_buckets`` to an array of ``BUCKET_COUNT`` unsigned 64-bit
     counters.
 
     The cost depends only on the number of non-empty buckets.
@@ -78,7 +78,7 @@ class CoarseCounts:
 
     Each bucket spans 3 to 6 % of its value, and percentiles are interpolated. The count, the sum and the maximum are
     exact. ``+`` merges two histograms without loss of precision. The constructor creates an empty histogram;
-    ``LatencyCounts.coarse`` converts a full-resolution one.
+    ``LatencyCounts.to_low_resolution`` converts a full-resolution one.
     """
 
     def __init__(self) -> None: ...
@@ -130,7 +130,7 @@ class SampleQueue:
         """
 
     @property
-    def header(self) -> str:
+    def csv_header(self) -> str:
         """The header line of the CSV file."""
 
     def take(self, wait_ns: int) -> bytes | None:
@@ -143,14 +143,14 @@ class SampleQueue:
         """Close the queue when no more samples will be recorded."""
 
     @property
-    def blocked_ns(self) -> int:
+    def producer_wait_ns(self) -> int:
         """The total time for which recorders were blocked because the queue was full."""
 
 @final
 class Recorder:
     """Records the latencies of one event loop or thread, by kind of operation and outcome.
 
-    It records service times and, with ``response``, also response times. It has no locks: call `take` from the same
+    It records service times and, with ``response``, also response times. It has no locks: call `take_histograms` from the same
     thread, or while that thread is stopped.
     """
 
@@ -164,7 +164,7 @@ class Recorder:
         the start.
         """
 
-    def record_dropped(self, kind: int, intended_ns: int, now_ns: int) -> None:
+    def record_unsent_operation(self, kind: int, intended_ns: int, now_ns: int) -> None:
         """Record an operation that was scheduled but never sent.
 
         Its wait since the scheduled start counts as its response time, and no service time is recorded. Raises
@@ -174,12 +174,12 @@ class Recorder:
     def flush_samples(self) -> None:
         """Pass the buffered per-operation samples to the CSV writer. This also happens every few thousand samples."""
 
-    def take(self) -> dict[tuple[int, int, bool], LatencyCounts]:
+    def take_histograms(self) -> dict[tuple[int, int, bool], LatencyCounts]:
         """Return the non-empty latency histograms, and reset the recorder.
 
         Each key is (operation type, outcome, whether the histogram holds response times instead of service times).
         """
 
     @property
-    def recorded(self) -> int:
+    def operation_count(self) -> int:
         """Number of operations recorded since the recorder was created."""

@@ -4,7 +4,7 @@
 ``drawing.md`` there). `Schedule` computes when each one is due (``ext/common/pacing``). `IntegrityChecker` checks that
 no write was lost (``ext/common/integrity``).
 
-`OperationDispenserBase`, `ClientLoop`, `OperationChooser`, `ScenarioFunctionCaller` and `DbCalls` are the fast path of
+`OperationDispenserBase`, `ClientLoop`, `OperationChooser`, `ScenarioFunctionCaller` and `DbHandleBase` are the fast path of
 clients that run as coroutines. Each has a Python subclass for the uncommon cases.
 
 This module does no network I/O. Objects are not thread-safe. Each thread needs its own copy of an `OperationSource`,
@@ -59,9 +59,9 @@ ABSENT_KEY_FLAG: Final[int]
 
 The read uses a key that is never written, and that sorts next to the record's real key.
 """
-DOMAIN_LOAD: Final[int]
-DOMAIN_RUN: Final[int]
-DOMAIN_WARMUP: Final[int]
+PHASE_LOAD: Final[int]
+PHASE_RUN: Final[int]
+PHASE_WARMUP: Final[int]
 
 @final
 class OperationSource:
@@ -115,15 +115,15 @@ class OperationSource:
     def set_value_seed(self, seed: int) -> None:
         """Set a separate seed for the contents of field values (default 0). Copies made later by `clone` inherit it."""
 
-    def draw(self, domain: int, number: int) -> Operation:
-        """Generate operation `number` of the phase `domain` (load, run or warm-up).
+    def draw(self, phase_kind: int, operation_number: int) -> Operation:
+        """Generate operation `operation_number` of the phase `phase_kind` (load, run or warm-up).
 
         Inserts and deletes in the run and the warm-up take their keys from shared counters, so generating the same
         operation again gives another key. Raises ``ValueError`` if the domain is unknown.
         """
 
-    def draw_as(self, kind: int, domain: int, number: int) -> Operation:
-        """Generate operation `number` with a fixed type, such as read or update, instead of a random one.
+    def draw_as(self, kind: int, phase_kind: int, operation_number: int) -> Operation:
+        """Generate operation `operation_number` with a fixed type, such as read or update, instead of a random one.
 
         A batch needs this, because all its rows must have the same type. Raises ``ValueError`` if `kind` is unknown or
         a scan.
@@ -140,11 +140,11 @@ class OperationSource:
         """Report whether the insert `number` of the load has succeeded."""
 
     @property
-    def loaded(self) -> int:
+    def loaded_record_count(self) -> int:
         """The number of records that the load has written, up to the first failed or pending insert."""
 
     @property
-    def finished_load_inserts(self) -> int:
+    def first_unfinished_load_insert(self) -> int:
         """The count of the load's inserts before the first unfinished one. Failed inserts count as finished.
 
         For example, the count is 2 if inserts 0, 1 and 3 have finished.
@@ -169,14 +169,14 @@ class OperationSource:
         Each load generator numbers its inserts from 0, including those of the warm-up.
         """
 
-    def records_of_inserts(self, start: int, stop: int) -> list[range]:
+    def records_written_by_inserts(self, start: int, stop: int) -> list[range]:
         """Convert the insert sequence numbers [`start`, `stop`) to ranges of the record numbers that they write.
 
         Sequence number 0 is this process's first insert. The conversion also works for future inserts.
         """
 
     @property
-    def failed_insert_hits(self) -> int:
+    def unwritten_record_accesses(self) -> int:
         """The number of operations that accessed a record whose insert had failed.
 
         Key selection normally avoids such records, but gives up after a limited number of random tries.
@@ -187,7 +187,7 @@ class OperationSource:
         """The number of the oldest live record, which the next delete removes."""
 
     @property
-    def limit(self) -> int:
+    def selectable_record_limit(self) -> int:
         """The exclusive upper bound of the record indexes that operations can choose.
 
         It starts at the number of loaded records, and grows as inserts finish. See
@@ -207,7 +207,7 @@ class OperationSource:
     def key(self, record: int) -> bytes:
         """Return the key of a record, without the table's prefix."""
 
-    def digest(self, domain: int, first: int, count: int, row: bool = False) -> int:
+    def hash_operations(self, phase_kind: int, first: int, count: int, row: bool = False) -> int:
         """Generate `count` operations, and return a 64-bit hash of their bytes to check reproducibility.
 
         The result is the sum of the operations' hashes modulo 2^64, so a range can be hashed in pieces. If `row` is
@@ -218,15 +218,15 @@ class OperationSource:
         """
 
 @final
-class DrawSource:
+class OperationRngFactory:
     """Creates the random generator (`Draw`) for each operation in a phase of a scenario.
 
     `weights` are the relative frequencies with which the scenario's functions are chosen to run. Raises ``ValueError``
     if one is negative or all are 0.
     """
 
-    def __new__(cls, seed: int, domain: int, weights: Iterable[float] = (1,)) -> DrawSource: ...
-    def draw(self, number: int) -> Draw: ...
+    def __new__(cls, seed: int, phase_kind: int, weights: Iterable[float] = (1,)) -> OperationRngFactory: ...
+    def rng_for_operation(self, number: int) -> Draw: ...
 
 @final
 class Draw:
@@ -236,7 +236,7 @@ class Draw:
     ``TypeError`` or ``ValueError``.
     """
 
-    def __new__(cls, source: DrawSource, number: int) -> Draw: ...
+    def __new__(cls, source: OperationRngFactory, number: int) -> Draw: ...
     @property
     def number(self) -> int:
         """The number of the operation in its phase, from 0."""
@@ -313,9 +313,9 @@ LATE_THRESHOLD_NS: Final[int]
 """The delay after its scheduled start beyond which an operation counts as late."""
 NEVER_NS: Final[int]
 """The due time that means "never", for operations beyond the end of the schedule."""
-CATCH_UP_BURST: Final[int]
-CATCH_UP_PACED: Final[int]
-CATCH_UP_NONE: Final[int]
+LATE_OPERATIONS_BURST: Final[int]
+LATE_OPERATIONS_DOUBLE_RATE: Final[int]
+LATE_OPERATIONS_DROP: Final[int]
 
 @final
 class Schedule:
@@ -335,13 +335,13 @@ class Schedule:
         stages: Iterable[tuple[float, float, float]] = (),
         seed: int | None = None,
     ) -> None: ...
-    def due_ns(self, number: int) -> int:
+    def due_ns(self, operation_number: int) -> int:
         """Return an operation's scheduled start, in nanoseconds since the start of the phase."""
 
-    def due_before(self, offset_ns: int) -> int:
+    def count_operations_due_before(self, offset_ns: int) -> int:
         """Return the number of operations that are scheduled before ``offset_ns``."""
 
-    def gap_before(self, number: int) -> int:
+    def interarrival_ns(self, operation_number: int) -> int:
         """Return the nanoseconds between the scheduled starts of an operation and the previous one.
 
         Call ``due_ns(number)`` immediately before, because it caches the Poisson arrival times that this method reads.
@@ -383,10 +383,10 @@ class IntegrityChecker:
         """
 
     @property
-    def logged_records_end(self) -> int:
+    def last_logged_record_plus_one(self) -> int:
         """One more than the highest record number that earlier runs wrote, according to their log files."""
 
-    def allow_missing_from(self, record: int) -> None:
+    def set_first_optional_record(self, record: int) -> None:
         """Treat records from this number on as optional: a missing one is an error only if a run logged writing it."""
 
     def findings(self) -> list[tuple[bytes, int, int, str, str]]:
@@ -420,15 +420,15 @@ class OperationDispenserBase:
     deadline_ns: Final[int | None]
     operations_taken: int
     operations_begun: int
-    dropped: int
+    late_operations_dropped: int
     """The number of operations that were dropped because they were late."""
     stopped_by: Final[str]
-    stopped_ns: Final[int]
+    stopped_at_ns: Final[int]
 
     def __init__(
         self, count: int | None, schedule: object, deadline_ns: int | None, shard: object, catch_up: str
     ) -> None: ...
-    def take(self) -> int | None:
+    def next_operation_number(self) -> int | None:
         """Return the next operation number, or ``None`` when the phase has ended."""
 
     def allowed_start_ns(self, number: int, due_ns: int, now_ns: int) -> int | None:
@@ -456,7 +456,7 @@ def bind_driver_methods(
     """Wrap each driver method in a function that takes an ``Operation`` and passes on its key, fields and values."""
 
 @final
-class DirectResumeCoroutine(Coroutine[Any, Any, None]):
+class SchedulerBypassCoroutine(Coroutine[Any, Any, None]):
     """Wraps a coroutine so that a database response resumes it directly, bypassing asyncio's task scheduling.
 
     This only saves CPU time; the coroutine behaves as it would without the wrapper.
@@ -518,12 +518,12 @@ class OperationChooser:
 class CallCounters:
     """Counts the database calls, keys, bytes and retries of one scenario function. See ``measure.call_counts``."""
 
-    sums: Final[dict[str, int]]
-    events: Final[dict[str, int]]
-    expected: Final[dict[str, int]]
+    call_totals: Final[dict[str, int]]
+    custom_event_counts: Final[dict[str, int]]
+    expected_error_counts: Final[dict[str, int]]
     statements: Mapping[str, Any]
     """The ``StatementCounter`` of each statement or command, by its text."""
-    key_calls: Final[dict[str, Any]]
+    stats_by_kv_method: Final[dict[str, Any]]
     """The counters of each key-value method: ``count``, ``failed``, ``sum_ns``, ``max_ns`` and ``places`` (call
     sites)."""
     def count_retried_statement(self, backoff_ns: int) -> None: ...
@@ -532,7 +532,7 @@ class CallCounters:
 class ClientContext:
     """Holds the database handle of a client's current operation. Tasks that the client starts share this object."""
 
-    db: DbCalls | None
+    db: DbHandleBase | None
 
 class ScenarioFunctionCaller:
     """Calls a scenario's operation function, each time with a new database handle (``db``) and random generator.
@@ -551,39 +551,41 @@ class ScenarioFunctionCaller:
         self,
         function: Callable[..., Awaitable[object]],
         table: object,
-        source: DrawSource,
+        source: OperationRngFactory,
         mode: dict[str, object] | None,
         *,
-        db_type: type[DbCalls],
+        db_type: type[DbHandleBase],
         client: ContextVar[ClientContext | None],
         done: object,
     ) -> None: ...
     async def execute(self, operation: Operation) -> Any: ...
 
 @final
-class RecordLoadLoop:
+class LoadFunctionLoop:
     """Loads a range of records in one transaction, by calling the scenario's load function for each.
 
     Awaiting it returns the number of records loaded. It stops early at the maximum transaction size,
     ``blocks.max_transaction_records``. ``records`` must not be empty.
     """
 
-    def __init__(self, db: DbCalls, function: object, source: DrawSource, records: range, blocks: object) -> None: ...
+    def __init__(
+        self, db: DbHandleBase, function: object, source: OperationRngFactory, records: range, blocks: object
+    ) -> None: ...
     def __await__(self) -> Generator[Any, None, int]: ...
 
-class DbCalls:
+class DbHandleBase:
     """The native base class of ``scenario.db.Db``, which sends and counts database calls."""
 
     _table: Any
-    _calls: Any
+    _session: Any
     _call_counters: CallCounters | None
-    _outer: DbCalls | None
+    _parent_db: DbHandleBase | None
     _pending_calls: int
-    _possible_write_count: int
-    _failure: Any
+    _writes_possibly_applied: int
+    _unhandled_db_error: Any
     _unawaited_error: Exception | None
-    _pending_event_counts: dict[str, int] | None
-    _pending_expected_errors: dict[str, int] | None
+    _txn_event_counts: dict[str, int] | None
+    _txn_expected_error_counts: dict[str, int] | None
 
     def __init__(self, table: object, calls: object) -> None: ...
     def get(self, key: bytes, *, lock: bool = True) -> Coroutine[Any, Any, bytes | None]:
@@ -619,9 +621,9 @@ class DbCalls:
         Return the rows as a list of tuples. The list's ``changed`` is the number of rows inserted, updated or
         deleted."""
 
-    def _track_command(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...
-    def _track_scan(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...
-    def _track_multi_call_helper(self, calls: Awaitable[_Item], writes: int) -> Coroutine[Any, Any, _Item]:
+    def _measure_db_request(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...
+    def _measure_scan(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...
+    def _wrap_with_error_tracking(self, calls: Awaitable[_Item], writes: int) -> Coroutine[Any, Any, _Item]:
         """Wrap a coroutine, so that the operation reports an error if the coroutine fails or is never awaited.
 
         Use this for helpers that make several database calls. It records no statistics, because each inner call already

@@ -184,7 +184,7 @@ class KeyValueApi(KeyValueCalls, Protocol):
     def begin(self, *, pessimistic: bool = False) -> Transaction:
         """Begin a transaction. Nothing is sent yet."""
 
-    def for_operation_kind(self, kind: int) -> KeyValueApi:
+    def copy_for_operation_type(self, kind: int) -> KeyValueApi:
         """Return a view of this table for one type of scenario operation, so that the driver can time each type's calls
         separately."""
         return self

@@ -97,7 +97,7 @@ class Session(KeyValueApi):
     """The database session of one scenario operation. SQL databases add an ``sql`` method, and command-based databases
     add ``command``.
 
-    After a successful operation, the caller uses ``check_ended`` to detect a transaction that was left open. The caller
+    After a successful operation, the caller uses ``raise_if_transaction_open`` to detect a transaction that was left open. The caller
     must always ``release`` the session.
     """
 
@@ -117,7 +117,7 @@ class Session(KeyValueApi):
         """Whether a statement or command in this session may have committed a change."""
         return False
 
-    def check_ended(self) -> None:
+    def raise_if_transaction_open(self) -> None:
         """Raise ``UsageError`` if the operation has left something unfinished, such as a transaction."""
 
     def abandon_call(self) -> None:
@@ -175,7 +175,7 @@ class SessionFactory(ABC):
     On an SQL server, this disables key-value calls such as ``db.get``. They would need an extra table, and ycsbpy
     manages either that table or the declared ones, not both.
     """
-    only_counts_rows = False
+    skips_row_decoding = False
     """Whether the operations ignore the values in SQL results, so that rows may be returned as empty tuples."""
     transactions_survive_errors = False
     """Whether a transaction can continue after one of its statements fails.
@@ -194,7 +194,7 @@ class SessionFactory(ABC):
         ``Session.begin``). This is called before a job writes anything."""
 
     @abstractmethod
-    def for_operation_kind(self, kind: int) -> Self:
+    def copy_for_operation_type(self, kind: int) -> Self:
         """Return a copy of this factory for one type of scenario operation. The copy shares the connections, but counts
         its statements separately."""
 

@@ -35,7 +35,7 @@ def pack_series(series: Mapping[str, Series]) -> PackedSeries:
     """Pack latency histograms for transfer. The total is skipped, because the receiver can compute it."""
     return {
         name: [
-            _PackedHistogram(counts.sparse_bytes(), counts.sum_ns, counts.min_ns, counts.max_ns)
+            _PackedHistogram(counts.serialise_nonempty_buckets(), counts.sum_ns, counts.min_ns, counts.max_ns)
             for counts in (part.service, part.response)
             if counts is not None
         ]

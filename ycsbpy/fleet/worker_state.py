@@ -178,7 +178,7 @@ def _count_due_operations(plan: PhasePlan, until_ns: int) -> int:
     if plan.seconds:
         until_ns = min(until_ns, round(plan.seconds * NS_PER_SECOND))
     times = make_relative_schedule(plan)
-    return 0 if times is None else plan.shard.operations_in_shard(times.due_before(until_ns))
+    return 0 if times is None else plan.shard.operations_in_shard(times.count_operations_due_before(until_ns))
 
 
 def _max_started_operations(plan: PhasePlan, reported: PhaseCounts, lost_ns: int) -> int:

@@ -162,7 +162,9 @@ def _summary_of_killed_run(plan: PhasePlan, counts: PhaseCounts) -> Summary:
     """Build the phase summary that is recovered if the process is killed: the results so far, marked as incomplete."""
     due = 0
     if (times := plan.trace_schedule or make_relative_schedule(plan)) is not None:
-        due = plan.shard.operations_in_shard(times.due_before(max(0, counts.elapsed_ns - _LATE_OPERATION_GRACE_NS)))
+        due = plan.shard.operations_in_shard(
+            times.count_operations_due_before(max(0, counts.elapsed_ns - _LATE_OPERATION_GRACE_NS))
+        )
         counts = replace(counts, scheduled_ns=counts.elapsed_ns)
     phase = plan.build_summary(counts.finalize_aborted(planned=plan.shard_operation_count, due=due))
     text = f"killed after {format_seconds(phase.seconds)} or more; later operations are missing"

@@ -58,7 +58,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         times = make_relative_schedule(measured)
         assert times is not None
         length = times.end_ns / NS_PER_SECOND
-        planned = times.due_before(times.end_ns) * settings.batch
+        planned = times.count_operations_due_before(times.end_ns) * settings.batch
         measured = replace(measured, count=planned, seconds=min(length, settings.max_seconds or length))
     plans = []
     if records := _preload_record_count(job, is_needed=load_first):

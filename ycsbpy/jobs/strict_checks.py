@@ -76,10 +76,12 @@ def workload_from_write_logs(
             if os.path.isfile(log):  # noqa: PTH113  it raises nothing
                 _check_write_log_version(log)
             raise UsageError(f"{log}: {error}") from None
-    data.allow_missing_from(min((gap.start for gap in gaps), default=loaded_end))
-    if data.logged_records_end > loaded_end:  # runs have inserted records
-        config = config.with_value("recordcount", str(max(loaded.recordcount, data.logged_records_end)), "--log")
-        config = config.with_value("insertcount", str(data.logged_records_end - loaded.insertstart), "--log")
+    data.set_first_optional_record(min((gap.start for gap in gaps), default=loaded_end))
+    if data.last_logged_record_plus_one > loaded_end:  # runs have inserted records
+        config = config.with_value(
+            "recordcount", str(max(loaded.recordcount, data.last_logged_record_plus_one)), "--log"
+        )
+        config = config.with_value("insertcount", str(data.last_logged_record_plus_one - loaded.insertstart), "--log")
     return CoreWorkload(WorkloadSettings.from_config(config), seed=0, strict_data=data), config
 
 

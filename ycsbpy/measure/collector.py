@@ -129,7 +129,7 @@ class Collector:
         """
         fresh: HistogramsByKey = {}
         for recorder in self._recorders:
-            _merge_histograms(fresh, recorder.take())
+            _merge_histograms(fresh, recorder.take_histograms())
             recorder.flush_samples()
         waited = _distribute_waits_of_dropped_operations(dropped, (self._totals, fresh))
         _merge_histograms(fresh, waited)
@@ -159,7 +159,7 @@ class Collector:
         fresh: HistogramsByKey = {}
         if self._inner is None:
             return fresh
-        _merge_histograms(fresh, self._inner.take())
+        _merge_histograms(fresh, self._inner.take_histograms())
         self._inner.flush_samples()
         whole = waited.get((OpKind.READ_MODIFY_WRITE, Outcome.OK, True))
         if whole is not None and (fresh or self._inner_totals):
@@ -300,7 +300,9 @@ def make_window(
 ) -> Window:
     """Build one entry of a phase's time series. Its histograms get a lower resolution, to save space."""
     coarse = {
-        name: WindowSeries(part.service.coarse(), None if part.response is None else part.response.coarse())
+        name: WindowSeries(
+            part.service.to_low_resolution(), None if part.response is None else part.response.to_low_resolution()
+        )
         for name, part in series.items()
         if name != TOTAL
     }

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
     from types import TracebackType
 
-    from ycsbpy._native.nullstore import NullStores
+    from ycsbpy._native.nullstore import FakeTikvStores
     from ycsbpy.minicluster.pd.state import ClusterState
 
 __all__ = ["NullCluster"]
@@ -130,7 +130,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     for name in ("stores", "fieldcount", "fieldlength", "drop_after", "transactions", *numbers):
         parser.add_argument(f"--{name}", type=int, required=True)
     arguments = parser.parse_args(argv)
-    from ycsbpy._native.nullstore import NullStores
+    from ycsbpy._native.nullstore import FakeTikvStores
     from ycsbpy._native.workload import encode_row
     from ycsbpy.minicluster.store.versions import encode_key
 
@@ -140,7 +140,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     )
     rare = 1 / arguments.rare_every if arguments.rare_every else 0.0
     delay = (arguments.delay_us * 1000, arguments.mean_us * 1000, rare, arguments.rare_us * 1000 if rare else 0)
-    stores = NullStores(arguments.stores, row, arguments.drop_after, delay, arguments.workers)
+    stores = FakeTikvStores(arguments.stores, row, arguments.drop_after, delay, arguments.workers)
     thread = threading.Thread(target=stores.run, daemon=True)
     thread.start()
     bounds = _bounds(arguments.stores)
@@ -150,7 +150,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     return 0
 
 
-async def _serve(stores: NullStores, splits: Sequence[bytes]) -> None:
+async def _serve(stores: FakeTikvStores, splits: Sequence[bytes]) -> None:
     from grpc import aio
 
     from ycsbpy.clock import SystemClock
@@ -172,20 +172,22 @@ async def _serve(stores: NullStores, splits: Sequence[bytes]) -> None:
     clock.close()
 
 
-def _answer(stores: NullStores) -> None:
+def _answer(stores: FakeTikvStores) -> None:
     import time
 
     for question in sys.stdin:
-        answer = _times(stores) if question == "times\n" else {**stores.counts(), "cpu_ns": time.process_time_ns()}
+        answer = (
+            _times(stores) if question == "times\n" else {**stores.traffic_counters(), "cpu_ns": time.process_time_ns()}
+        )
         print(json.dumps(answer), flush=True)
 
 
-def _times(stores: NullStores) -> dict[str, int]:
+def _times(stores: FakeTikvStores) -> dict[str, int]:
     from ycsbpy._native.recording import Recorder
 
     recorder = Recorder(1, 1, response=False)
-    stores.merge_into(recorder)
-    counts = recorder.take().get((0, 0, False))
+    stores.merge_latencies_into(recorder)
+    counts = recorder.take_histograms().get((0, 0, False))
     if counts is None:
         return dict.fromkeys(("count", "p50_ns", "p99_ns", "min_ns", "max_ns"), 0)
     return {

@@ -10,7 +10,7 @@ import asyncio
 from contextlib import nullcontext
 from typing import TYPE_CHECKING
 
-from ycsbpy._native.workload import ClientLoop, DirectResumeCoroutine, ScenarioFunctionCaller
+from ycsbpy._native.workload import ClientLoop, ScenarioFunctionCaller, SchedulerBypassCoroutine
 from ycsbpy.runner.driver_calls import (
     interrupted_result,
     make_dispatch_table,
@@ -104,7 +104,7 @@ class _CoroutineClients(ClientLoop):
         lowers the CPU cost of awaiting database calls."""
         client = self.run_client(number)
         if self._phase.call_counters and all(hasattr(asyncio, name) for name in _ASYNCIO_PRIVATE_FUNCTIONS):
-            return asyncio.create_task(DirectResumeCoroutine(client))
+            return asyncio.create_task(SchedulerBypassCoroutine(client))
         return asyncio.create_task(client)
 
     async def run_client(self, number: int) -> None:

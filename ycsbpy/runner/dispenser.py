@@ -35,7 +35,7 @@ class UnstartedCounts(NamedTuple):
 class OperationDispenser(OperationDispenserBase):
     """Hands out operation numbers to the clients of a phase.
 
-    A client calls ``take`` for a number, and waits until ``allowed_start_ns``. It then calls ``try_begin_operation``,
+    A client calls ``next_operation_number`` for a number, and waits until ``allowed_start_ns``. It then calls ``try_begin_operation``,
     which fails if the phase has ended.
 
     - ``shard``: this process's share of the phase. Only its operations are handed out and counted.
@@ -61,9 +61,11 @@ class OperationDispenser(OperationDispenserBase):
 
     def count_unstarted(self) -> UnstartedCounts:
         """Count the operations that did not begin. Call this after the end of the phase."""
-        due = self.operations_begun + self.dropped
+        due = self.operations_begun + self.late_operations_dropped
         if self.schedule is not None and self.stopped_by:
-            due = max(due, self.shard.operations_in_shard(self.schedule.due_before(self.stopped_ns)))
+            due = max(
+                due, self.shard.operations_in_shard(self.schedule.count_operations_due_before(self.stopped_at_ns))
+            )
             if self.count is not None:
                 due = min(due, self.count)
         planned = due if self.count is None else self.count
@@ -78,6 +80,7 @@ class OperationDispenser(OperationDispenserBase):
         if self.schedule is None:
             return ()
         numbers = self.shard.to_global_operation_numbers(
-            self.operations_begun + self.dropped, self.count_unstarted().dropped - self.dropped
+            self.operations_begun + self.late_operations_dropped,
+            self.count_unstarted().dropped - self.late_operations_dropped,
         )
-        return self.schedule.overdue_wait_times(numbers, self.stopped_ns)
+        return self.schedule.overdue_wait_times(numbers, self.stopped_at_ns)

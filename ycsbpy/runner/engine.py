@@ -128,7 +128,7 @@ class EngineResult(NamedTuple):
     started_operations: int
     dropped_operations: int
     stop_reason: str
-    stopped_ns: int
+    stopped_at_ns: int
 
 
 class EngineCountsReader:
@@ -141,7 +141,7 @@ class EngineCountsReader:
         self._engine = engine
 
     def request_counts(self) -> Attempts:
-        return Attempts(int(self._engine.totals()["requests"]), self._engine.attempts())
+        return Attempts(int(self._engine.operation_totals()["requests"]), self._engine.failed_attempts_by_error())
 
     def collect_latencies_and_counters(self, recorder: Recorder, inner_recorder: Recorder) -> EngineCounts:
         """Collect the C++ engine's new latency measurements, and return its operation and error counts.
@@ -150,12 +150,12 @@ class EngineCountsReader:
         ``inner_recorder``.
         """
         engine = self._engine
-        engine.merge_into(recorder)
-        totals = engine.totals()  # read after the latencies, to cover every recorded operation
+        engine.merge_latencies_into(recorder)
+        totals = engine.operation_totals()  # read after the latencies, to cover every recorded operation
         engine.merge_rmw_latencies_into(inner_recorder)
         stores = {
             store_id: StoreWindow(CoarseCounts.unpack(service), failed)
-            for store_id, service, failed in engine.take_store_counts()
+            for store_id, service, failed in engine.take_store_request_stats()
         }
         lost = [LostStore(*store) for store in engine.lost_stores()]
         errors = [
@@ -169,7 +169,7 @@ class EngineCountsReader:
 
     def store_addresses(self) -> dict[int, str]:
         """Return the addresses of the TiKV nodes that host Region leaders, keyed by store id."""
-        return self._engine.addresses()
+        return self._engine.store_addresses()
 
 
 class ConnectedEngine(EngineCountsReader):
@@ -220,14 +220,14 @@ class ConnectedEngine(EngineCountsReader):
         stopped_by = stop.reason
         if not stopped_by and deadline_ns is not None:
             stopped_by, stopped_ns = "time limit", deadline_ns
-        totals = engine.totals()
+        totals = engine.operation_totals()
         begun, dropped = int(totals["begun"]), int(totals["dropped"])
         return EngineResult(_collect_client_stats(engine, origin_ns), begun, dropped, stopped_by, stopped_ns)
 
 
 def _collect_client_stats(engine: PhaseEngine, origin_ns: int) -> ClientsResult:
     return ClientsResult(
-        ended_ns=int(engine.totals()["ended_ns"]) or origin_ns,
+        ended_ns=int(engine.operation_totals()["ended_ns"]) or origin_ns,
         attempts=EngineCountsReader(engine).request_counts(),
         client_load=ClientLoad.of(engine.thread_cpu_times()),
     )

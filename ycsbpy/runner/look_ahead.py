@@ -108,7 +108,9 @@ class OperationPregenerator:
         if self._times is None or plan.seconds is None:
             return count
         return min(
-            count, plan.shard.operations_in_shard(self._times.due_before(round(plan.seconds * NS_PER_SECOND))) + 1
+            count,
+            plan.shard.operations_in_shard(self._times.count_operations_due_before(round(plan.seconds * NS_PER_SECOND)))
+            + 1,
         )
 
     def _generate_batch(self, phase: Phase, number: int) -> list[Operation]:
@@ -157,7 +159,7 @@ class OperationPregenerator:
         until = time.monotonic() + _PREFILL_TIMEOUT_S
         while (
             not self._is_generation_done
-            and self.queue.count < count
+            and self.queue.operations_added < count
             and not self.queue.is_full()
             and time.monotonic() < until
         ):
@@ -180,20 +182,20 @@ class OperationPregenerator:
 
     async def _keep_queue_filled(self, state: PhaseState) -> None:
         loop, has_space = asyncio.get_running_loop(), asyncio.Event()
-        loop.add_reader(self.queue.free_space_fd(), has_space.set)
+        loop.add_reader(self.queue.not_full_event_fd(), has_space.set)
         try:
             while not self._is_generation_done and not _has_phase_ended(state):
                 if self.queue.is_full():
                     has_space.clear()
                     await has_space.wait()
                     continue
-                first = self.queue.count
+                first = self.queue.operations_added
                 if waiting_since_ns := self._generate_and_enqueue(self._generate, self._count):
                     self._record_generation_lag(state, first, waiting_since_ns)
                 await asyncio.sleep(0)
         finally:
             self.queue.close()
-            loop.remove_reader(self.queue.free_space_fd())
+            loop.remove_reader(self.queue.not_full_event_fd())
 
     def _generate_and_enqueue(self, generate: Callable[[Phase, int], Any], count: int) -> int:
         """Generate the next few operations, and add them to the C++ engine's queue. ``count`` limits the total over all
@@ -206,7 +208,7 @@ class OperationPregenerator:
             queue.generate_operations(
                 generate,
                 plan.phase,
-                plan.shard.to_global_operation_numbers(queue.count, count - queue.count),
+                plan.shard.to_global_operation_numbers(queue.operations_added, count - queue.operations_added),
                 plan.batch > 1,
             )
         except _OrderDependentInsertsError:
@@ -214,7 +216,7 @@ class OperationPregenerator:
         except Exception as error:  # noqa: BLE001  ``python_fallback_reason`` raises it, if the phase gets that far
             self._error = error
         self._is_generation_done = (
-            self._error is not None or bool(self._unsupported_reason()) or queue.count == self._count
+            self._error is not None or bool(self._unsupported_reason()) or queue.operations_added == self._count
         )
         return queue.submit_buffered_operations()
 
@@ -263,7 +265,7 @@ class OperationPregenerator:
             return "the workload's inserts depend on the order of generation, and a timed run must leave none unsent"
         if not self.queue.unsupported_reason:
             return ""
-        return f"operation {self._operation_number_at(self.queue.count):,} {self.queue.unsupported_reason}"
+        return f"operation {self._operation_number_at(self.queue.operations_added):,} {self.queue.unsupported_reason}"
 
 
 class _WorkloadWithUnsentOperations(Workload):

@@ -26,7 +26,11 @@ if TYPE_CHECKING:
 
 __all__ = ["CATCH_UP_POLICIES", "LATE_THRESHOLD_NS", "Schedule", "make_relative_schedule"]
 
-CATCH_UP_POLICIES = {"burst": native.CATCH_UP_BURST, "paced": native.CATCH_UP_PACED, "none": native.CATCH_UP_NONE}
+CATCH_UP_POLICIES = {
+    "burst": native.LATE_OPERATIONS_BURST,
+    "paced": native.LATE_OPERATIONS_DOUBLE_RATE,
+    "none": native.LATE_OPERATIONS_DROP,
+}
 """Maps each catch-up policy to its native constant. Operations more than ``LATE_THRESHOLD_NS`` behind schedule are sent
 at once (``burst``), sent at twice the target rate (``paced``), or dropped (``none``)."""
 
@@ -68,10 +72,10 @@ class _VariableBatchSchedule:
     def due_ns(self, number: int) -> int:
         return self._record_schedule.due_ns(count_records_in_batches(self._plan.steps, number))
 
-    def due_before(self, offset_ns: int) -> int:
-        return count_batches_for_records(self._plan.steps, self._record_schedule.due_before(offset_ns))
+    def count_operations_due_before(self, offset_ns: int) -> int:
+        return count_batches_for_records(self._plan.steps, self._record_schedule.count_operations_due_before(offset_ns))
 
-    def gap_before(self, number: int) -> int:
+    def interarrival_ns(self, number: int) -> int:
         return self.due_ns(number) - self.due_ns(number - 1) if number else 0
 
     def rate_at(self, offset_ns: int) -> float:
@@ -92,9 +96,9 @@ class Schedule:
         """Return the time at which operation ``number`` is due."""
         return self.start_ns + self.times.due_ns(number)
 
-    def due_before(self, now_ns: int) -> int:
+    def count_operations_due_before(self, now_ns: int) -> int:
         """Count the operations that are due before ``now_ns``."""
-        return self.times.due_before(now_ns - self.start_ns)
+        return self.times.count_operations_due_before(now_ns - self.start_ns)
 
     def overdue_wait_times(self, numbers: range, end_ns: int) -> Iterator[tuple[int, int]]:
         """Yield how long the unsent operations ``numbers`` had been overdue at ``end_ns``, as ``(wait_ns, count)``

@@ -116,7 +116,9 @@ class PhaseState:
     def call_counts(self) -> dict[str, CallCounts]:
         """Return a snapshot of the database call statistics for each scenario operation that has run."""
         return {
-            name: _snapshot_call_counts(tally) for name, tally in self.call_counters.items() if any(tally.sums.values())
+            name: _snapshot_call_counts(tally)
+            for name, tally in self.call_counters.items()
+            if any(tally.call_totals.values())
         }
 
     def operations_in_flight(self) -> dict[object, str]:
@@ -128,10 +130,10 @@ class PhaseState:
     def give_up(self, operation: Operation, due_ns: int) -> None:
         """Record an operation as dropped because it is too far behind schedule, along with how long it waited."""
         now_ns = self.clock.now_ns()
-        self.recorder.record_dropped(operation.kind, due_ns, now_ns)
+        self.recorder.record_unsent_operation(operation.kind, due_ns, now_ns)
         if operation.kind == OpKind.READ_MODIFY_WRITE:
-            self.inner_recorder.record_dropped(OpKind.READ, due_ns, now_ns)
-            self.inner_recorder.record_dropped(OpKind.UPDATE, due_ns, now_ns)
+            self.inner_recorder.record_unsent_operation(OpKind.READ, due_ns, now_ns)
+            self.inner_recorder.record_unsent_operation(OpKind.UPDATE, due_ns, now_ns)
 
 
 def _snapshot_call_counts(tally: CallCounters) -> CallCounts:
@@ -142,11 +144,13 @@ def _snapshot_call_counts(tally: CallCounters) -> CallCounts:
         if each.count
     }
     key_calls = {
-        name: _snapshot_statement_counts(each, each.places) for name, each in tally.key_calls.items() if each.count
+        name: _snapshot_statement_counts(each, each.places)
+        for name, each in tally.stats_by_kv_method.items()
+        if each.count
     }
     if key_calls.keys() == {"commit"}:  # an SQL commit, already counted among the statements
         key_calls = {}
-    events, expected = dict(tally.events), dict(tally.expected)
+    events, expected = dict(tally.custom_event_counts), dict(tally.expected_error_counts)
     return CallCounts(
         **_sum_call_counters(tally), events=events, expected=expected, statements=statements, key_calls=key_calls
     )
@@ -155,7 +159,7 @@ def _snapshot_call_counts(tally: CallCounters) -> CallCounts:
 def _sum_call_counters(tally: CallCounters) -> dict[str, Any]:
     """Return the totals for one operation type's database calls. The key and byte counts, which are also kept per SQL
     statement, are summed over all statements."""
-    sums = dict(tally.sums)
+    sums = dict(tally.call_totals)
     for name in ("keys_found", "keys_absent", "bytes_read", "bytes_written"):
         sums[name] += sum(getattr(counts, name) for counts in tally.statements.values())
     return sums

@@ -207,18 +207,21 @@ class _PhaseRun:
         state, look_ahead = self._state, self._connected.pregenerator
         running = partial(self._engine.run, state.origin_ns, state.dispenser.deadline_ns, state.clock)
         ended = await (running() if look_ahead is None else look_ahead.run_and_feed_engine(running, state))
-        state.dispenser.operations_begun, state.dispenser.dropped = ended.started_operations, ended.dropped_operations
+        state.dispenser.operations_begun, state.dispenser.late_operations_dropped = (
+            ended.started_operations,
+            ended.dropped_operations,
+        )
         if look_ahead is not None and (reason := look_ahead.python_fallback_reason(state)):
             return await self._continue_in_python(reason, ended.clients)
         if ended.stop_reason:
-            state.dispenser.stop(ended.stop_reason, ended.stopped_ns)
+            state.dispenser.stop(ended.stop_reason, ended.stopped_at_ns)
         return ended.clients
 
     async def _continue_in_python(self, reason: str, in_engine: ClientsResult) -> ClientsResult:
         """Run the rest of the phase in Python, starting after the last operation that the native engine took."""
         self._fetch_engine_counters()
         self._engine, self._counting_engine, self._engine_name = None, None, "mixed"
-        self._dispenser.operations_taken = self._dispenser.operations_begun + self._dispenser.dropped
+        self._dispenser.operations_taken = self._dispenser.operations_begun + self._dispenser.late_operations_dropped
         await self._connected.connect_python_clients(reason)
         self._counting_engine = await self._connected.start_engine_for_python_clients()
         self._state.set_python_workload(self._connected.workload)
@@ -298,7 +301,7 @@ class _PhaseRun:
         self._observer.progress(
             Progress(
                 phase=self._plan.phase,
-                ended=self._state.recorder.recorded,
+                ended=self._state.recorder.operation_count,
                 planned=self._plan.shard_operation_count,
                 elapsed_ns=now - self._state.origin_ns,
                 seconds=self._plan.seconds,
@@ -341,8 +344,8 @@ class _PhaseRun:
         - If it sent all operations without a target rate: 0, because there was no schedule.
         """
         plan, schedule = self._plan, self._dispenser.schedule
-        if self._dispenser.stopped_ns:
-            return self._dispenser.stopped_ns - self._state.origin_ns
+        if self._dispenser.stopped_at_ns:
+            return self._dispenser.stopped_at_ns - self._state.origin_ns
         if schedule is None or plan.count is None:
             return 0
         if plan.target and plan.arrival_seed is None and plan.trace_schedule is None:

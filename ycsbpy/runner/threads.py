@@ -160,7 +160,7 @@ class _ThreadClient:
             methods = phase.retries.wrap_sync(methods)
         while True:
             with shared.lock:
-                number = None if shared.first_error else dispenser.take()
+                number = None if shared.first_error else dispenser.next_operation_number()
                 if number is None:
                     return
                 if self._key_order_slot is not None:

@@ -46,15 +46,17 @@ class TraceSchedule:
         cycles, index = divmod(number, self._count)
         return cycles * self._length + self._timestamp_to_offset_ns(self._seconds[index])
 
-    def due_before(self, offset_ns: int) -> int:
+    def count_operations_due_before(self, offset_ns: int) -> int:
         """Count the operations that are due before ``offset_ns``."""
         cycles, rest = divmod(max(0, offset_ns), self._length)
         return cycles * self._count + bisect_left(self._seconds, rest, key=self._timestamp_to_offset_ns)
 
-    def gap_before(self, number: int) -> int:
+    def interarrival_ns(self, number: int) -> int:
         """Return the nanoseconds between an operation and the previous one."""
         return self.due_ns(number) - self.due_ns(number - 1) if number else 0
 
     def rate_at(self, offset_ns: int) -> float:
         """Count the operations that are due in the second after ``offset_ns``."""
-        return float(self.due_before(offset_ns + NS_PER_SECOND) - self.due_before(offset_ns))
+        return float(
+            self.count_operations_due_before(offset_ns + NS_PER_SECOND) - self.count_operations_due_before(offset_ns)
+        )

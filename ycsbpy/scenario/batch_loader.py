@@ -14,7 +14,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
-from ycsbpy._native.workload import DrawSource, RecordLoadLoop
+from ycsbpy._native.workload import LoadFunctionLoop, OperationRngFactory
 from ycsbpy.drivers.sessions import StatementError
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.measure.skipped_records import SKIPPED_RECORDS_EVENT
@@ -66,12 +66,12 @@ def _with_merged_inserts(load_batch: Function) -> Function:
     """Wrap a batch-loading function so that its inserts are combined, if the session supports that."""
 
     async def with_merged_inserts(db: Db, draw: Draw) -> None:
-        if not isinstance(session := db._calls, _BulkInsertSession):
+        if not isinstance(session := db._session, _BulkInsertSession):
             await load_batch(db, draw)
             return
         session.start_buffering_inserts()
         await load_batch(db, draw)
-        await db._track_command(session.flush_buffered_inserts())
+        await db._measure_db_request(session.flush_buffered_inserts())
 
     return with_merged_inserts
 
@@ -113,10 +113,10 @@ class BatchLoader:
     def make_executor(self, step: Step, function: Function, table: TableHandle) -> StepExecutor:
         """Return an executor that loads one batch per operation. It calls the user's ``function`` once for each record
         in the batch."""
-        source = DrawSource(self.seed, Phase.LOAD)
+        source = OperationRngFactory(self.seed, Phase.LOAD)
 
         async def load_record(db: Db, number: int) -> None:
-            await function(db, source.draw(number))
+            await function(db, source.rng_for_operation(number))
 
         async def in_transactions(db: Db, draw: Draw) -> None:
             await self.before_batch()
@@ -128,8 +128,8 @@ class BatchLoader:
                 self.batch_size,
             )
             if retries and log is not None:
-                log = await db._track_command(
-                    self._reload_log_after_txn_ends(db._calls, log, attempts.last_txn_first_record)
+                log = await db._measure_db_request(
+                    self._reload_log_after_txn_ends(db._session, log, attempts.last_txn_first_record)
                 )
                 max_records = max(1, self.batch_size >> min(retries, _MAX_TXN_SIZE_HALVINGS))
             for missing in self._uncommitted_ranges(batch, log):
@@ -139,7 +139,7 @@ class BatchLoader:
                     attempt = partial(
                         self._attempt_transaction, function, source, rest[:max_records], itertools.count()
                     )
-                    rest = rest[await db._track_multi_call_helper(db._run_transaction(attempt, (), mode), 1) :]
+                    rest = rest[await db._wrap_with_error_tracking(db._run_transaction(attempt, (), mode), 1) :]
             del self._attempts_by_batch[draw.number]
             if skipped := len(batch) - sum(map(len, self._uncommitted_ranges(batch, self.committed_batch_log))):
                 db.count(SKIPPED_RECORDS_EVENT, skipped)
@@ -148,7 +148,7 @@ class BatchLoader:
             is_transaction = bool(step.transaction) and not table.is_raw_kv_mode
             for number in self._record_range_of_batch(draw.number):
                 if is_transaction:
-                    await db._track_multi_call_helper(
+                    await db._wrap_with_error_tracking(
                         db._run_transaction(load_record, (number,), table.transaction_options(step.transaction)), 1
                     )
                 else:
@@ -163,7 +163,7 @@ class BatchLoader:
         return StepExecutor(replace(step, transaction=False), load_batch, table, self.seed, Phase.LOAD)
 
     async def _attempt_transaction(
-        self, function: Function, source: DrawSource, records: range, earlier_attempts: Iterator[int], db: Db
+        self, function: Function, source: OperationRngFactory, records: range, earlier_attempts: Iterator[int], db: Db
     ) -> int:
         """Load as many of ``records`` as fit in the current transaction, and return their number."""
         self._txns_since_conflict += 1
@@ -172,19 +172,19 @@ class BatchLoader:
             self.max_transaction_records = max(1, self.max_transaction_records // _TXN_SIZE_DIVISOR_ON_CONFLICT)
         elif self._txns_since_conflict % _CLEAN_TXNS_BEFORE_DOUBLING == 0:
             self.max_transaction_records = min(self.batch_size, 2 * self.max_transaction_records)
-        transaction = db._calls
+        transaction = db._session
         try:
             if self.committed_batch_log is not None:
                 transaction.sql(
                     *self.committed_batch_log.sql_to_log_batch_start(self.step_first_record + records.start)
                 ).close()
                 transaction.end_record()
-            count = await RecordLoadLoop(db, function, source, records, self)
-            await db._track_command(
+            count = await LoadFunctionLoop(db, function, source, records, self)
+            await db._measure_db_request(
                 self._flush_and_log_records(transaction, _shift_range(records[:count], self.step_first_record))
             )
         except Exception as error:
-            transaction.attach_source_line(db._failure or error)
+            transaction.attach_source_line(db._unhandled_db_error or error)
             raise
         return count
 

@@ -67,10 +67,10 @@ class _DbForBeforeDropHooks(Db):
         self.split_script: Callable[[tuple[object, ...]], list[str] | None] = lambda _: None
 
     def sql(self, text: str, /, *values: object) -> Coroutine[Any, Any, Rows]:
-        return self._track_multi_call_helper(self._send_script(text, values), 0)
+        return self._wrap_with_error_tracking(self._send_script(text, values), 0)
 
     def command(self, *words: object) -> Coroutine[Any, Any, Any]:
-        return self._track_multi_call_helper(self._send_command(words), 0)
+        return self._wrap_with_error_tracking(self._send_command(words), 0)
 
     async def _send_script(self, text: str, values: tuple[object, ...]) -> Rows:
         """Send the statements of an SQL script one by one, so that each can be retried alone.
@@ -78,7 +78,7 @@ class _DbForBeforeDropHooks(Db):
         The script's earlier ``SET`` and ``USE`` statements are resent with each statement, so that a retry has the same
         session settings.
         """
-        statements = self.split_script((text, values)) if hasattr(self._calls, "sql") else None
+        statements = self.split_script((text, values)) if hasattr(self._session, "sql") else None
         if statements is None:
             return await self._send_statement(text, values)
         settings: list[str] = []
@@ -93,11 +93,11 @@ class _DbForBeforeDropHooks(Db):
         try:
             return await super().sql(text, *values)
         except StatementError as error:
-            if error.result.error == _DEPENDENCY_ERROR and self._outer is None:
+            if error.result.error == _DEPENDENCY_ERROR and self._parent_db is None:
                 self.blocked.append(_BlockedStatement(text, values, error.result.detail))
             else:
                 self._ignore_missing_object_error(error)
-        self._failure = None
+        self._unhandled_db_error = None
         return Rows()
 
     async def _send_command(self, args: tuple[object, ...]) -> Any:
@@ -105,7 +105,7 @@ class _DbForBeforeDropHooks(Db):
             return await super().command(*args)
         except StatementError as error:
             self._ignore_missing_object_error(error)
-        self._failure = None
+        self._unhandled_db_error = None
         return None
 
     def _ignore_missing_object_error(self, error: StatementError) -> None:
@@ -116,7 +116,7 @@ class _DbForBeforeDropHooks(Db):
         is_missing = (
             error.result.error in _MISSING_OBJECT_ERRORS or _REDIS_MISSING_LIBRARY_MESSAGE in error.result.detail
         )
-        if not is_missing or self._outer is not None:
+        if not is_missing or self._parent_db is not None:
             raise error
         self.skipped.append(error.result.detail)
 

@@ -89,7 +89,7 @@ async def _run_check_on_nonempty_table(db: Db, check: Function) -> object:
         return await call_and_check_db_errors(db, check)
     finally:
         is_cancelled = isinstance(sys.exception(), asyncio.CancelledError)
-        if db._calls.has_used_key_value_api and not is_cancelled and not result_if_database_failed(db):  # noqa: SLF001
+        if db._session.has_used_key_value_api and not is_cancelled and not result_if_database_failed(db):  # noqa: SLF001
             await _raise_if_table_empty(db)
 
 

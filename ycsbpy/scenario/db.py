@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from ycsbpy._native.workload import DbCalls
+from ycsbpy._native.workload import DbHandleBase
 from ycsbpy.drivers.access import ISOLATION_LEVELS, MAX_BACKOFFS_MS, DatabaseCallError, aborted_transaction_error
 from ycsbpy.drivers.call_sites import MAX_CALL_SITE_SAMPLES, record_call_site
 from ycsbpy.errors import NotSupportedError, UsageError
@@ -101,7 +101,7 @@ class TableHandle:
         return {"pessimistic": pessimistic}
 
 
-class Db(DbCalls):
+class Db(DbHandleBase):
     """The ``db`` object, through which a scenario's functions reach the database.
 
     Await each call, or use ``asyncio.gather`` to make several concurrently.
@@ -115,7 +115,7 @@ class Db(DbCalls):
 
     __slots__ = ()
     _table: TableHandle
-    _failure: DatabaseCallError | None
+    _unhandled_db_error: DatabaseCallError | None
     """The first database error in the current operation, if any.
 
     Errors that the operation declares with ``expect=`` are ignored, unless they abort its transaction.
@@ -141,14 +141,14 @@ class Db(DbCalls):
         ``reverse`` starts at the last key. With ``keys_only``, the values are empty. Scans take no locks."""
         start, end = _narrow_to_prefix(start, end, prefix)
         if limit is None:
-            return self._track_multi_call_helper(
+            return self._wrap_with_error_tracking(
                 _as_list(self.iterate(start, end, reverse=reverse, keys_only=keys_only)), 0
             )
         if limit < 0:
             raise ValueError(f"limit must be 0 or more, not {limit}")
         if not limit or (end and start >= end):
-            return self._track_multi_call_helper(asyncio.sleep(0, []), 0)
-        return self._track_scan(self._calls.scan(start, end, limit, reverse=reverse, keys_only=keys_only))
+            return self._wrap_with_error_tracking(asyncio.sleep(0, []), 0)
+        return self._measure_scan(self._session.scan(start, end, limit, reverse=reverse, keys_only=keys_only))
 
     async def iterate(
         self,
@@ -179,13 +179,13 @@ class Db(DbCalls):
         - MongoDB: pass a command document. The response is a document.
         """
         try:
-            command = self._calls.command
+            command = self._session.command
         except AttributeError:
             database = self._table.database
             raise NotSupportedError(f"{database} has no commands; db.command needs Redis or MongoDB") from None
-        if self._failure is not None and _is_expected_error(self, self._failure):
-            raise aborted_transaction_error(self._failure)
-        return self._track_command(command(words))
+        if self._unhandled_db_error is not None and _is_expected_error(self, self._unhandled_db_error):
+            raise aborted_transaction_error(self._unhandled_db_error)
+        return self._measure_db_request(command(words))
 
     def transaction(
         self,
@@ -199,19 +199,19 @@ class Db(DbCalls):
         transaction's ``db``, and is retried after a conflict. Use this for an operation that has several transactions.
         On an SQL server, ``isolation`` sets the isolation level, such as ``"serializable"``."""
         table = self._table
-        if hasattr(self._calls, "end_record"):  # a load's batch is already one transaction
-            return self._track_multi_call_helper(_run_without_rollback_support(work(self, *arguments)), 0)
-        if self._outer is not None:
+        if hasattr(self._session, "end_record"):  # a load's batch is already one transaction
+            return self._wrap_with_error_tracking(_run_without_rollback_support(work(self, *arguments)), 0)
+        if self._parent_db is not None:
             raise UsageError("transactions cannot be nested")
         if isolation and isolation not in ISOLATION_LEVELS:
             raise UsageError(f"isolation must be one of {', '.join(ISOLATION_LEVELS)}, not {isolation!r:.40}")
         if not table.is_raw_kv_mode:
             kind = "pessimistic" if pessimistic else "optimistic"
             mode = table.transaction_options(isolation or pessimistic is None or kind)
-            return self._track_multi_call_helper(self._run_transaction(work, arguments, mode), 1)
+            return self._wrap_with_error_tracking(self._run_transaction(work, arguments, mode), 1)
         if not table.has_transactions:
             raise UsageError("db.transaction needs transactional data; write Scenario(…, transactions=True)")
-        return self._track_multi_call_helper(_run_without_rollback_support(work(self, *arguments)), 0)
+        return self._wrap_with_error_tracking(_run_without_rollback_support(work(self, *arguments)), 0)
 
     def count(self, event: str, amount: int = 1) -> None:
         """Add ``amount`` to a custom counter, as in ``db.count("out of stock")``. Do not await this call.
@@ -219,17 +219,17 @@ class Db(DbCalls):
         The report lists the counters under the calling operation's name, which can have up to 100 of them. A retried
         transaction is counted only once.
         """
-        known = self._call_counters.events if self._call_counters else {}
-        pending = self._pending_event_counts or {}
+        known = self._call_counters.custom_event_counts if self._call_counters else {}
+        pending = self._txn_event_counts or {}
         if not isinstance(event, str) or not (event in known or event in pending):
             _validate_new_event_counter(event, len(known.keys() | pending.keys()))
         if not isinstance(amount, int) or not 0 <= amount <= _MAX_COUNTER_INCREMENT:
             raise UsageError(f"db.count: the amount must be a whole number from 0 to 10^12, not {amount!r:.40}")
-        if self._outer is None:
+        if self._parent_db is None:
             known[event] = known.get(event, 0) + amount
         else:
             pending[event] = pending.get(event, 0) + amount
-            self._pending_event_counts = pending
+            self._txn_event_counts = pending
 
     # -- called by the native part
 
@@ -249,19 +249,19 @@ class Db(DbCalls):
         if isinstance(error, asyncio.CancelledError):
             error = DatabaseCallError(Outcome.FAILED, "cancelled", "the scenario gave up a call")
             if self._table.has_sessions:
-                self._calls.abandon_call()
+                self._session.abandon_call()
         elif isinstance(error, Rollback) or (
             isinstance(error, DatabaseCallError) and error.result.outcome is Outcome.FAILED
         ):
-            self._possible_write_count -= writes
+            self._writes_possibly_applied -= writes
         if not isinstance(error, DatabaseCallError):
             return
         if not _is_expected_error(self, error):
-            self._failure = _unexpected_failure(self) or error
+            self._unhandled_db_error = _unexpected_failure(self) or error
             return
         _count_expected_error(self, error)
-        if self._outer is not None and error.ends_transaction:
-            self._failure = self._failure or error
+        if self._parent_db is not None and error.ends_transaction:
+            self._unhandled_db_error = self._unhandled_db_error or error
 
     def _raise_unhandled_errors(self) -> None:
         raise_unhandled_errors(self)
@@ -270,12 +270,12 @@ class Db(DbCalls):
         """Roll back after an exception, then back off before a retry. Raises the error if there will be no retry."""
         if (
             self._table.has_sessions
-            and hasattr(self._calls, "roll_back_and_explain_failure")
+            and hasattr(self._session, "roll_back_and_explain_failure")
             and _is_intended_rollback(self, error)
         ):
             await _roll_back_and_verify(self, error)
         elif isinstance(error, Exception | asyncio.CancelledError | SystemExit):
-            await self._calls.rollback()
+            await self._session.rollback()
         if not isinstance(error, Exception):
             raise error
         for leaf in flatten_exceptions(error):
@@ -301,7 +301,7 @@ class Db(DbCalls):
                 raise error
             self._call_counters.count_retried_statement(time.monotonic_ns() - failed_ns)
             try:
-                return await self._calls.sql(text, values)
+                return await self._session.sql(text, values)
             except DatabaseCallError as next_error:
                 error, conflicts = next_error, conflicts + 1
 
@@ -324,10 +324,10 @@ async def _back_off(table: TableHandle, error: DatabaseCallError, conflicts: int
 
 def raise_unhandled_errors(db: Db) -> None:
     """Raise an error if a scenario's function swallowed a failed database call or did not await a call."""
-    if db._failure is not None:
-        raise _unexpected_failure(db) or aborted_transaction_error(db._failure)
+    if db._unhandled_db_error is not None:
+        raise _unexpected_failure(db) or aborted_transaction_error(db._unhandled_db_error)
     if db._pending_calls:
-        dropped = (db._outer or db)._unawaited_error
+        dropped = (db._parent_db or db)._unawaited_error
         line = dropped.line if isinstance(dropped, MissingAwaitError) else None
         raise MissingAwaitError("a call of db has no await", line, is_db_call=True)
     if db._unawaited_error is not None:
@@ -336,7 +336,7 @@ def raise_unhandled_errors(db: Db) -> None:
 
 def is_expected_outcome(db: Db, error: BaseException) -> bool:
     """Whether an exception is an expected outcome, so that the operation still counts as successful."""
-    if _unexpected_failure(db) or (db._outer or db)._unawaited_error is not None:
+    if _unexpected_failure(db) or (db._parent_db or db)._unawaited_error is not None:
         return False
     return all(_is_expected_error(db, leaf) for leaf in flatten_exceptions(error))
 
@@ -349,9 +349,9 @@ def _is_intended_rollback(db: Db, error: BaseException) -> bool:
 async def _roll_back_and_verify(db: Db, error: BaseException) -> None:
     """Roll back an SQL transaction, and raise ``UsageError`` if the server could not undo all changes. The operation
     then fails even if the scenario's code catches the exception."""
-    if reason := await db._calls.roll_back_and_explain_failure():
+    if reason := await db._session.roll_back_and_explain_failure():
         failure = UsageError(f"the transaction was not rolled back: {reason}").with_traceback(error.__traceback__)
-        (db._outer or db)._unawaited_error = failure
+        (db._parent_db or db)._unawaited_error = failure
         raise failure
 
 
@@ -360,7 +360,11 @@ def _is_expected_error(db: Db, error: BaseException) -> bool:
 
 
 def _unexpected_failure(db: Db) -> DatabaseCallError | None:
-    return None if db._failure is None or _is_expected_error(db, db._failure) else db._failure
+    return (
+        None
+        if db._unhandled_db_error is None or _is_expected_error(db, db._unhandled_db_error)
+        else db._unhandled_db_error
+    )
 
 
 def _count_expected_error(db: Db, error: BaseException) -> None:
@@ -371,10 +375,10 @@ def _count_expected_error(db: Db, error: BaseException) -> None:
             return
         error.is_already_counted_in_stats = True
     assert db._call_counters is not None
-    if db._outer is None:
-        counts = db._call_counters.expected
+    if db._parent_db is None:
+        counts = db._call_counters.expected_error_counts
     else:
-        counts = db._pending_expected_errors = db._pending_expected_errors or {}
+        counts = db._txn_expected_error_counts = db._txn_expected_error_counts or {}
     name = match_expected_error(error, db._table.expected_errors)
     counts[name] = counts.get(name, 0) + 1
 
@@ -396,16 +400,16 @@ def result_if_database_failed(db: Db, error: DatabaseCallError | None = None) ->
     The result describes ``error`` if given, or else the first error on ``db``. Its outcome is ``UNKNOWN`` if any of the
     operation's writes may have been applied.
     """
-    failure = error or db._failure
+    failure = error or db._unhandled_db_error
     if failure is None:
         return None
-    has_written = db._possible_write_count > 0 or (db._table.has_sessions and db._calls.has_committed)
+    has_written = db._writes_possibly_applied > 0 or (db._table.has_sessions and db._session.has_committed)
     return failure.result._replace(outcome=Outcome.UNKNOWN) if has_written else failure.result
 
 
 def is_script_error(db: Db, error: DatabaseCallError | None = None) -> bool:
     """Whether the operation failed on an invalid statement or command, which the user must fix."""
-    return bool(getattr(error or db._failure, "is_script_error", False))
+    return bool(getattr(error or db._unhandled_db_error, "is_script_error", False))
 
 
 def _validate_new_event_counter(event: object, existing_count: int) -> None:

@@ -54,7 +54,7 @@ async def call_and_check_db_errors(db: Db, function: Function, *arguments: objec
         result = await fail_on_inner_cancellation(function)(db, *arguments)
     raise_unhandled_errors(db)
     if db._table.has_sessions:  # noqa: SLF001  hidden from users
-        db._calls.check_ended()  # noqa: SLF001
+        db._session.raise_if_transaction_open()  # noqa: SLF001
     return result
 
 

@@ -55,7 +55,7 @@ class IdempotentDb(Db):
     def _values_read(self) -> dict[bytes, bytes]:
         """The key-value pairs that the user's load function has read so far in its current call, both inside and
         outside transactions."""
-        return self._outer._reads if isinstance(self._outer, IdempotentDb) else self._reads  # noqa: SLF001  this class
+        return self._parent_db._reads if isinstance(self._parent_db, IdempotentDb) else self._reads  # noqa: SLF001  this class
 
     async def get(self, key: bytes, *, lock: bool = True) -> bytes | None:
         value = await super().get(key, lock=lock)
@@ -90,15 +90,15 @@ class IdempotentDb(Db):
         return super().compare_and_swap(key, expected, value, ttl=ttl)
 
     def sql(self, text: str, /, *values: object) -> Coroutine[Any, Any, Rows]:
-        if hasattr(self._calls, "sql"):
+        if hasattr(self._session, "sql"):
             self._check_idempotent(text, "statement")
         return super().sql(text, *values)
 
     def command(self, *words: object) -> Coroutine[Any, Any, Any]:
-        if not hasattr(self._calls, "command"):
+        if not hasattr(self._session, "command"):
             return super().command(*words)
         self._check_idempotent(words, "command")
-        return self._track_command(self._calls.command(words))  # MongoDB's session records the caller's line
+        return self._measure_db_request(self._session.command(words))  # MongoDB's session records the caller's line
 
     def _check_idempotent(self, call: object, noun: str) -> None:
         if not self._table.is_idempotent(call):
@@ -114,5 +114,5 @@ class IdempotentDb(Db):
         """Raise ``StatementError`` for a call that is unsafe to repeat. The error is also saved, so that the operation
         fails even if the user's code catches the exception."""
         rejection = StatementError(Outcome.FAILED, error, reason, is_script_error=True)
-        self._failure = self._failure or rejection
+        self._unhandled_db_error = self._unhandled_db_error or rejection
         raise rejection

@@ -22,7 +22,7 @@ from ycsbpy.scenario.definition import DEFAULT_TXN_RETRIES
 from ycsbpy.scenario.step_executor import bind_parameters, result_of_exception
 
 if TYPE_CHECKING:
-    from ycsbpy._native.workload import DrawSource
+    from ycsbpy._native.workload import OperationRngFactory
     from ycsbpy.drivers.engine_adapter import SqlCall
     from ycsbpy.ops import Phase
     from ycsbpy.scenario.definition import Function, Scenario, Step
@@ -38,7 +38,7 @@ SINGLE_STATEMENT_OPERATIONS = {
 
 
 def make_single_statement_operation(
-    scenario: Scenario, config: LoadConfig, step: Step, kind: int, source: DrawSource
+    scenario: Scenario, config: LoadConfig, step: Step, kind: int, source: OperationRngFactory
 ) -> SingleStatementOperation | None:
     """Convert a built-in operation that sends exactly one SQL statement, such as ``point_select``, to a form that the
     C++ engine can run. Return ``None`` for any other operation."""
@@ -49,7 +49,7 @@ def make_single_statement_operation(
     function = bind_parameters(step, scenario, config)
     empty, failure = _EmptyResultDb(), None
     try:
-        next(function(empty, source.draw(0)).__await__(), None)
+        next(function(empty, source.rng_for_operation(0)).__await__(), None)
     except AssertionError as error:
         failure = result_of_exception(step, error)
     if empty.statements != 1:  # as with index_updates=2
@@ -87,8 +87,8 @@ class _StatementCapturingDb:
 
     _captured_statement: SqlCall
 
-    def __init__(self, function: Function, source: DrawSource) -> None:
-        self._function, self._draw_of = function, source.draw
+    def __init__(self, function: Function, source: OperationRngFactory) -> None:
+        self._function, self._draw_of = function, source.rng_for_operation
         self._one_row = Rows([()])
         self._one_row.changed = 1
 

@@ -11,7 +11,7 @@ from decimal import Decimal
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.channels import Rows
-from ycsbpy._native.workload import DrawSource
+from ycsbpy._native.workload import OperationRngFactory
 from ycsbpy.ops import Phase
 from ycsbpy.scenario.builtin_identity import BUILTIN_IDENTITIES
 from ycsbpy.scenario.expected import Rollback
@@ -56,13 +56,13 @@ async def find_statements(operations: Iterable[Function]) -> list[ExampleStateme
     Returns one example of each statement for each combination of bind value types and list lengths.
     """
     examples: dict[object, ExampleStatement] = {}
-    source = DrawSource(0, Phase.RUN)
+    source = OperationRngFactory(0, Phase.RUN)
     for operation in operations:
-        db = _RecordingDb(DrawSource(1, Phase.RUN).draw(0))
+        db = _RecordingDb(OperationRngFactory(1, Phase.RUN).rng_for_operation(0))
         with suppress(Exception):  # an edited copy may not cope with made-up rows
             for number in range(_MAX_CALLS):
                 with suppress(Rollback):
-                    await operation(db, source.draw(number))
+                    await operation(db, source.rng_for_operation(number))
                 if db.calls_since_new_statement >= _MAX_REPEAT_CALLS_PER_STATEMENT * len(db.examples):
                     break
         examples |= db.examples

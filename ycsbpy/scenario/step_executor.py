@@ -7,7 +7,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ycsbpy._native.workload import Draw, DrawSource, ScenarioFunctionCaller
+from ycsbpy._native.workload import Draw, OperationRngFactory, ScenarioFunctionCaller
 from ycsbpy.drivers.access import DatabaseCallError
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import capabilities_of
@@ -148,7 +148,13 @@ class StepExecutor(ScenarioFunctionCaller):
         db_type = IdempotentDb if isinstance(table, RetrySafeTableHandle) else Db
         function = fail_on_inner_cancellation(function)
         super().__init__(
-            function, table, DrawSource(seed, phase), mode, db_type=db_type, client=CURRENT_CLIENT, done=_OK_RESULT
+            function,
+            table,
+            OperationRngFactory(seed, phase),
+            mode,
+            db_type=db_type,
+            client=CURRENT_CLIENT,
+            done=_OK_RESULT,
         )
         if table.has_sessions:
             self.call_counters.statements = table.access.statement_counters
@@ -162,7 +168,7 @@ class StepExecutor(ScenarioFunctionCaller):
         if failure is None:
             return result_of_exception(self._step, error)
         if is_script_error(db, transaction_error):
-            detail = exception_text(self._step, transaction_error or db._failure or error)  # noqa: SLF001
+            detail = exception_text(self._step, transaction_error or db._unhandled_db_error or error)  # noqa: SLF001
             return ScriptErrorResult(failure.outcome, error=failure.error, detail=detail)
         return failure
 

@@ -7,7 +7,7 @@ from dataclasses import replace
 from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
-from ycsbpy._native.workload import DrawSource, OperationChooser
+from ycsbpy._native.workload import OperationChooser, OperationRngFactory
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import capabilities_of
@@ -88,9 +88,9 @@ class ScenarioWorkload(OperationChooser, Workload):
         table = make_table_handle(self.scenario, self.config, driver)
         calls = {}
         for kind, step in enumerate(self.scenario.operations.values(), _FIRST_CUSTOM_OPERATION_KIND):
-            counted = replace(table, access=table.access.for_operation_kind(kind))
+            counted = replace(table, access=table.access.copy_for_operation_type(kind))
             if table.has_sessions:
-                counted.access.only_counts_rows = self._identity in SCENARIOS_IGNORING_ROW_VALUES
+                counted.access.skips_row_decoding = self._identity in SCENARIOS_IGNORING_ROW_VALUES
             function = bind_parameters(step, self.scenario, self.config, self._before_run_results)
             calls[kind] = StepExecutor(step, function, counted, self.seed, phase).execute
         return calls
@@ -107,7 +107,9 @@ class ScenarioWorkload(OperationChooser, Workload):
         if phase == Phase.LOAD or len(names) != 1 or "sql" not in capabilities_of(driver).scenario_apis:
             return None
         step, kind = self.scenario.operations[names[0]], self.kind_names.index(names[0], _FIRST_CUSTOM_OPERATION_KIND)
-        return make_single_statement_operation(self.scenario, self.config, step, kind, DrawSource(self.seed, phase))
+        return make_single_statement_operation(
+            self.scenario, self.config, step, kind, OperationRngFactory(self.seed, phase)
+        )
 
     async def _ycsbpy_before_phase(self, driver: DriverBase, phase: Phase) -> None:
         if phase == Phase.LOAD:

@@ -142,7 +142,7 @@ class CoreWorkload(Workload):
         return explain(self)
 
     def loaded_operations(self) -> int:
-        return self._source.loaded
+        return self._source.loaded_record_count
 
     def load_keys(self) -> Sequence[bytes]:
         first, count = self.settings.insertstart, self.settings.insertcount

@@ -9,7 +9,7 @@ from collections import Counter
 from dataclasses import asdict, dataclass
 from typing import TYPE_CHECKING, Any, Protocol
 
-from ycsbpy._native.workload import DOMAIN_LOAD, DOMAIN_RUN, encode_row
+from ycsbpy._native.workload import PHASE_LOAD, PHASE_RUN, encode_row
 from ycsbpy.ops import OpKind
 
 if TYPE_CHECKING:
@@ -86,7 +86,7 @@ def explain(workload: _ExplainableWorkload, *, sample_size: int = SAMPLE_OPERATI
     keys: list[bytes] = []
     row_bytes = 0
     for number in range(min(records, sample_size // 10)):
-        operation = source.draw(DOMAIN_LOAD, number)
+        operation = source.draw(PHASE_LOAD, number)
         keys.append(operation.key)
         row_bytes += len(encode_row(operation.values or {}, columns))
     kinds: Counter[str] = Counter()
@@ -94,7 +94,7 @@ def explain(workload: _ExplainableWorkload, *, sample_size: int = SAMPLE_OPERATI
     scanned: list[int] = []
     sample_size = sample_size if records and settings.has_mix else 0
     for number in range(sample_size):
-        operation = source.draw(DOMAIN_RUN, number)
+        operation = source.draw(PHASE_RUN, number)
         kinds[OpKind(operation.kind).name] += 1
         if operation.kind == OpKind.INSERT:
             source.acknowledge(operation.key_number, ok=True)  # later reads may choose this record

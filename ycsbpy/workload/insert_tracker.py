@@ -81,7 +81,9 @@ class InsertTracker:
         if settled == self.finished_inserts:
             return
         failed = source.failed_inserts(self.finished_inserts, settled)
-        records = (part for inserts in failed for part in source.records_of_inserts(inserts.start, inserts.stop))
+        records = (
+            part for inserts in failed for part in source.records_written_by_inserts(inserts.start, inserts.stop)
+        )
         self._failed = RecordGaps.coalesce((*self._failed, *map(RecordGap.from_range, records))).merge_to_max_gap_count(
             MAX_MISSING_RECORD_RANGES
         )
@@ -101,14 +103,16 @@ class InsertTracker:
         """
         self.fetch_insert_results()
         first = self.source.issued_insert_count
-        unsent = self.source.records_of_inserts(first, first + max(0, end - self.record_number_of_insert(first)))
+        unsent = self.source.records_written_by_inserts(
+            first, first + max(0, end - self.record_number_of_insert(first))
+        )
         self._failed = (
             self._failed | RecordGaps.coalesce(map(RecordGap.from_range, unsent)).clip_to_range(range(end))
         ).merge_to_max_gap_count(MAX_MISSING_RECORD_RANGES)
 
     def record_number_of_insert(self, insert: int) -> int:
         """Return the record number that the workload's n-th insert writes, where n is ``insert`` and counts from 0."""
-        return self.source.records_of_inserts(insert, insert + 1)[0].start
+        return self.source.records_written_by_inserts(insert, insert + 1)[0].start
 
     def exclude_reinserted(self, gaps: RecordGaps) -> RecordGaps:
         """Remove the records that this run has tried to insert from ``gaps``, an older list of possibly missing
@@ -133,5 +137,5 @@ class InsertTracker:
         )
 
     def _in_flight_insert_ranges(self) -> RecordGaps:
-        records = self.source.records_of_inserts(self.finished_inserts, self.source.issued_insert_count)
+        records = self.source.records_written_by_inserts(self.finished_inserts, self.source.issued_insert_count)
         return RecordGaps.coalesce(RecordGap.from_range(part, is_exact=False) for part in records)

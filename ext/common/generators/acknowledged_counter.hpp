@@ -73,7 +73,7 @@ class BasicAcknowledgedCounter {
 
     [[nodiscard]] bool any_failed() const noexcept { return _failures.load(std::memory_order_acquire) != 0; }
 
-    [[nodiscard]] bool failed(std::uint64_t offset) const {
+    [[nodiscard]] bool has_insert_failed(std::uint64_t offset) const {
         const std::shared_lock lock(_failed_mutex);
         const auto found = _failed.find(offset / 64);
         return found != _failed.end() && (found->second & completion_bit_mask(offset)) != 0;
@@ -96,7 +96,7 @@ class BasicAcknowledgedCounter {
     [[nodiscard]] static constexpr std::uint64_t completion_bit_mask(std::uint64_t offset) noexcept {
         return std::uint64_t{1} << (offset % 64);
     }
-    [[nodiscard]] static constexpr bool completed_bits_are_ones(std::uint64_t word) noexcept {
+    [[nodiscard]] static constexpr bool set_bit_means_completed(std::uint64_t word) noexcept {
         return (word / kWords) % 2 == 0;
     }
 
@@ -109,7 +109,7 @@ class BasicAcknowledgedCounter {
 
     void set_completion_bits(std::uint64_t word, std::uint64_t bits) noexcept {
         std::atomic<std::uint64_t>& slot = _ring[word % kWords];
-        if (completed_bits_are_ones(word)) {
+        if (set_bit_means_completed(word)) {
             slot.fetch_or(bits);
         } else {
             slot.fetch_and(~bits);
@@ -118,10 +118,10 @@ class BasicAcknowledgedCounter {
 
     /// Count the consecutive completed inserts that start at the given insert number. Counting stops at the next
     /// multiple of 64, because only one word of the completion bitmap is read.
-    [[nodiscard]] std::uint64_t count_completed_from(std::uint64_t completed_prefix_length) const noexcept {
+    [[nodiscard]] std::uint64_t count_consecutive_completions(std::uint64_t completed_prefix_length) const noexcept {
         const std::uint64_t word = completed_prefix_length / 64;
         const std::uint64_t bits = _ring[word % kWords].load();
-        const std::uint64_t ended = completed_bits_are_ones(word) ? bits : ~bits;
+        const std::uint64_t ended = set_bit_means_completed(word) ? bits : ~bits;
         return static_cast<std::uint64_t>(
             std::countr_one(ended >> (completed_prefix_length % 64)));  // the shift fills with zeros
     }
@@ -132,7 +132,7 @@ class BasicAcknowledgedCounter {
                 move_overflow_to_bitmap();
             }
             std::uint64_t completed_prefix_length = _prefix.load();
-            const std::uint64_t ended = count_completed_from(completed_prefix_length);
+            const std::uint64_t ended = count_consecutive_completions(completed_prefix_length);
             if (ended == 0) {
                 return;
             }

@@ -26,25 +26,27 @@
 
 namespace ycsbpy {
 
-class OperationDigester {
+class OperationHasher {
   public:
-    explicit OperationDigester(const OperationSource& source) : _source(source) {}
+    explicit OperationHasher(const OperationSource& source) : _source(source) {}
 
     /// Generate `count` operations from number `first` on, and return a hash of their bytes to check reproducibility.
     ///
-    /// If `row` is true, values are first encoded as go-ycsb rows. All inserts are assumed to succeed.
-    [[nodiscard]] std::uint64_t run(Domain domain, std::uint64_t first, std::uint64_t count, bool row) {
+    /// If `encode_as_rows` is true, values are first encoded as go-ycsb rows. All inserts are assumed to succeed.
+    [[nodiscard]] std::uint64_t run(PhaseKind phase_kind, std::uint64_t first, std::uint64_t count,
+                                    bool encode_as_rows) {
         std::uint64_t digest = 0;
         for (std::uint64_t done = 0; done < count;) {
             const auto batch = static_cast<std::size_t>(std::min<std::uint64_t>(kOperationsPerBatch, count - done));
             for (std::size_t i = 0; i < batch; ++i) {
-                _source.draw(domain, first + done + i, _ops[i]);
+                _source.generate(phase_kind, first + done + i, _ops[i]);
                 if (_ops[i].kind == OpKind::insert) {
-                    _source.keys().acknowledge(_ops[i].record, true);
+                    _source.existing_records().acknowledge(_ops[i].record, true);
                 }
             }
             for (std::size_t i = 0; i < batch; ++i) {
-                digest += checksum(row ? serialise_operation<true>(_ops[i]) : serialise_operation<false>(_ops[i]));
+                digest +=
+                    checksum(encode_as_rows ? serialise_operation<true>(_ops[i]) : serialise_operation<false>(_ops[i]));
             }
             done += batch;
         }

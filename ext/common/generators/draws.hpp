@@ -18,7 +18,7 @@ namespace ycsbpy {
 /// Caches recently used Zipf distributions, because computing their constants costs as much as several samples.
 class ZipfCache {
   public:
-    [[nodiscard]] const ExactZipf& of(std::uint64_t n, double exponent) noexcept {
+    [[nodiscard]] const ExactZipf& get_or_create(std::uint64_t n, double exponent) noexcept {
         for (const ExactZipf& zipf : _cached) {
             if (zipf.item_count() == n && zipf.exponent() == exponent) {
                 return zipf;
@@ -39,8 +39,8 @@ class ZipfCache {
 
 class OperationRandom {
   public:
-    void start(std::uint64_t seed, Domain domain, std::uint64_t number) noexcept {
-        _rng = RngFactory(seed, domain).stream(number);
+    void seed_for_operation(std::uint64_t seed, PhaseKind phase_kind, std::uint64_t operation_number) noexcept {
+        _rng = RngFactory(seed, phase_kind).stream(operation_number);
     }
 
     [[nodiscard]] std::uint64_t random_uint64() noexcept { return _rng.next(); }
@@ -55,19 +55,19 @@ class OperationRandom {
     }
 
     [[nodiscard]] std::uint64_t zipfian(ZipfCache& cache, std::uint64_t n, double exponent, bool scattered) noexcept {
-        const std::uint64_t rank = cache.of(n, exponent).rank(_rng) - 1;
-        return scattered ? Permutation(n).of(rank) : rank;
+        const std::uint64_t rank = cache.get_or_create(n, exponent).rank(_rng) - 1;
+        return scattered ? Permutation(n).permute(rank) : rank;
     }
 
-    [[nodiscard]] std::uint64_t hotspot(std::uint64_t n, double data, double operations) noexcept {
-        const std::uint64_t hot = std::min(n, static_cast<std::uint64_t>(static_cast<double>(n) * data));
-        const bool is_hot = (random() < operations && hot > 0) || hot == n;
+    [[nodiscard]] std::uint64_t hotspot(std::uint64_t n, double hot_key_fraction, double hot_access_fraction) noexcept {
+        const std::uint64_t hot = std::min(n, static_cast<std::uint64_t>(static_cast<double>(n) * hot_key_fraction));
+        const bool is_hot = (random() < hot_access_fraction && hot > 0) || hot == n;
         return is_hot ? uniform(hot) : hot + uniform(n - hot);
     }
 
     void fill_random_bytes(char* out, std::size_t length) noexcept {
         values::fill_random(_rng, out, length);
-        _rng.skip(values::random_word_count(length));
+        _rng.skip(values::uint64_count_for_bytes(length));
     }
 
     /// Fill `out` with random letters and digits. One 64-bit random number yields eight characters: the first base-62

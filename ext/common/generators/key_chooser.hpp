@@ -28,15 +28,15 @@ class KeyChooser {
           _hot_count(hot_record_count(spec)),
           _hot_op_fraction(spec.hotspotopnfraction),
           _exact_zipf(spec.zipfian_exponent),
-          _permutation(permutation_size()),
+          _permutation(shuffled_zipf_rank_count()),
           _exponential(make_exponential(spec)) {}
 
     /// Choose the record that operation `number` accesses, and return the record's index in insertion order.
     ///
     /// Records whose insert failed are avoided by sampling again, up to `kMaxAttempts` times. The last resort is a
     /// random record from the initial load, unless all of those were deleted.
-    [[nodiscard]] std::uint64_t position(SplitMix64& rng, std::uint64_t number, LiveKeys& keys) {
-        const LiveKeys::Range live = keys.range();
+    [[nodiscard]] std::uint64_t choose_record_index(SplitMix64& rng, std::uint64_t number, ExistingRecords& keys) {
+        const ExistingRecords::Range live = keys.range();
         if (live.size() == 0) {
             return live.front;
         }
@@ -47,9 +47,9 @@ class KeyChooser {
             }
             if (keys.is_failed_insert(position)) {
                 if (live.front < _loaded_count) {
-                    return uniform(rng, loaded(live));
+                    return uniform(rng, restrict_to_loaded_records(live));
                 }
-                keys.count_failed_insert_hit();
+                keys.count_unwritten_record_access();
             }
         }
         return position;
@@ -77,10 +77,10 @@ class KeyChooser {
     }
 
     [[nodiscard]] std::uint64_t sample_record_position(SplitMix64& rng, std::uint64_t number,
-                                                       LiveKeys::Range live) noexcept {
+                                                       ExistingRecords::Range live) noexcept {
         switch (_distribution) {
             case RequestDistribution::uniform:
-                return uniform(rng, loaded(live));
+                return uniform(rng, restrict_to_loaded_records(live));
             case RequestDistribution::zipfian:
                 return sample_scrambled_zipfian(rng, live);
             case RequestDistribution::zipfian_exact:
@@ -88,38 +88,39 @@ class KeyChooser {
             case RequestDistribution::latest:
                 return live.limit - _exact_zipf.rank(rng, live.size());
             case RequestDistribution::hotspot:
-                return hotspot(rng, loaded(live));
+                return sample_hotspot_record(rng, restrict_to_loaded_records(live));
             case RequestDistribution::exponential:
                 return live.limit - 1 - _exponential.sample_offset(rng.next(), live.size());
             case RequestDistribution::sequential:
-                return live.front + number % loaded(live).size();
+                return live.front + number % restrict_to_loaded_records(live).size();
         }
         return uniform(rng, live);
     }
 
     /// Narrow a range of existing records to those that the load phase wrote. As in YCSB, distributions such as
     /// `uniform` ignore records inserted later. If all loaded records were deleted, return the range unchanged.
-    [[nodiscard]] LiveKeys::Range loaded(LiveKeys::Range live) const noexcept {
-        return live.front < _loaded_count ? LiveKeys::Range{live.front, _loaded_count} : live;
+    [[nodiscard]] ExistingRecords::Range restrict_to_loaded_records(ExistingRecords::Range live) const noexcept {
+        return live.front < _loaded_count ? ExistingRecords::Range{live.front, _loaded_count} : live;
     }
 
-    [[nodiscard]] static std::uint64_t uniform(SplitMix64& rng, LiveKeys::Range range) noexcept {
+    [[nodiscard]] static std::uint64_t uniform(SplitMix64& rng, ExistingRecords::Range range) noexcept {
         return range.front + scale_to_range(rng.next(), range.size());
     }
 
     /// Choose a record as YCSB's ScrambledZipfianGenerator does: sample a popularity rank, and hash it.
-    [[nodiscard]] std::uint64_t sample_scrambled_zipfian(SplitMix64& rng, LiveKeys::Range live) noexcept {
+    [[nodiscard]] std::uint64_t sample_scrambled_zipfian(SplitMix64& rng, ExistingRecords::Range live) noexcept {
         resize_key_space(live);
-        return sample_existing_record(live, [&] { return _slot_modulo.of(fnv64(_ycsb_zipfian.rank(rng.next()))); });
+        return sample_existing_record(live,
+                                      [&] { return _slot_modulo.remainder(fnv64(_ycsb_zipfian.rank(rng.next()))); });
     }
 
     /// Choose a record with exact Zipf probabilities. Popularity ranks are permuted instead of hashed, so no two ranks
     /// select the same record.
-    [[nodiscard]] std::uint64_t sample_exact_zipfian(SplitMix64& rng, LiveKeys::Range live) noexcept {
+    [[nodiscard]] std::uint64_t sample_exact_zipfian(SplitMix64& rng, ExistingRecords::Range live) noexcept {
         resize_key_space(live);
         return sample_existing_record(live, [&] {
             const std::uint64_t rank = _exact_zipf.rank(rng, _slots.count()) - 1;
-            return rank < permutation_size() ? _permutation.of(rank) : rank;
+            return rank < shuffled_zipf_rank_count() ? _permutation.permute(rank) : rank;
         });
     }
 
@@ -128,14 +129,14 @@ class KeyChooser {
     /// With YCSB's default exponent, this includes the records that the run will insert. With any other exponent, only
     /// loaded records count: a large exponent sends most requests to one record, which must therefore exist from the
     /// start.
-    [[nodiscard]] std::uint64_t permutation_size() const noexcept {
+    [[nodiscard]] std::uint64_t shuffled_zipf_rank_count() const noexcept {
         return _exact_zipf.exponent() == kYcsbZipfExponent ? _slots.count() : std::max<std::uint64_t>(1, _loaded_count);
     }
 
-    void resize_key_space(LiveKeys::Range live) noexcept {
+    void resize_key_space(ExistingRecords::Range live) noexcept {
         if (_slots.resize_for_records(live.size())) [[unlikely]] {
             _slot_modulo = FastModulo(_slots.count());
-            _permutation = Permutation(permutation_size());
+            _permutation = Permutation(shuffled_zipf_rank_count());
         }
     }
 
@@ -144,11 +145,12 @@ class KeyChooser {
     /// `sample_slot` proposes an index, which is rejected if its record is not inserted yet. After `kMaxAttempts`
     /// rejections, the last proposal is taken modulo the number of records.
     template <class SampleSlot>
-    [[nodiscard]] std::uint64_t sample_existing_record(LiveKeys::Range live, SampleSlot&& sample_slot) const noexcept {
+    [[nodiscard]] std::uint64_t sample_existing_record(ExistingRecords::Range live,
+                                                       SampleSlot&& sample_slot) const noexcept {
         std::uint64_t slot = 0;
         for (int tries = 0; tries < kMaxAttempts; ++tries) {
             slot = sample_slot();
-            const std::uint64_t position = _slots.record_position_for_slot(live.front, slot);
+            const std::uint64_t position = _slots.sample_to_record_index(live.front, slot);
             if (position < live.limit) [[likely]] {
                 return position;
             }
@@ -156,9 +158,9 @@ class KeyChooser {
         return live.front + slot % live.size();
     }
 
-    [[nodiscard]] std::uint64_t hotspot(SplitMix64& rng, LiveKeys::Range range) const noexcept {
+    [[nodiscard]] std::uint64_t sample_hotspot_record(SplitMix64& rng, ExistingRecords::Range range) const noexcept {
         const std::uint64_t hot = std::min(_hot_count, range.size());
-        const LiveKeys::Range cold{range.front + hot, range.limit};
+        const ExistingRecords::Range cold{range.front + hot, range.limit};
         const double u = to_unit_interval(rng.next());
         if ((u < _hot_op_fraction && hot > 0) || cold.size() == 0) {
             return uniform(rng, {range.front, cold.front});

@@ -125,7 +125,7 @@ class KeyFormatter {
     }
 
     /// The size of the output buffer needed to format any key. The key itself may be shorter.
-    [[nodiscard]] std::size_t buffer_space() const noexcept {
+    [[nodiscard]] std::size_t output_buffer_bytes() const noexcept {
         return std::max(_prefix.size(), kShortPrefixBytes) + _padding + decimal::kBufferBytes;
     }
 

@@ -21,10 +21,10 @@ class KeySuffixes {
     }
 
     /// The spare bytes that a key's buffer needs for the longest suffix.
-    [[nodiscard]] std::size_t buffer_space() const noexcept { return _max + sizeof(std::uint64_t); }
+    [[nodiscard]] std::size_t output_buffer_bytes() const noexcept { return _max + sizeof(std::uint64_t); }
 
     [[nodiscard]] bool needs_suffix(std::uint64_t record) const noexcept {
-        return _max != 0 || has_absent_key_flag(record);
+        return _max != 0 || targets_nonexistent_key(record);
     }
 
     /// Pad a key of `size` bytes with letters to its configured length, and return the new length. The letters depend
@@ -39,7 +39,7 @@ class KeySuffixes {
         for (std::size_t at = size; at < length; at += 8) {
             bytes::store64(key + at, (rng.next() & 0x0F0F0F0F0F0F0F0F) + 0x6161616161616161);  // a to p
         }
-        if (has_absent_key_flag(record)) {
+        if (targets_nonexistent_key(record)) {
             key[size++] = '-';
         }
         return length > size ? length : size;

@@ -19,7 +19,7 @@ class ScanLengthSampler {
           _count(spec.maxscanlength - spec.minscanlength + 1),
           _zipfian(spec.scanlengthdistribution == LengthDistribution::zipfian) {}
 
-    [[nodiscard]] std::uint64_t draw(SplitMix64& rng) noexcept {
+    [[nodiscard]] std::uint64_t sample(SplitMix64& rng) noexcept {
         if (_count == 1) {
             return _min;
         }
@@ -51,9 +51,9 @@ class FieldLengthSampler {
     }
 
     [[nodiscard]] bool is_constant() const noexcept { return _distribution == LengthDistribution::constant; }
-    [[nodiscard]] std::uint32_t constant() const noexcept { return _constant; }
+    [[nodiscard]] std::uint32_t constant_length() const noexcept { return _constant; }
 
-    [[nodiscard]] std::uint32_t draw(SplitMix64& rng) noexcept {
+    [[nodiscard]] std::uint32_t sample(SplitMix64& rng) noexcept {
         switch (_distribution) {
             case LengthDistribution::constant:
                 break;

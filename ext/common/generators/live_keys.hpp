@@ -17,7 +17,7 @@
 
 namespace ycsbpy {
 
-class LiveKeys {
+class ExistingRecords {
   public:
     /// The records that currently exist, as the positions [front, limit). A position is a record's index in insertion
     /// order.
@@ -27,7 +27,7 @@ class LiveKeys {
         [[nodiscard]] std::uint64_t size() const noexcept { return limit - front; }
     };
 
-    explicit LiveKeys(const WorkloadSpec& spec)
+    explicit ExistingRecords(const WorkloadSpec& spec)
         : _insertstart(spec.insertstart),
           _loaded(spec.insertcount),
           _firstinsert(std::max(spec.recordcount, spec.firstinsert)),
@@ -41,17 +41,19 @@ class LiveKeys {
 
     [[nodiscard]] Range range() const noexcept {
         const std::uint64_t front = _front.load(std::memory_order_acquire);  // read first, so it is at most the limit
-        return {front, limit()};
+        return {front, selectable_record_limit()};
     }
 
-    [[nodiscard]] std::uint64_t limit() const noexcept { return _loaded + _inserts.completed_prefix_length(); }
+    [[nodiscard]] std::uint64_t selectable_record_limit() const noexcept {
+        return _loaded + _inserts.completed_prefix_length();
+    }
 
     /// The number of records from the load phase. They precede the records that the run inserts.
-    [[nodiscard]] std::uint64_t loaded() const noexcept { return _loaded; }
+    [[nodiscard]] std::uint64_t loaded_record_count() const noexcept { return _loaded; }
 
     [[nodiscard]] std::uint64_t record_at(std::uint64_t position) {
         return position < _loaded ? loaded_record_number_at(position)
-                                  : _firstinsert + _insert_numbers.global_number(position - _loaded);
+                                  : _firstinsert + _insert_numbers.to_global_insert_number(position - _loaded);
     }
 
     /// The oldest live record, which the next delete removes.
@@ -59,19 +61,21 @@ class LiveKeys {
 
     [[nodiscard]] bool has_failed_inserts() const noexcept { return _inserts.any_failed(); }
     [[nodiscard]] bool is_failed_insert(std::uint64_t position) const {
-        return position >= _loaded && _inserts.failed(position - _loaded);
+        return position >= _loaded && _inserts.has_insert_failed(position - _loaded);
     }
 
     /// Count an operation that accesses a record whose insert failed. Key selection normally avoids such records, but
     /// gives up after a limited number of random tries.
-    void count_failed_insert_hit() noexcept { _failed_insert_hits.fetch_add(1, std::memory_order_relaxed); }
-    [[nodiscard]] std::uint64_t failed_insert_hits() const noexcept {
-        return _failed_insert_hits.load(std::memory_order_relaxed);
+    void count_unwritten_record_access() noexcept {
+        _unwritten_record_accesses.fetch_add(1, std::memory_order_relaxed);
+    }
+    [[nodiscard]] std::uint64_t unwritten_record_accesses() const noexcept {
+        return _unwritten_record_accesses.load(std::memory_order_relaxed);
     }
 
     /// Allocate the record number for the next insert.
     [[nodiscard]] std::uint64_t allocate_record_to_insert() {
-        return _firstinsert + _insert_numbers.global_number(_inserts.next_insert_number());
+        return _firstinsert + _insert_numbers.to_global_insert_number(_inserts.next_insert_number());
     }
 
     /// Choose the oldest existing record for a delete operation, mark it as deleted, and return its number.
@@ -79,7 +83,7 @@ class LiveKeys {
     /// If all records are already deleted, nothing is marked, and the result is a record that does not exist yet.
     [[nodiscard]] std::uint64_t take_record_to_delete() {
         std::uint64_t front = _front.load(std::memory_order_acquire);
-        while (front < limit()) {
+        while (front < selectable_record_limit()) {
             if (_front.compare_exchange_weak(front, front + 1, std::memory_order_acq_rel)) {
                 break;
             }
@@ -90,7 +94,7 @@ class LiveKeys {
     /// Report the result of the insert of `record`. Ignores records that this run did not insert.
     void acknowledge(std::uint64_t record, bool ok) {
         if (record >= _firstinsert) {
-            _inserts.mark_completed(_insert_numbers.local(record - _firstinsert), ok);
+            _inserts.mark_completed(_insert_numbers.local_insert_number(record - _firstinsert), ok);
         }
     }
 
@@ -104,7 +108,7 @@ class LiveKeys {
     }
 
     /// Return the sequence numbers of the run's failed inserts within [start, stop), as ranges.
-    [[nodiscard]] IntegerRanges failed(std::uint64_t start, std::uint64_t stop) const {
+    [[nodiscard]] IntegerRanges failed_insert_ranges(std::uint64_t start, std::uint64_t stop) const {
         return _inserts.failed_ranges(start, stop);
     }
 
@@ -114,7 +118,7 @@ class LiveKeys {
     [[nodiscard]] IntegerRanges records_written_by_inserts(std::uint64_t start, std::uint64_t stop) {
         IntegerRanges records;
         while (start < stop) {
-            const std::uint64_t record = _firstinsert + _insert_numbers.global_number(start);
+            const std::uint64_t record = _firstinsert + _insert_numbers.to_global_insert_number(start);
             const std::uint64_t count = std::min(stop - start, _insert_numbers.count_consecutive_inserts(start));
             append_range(records, record, record + count);
             start += count;
@@ -146,7 +150,7 @@ class LiveKeys {
     std::uint64_t _firstinsert;
     std::vector<FirstRecordAfterGap> _after_gaps;
     alignas(64) std::atomic<std::uint64_t> _front{0};
-    std::atomic<std::uint64_t> _failed_insert_hits{0};
+    std::atomic<std::uint64_t> _unwritten_record_accesses{0};
     AcknowledgedCounter _inserts;
     ShardInsertNumbering _insert_numbers;
 };

@@ -28,7 +28,7 @@ class LoadProgressTracker {
     }
 
     /// The number of records written, up to the first failed or pending insert.
-    [[nodiscard]] std::uint64_t count() const noexcept {
+    [[nodiscard]] std::uint64_t loaded_record_count() const noexcept {
         const std::uint64_t written =
             _written.completed_prefix_length();  // first, because a failure is stored before the prefix passes it
         return std::min(written, _first_failed.load());
@@ -41,7 +41,7 @@ class LoadProgressTracker {
 
     /// Return the sequence numbers of the load's failed inserts within [start, stop), as ranges. Each load generator
     /// numbers its inserts from 0.
-    [[nodiscard]] IntegerRanges failed(std::uint64_t start, std::uint64_t stop) const {
+    [[nodiscard]] IntegerRanges failed_insert_ranges(std::uint64_t start, std::uint64_t stop) const {
         return _written.failed_ranges(start, stop);
     }
 

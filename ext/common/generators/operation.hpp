@@ -23,7 +23,7 @@ inline constexpr std::int32_t kAllFields = -1;
 /// A flag in a record number that makes a read miss on purpose. It selects a key that sorts next to the record's key
 /// and is never written.
 inline constexpr std::uint64_t kAbsentKeyFlag = std::uint64_t{1} << 63;
-[[nodiscard]] constexpr bool has_absent_key_flag(std::uint64_t record) noexcept {
+[[nodiscard]] constexpr bool targets_nonexistent_key(std::uint64_t record) noexcept {
     return record >= kAbsentKeyFlag;
 }
 

@@ -4,7 +4,7 @@
 // `write_row` (or `write_value` for single values) then generate the bytes in the caller's memory. This works because a
 // SplitMix64 generator can skip the random numbers for a value's bytes.
 //
-// Each thread needs its own copy. Copies share the state of inserts and deletes (`LiveKeys`).
+// Each thread needs its own copy. Copies share the state of inserts and deletes (`ExistingRecords`).
 #pragma once
 
 #include <algorithm>
@@ -45,11 +45,11 @@ class OperationSource {
     /// inconsistent.
     explicit OperationSource(const WorkloadSpec& spec)
         : _spec(validated_copy(spec)),
-          _keys(std::make_shared<LiveKeys>(spec)),
+          _keys(std::make_shared<ExistingRecords>(spec)),
           _loaded(std::make_shared<LoadProgressTracker>(spec)),
-          _load(spec.seed, Domain::load),
-          _run(spec.seed, Domain::run),
-          _warmup(spec.seed, Domain::warmup),
+          _load(spec.seed, PhaseKind::load),
+          _run(spec.seed, PhaseKind::run),
+          _warmup(spec.seed, PhaseKind::warmup),
           _mix(spec.proportions),
           _chooser(spec),
           _scan_lengths(spec),
@@ -82,35 +82,35 @@ class OperationSource {
 
     /// Generate operation `number` of a phase into `op`. Outside of a load, each insert or delete takes its key from a
     /// counter that all threads share.
-    void draw(Domain domain, std::uint64_t number, Operation& op) {
+    void generate(PhaseKind phase_kind, std::uint64_t number, Operation& op) {
         op.number = number;
         op.values.clear();
-        if (domain == Domain::load) {
+        if (phase_kind == PhaseKind::load) {
             const std::uint64_t record = _spec->insertstart + number;
             SplitMix64 rng = _load.stream(record);
             generate_insert(rng, record, op);
             return;
         }
-        SplitMix64 rng = (domain == Domain::run ? _run : _warmup).stream(number);
+        SplitMix64 rng = (phase_kind == PhaseKind::run ? _run : _warmup).stream(number);
         generate_operation_of_type(_mix.choose(rng.next()), rng, number, op);
     }
 
     /// Generate operation `number` with a fixed type, such as read or update, instead of a random one. A batch needs
     /// this, because all its rows must have the same type.
-    void draw_as(OpKind kind, Domain domain, std::uint64_t number, Operation& op) {
-        if (domain == Domain::load) {
-            draw(domain, number, op);
+    void generate_with_kind(OpKind kind, PhaseKind phase_kind, std::uint64_t number, Operation& op) {
+        if (phase_kind == PhaseKind::load) {
+            generate(phase_kind, number, op);
             return;
         }
         op.number = number;
         op.values.clear();
-        SplitMix64 rng = (domain == Domain::run ? _run : _warmup).stream(number);
+        SplitMix64 rng = (phase_kind == PhaseKind::run ? _run : _warmup).stream(number);
         rng.skip(1);  // the draw that would choose the kind
         generate_operation_of_type(kind, rng, number, op);
     }
 
     [[nodiscard]] std::size_t key_buffer_size() const noexcept {
-        return _names.buffer_space() + _suffixes.buffer_space();
+        return _names.output_buffer_bytes() + _suffixes.output_buffer_bytes();
     }
 
     /// Write a record's key and return its length. `out` must have `key_buffer_size()` bytes; all of them may be
@@ -168,17 +168,17 @@ class OperationSource {
 
     /// Report whether an insert succeeded. A load uses this to track its progress. A run uses it to decide when later
     /// operations may choose the new key.
-    void acknowledge(Domain domain, const Operation& op, bool ok) {
-        if (domain == Domain::load) {
+    void report_insert_result(PhaseKind phase_kind, const Operation& op, bool ok) {
+        if (phase_kind == PhaseKind::load) {
             _loaded->acknowledge(op.number, ok);
         } else {
             _keys->acknowledge(op.record, ok);
         }
     }
 
-    [[nodiscard]] LoadProgressTracker& loaded() noexcept { return *_loaded; }
-    [[nodiscard]] LiveKeys& keys() noexcept { return *_keys; }
-    [[nodiscard]] const LiveKeys& keys() const noexcept { return *_keys; }
+    [[nodiscard]] LoadProgressTracker& load_progress() noexcept { return *_loaded; }
+    [[nodiscard]] ExistingRecords& existing_records() noexcept { return *_keys; }
+    [[nodiscard]] const ExistingRecords& existing_records() const noexcept { return *_keys; }
     [[nodiscard]] const WorkloadSpec& spec() const noexcept { return *_spec; }
 
   private:
@@ -200,9 +200,9 @@ class OperationSource {
             op.record = _keys->take_record_to_delete();
             return;
         }
-        op.record = _keys->record_at(_chooser.position(rng, number, *_keys));
+        op.record = _keys->record_at(_chooser.choose_record_index(rng, number, *_keys));
         if (kind == OpKind::scan) {
-            op.scan_length = _scan_lengths.draw(rng);
+            op.scan_length = _scan_lengths.sample(rng);
         }
         if (kind != OpKind::update) {
             op.reads = true;
@@ -233,8 +233,8 @@ class OperationSource {
         }
         op.values.resize(last - first);
         if (_field_lengths.is_constant()) [[likely]] {
-            const std::uint32_t length = _field_lengths.constant();
-            const std::uint64_t step = rng.gamma() * values::random_word_count(length);
+            const std::uint32_t length = _field_lengths.constant_length();
+            const std::uint64_t step = rng.gamma() * values::uint64_count_for_bytes(length);
             std::uint64_t state = rng.state();
             for (FieldValueSpec& plan : op.values) {
                 plan = {state, first++, length};
@@ -243,9 +243,9 @@ class OperationSource {
             return;  // these are the operation's last draws
         }
         for (FieldValueSpec& plan : op.values) {
-            const std::uint32_t length = _field_lengths.draw(rng);
+            const std::uint32_t length = _field_lengths.sample(rng);
             plan = {rng.state(), first++, length};
-            rng.skip(values::random_word_count(length));
+            rng.skip(values::uint64_count_for_bytes(length));
         }
     }
 
@@ -254,7 +254,7 @@ class OperationSource {
     }
 
     std::shared_ptr<const WorkloadSpec> _spec;
-    std::shared_ptr<LiveKeys> _keys;
+    std::shared_ptr<ExistingRecords> _keys;
     std::shared_ptr<LoadProgressTracker> _loaded;
     RngFactory _load;
     RngFactory _run;

@@ -23,7 +23,7 @@ class Permutation {
     }
 
     /// Return the permuted value of x; x < n.
-    [[nodiscard]] constexpr std::uint64_t of(std::uint64_t x) const noexcept {
+    [[nodiscard]] constexpr std::uint64_t permute(std::uint64_t x) const noexcept {
         do {
             x = apply_feistel(x);
         } while (x >= _n);

@@ -18,7 +18,7 @@ class ZipfianKeySpace {
   public:
     explicit ZipfianKeySpace(const WorkloadSpec& spec) noexcept
         : _initial_count(std::max<std::uint64_t>(
-              1, spec.insertcount + key_count_reserved_for_inserts(spec) + ycsb_key_space_padding(spec))),
+              1, spec.insertcount + key_count_reserved_for_inserts(spec) + extra_keys_to_match_ycsb(spec))),
           _count(_initial_count) {}
 
     [[nodiscard]] std::uint64_t count() const noexcept { return _count; }
@@ -42,11 +42,12 @@ class ZipfianKeySpace {
     /// Records are deleted oldest first, and a newer record inherits each deleted one's popularity. For example, if
     /// samples range over 100 values and records 0 to 9 are deleted, sample 3 gives record 103, and sample 50 gives
     /// record 50.
-    [[nodiscard]] std::uint64_t record_position_for_slot(std::uint64_t front, std::uint64_t slot) const noexcept {
-        if (slot >= front) [[likely]] {
-            return slot;
+    [[nodiscard]] std::uint64_t sample_to_record_index(std::uint64_t oldest_record,
+                                                       std::uint64_t sample) const noexcept {
+        if (sample >= oldest_record) [[likely]] {
+            return sample;
         }
-        return slot + (front - slot + _count - 1) / _count * _count;
+        return sample + (oldest_record - sample + _count - 1) / _count * _count;
     }
 
   private:
@@ -56,7 +57,7 @@ class ZipfianKeySpace {
     ///
     /// YCSB's Zipfian range is one larger than its record count. The range's size determines which records are hot, so
     /// ycsbpy must use the same size.
-    [[nodiscard]] static std::uint64_t ycsb_key_space_padding(const WorkloadSpec& spec) noexcept {
+    [[nodiscard]] static std::uint64_t extra_keys_to_match_ycsb(const WorkloadSpec& spec) noexcept {
         return spec.requestdistribution == RequestDistribution::zipfian ? 1 : 0;
     }
 

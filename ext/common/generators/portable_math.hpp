@@ -79,7 +79,7 @@ inline constexpr double kLog2E = 0x1.71547652b82fep+0;
 }
 
 /// x to the power of 100, by multiplication.
-[[nodiscard]] constexpr double pow100(double x) noexcept {
+[[nodiscard]] constexpr double raise_to_100th_power(double x) noexcept {
     const double x2 = x * x;
     const double x4 = x2 * x2;
     const double x8 = x4 * x4;

@@ -56,7 +56,7 @@ class FastModulo {
     explicit constexpr FastModulo(std::uint64_t divisor) noexcept
         : _divisor(divisor), _reciprocal(~std::uint64_t{0} / divisor) {}
 
-    [[nodiscard]] constexpr std::uint64_t of(std::uint64_t x) const noexcept {
+    [[nodiscard]] constexpr std::uint64_t remainder(std::uint64_t x) const noexcept {
         std::uint64_t rest =
             x - scale_to_range(x, _reciprocal) * _divisor;  // the quotient is exact or up to two too small
         rest = std::min(rest, rest - _divisor);             // wraps to a large value if rest < divisor
@@ -77,8 +77,8 @@ class SplitMix64 {
         return mix64(_state);
     }
 
-    /// Advance the generator by `random_word_count` outputs in constant time.
-    constexpr void skip(std::uint64_t random_word_count) noexcept { _state += _gamma * random_word_count; }
+    /// Advance the generator by `output_count` outputs in constant time.
+    constexpr void skip(std::uint64_t output_count) noexcept { _state += _gamma * output_count; }
 
     [[nodiscard]] constexpr std::uint64_t state() const noexcept { return _state; }
     [[nodiscard]] constexpr std::uint64_t gamma() const noexcept { return _gamma; }
@@ -89,13 +89,13 @@ class SplitMix64 {
 };
 
 /// The phase that operations are generated for. Each phase has independent random numbers.
-enum class Domain : std::uint8_t { load = 1, run = 2, warmup = 3 };
+enum class PhaseKind : std::uint8_t { load = 1, run = 2, warmup = 3 };
 
 /// Derives a random generator for each operation from a seed and a phase.
 class RngFactory {
   public:
-    constexpr RngFactory(std::uint64_t seed, Domain domain) noexcept
-        : _root(mix64(seed ^ mix64(static_cast<std::uint64_t>(domain) * kGoldenGamma))) {}
+    constexpr RngFactory(std::uint64_t seed, PhaseKind phase_kind) noexcept
+        : _root(mix64(seed ^ mix64(static_cast<std::uint64_t>(phase_kind) * kGoldenGamma))) {}
 
     /// Return the random generator for operation number `i`. In a load, `i` is the record number.
     [[nodiscard]] constexpr SplitMix64 stream(std::uint64_t i) const noexcept {

@@ -34,15 +34,15 @@ class ShardInsertNumbering {
           _batch(spec.batchsize),
           _rows(spec.operationcount),
           _inserts(OperationMix(spec.proportions).probability_interval_of(OpKind::insert)),
-          _run(spec.seed, Domain::run) {}
+          _run(spec.seed, PhaseKind::run) {}
 
     /// Convert a shard-local insert number to the global number across all shards.
-    [[nodiscard]] std::uint64_t global_number(std::uint64_t local) {
+    [[nodiscard]] std::uint64_t to_global_insert_number(std::uint64_t local) {
         if (_shards == 1) [[likely]] {
             return local;
         }
         if (local >= _counted.load(std::memory_order_acquire)) {
-            extend_insert_mapping_to(local);
+            assign_insert_numbers_up_to(local);
         }
         const Block& block = at(find_last_entry_where([local](const Block& each) { return each.local <= local; }));
         return block.global_number + (local - block.local);
@@ -64,7 +64,7 @@ class ShardInsertNumbering {
 
     /// Convert an insert's number among all processes to its number within this process. Returns `kOtherShard` if that
     /// number has not been assigned to this process.
-    [[nodiscard]] std::uint64_t local(std::uint64_t global_number) const noexcept {
+    [[nodiscard]] std::uint64_t local_insert_number(std::uint64_t global_number) const noexcept {
         if (_shards == 1) [[likely]] {
             return global_number;
         }
@@ -89,18 +89,18 @@ class ShardInsertNumbering {
 
     static constexpr std::uint64_t kBlockOperationsPerShard = 512;  ///< operations per shard in a block
     /// The number of entries in the lookup table's first memory allocation. Each further allocation is twice as large.
-    static constexpr std::size_t kFirstAllocationEntries = 64;
+    static constexpr std::size_t kFirstChunkEntries = 64;
 
     /// Give each of this process's inserts a number that no other process uses. Covers at least its first `local + 1`
     /// inserts.
-    void extend_insert_mapping_to(std::uint64_t local) {
+    void assign_insert_numbers_up_to(std::uint64_t local) {
         const std::lock_guard lock(_mutex);
         while (_counted.load(std::memory_order_relaxed) <= local) {
-            extend_insert_mapping();
+            assign_next_insert_numbers();
         }
     }
 
-    void extend_insert_mapping() {
+    void assign_next_insert_numbers() {
         std::uint64_t end = _next + kBlockOperationsPerShard * _shards;
         const std::uint64_t operations = _rows / _batch + (_rows % _batch != 0 ? 1 : 0);
         if (_next < operations) {
@@ -141,11 +141,11 @@ class ShardInsertNumbering {
 
     void append(Block block) {
         const std::size_t index = _blocks.load(std::memory_order_relaxed);
-        const std::size_t chunk = allocation_index_for_entry(index);
+        const std::size_t chunk = memory_chunk_containing(index);
         if (_chunks[chunk] == nullptr) {
-            _chunks[chunk] = std::make_unique<Block[]>(kFirstAllocationEntries << chunk);
+            _chunks[chunk] = std::make_unique<Block[]>(kFirstChunkEntries << chunk);
         }
-        _chunks[chunk][index - first_entry_in_allocation(chunk)] = block;
+        _chunks[chunk][index - memory_chunk_start_index(chunk)] = block;
         _blocks.store(index + 1, std::memory_order_release);
     }
 
@@ -168,14 +168,14 @@ class ShardInsertNumbering {
     }
 
     [[nodiscard]] const Block& at(std::size_t index) const noexcept {
-        const std::size_t chunk = allocation_index_for_entry(index);
-        return _chunks[chunk][index - first_entry_in_allocation(chunk)];
+        const std::size_t chunk = memory_chunk_containing(index);
+        return _chunks[chunk][index - memory_chunk_start_index(chunk)];
     }
-    [[nodiscard]] static constexpr std::size_t allocation_index_for_entry(std::size_t index) noexcept {
-        return static_cast<std::size_t>(std::bit_width(index / kFirstAllocationEntries + 1)) - 1;
+    [[nodiscard]] static constexpr std::size_t memory_chunk_containing(std::size_t index) noexcept {
+        return static_cast<std::size_t>(std::bit_width(index / kFirstChunkEntries + 1)) - 1;
     }
-    [[nodiscard]] static constexpr std::size_t first_entry_in_allocation(std::size_t chunk) noexcept {
-        return kFirstAllocationEntries * ((std::size_t{1} << chunk) - 1);
+    [[nodiscard]] static constexpr std::size_t memory_chunk_start_index(std::size_t chunk) noexcept {
+        return kFirstChunkEntries * ((std::size_t{1} << chunk) - 1);
     }
 
     const std::uint64_t _shards;

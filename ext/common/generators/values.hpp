@@ -18,7 +18,7 @@
 namespace ycsbpy::values {
 
 /// Number of random 64-bit words needed for `length` bytes.
-[[nodiscard]] constexpr std::uint64_t random_word_count(std::uint64_t length) noexcept {
+[[nodiscard]] constexpr std::uint64_t uint64_count_for_bytes(std::uint64_t length) noexcept {
     return (length + 7) / 8;
 }
 

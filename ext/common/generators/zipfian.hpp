@@ -38,7 +38,7 @@ class YcsbZipfian {
         if (uz < _zeta2) {
             return 1;
         }
-        const double rank = kItemCount * portable::pow100(_eta * u - _eta + 1);
+        const double rank = kItemCount * portable::raise_to_100th_power(_eta * u - _eta + 1);
         return static_cast<std::uint64_t>(static_cast<std::int64_t>(rank));  // positive, so truncation equals floor
     }
 
@@ -103,7 +103,7 @@ class ExactZipf {
     }
     [[nodiscard]] double inverse_integral(double y) const noexcept {
         if (_exponent == kYcsbZipfExponent) {
-            return portable::pow100(1 + y * 0.01);
+            return portable::raise_to_100th_power(1 + y * 0.01);
         }
         return portable::exp(_q == 0 ? y : portable::log(std::max(1 + y * _q, 0x1p-60)) / _q);
     }

@@ -41,28 +41,28 @@ class SavedWriteLog {
         }
         const std::uint64_t rest = size - sizeof _header;
         const std::uint64_t entries = _header.records * sizeof(LastWrite);
-        if (_header.records > rest / sizeof(LastWrite) || _header.candidates > rest / sizeof(PossibleLastWrite) ||
-            entries + _header.candidates * sizeof(PossibleLastWrite) != rest) {
+        if (_header.records > rest / sizeof(LastWrite) || _header.candidates > rest / sizeof(FinalValueCandidate) ||
+            entries + _header.candidates * sizeof(FinalValueCandidate) != rest) {
             throw std::runtime_error("it is not complete");
         }
         _records.resize(_header.records);
         _candidates.resize(_header.candidates);
         if (!read(file, _records.data(), entries) ||
-            !read(file, _candidates.data(), _candidates.size() * sizeof(PossibleLastWrite))) {
+            !read(file, _candidates.data(), _candidates.size() * sizeof(FinalValueCandidate))) {
             throw std::runtime_error("it cannot be read");
         }
     }
 
     [[nodiscard]] const LogHeader& header() const noexcept { return _header; }
     /// One more than the highest record number that the run has written.
-    [[nodiscard]] std::uint64_t end() const noexcept { return _header.first + _header.records; }
+    [[nodiscard]] std::uint64_t last_logged_record_plus_one() const noexcept { return _header.first + _header.records; }
 
     [[nodiscard]] LastWrite last(std::uint64_t record) const noexcept {
         const std::uint64_t index = record - _header.first;  // too large if the record is before the first one
         return index < _records.size() ? _records[index] : LastWrite();
     }
-    [[nodiscard]] std::span<const PossibleLastWrite> candidates(std::uint64_t record) const {
-        const auto range = std::ranges::equal_range(_candidates, record, {}, &PossibleLastWrite::record);
+    [[nodiscard]] std::span<const FinalValueCandidate> final_value_candidates(std::uint64_t record) const {
+        const auto range = std::ranges::equal_range(_candidates, record, {}, &FinalValueCandidate::record);
         return {range.begin(), range.end()};
     }
 
@@ -73,7 +73,7 @@ class SavedWriteLog {
 
     LogHeader _header;
     std::vector<LastWrite> _records;
-    std::vector<PossibleLastWrite> _candidates;
+    std::vector<FinalValueCandidate> _candidates;
 };
 
 class ExpectedWrites {
@@ -84,25 +84,25 @@ class ExpectedWrites {
     }
 
     [[nodiscard]] bool empty() const noexcept { return _logs.empty(); }
-    [[nodiscard]] std::uint64_t end() const noexcept {
+    [[nodiscard]] std::uint64_t last_logged_record_plus_one() const noexcept {
         std::uint64_t last = 0;
         for (const SavedWriteLog& log : _logs) {
-            last = std::max(last, log.end());
+            last = std::max(last, log.last_logged_record_plus_one());
         }
         return last;
     }
 
     /// The writes that could have been the last one to a record. Verification accepts the value of any of them.
-    struct PossibleLastWriteSet {
+    struct FinalValueCandidates {
         std::vector<IntegrityHeader> writes;
         bool is_written = false;  ///< false if no logged run has certainly written the record
     };
 
-    [[nodiscard]] PossibleLastWriteSet possible_last_writes(std::uint64_t record) const {
-        PossibleLastWriteSet all;
+    [[nodiscard]] FinalValueCandidates possible_last_writes(std::uint64_t record) const {
+        FinalValueCandidates all;
         std::int64_t last_began = 0;  // the last run that has certainly written the record
         for (const SavedWriteLog& log : _logs) {
-            if (log.last(record).number() != 0) {
+            if (log.last(record).write_id() != 0) {
                 last_began = log.header().began_ns;
                 all.is_written = true;
             }
@@ -111,13 +111,14 @@ class ExpectedWrites {
             const LogHeader& run = log.header();
             const LastWrite last = log.last(record);
             const bool is_replaced = run.ended_ns < last_began;
-            if (last.number() != 0 && !is_replaced) {
-                all.writes.push_back({run.writer, record, last.number()});
+            if (last.write_id() != 0 && !is_replaced) {
+                all.writes.push_back({run.writer, record, last.write_id()});
             }
-            for (const PossibleLastWrite& other : log.candidates(record)) {
-                const bool is_last = other.number == last.number() && !is_replaced;  // sent again, then acknowledged
+            for (const FinalValueCandidate& other : log.final_value_candidates(record)) {
+                const bool is_last =
+                    other.write_id == last.write_id() && !is_replaced;  // sent again, then acknowledged
                 if (!is_last && (other.end == kNeverEnds || !is_replaced)) {
-                    all.writes.push_back({run.writer, record, other.number});
+                    all.writes.push_back({run.writer, record, other.write_id});
                 }
             }
         }

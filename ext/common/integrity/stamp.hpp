@@ -31,8 +31,8 @@ struct IntegrityHeader {
 inline constexpr std::size_t kIntegrityHeaderBytes = 32;
 
 /// Combine an operation's number and its phase into a write id that is unique within one ycsbpy command.
-[[nodiscard]] constexpr std::uint64_t make_write_id(std::uint64_t operation, Domain domain) noexcept {
-    return operation << 2 | static_cast<std::uint64_t>(domain);
+[[nodiscard]] constexpr std::uint64_t make_write_id(std::uint64_t operation, PhaseKind phase_kind) noexcept {
+    return operation << 2 | static_cast<std::uint64_t>(phase_kind);
 }
 
 /// A 64-bit checksum. It detects every corruption within one aligned word, and other corruption with a probability of 1

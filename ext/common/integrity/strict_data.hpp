@@ -45,17 +45,19 @@ class IntegrityChecker {
     IntegrityChecker(std::uint64_t writer, std::uint64_t first_record, std::int64_t origin_ns)
         : _writer(writer), _log(first_record, origin_ns) {}
 
-    [[nodiscard]] std::uint64_t writer() const noexcept { return _writer; }
+    [[nodiscard]] std::uint64_t writer_id() const noexcept { return _writer; }
     [[nodiscard]] WriteLog& log() noexcept { return _log; }
 
     /// Load an earlier run's write log, and verify later reads against it.
     void load_write_log(const std::string& path) { _expected.add(SavedWriteLog(path)); }
-    [[nodiscard]] std::uint64_t logged_records_end() const noexcept { return _expected.end(); }
+    [[nodiscard]] std::uint64_t last_logged_record_plus_one() const noexcept {
+        return _expected.last_logged_record_plus_one();
+    }
     /// Make verification accept missing records from this number on, unless a write log shows that they were written.
-    void allow_missing_from(std::uint64_t record) noexcept { _loaded_end = record; }
+    void set_first_optional_record(std::uint64_t record) noexcept { _loaded_end = record; }
 
     /// Embed the write's id and a checksum in a fully encoded row.
-    void stamp(std::uint64_t record, std::uint64_t number, char* row, std::size_t size) const {
+    void embed_write_id_and_checksum(std::uint64_t record, std::uint64_t number, char* row, std::size_t size) const {
         write_integrity_header({_writer, record, number}, row, size);
     }
 
@@ -74,14 +76,15 @@ class IntegrityChecker {
         if (_expected.empty()) {
             return value != nullptr ? RowCheckResult() : RowCheckResult{"a record", "no record", {}, false};
         }
-        const ExpectedWrites::PossibleLastWriteSet possible_last_writes = _expected.possible_last_writes(record);
+        const ExpectedWrites::FinalValueCandidates possible_last_writes = _expected.possible_last_writes(record);
         const bool is_allowed =
             read ? std::ranges::any_of(possible_last_writes.writes,
                                        [&](const IntegrityHeader& one) { return one == *read; }) ||
                        (!possible_last_writes.is_written && !_expected.has_log_from_writer(read->writer))
                  : !possible_last_writes.is_written && record >= _loaded_end;
         if (!is_allowed) {
-            return {describe_expected_writes(record), read ? describe_found_write(*read) : "no record", {}, false};
+            return {
+                describe_expected_writes(record), read ? describe_origin_of_read_value(*read) : "no record", {}, false};
         }
         return {{}, {}, {}, possible_last_writes.writes.size() + (possible_last_writes.is_written ? 0 : 1) > 1};
     }
@@ -108,13 +111,13 @@ class IntegrityChecker {
                " " + writer;
     }
 
-    [[nodiscard]] std::string describe_found_write(const IntegrityHeader& stamp) const {
+    [[nodiscard]] std::string describe_origin_of_read_value(const IntegrityHeader& stamp) const {
         return describe_write(stamp) +
                (_expected.has_log_from_writer(stamp.writer) ? "" : ", whose log is missing here");
     }
 
     [[nodiscard]] std::string describe_expected_writes(std::uint64_t record) const {
-        const ExpectedWrites::PossibleLastWriteSet possible_last_writes = _expected.possible_last_writes(record);
+        const ExpectedWrites::FinalValueCandidates possible_last_writes = _expected.possible_last_writes(record);
         std::string text;
         for (const IntegrityHeader& one : possible_last_writes.writes) {
             text += (text.empty() ? "" : " or ") + describe_write(one);

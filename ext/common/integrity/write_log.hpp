@@ -31,12 +31,12 @@ inline constexpr std::uint64_t kNeverEnds = std::numeric_limits<std::uint64_t>::
 class LastWrite {
   public:
     LastWrite() = default;
-    LastWrite(std::uint64_t number, std::uint64_t begin, std::uint64_t end) noexcept
-        : _first(number << 16 | begin >> 24), _second(begin << 40 | end) {}
+    LastWrite(std::uint64_t write_id, std::uint64_t begin, std::uint64_t end) noexcept
+        : _first(write_id << 16 | begin >> 24), _second(begin << 40 | end) {}
 
-    [[nodiscard]] std::uint64_t number() const noexcept { return _first >> 16; }
-    [[nodiscard]] std::uint64_t begin() const noexcept { return (_first & 0xFFFF) << 24 | _second >> 40; }
-    [[nodiscard]] std::uint64_t end() const noexcept { return _second & kMaxLogTime; }
+    [[nodiscard]] std::uint64_t write_id() const noexcept { return _first >> 16; }
+    [[nodiscard]] std::uint64_t start_time() const noexcept { return (_first & 0xFFFF) << 24 | _second >> 40; }
+    [[nodiscard]] std::uint64_t end_time() const noexcept { return _second & kMaxLogTime; }
 
   private:
     std::uint64_t _first = 0;
@@ -45,9 +45,9 @@ class LastWrite {
 static_assert(sizeof(LastWrite) == 16);
 
 /// A write that may be a record's final value, because it overlapped the last write or has an unknown outcome.
-struct PossibleLastWrite {
+struct FinalValueCandidate {
     std::uint64_t record = 0;
-    std::uint64_t number = 0;
+    std::uint64_t write_id = 0;
     std::uint64_t end = 0;  ///< `kNeverEnds` if the outcome is unknown
 };
 
@@ -75,10 +75,10 @@ class WriteLog {
     WriteLog(std::uint64_t first, std::int64_t origin_ns) : _first(first), _origin_ns(origin_ns) {}
 
     /// Log a write with its start and end times. An unacknowledged write may take effect at any later time.
-    void add(std::uint64_t record, std::uint64_t number, std::int64_t began_ns, std::int64_t ended_ns,
+    void add(std::uint64_t record, std::uint64_t write_id, std::int64_t began_ns, std::int64_t ended_ns,
              bool is_acknowledged) {
         const std::uint64_t index = record - _first;
-        const std::uint64_t begin = to_compact_timestamp(began_ns);
+        const std::uint64_t start_time = to_compact_timestamp(began_ns);
         const std::uint64_t end = std::min(to_compact_timestamp(ended_ns) + 1, kMaxLogTime);
         LockStripe& stripe = _stripes[index % kStripes];
         const std::lock_guard lock(stripe.mutex);
@@ -86,23 +86,23 @@ class WriteLog {
             stripe.records.resize(index / kStripes + 1);
         }
         if (!is_acknowledged) {
-            add_possible_last_write(stripe, {record, number, kNeverEnds});
+            add_final_value_candidate(stripe, {record, write_id, kNeverEnds});
             return;
         }
         LastWrite& last = stripe.records[index / kStripes];
-        if (last.number() == 0 || begin >= last.begin()) {
-            if (last.number() != 0 && last.end() >= begin) {
-                add_possible_last_write(stripe, {record, last.number(), last.end()});
+        if (last.write_id() == 0 || start_time >= last.start_time()) {
+            if (last.write_id() != 0 && last.end_time() >= start_time) {
+                add_final_value_candidate(stripe, {record, last.write_id(), last.end_time()});
             }
-            last = {number, begin, end};
-        } else if (end >= last.begin()) {
-            add_possible_last_write(stripe, {record, number, end});
+            last = {write_id, start_time, end};
+        } else if (end >= last.start_time()) {
+            add_final_value_candidate(stripe, {record, write_id, end});
         }
     }
 
     /// Write the log into a file. No write may be added at the same time. Throws std::runtime_error with the reason.
     void save(const std::string& path, std::uint64_t writer, std::int64_t began_ns, std::int64_t ended_ns) {
-        std::vector<PossibleLastWrite> candidates;
+        std::vector<FinalValueCandidate> candidates;
         std::uint64_t records = 0;
         for (std::size_t i = 0; i != kStripes; ++i) {
             LockStripe& stripe = _stripes[i];
@@ -112,7 +112,7 @@ class WriteLog {
                 records = std::max<std::uint64_t>(records, (stripe.records.size() - 1) * kStripes + i + 1);
             }
         }
-        std::ranges::stable_sort(candidates, {}, &PossibleLastWrite::record);
+        std::ranges::stable_sort(candidates, {}, &FinalValueCandidate::record);
         errno = 0;
         std::ofstream file(path, std::ios::binary | std::ios::trunc);
         const LogHeader header{LogHeader::kMagic, writer, began_ns, ended_ns, _first, records, candidates.size()};
@@ -123,7 +123,7 @@ class WriteLog {
             file.write(reinterpret_cast<const char*>(&write), sizeof write);
         }
         file.write(reinterpret_cast<const char*>(candidates.data()),
-                   static_cast<std::streamsize>(candidates.size() * sizeof(PossibleLastWrite)));
+                   static_cast<std::streamsize>(candidates.size() * sizeof(FinalValueCandidate)));
         file.close();
         if (!file) {
             throw std::runtime_error(errno != 0 ? std::strerror(errno) : "it cannot be written");
@@ -137,7 +137,7 @@ class WriteLog {
     struct alignas(64) LockStripe {
         std::mutex mutex;
         std::vector<LastWrite> records;
-        std::vector<PossibleLastWrite> candidates;
+        std::vector<FinalValueCandidate> candidates;
         std::size_t prune_threshold = kMinPruneThreshold;
     };
 
@@ -146,7 +146,7 @@ class WriteLog {
                         kMaxLogTime);
     }
 
-    void add_possible_last_write(LockStripe& stripe, const PossibleLastWrite& write) {
+    void add_final_value_candidate(LockStripe& stripe, const FinalValueCandidate& write) {
         if (stripe.candidates.size() >= stripe.prune_threshold) {
             prune_superseded_writes(stripe);
             stripe.prune_threshold = std::max(kMinPruneThreshold, 2 * stripe.candidates.size());
@@ -156,8 +156,8 @@ class WriteLog {
 
     /// Remove the writes that a later acknowledged write has superseded.
     void prune_superseded_writes(LockStripe& stripe) {
-        std::erase_if(stripe.candidates, [&](const PossibleLastWrite& other) {
-            return other.end < stripe.records[(other.record - _first) / kStripes].begin();
+        std::erase_if(stripe.candidates, [&](const FinalValueCandidate& other) {
+            return other.end < stripe.records[(other.record - _first) / kStripes].start_time();
         });
     }
 

@@ -86,19 +86,19 @@ class Schedule {
     void use_poisson_arrivals(std::uint64_t seed) {
         _has_fixed_period = false;
         _is_poisson = true;
-        _seed = mix64(seed ^ mix64(kArrivalsDomain * kGoldenGamma));
+        _seed = mix64(seed ^ mix64(kArrivalsRngStream * kGoldenGamma));
     }
 
-    [[nodiscard]] std::int64_t due_ns(std::uint64_t number) {
+    [[nodiscard]] std::int64_t due_ns(std::uint64_t operation_number) {
         if (_has_fixed_period) [[likely]] {
-            const Uint128 offset = static_cast<Uint128>(number) * _numerator / _denominator;
+            const Uint128 offset = static_cast<Uint128>(operation_number) * _numerator / _denominator;
             return static_cast<std::int64_t>(std::min<Uint128>(offset, kNever));
         }
-        return _is_poisson ? poisson_due_ns(number) : uniform_due_ns(number);
+        return _is_poisson ? poisson_due_ns(operation_number) : uniform_due_ns(operation_number);
     }
 
     /// Count the operations that are scheduled within the first `offset_ns` of the phase.
-    [[nodiscard]] std::uint64_t due_before(std::int64_t offset_ns) {
+    [[nodiscard]] std::uint64_t count_operations_due_before(std::int64_t offset_ns) {
         if (offset_ns <= 0) {
             return 0;
         }
@@ -122,14 +122,14 @@ class Schedule {
 
     /// The nanoseconds between the scheduled starts of an operation and the previous one. Call `due_ns(number)`
     /// immediately before, because it caches the Poisson arrival times that this method reads.
-    [[nodiscard]] std::int64_t gap_before(std::uint64_t number) {
-        if (number == 0) {
+    [[nodiscard]] std::int64_t interarrival_ns(std::uint64_t operation_number) {
+        if (operation_number == 0) {
             return 0;
         }
         if (!_is_poisson) {
-            return due_ns(number) - due_ns(number - 1);
+            return due_ns(operation_number) - due_ns(operation_number - 1);
         }
-        const std::size_t position = number - _first;
+        const std::size_t position = operation_number - _first;
         return position < _due.size() ? _due[position] - (position == 0 ? _slice_begin_ns : _due[position - 1]) : 0;
     }
 
@@ -146,9 +146,9 @@ class Schedule {
   private:
     static constexpr std::uint64_t kMaxUnsplitOperations =
         24;  ///< a part of a second with more operations is split in half
-    /// The id of the random number stream for Poisson arrival times. Operations use streams 1 to 3 (`Domain`), so an
+    /// The id of the random number stream for Poisson arrival times. Operations use streams 1 to 3 (`PhaseKind`), so an
     /// operation's timing is independent of its content.
-    static constexpr std::uint64_t kArrivalsDomain = 4;
+    static constexpr std::uint64_t kArrivalsRngStream = 4;
 
     /// A time interval, in seconds, during which the target rate changes linearly. `planned` is the number of
     /// operations scheduled before the interval.
@@ -183,7 +183,7 @@ class Schedule {
     /// example, 50 operations at 100 per second give half a second.
     ///
     /// If the time falls on the start of a pause (a stage with rate 0), return the end of the pause.
-    [[nodiscard]] std::int64_t operation_count_to_due_ns(double planned) const noexcept {
+    [[nodiscard]] std::int64_t ns_to_reach_operation_count(double planned) const noexcept {
         std::size_t i = 0;
         while (i + 1 < _segments.size() && _segments[i + 1].planned <= planned) {
             ++i;
@@ -200,9 +200,9 @@ class Schedule {
         return seconds_to_ns(std::min(segment.begin + elapsed, segment.end));
     }
 
-    [[nodiscard]] std::int64_t uniform_due_ns(std::uint64_t number) const noexcept {
-        const auto planned = static_cast<double>(number);
-        return planned < _planned ? operation_count_to_due_ns(planned) : kNever;
+    [[nodiscard]] std::int64_t uniform_due_ns(std::uint64_t operation_number) const noexcept {
+        const auto planned = static_cast<double>(operation_number);
+        return planned < _planned ? ns_to_reach_operation_count(planned) : kNever;
     }
 
     // ---- Poisson arrivals
@@ -222,34 +222,34 @@ class Schedule {
         [[nodiscard]] double middle() const noexcept { return begin + size / 2; }
     };
 
-    [[nodiscard]] std::int64_t poisson_due_ns(std::uint64_t number) {
-        if (number - _first >= _due.size() && !cache_arrivals_around(number)) {
+    [[nodiscard]] std::int64_t poisson_due_ns(std::uint64_t operation_number) {
+        if (operation_number - _first >= _due.size() && !cache_nearby_start_times(operation_number)) {
             return kNever;
         }
-        return _due[number - _first];
+        return _due[operation_number - _first];
     }
 
     /// Cache the Poisson arrival times of an operation and its neighbours. Returns false if the operation is beyond the
     /// end of the schedule.
-    [[nodiscard]] bool cache_arrivals_around(std::uint64_t number) {
-        if (number < _first || number >= _second_end) {
-            while (_before_second.back() <= number) {
-                if (!sample_next_second_arrival_count()) {
+    [[nodiscard]] bool cache_nearby_start_times(std::uint64_t operation_number) {
+        if (operation_number < _first || operation_number >= _second_end) {
+            while (_before_second.back() <= operation_number) {
+                if (!try_extend_by_one_second()) {
                     return false;
                 }
             }
-            const auto behind = std::upper_bound(_before_second.begin(), _before_second.end(), number);
+            const auto behind = std::upper_bound(_before_second.begin(), _before_second.end(), operation_number);
             set_current_second(behind - _before_second.begin() - 1);
-            _later_slices.assign(1, slice_for_current_second());
+            _later_slices.assign(1, arrivals_in_current_second());
         }
-        while (_later_slices.back().first + _later_slices.back().count <= number) {
+        while (_later_slices.back().first + _later_slices.back().count <= operation_number) {
             _later_slices.pop_back();
         }
         ArrivalSlice part = _later_slices.back();
         _later_slices.pop_back();
         while (part.count > kMaxUnsplitOperations) {
             const auto [left, right] = halve_time_slice(part);
-            if (number < right.first) {
+            if (operation_number < right.first) {
                 _later_slices.push_back(right);
                 part = left;
             } else {
@@ -258,23 +258,23 @@ class Schedule {
         }
         _due = sample_arrivals(part);
         _first = part.first;
-        _slice_begin_ns = second_fraction_to_due_ns(part.begin);
+        _slice_begin_ns = interpolate_start_time_ns(part.begin);
         return true;
     }
 
     [[nodiscard]] std::uint64_t count_poisson_arrivals_before(std::int64_t offset_ns) {
         const std::int64_t second = std::min(offset_ns / kSecond, _seconds);
-        while (static_cast<std::int64_t>(_before_second.size()) <= second + 1 && sample_next_second_arrival_count()) {
+        while (static_cast<std::int64_t>(_before_second.size()) <= second + 1 && try_extend_by_one_second()) {
         }
         if (second == _seconds) {
             return _before_second.back();
         }
         Schedule other(*this);  // keeps the current part of this one
         other.set_current_second(second);
-        ArrivalSlice part = other.slice_for_current_second();
+        ArrivalSlice part = other.arrivals_in_current_second();
         while (part.count > kMaxUnsplitOperations) {
             const auto [left, right] = other.halve_time_slice(part);
-            part = offset_ns <= other.second_fraction_to_due_ns(part.middle()) ? left : right;
+            part = offset_ns <= other.interpolate_start_time_ns(part.middle()) ? left : right;
         }
         const std::vector<std::int64_t> due = other.sample_arrivals(part);
         return part.first +
@@ -282,7 +282,7 @@ class Schedule {
     }
 
     /// Sample how many Poisson arrivals fall in the next second. Returns false if the schedule has ended.
-    [[nodiscard]] bool sample_next_second_arrival_count() {
+    [[nodiscard]] bool try_extend_by_one_second() {
         const auto second = static_cast<std::int64_t>(_before_second.size()) - 1;
         if (second >= _seconds) {
             return false;
@@ -301,7 +301,7 @@ class Schedule {
         _second_end = _before_second[static_cast<std::size_t>(second) + 1];
     }
 
-    [[nodiscard]] ArrivalSlice slice_for_current_second() const {
+    [[nodiscard]] ArrivalSlice arrivals_in_current_second() const {
         const std::uint64_t first = _before_second[static_cast<std::size_t>(_second)];
         return {first, _second_end - first};
     }
@@ -324,7 +324,7 @@ class Schedule {
         SplitMix64 random = rng_for_time_slice(_second, part.id);
         std::vector<std::int64_t> due(part.count);
         for (std::int64_t& each : due) {
-            each = second_fraction_to_due_ns(part.begin + to_unit_interval(random.next()) * part.size);
+            each = interpolate_start_time_ns(part.begin + to_unit_interval(random.next()) * part.size);
         }
         std::sort(due.begin(), due.end());
         return due;
@@ -333,9 +333,9 @@ class Schedule {
     /// Return the time by which a given fraction of the current second's operations should have started.
     ///
     /// For example, 0.5 gives the middle of the second at a constant rate, and a later time if the rate is rising.
-    [[nodiscard]] std::int64_t second_fraction_to_due_ns(double position) const noexcept {
+    [[nodiscard]] std::int64_t interpolate_start_time_ns(double position) const noexcept {
         const std::int64_t earliest = _second * kSecond;  // rounding must not move it to another second
-        return std::clamp(operation_count_to_due_ns(_second_begin + position * _second_size), earliest,
+        return std::clamp(ns_to_reach_operation_count(_second_begin + position * _second_size), earliest,
                           earliest + kSecond - 1);
     }
 

@@ -32,16 +32,18 @@ namespace ycsbpy::engine {
 /// I/O.
 ///
 /// - `Worker`: the derived class (CRTP).
-/// - `Client`: the state of one client. It extends `PhaseClient` with a field `wait`, the event that the client waits
+/// - `Client`: the state of one client. It extends `ClientStateBase` with a field `wait`, the event that the client
+/// waits
 ///   for: `nothing`, its start time (`due`), or a database-specific event.
-/// - `Shared`: the state shared by all threads. It extends `SharedPhase` with the phase's settings, `plan`.
+/// - `Shared`: the state shared by all threads. It extends `SharedPhaseState` with the phase's settings, `plan`.
 ///
 /// The derived class must implement:
 ///
 /// - `begin_operation`: send the first request, and call `end_operation` later.
 /// - `on_operation_timeout`: end the operation, or restart its timeout.
 /// - `interrupt`: end the operation.
-/// - `serve`: handle I/O events, call `run_timers`, and send. For the event `kQueueEventId`, call `drain_queue_waker`.
+/// - `process_events_and_timers`: handle I/O events, call `run_timers`, and send. For the event `kQueueEventId`, call
+/// `drain_queue_waker`.
 /// - `flush_all`: send buffered requests.
 /// - `next_poll_ns`: return the latest time for the next loop iteration.
 /// - `shut_down`: close the connections.
@@ -54,7 +56,7 @@ class ClientLoop : public LoopThread {
         start_all_clients();
         self().on_phase_start();
         while (self().has_work()) {
-            pass();
+            run_one_iteration();
         }
         self().shut_down();
         const loop::ThreadTimes after = loop::thread_times();
@@ -99,14 +101,14 @@ class ClientLoop : public LoopThread {
 
     // ---- the loop
 
-    void pass() {
+    void run_one_iteration() {
         wait_for_sample_writer();
         const auto events = self().wait_for_events(next_wakeup_ns());
         const std::lock_guard lock(_counts_mutex);
-        self().serve(events);
+        self().process_events_and_timers(events);
     }
 
-    void drain_queue_waker() const noexcept { _queue->waker().take(); }
+    void drain_queue_waker() const noexcept { _queue->waker().clear_notifications(); }
 
     void run_timers(std::int64_t now) {
         const bool forced = _shared.stop.load(std::memory_order_relaxed) == static_cast<int>(Stop::at_once);
@@ -119,8 +121,8 @@ class ClientLoop : public LoopThread {
             _is_force_stopping = true;
             interrupt_running_operations(now);
         }
-        if (can_resume_queue_waiters()) {
-            resume_queue_waiters();
+        if (has_clients_to_resume()) {
+            resume_waiting_clients();
         }
         while (!_timers.empty() && _timers.top().at <= now) {
             const Timer timer = _timers.top();
@@ -131,7 +133,7 @@ class ClientLoop : public LoopThread {
             }
             if (client.wait == Wait::due) {
                 --_clients_waiting_to_start;
-                begin(timer.client, now);
+                start_due_operation(timer.client, now);
             } else {
                 self().on_timer(client, timer.client, now);
             }
@@ -153,7 +155,7 @@ class ClientLoop : public LoopThread {
     }
 
     /// Restart the timeout of a running operation.
-    void renew(Client& client, std::uint32_t index, std::int64_t now) noexcept {
+    void restart_operation_timeout(Client& client, std::uint32_t index, std::int64_t now) noexcept {
         _operations.remove(index);
         client.deadline_ns = now + _plan.timeout_ns;
         _operations.add(index);
@@ -172,7 +174,7 @@ class ClientLoop : public LoopThread {
         record_outcome(client, outcome, error, detail, now);
         client.wait = Wait::nothing;
         ++client.turn;
-        take(index);
+        schedule_next_operation(index);
     }
 
     Shared& _shared;
@@ -204,7 +206,7 @@ class ClientLoop : public LoopThread {
         const std::lock_guard lock(_counts_mutex);
         _running = _clients.size();
         for (std::uint32_t client = 0, all = static_cast<std::uint32_t>(_clients.size()); client < all; ++client) {
-            take(client);
+            schedule_next_operation(client);
         }
         self().flush_all(loop::now_ns());
     }
@@ -217,7 +219,7 @@ class ClientLoop : public LoopThread {
     }
 
     [[nodiscard]] std::int64_t next_wakeup_ns() noexcept {
-        std::int64_t at = can_resume_queue_waiters() ? 0 : self().next_poll_ns();
+        std::int64_t at = has_clients_to_resume() ? 0 : self().next_poll_ns();
         const auto earlier = [&at](std::int64_t other) { at = std::min(at, other); };
         if (!_timers.empty()) {
             earlier(_timers.top().at);
@@ -253,20 +255,20 @@ class ClientLoop : public LoopThread {
     // ---- beginning operations
 
     /// Generate the client's next operation. All rows of a batch get the operation kind of the first row.
-    void draw(Client& client, std::uint64_t number) {
+    void generate_operation(Client& client, std::uint64_t number) {
         if (client.batch == nullptr) {
-            _source.draw(_plan.domain, number, client.op);
+            _source.generate(_plan.phase_kind, number, client.op);
             return;
         }
         Batch& batch = *client.batch;
         const std::uint64_t first = number * _plan.batch_size;
         batch.begin(static_cast<std::size_t>(std::min(_plan.batch_size, _plan.count - first)));
-        _source.draw(_plan.domain, first, batch.rows[0].op);
+        _source.generate(_plan.phase_kind, first, batch.rows[0].op);
         client.op = batch.rows[0].op;
         for (std::size_t i = 0; i < batch.count; ++i) {
             BatchRow& row = batch.rows[i];
             if (i != 0) {
-                _source.draw_as(client.op.kind, _plan.domain, first + i, row.op);
+                _source.generate_with_kind(client.op.kind, _plan.phase_kind, first + i, row.op);
             }
             row.key.assign(_key_buffer.data(), _source.write_key(row.op.record, _key_buffer.data()));
         }
@@ -275,12 +277,12 @@ class ClientLoop : public LoopThread {
 
     /// Claim and generate the next operation. If none is left, end the client and return false.
     [[nodiscard]] bool generate_next_operation(Client& client, OperationHeader& head) {
-        head.number = _is_stopping ? kNoCount : _shared.take();
+        head.number = _is_stopping ? kNoCount : _shared.claim_operation_number();
         if (head.number == kNoCount) {
             end_client(client);
             return false;
         }
-        draw(client, head.number);
+        generate_operation(client, head.number);
         return true;
     }
 
@@ -313,25 +315,25 @@ class ClientLoop : public LoopThread {
         ++_clients_waiting_to_start;
     }
 
-    [[nodiscard]] bool can_resume_queue_waiters() const noexcept {
+    [[nodiscard]] bool has_clients_to_resume() const noexcept {
         return _queue != nullptr && _queue->has_clients_to_resume();
     }
 
     /// Resume the clients that waited for an earlier operation on their key, or for Python to fill the queue.
-    [[gnu::noinline]] void resume_queue_waiters() {
+    [[gnu::noinline]] void resume_waiting_clients() {
         const std::vector<std::uint32_t> unblocked = _queue->take_unblocked();
         if (_is_stopping) {  // `end_waiting_clients` has ended these clients
             return;
         }
         for (const std::uint32_t index : unblocked) {
             --_clients_waiting_to_start;
-            begin(index, loop::now_ns());
+            start_due_operation(index, loop::now_ns());
         }
         for (std::size_t left = _idle.size(); left != 0 && _idle.size() == left; --left) {  // until the queue is empty
             const std::uint32_t index = _idle.back();
             _idle.pop_back();
             --_clients_waiting_to_start;
-            take(index);
+            schedule_next_operation(index);
         }
     }
 
@@ -339,14 +341,14 @@ class ClientLoop : public LoopThread {
         return _queue != nullptr && _plan.queue->has_due_times();
     }
 
-    [[nodiscard]] std::int64_t start_ns(const OperationHeader& head, std::int64_t due, std::int64_t now) {
+    [[nodiscard]] std::int64_t operation_start_ns(const OperationHeader& head, std::int64_t due, std::int64_t now) {
         if (uses_trace_timestamps()) {
-            return _pacer.start_ns_with_catch_up([&head] { return head.gap_ns; }, due, now);
+            return _pacer.apply_late_start_policy([&head] { return head.gap_ns; }, due, now);
         }
-        return _pacer.start_ns(head.number, due, now);
+        return _pacer.operation_start_ns(head.number, due, now);
     }
 
-    void take(std::uint32_t index) {
+    void schedule_next_operation(std::uint32_t index) {
         Client& client = _clients[index];
         OperationHeader head;
         for (std::uint64_t dropped = 0;; ++dropped) {
@@ -359,14 +361,15 @@ class ClientLoop : public LoopThread {
                 client.intended_ns =
                     uses_trace_timestamps() ? _plan.origin_ns + head.due_ns : _pacer.due_ns(head.number);
                 // After many drops in a row, start the operation anyway, so that this loop ends.
-                start = dropped < kMaxConsecutiveDrops ? start_ns(head, client.intended_ns, now) : client.intended_ns;
+                start = dropped < kMaxConsecutiveDrops ? operation_start_ns(head, client.intended_ns, now)
+                                                       : client.intended_ns;
                 if (start == pacing::kNever) {
                     drop_late_operation(client, now);
                     continue;
                 }
             }
             if (start <= now) {
-                begin(index, now);
+                start_due_operation(index, now);
             } else {
                 ++_clients_waiting_to_start;
                 set_timer(client, index, start, Wait::due);
@@ -377,14 +380,14 @@ class ClientLoop : public LoopThread {
 
     void drop_late_operation(const Client& client, std::int64_t now) {
         acknowledge_inserts(client, Outcome::failed);
-        _recorder.record_dropped(_plan.recorder_index_for(client.op), client.intended_ns, now);
+        _recorder.record_unsent_operation(_plan.recorder_index_for(client.op), client.intended_ns, now);
         if (client.op.kind == OpKind::read_modify_write && client.batch == nullptr) {
-            _inner.record_dropped(static_cast<std::size_t>(OpKind::read), client.intended_ns, now);
-            _inner.record_dropped(static_cast<std::size_t>(OpKind::update), client.intended_ns, now);
+            _inner.record_unsent_operation(static_cast<std::size_t>(OpKind::read), client.intended_ns, now);
+            _inner.record_unsent_operation(static_cast<std::size_t>(OpKind::update), client.intended_ns, now);
         }
     }
 
-    void begin(std::uint32_t index, std::int64_t now) {
+    void start_due_operation(std::uint32_t index, std::int64_t now) {
         Client& client = _clients[index];
         if (is_stopped(now)) {
             end_unstarted_client(client);
@@ -474,7 +477,7 @@ class ClientLoop : public LoopThread {
 
     void acknowledge(const Operation& op, bool was_inserted) {
         if (op.kind == OpKind::insert && !op.is_external) {
-            _source.acknowledge(_plan.domain, op, was_inserted);
+            _source.report_insert_result(_plan.phase_kind, op, was_inserted);
         }
     }
 

@@ -12,7 +12,7 @@ namespace ycsbpy::engine {
 /// Keeps the operations on each key in order, with one queue per key hash. If two keys have the same hash, their
 /// operations merely wait needlessly. `Waiter` identifies a blocked client.
 template <class Waiter>
-class KeyOrder {
+class PerKeyOperationQueues {
     /// Operations that may run concurrently: one write, or consecutive reads.
     struct OperationGroup {
         bool reads;
@@ -30,7 +30,7 @@ class KeyOrder {
 
     /// Queue an operation behind the unfinished operations on the same key, and return its position. `reads` marks a
     /// read-only operation; consecutive reads may run concurrently.
-    [[nodiscard]] QueuePosition join(std::uint64_t key, bool reads) {
+    [[nodiscard]] QueuePosition enqueue_operation(std::uint64_t key, bool reads) {
         std::list<OperationGroup>& groups = _groups_by_key[key];
         if (groups.empty() || !reads || !groups.back().reads) {
             groups.push_back({.reads = reads, .has_begun = groups.empty()});
@@ -39,7 +39,9 @@ class KeyOrder {
         return {key, &groups.back()};
     }
 
-    [[nodiscard]] static bool may_begin(const QueuePosition& position) noexcept { return position.group->has_begun; }
+    [[nodiscard]] static bool can_operation_start(const QueuePosition& position) noexcept {
+        return position.group->has_begun;
+    }
 
     /// Register a client to be woken when the earlier operations on the same key have finished.
     static void wait(const QueuePosition& position, const Waiter& waiter) { position.group->waiters.push_back(waiter); }
@@ -47,7 +49,7 @@ class KeyOrder {
     /// Remove a finished or skipped operation from the queue of operations on its key. Calls `wake(waiter)` for each
     /// client whose operation can now start.
     template <class Wake>
-    void leave(QueuePosition& position, Wake&& wake) {
+    void remove_operation(QueuePosition& position, Wake&& wake) {
         OperationGroup* const group = position.group;
         position.group = nullptr;
         if (group == nullptr || --group->operations != 0 || !group->has_begun) {

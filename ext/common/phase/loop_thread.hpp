@@ -33,23 +33,23 @@ class LoopThread {
     [[nodiscard]] Recorder& recorder() noexcept { return _recorder; }
     [[nodiscard]] const Recorder& recorder() const noexcept { return _recorder; }
     /// Recorder for the reads and updates inside read-modify-writes.
-    [[nodiscard]] Recorder& read_and_update_recorder() noexcept { return _inner; }
+    [[nodiscard]] Recorder& rmw_step_latency_recorder() noexcept { return _inner; }
     [[nodiscard]] const ErrorCounts& errors() const noexcept { return _errors; }
     [[nodiscard]] const AttemptCounts& attempts() const noexcept { return _attempts; }
     /// The number of database requests that this thread has issued. One operation may need several requests.
-    [[nodiscard]] std::uint64_t requests() const noexcept { return _requests; }
-    [[nodiscard]] std::uint64_t begun() const noexcept { return _begun; }
-    [[nodiscard]] std::uint64_t dropped() const noexcept { return _pacer.dropped(); }
-    [[nodiscard]] const Violations& violations() const noexcept { return _violations; }
+    [[nodiscard]] std::uint64_t sent_request_count() const noexcept { return _requests; }
+    [[nodiscard]] std::uint64_t started_operation_count() const noexcept { return _begun; }
+    [[nodiscard]] std::uint64_t dropped_operation_count() const noexcept { return _pacer.dropped_operation_count(); }
+    [[nodiscard]] const DataIntegrityViolations& integrity_violations() const noexcept { return _violations; }
     [[nodiscard]] std::int64_t ended_ns() const noexcept { return _ended_ns; }
     [[nodiscard]] std::int64_t worst_lag_ns() const noexcept { return _worst_lag_ns; }
     /// The thread's CPU usage, which is available after the thread has ended.
-    [[nodiscard]] const ThreadCpuUsage& load() const noexcept { return _load; }
+    [[nodiscard]] const ThreadCpuUsage& cpu_usage() const noexcept { return _load; }
 
   protected:
-    LoopThread(SharedPhase& shared, const PhasePlan& plan)
+    LoopThread(SharedPhaseState& shared, const PhasePlan& plan)
         : _pacer(shared, plan),
-          _recorder(plan.kinds(), kOutcomeCount, plan.paced, plan.samples),
+          _recorder(plan.operation_kind_count(), kOutcomeCount, plan.paced, plan.samples),
           _inner(kReadModifyWriteStepCount, kOutcomeCount, plan.paced, plan.samples_inner ? plan.samples : nullptr) {}
 
     std::mutex _counts_mutex;
@@ -58,7 +58,7 @@ class LoopThread {
     Recorder _inner;
     ErrorCounts _errors;
     AttemptCounts _attempts;
-    Violations _violations;
+    DataIntegrityViolations _violations;
     std::uint64_t _requests = 0;
     std::uint64_t _begun = 0;
     std::int64_t _ended_ns = 0;

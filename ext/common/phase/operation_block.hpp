@@ -26,7 +26,7 @@ class OperationBlock {
   public:
     // ---- writing: each row and then its fields and values, and at last `end_operation`
 
-    void add_row(OpKind kind, std::string_view key, std::uint64_t scan_length, std::uint64_t ttl) {
+    void add_operation_on_key(OpKind kind, std::string_view key, std::uint64_t scan_length, std::uint64_t ttl) {
         _rows.push_back({.scan_length = scan_length, .ttl = ttl, .key_size = key.size(), .kind = kind});
         append(key);
     }
@@ -58,7 +58,7 @@ class OperationBlock {
 
     void end_operation(const OperationHeader& head) { _heads.push_back(head); }
 
-    [[nodiscard]] std::size_t operations() const noexcept { return _heads.size(); }
+    [[nodiscard]] std::size_t operation_count() const noexcept { return _heads.size(); }
 
     /// The approximate memory usage in bytes.
     [[nodiscard]] std::size_t size() const noexcept {

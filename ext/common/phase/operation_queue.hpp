@@ -72,7 +72,7 @@ class OperationQueue {
     /// Move a block of generated operations into the queue. If clients were waiting on an empty queue, returns the
     /// timestamp at which that wait began; otherwise 0.
     std::int64_t put(OperationBlock& block) {
-        if (block.operations() == 0) {
+        if (block.operation_count() == 0) {
             return 0;
         }
         const std::lock_guard lock(_mutex);
@@ -92,16 +92,17 @@ class OperationQueue {
         wake_idle_readers();
     }
 
-    /// Whether the queue is full. If so, `free_space_fd` becomes readable when a quarter of the queue is free again.
+    /// Whether the queue is full. If so, `not_full_event_fd` becomes readable when a quarter of the queue is free
+    /// again.
     [[nodiscard]] bool is_full() {
         const std::lock_guard lock(_mutex);
         if (std::exchange(_was_space_signaled, false)) {
-            _space_waker.take();
+            _space_waker.clear_notifications();
         }
         _producer_is_waiting = _bytes >= _settings.max_bytes;
         return _producer_is_waiting;
     }
-    [[nodiscard]] int free_space_fd() const noexcept { return _space_waker.fd(); }
+    [[nodiscard]] int not_full_event_fd() const noexcept { return _space_waker.fd(); }
 
     /// Whether a client has found the queue closed and empty.
     [[nodiscard]] bool is_exhausted() {
@@ -128,7 +129,7 @@ class OperationQueue {
         Reader* reader;
         std::uint32_t client;
     };
-    using Order = KeyOrder<Waiter>;
+    using Order = PerKeyOperationQueues<Waiter>;
 
   public:
     /// One engine thread's handle for taking operations from the queue.
@@ -140,10 +141,10 @@ class OperationQueue {
         ///
         /// This also marks the client's previous operation as finished, which wakes any clients that are waiting to
         /// access the same key.
-        [[nodiscard]] TakeResult take(PhaseClient& client, std::uint32_t index, OperationHeader& head) {
+        [[nodiscard]] TakeResult take(ClientStateBase& client, std::uint32_t index, OperationHeader& head) {
             const std::lock_guard lock(_queue._mutex);
             ClientPosition& position = _positions[index];
-            _queue._order.leave(position.in_order, [this](const Waiter& waiter) {
+            _queue._order.remove_operation(position.in_order, [this](const Waiter& waiter) {
                 waiter.reader->_unblocked.push_back(waiter.client);
                 waiter.reader->wake(waiter.reader != this);
             });
@@ -154,8 +155,8 @@ class OperationQueue {
             head = _queue.read_next_operation(client);
             if (_queue._settings.keeps_key_order) {
                 const bool reads = client.op.kind == OpKind::read || client.op.kind == OpKind::scan;
-                position.in_order = _queue._order.join(client.op.record, reads);
-                position.may_have_to_wait = !Order::may_begin(position.in_order);
+                position.in_order = _queue._order.enqueue_operation(client.op.record, reads);
+                position.may_have_to_wait = !Order::can_operation_start(position.in_order);
             }
             return TakeResult::one;
         }
@@ -168,7 +169,7 @@ class OperationQueue {
                 return false;
             }
             const std::lock_guard lock(_queue._mutex);
-            if (Order::may_begin(position.in_order)) {
+            if (Order::can_operation_start(position.in_order)) {
                 return false;
             }
             Order::wait(position.in_order, {this, index});
@@ -256,7 +257,7 @@ class OperationQueue {
         return TakeResult::none_yet;
     }
 
-    [[nodiscard]] OperationHeader read_next_operation(PhaseClient& client) {
+    [[nodiscard]] OperationHeader read_next_operation(ClientStateBase& client) {
         OperationBlock& block = _blocks.front();
         const OperationHeader head = block.next_header();
         if (client.batch == nullptr) {

@@ -12,15 +12,15 @@ namespace ycsbpy::engine {
 
 class Pacer {
   public:
-    Pacer(SharedPhase& shared, const PhasePlan& plan) : _shared(shared), _plan(plan), _schedule(plan.schedule) {}
+    Pacer(SharedPhaseState& shared, const PhasePlan& plan) : _shared(shared), _plan(plan), _schedule(plan.schedule) {}
 
     [[nodiscard]] std::int64_t due_ns(std::uint64_t number) { return _plan.origin_ns + _schedule.due_ns(number); }
 
     /// Return the start time of an operation that is due at `due`, or `pacing::kNever` if it must be dropped as too
     /// late.
-    [[nodiscard]] std::int64_t start_ns(std::uint64_t number, std::int64_t due, std::int64_t now) {
-        return start_ns_with_catch_up(
-            [&] { return _schedule.gap_before(number) * static_cast<std::int64_t>(_plan.shards); }, due, now);
+    [[nodiscard]] std::int64_t operation_start_ns(std::uint64_t number, std::int64_t due, std::int64_t now) {
+        return apply_late_start_policy(
+            [&] { return _schedule.interarrival_ns(number) * static_cast<std::int64_t>(_plan.shards); }, due, now);
     }
 
     /// Return when to start an operation that is scheduled for `due`.
@@ -29,7 +29,7 @@ class Pacer {
     /// it (`pacing::kNever`). The callback `gap()` returns the scheduled nanoseconds since this process's previous
     /// operation.
     template <class Gap>
-    [[nodiscard]] std::int64_t start_ns_with_catch_up(Gap&& gap, std::int64_t due, std::int64_t now) {
+    [[nodiscard]] std::int64_t apply_late_start_policy(Gap&& gap, std::int64_t due, std::int64_t now) {
         if (now - due <= pacing::kLateThresholdNs || _plan.catch_up == pacing::CatchUp::burst) [[likely]] {
             return due;
         }
@@ -37,17 +37,17 @@ class Pacer {
             ++_dropped;
             return pacing::kNever;
         }
-        return reserve_catch_up_start_ns(gap(), now);
+        return schedule_overdue_operation(gap(), now);
     }
 
-    [[nodiscard]] std::uint64_t dropped() const noexcept { return _dropped; }
+    [[nodiscard]] std::uint64_t dropped_operation_count() const noexcept { return _dropped; }
 
   private:
     /// Reserve a start time for an overdue operation, so that the backlog is sent at twice the target rate.
     ///
     /// `gap` is the normal time between two operations, so start times are spaced `gap / 2` apart, across all threads.
     /// The result may be slightly in the past. This lets a thread that woke up late use the start times that it missed.
-    [[nodiscard]] std::int64_t reserve_catch_up_start_ns(std::int64_t gap, std::int64_t now) noexcept {
+    [[nodiscard]] std::int64_t schedule_overdue_operation(std::int64_t gap, std::int64_t now) noexcept {
         std::int64_t last = _shared.last_catch_up_start_ns.load(std::memory_order_relaxed);
         std::int64_t start = 0;
         do {
@@ -56,7 +56,7 @@ class Pacer {
         return start;
     }
 
-    SharedPhase& _shared;
+    SharedPhaseState& _shared;
     const PhasePlan& _plan;
     pacing::Schedule _schedule;
     std::uint64_t _dropped = 0;

@@ -30,7 +30,7 @@ struct FailedAttempts {
     std::string detail;
 };
 
-struct PhaseClient {
+struct ClientStateBase {
     Operation op;     ///< for a batch: the operation of its first row
     std::string key;  ///< without the table's prefix
     std::int64_t intended_ns = 0;

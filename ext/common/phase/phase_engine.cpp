@@ -20,7 +20,7 @@ struct PhaseEngine::Threads {
 
     /// Run `work`. If it throws, stop the phase and keep the error message.
     template <class Work>
-    void run_or_stop_phase(SharedPhase& shared, Work&& work) {
+    void run_and_abort_phase_on_error(SharedPhaseState& shared, Work&& work) {
         try {
             work();
         } catch (const std::exception& error) {
@@ -39,12 +39,13 @@ struct PhaseEngine::Threads {
     }
 
     template <class RecorderOf>
-    void move_latencies_into(Recorder& recorder, std::size_t kinds, bool paced, RecorderOf&& recorder_of) {
-        if (recorder.kinds() < kinds) {
+    void move_latencies_into(Recorder& recorder, std::size_t operation_kind_count, bool paced,
+                             RecorderOf&& recorder_of) {
+        if (recorder.operation_kind_count() < operation_kind_count) {
             throw std::invalid_argument("the recorder has not all kinds of operations that are recorded");
         }
         for (LoopThread* const worker : workers) {
-            Recorder taken(kinds, kOutcomeCount, paced);
+            Recorder taken(operation_kind_count, kOutcomeCount, paced);
             worker->with_counts_locked([&] {
                 recorder_of(*worker).swap(taken);
                 recorder_of(*worker).flush_samples();
@@ -73,8 +74,9 @@ PhaseEngine::~PhaseEngine() = default;
 void PhaseEngine::connect(std::int64_t until) {
     _threads->ensure_workers(*this);
     for (LoopThread* const worker : _threads->workers) {
-        _threads->threads.emplace_back(
-            [this, worker, until] { _threads->run_or_stop_phase(shared(), [&] { worker->connect(until); }); });
+        _threads->threads.emplace_back([this, worker, until] {
+            _threads->run_and_abort_phase_on_error(shared(), [&] { worker->connect(until); });
+        });
     }
     join();
     _threads->threads.clear();
@@ -87,7 +89,7 @@ void PhaseEngine::start(std::int64_t origin_ns, std::int64_t deadline_ns) {
     shared().running.store(static_cast<std::uint32_t>(_threads->workers.size()));
     for (LoopThread* const worker : _threads->workers) {
         _threads->threads.emplace_back([this, worker] {
-            _threads->run_or_stop_phase(shared(), [&] { worker->run(); });
+            _threads->run_and_abort_phase_on_error(shared(), [&] { worker->run(); });
             if (shared().running.fetch_sub(1) == 1) {
                 on_all_threads_ended();
             }
@@ -133,7 +135,7 @@ PhaseTotals PhaseEngine::totals() {
 
 std::vector<ThreadCpuUsage> PhaseEngine::thread_cpu_times() {
     std::vector<ThreadCpuUsage> all;
-    _threads->for_each_worker_locked([&](const LoopThread& one) { all.push_back(one.load()); });
+    _threads->for_each_worker_locked([&](const LoopThread& one) { all.push_back(one.cpu_usage()); });
     return all;
 }
 
@@ -154,13 +156,13 @@ std::map<std::string, std::uint64_t> PhaseEngine::attempts() {
 }
 
 void PhaseEngine::merge_into(Recorder& recorder) {
-    _threads->move_latencies_into(recorder, plan().kinds(), plan().paced,
+    _threads->move_latencies_into(recorder, plan().operation_kind_count(), plan().paced,
                                   [](LoopThread& worker) -> Recorder& { return worker.recorder(); });
 }
 
 void PhaseEngine::merge_rmw_latencies_into(Recorder& recorder) {
     _threads->move_latencies_into(recorder, kReadModifyWriteStepCount, plan().paced,
-                                  [](LoopThread& worker) -> Recorder& { return worker.read_and_update_recorder(); });
+                                  [](LoopThread& worker) -> Recorder& { return worker.rmw_step_latency_recorder(); });
 }
 
 std::string PhaseEngine::thread_error() {

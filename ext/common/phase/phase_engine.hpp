@@ -18,7 +18,7 @@ class Recorder;
 namespace ycsbpy::engine {
 
 class LoopThread;
-class SharedPhase;
+class SharedPhaseState;
 
 /// Base class of the native engines, which run one benchmark phase on several threads. A derived class owns the
 /// threads' event loops, so its destructor must call `stop` and `join`.
@@ -74,7 +74,7 @@ class PhaseEngine {
 
   private:
     [[nodiscard]] virtual PhasePlan& plan() noexcept = 0;
-    [[nodiscard]] virtual SharedPhase& shared() const noexcept = 0;
+    [[nodiscard]] virtual SharedPhaseState& shared() const noexcept = 0;
     /// Create the event loop of each thread. Called once, by the first `connect` or `start`.
     [[nodiscard]] virtual std::vector<LoopThread*> make_workers() = 0;
     /// Called when all threads have finished the phase, on the thread that finished last.

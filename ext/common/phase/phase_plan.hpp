@@ -30,7 +30,7 @@ using RecorderIndexByKind = std::array<std::uint8_t, kOpKinds>;
 struct PhasePlan {
     std::uint32_t threads = 1;
     std::uint64_t clients = 1;
-    Domain domain = Domain::run;
+    PhaseKind phase_kind = PhaseKind::run;
     std::uint64_t count = kNoCount;  ///< rows of the whole phase
     std::uint64_t shard = 0;         ///< this engine runs the operations `shard`, `shard + shards`, …
     std::uint64_t shards = 1;        ///< number of engines that share the phase
@@ -53,19 +53,19 @@ struct PhasePlan {
     std::vector<std::string> transient_from_start;  ///< errors to retry before the thread's first success
 
     /// Number of operations in this engine's shard. A batch counts as one operation, even if it is not full.
-    [[nodiscard]] std::uint64_t operations() const noexcept {
+    [[nodiscard]] std::uint64_t planned_operation_count() const noexcept {
         if (count == kNoCount) {
             return kNoCount;
         }
         const std::uint64_t all = count / batch_size + (count % batch_size != 0 ? 1 : 0);
         return (all - shard + shards - 1) / shards;
     }
-    [[nodiscard]] std::size_t kinds() const noexcept {
+    [[nodiscard]] std::size_t operation_kind_count() const noexcept {
         return std::max<std::size_t>(kOpKinds, std::max(absent_as, std::ranges::max(recorded_as)) + std::size_t{1});
     }
     [[nodiscard]] std::uint8_t recorder_index_for(const Operation& op) const noexcept {
-        return has_absent_key_flag(op.record) && batch_size == 1 ? absent_as
-                                                                 : recorded_as[static_cast<std::size_t>(op.kind)];
+        return targets_nonexistent_key(op.record) && batch_size == 1 ? absent_as
+                                                                     : recorded_as[static_cast<std::size_t>(op.kind)];
     }
 };
 

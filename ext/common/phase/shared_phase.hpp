@@ -11,14 +11,14 @@ namespace ycsbpy::engine {
 
 enum class Stop : int { no = 0, graceful = 1, at_once = 2 };
 
-class SharedPhase {
+class SharedPhaseState {
   public:
-    explicit SharedPhase(const PhasePlan& plan)
-        : _operations(plan.operations()), _shard(plan.shard), _shards(plan.shards) {}
-    virtual ~SharedPhase() = default;
+    explicit SharedPhaseState(const PhasePlan& plan)
+        : _operations(plan.planned_operation_count()), _shard(plan.shard), _shards(plan.shards) {}
+    virtual ~SharedPhaseState() = default;
 
     /// Claim the next operation number. Returns `kNoCount` if none is left or the phase was stopped.
-    [[nodiscard]] std::uint64_t take() noexcept {
+    [[nodiscard]] std::uint64_t claim_operation_number() noexcept {
         if (stop.load(std::memory_order_relaxed) != 0) {
             return kNoCount;
         }

@@ -20,12 +20,12 @@ inline constexpr std::string_view kNeverWrittenMessage = "there is a record that
 }
 
 /// The reads that returned wrong data.
-struct Violations {
+struct DataIntegrityViolations {
     std::uint64_t count = 0;
     std::string first;
 
     /// Count a read that returned wrong data, and return the error message "key: problem".
-    [[nodiscard]] std::string add(std::string_view key, std::string_view problem) {
+    [[nodiscard]] std::string record_and_describe(std::string_view key, std::string_view problem) {
         const std::string detail = std::string(key).append(": ").append(problem);
         if (count++ == 0) {
             first = detail;

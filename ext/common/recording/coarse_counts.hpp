@@ -60,7 +60,7 @@ class PackedHistogram {
     explicit PackedHistogram(std::string_view text)
         : _rest(text), _total(read_varint(_rest)), _sum(read_varint(_rest)), _max(read_varint(_rest)) {}
 
-    [[nodiscard]] std::uint64_t total() const noexcept { return _total; }
+    [[nodiscard]] std::uint64_t total_count() const noexcept { return _total; }
     [[nodiscard]] std::uint64_t sum() const noexcept { return _sum; }
     [[nodiscard]] std::uint64_t max() const noexcept { return _max; }
 
@@ -84,7 +84,7 @@ class PackedHistogram {
     }
 
     /// Throw std::invalid_argument if the packed histogram is corrupt. The constructor reads only its header.
-    void check() const {
+    void validate_encoding() const {
         std::uint64_t total = 0;
         for_each_bucket([&](std::size_t, std::uint64_t count) {
             total += count;
@@ -115,7 +115,7 @@ class PackedHistogram {
     }
 
     /// Count the latencies up to `value`, interpolating within its bucket.
-    [[nodiscard]] std::uint64_t at_or_below(std::uint64_t value) const {
+    [[nodiscard]] std::uint64_t count_at_or_below(std::uint64_t value) const {
         if (value >= _max) {
             return _total;
         }
@@ -145,7 +145,7 @@ class PackedHistogram {
 }  // namespace coarse
 
 /// A mutable low-resolution histogram. It takes 4 KiB, so serialise finished histograms with `pack` to save memory.
-class CoarseCounts {
+class CoarseHistogram {
   public:
     void record(std::uint64_t value) noexcept {
         ++_counts[coarse::bucket_index_of(value)];
@@ -155,7 +155,7 @@ class CoarseCounts {
     }
 
     void add(const HdrCounts& other) noexcept {
-        if (other.total() == 0) {
+        if (other.total_count() == 0) {
             return;
         }
         const std::uint64_t* const counts = other.counts();
@@ -165,12 +165,12 @@ class CoarseCounts {
             _counts[index] +=
                 std::accumulate(first, first + (std::size_t{1} << coarse::kMergedBucketBits), std::uint64_t{0});
         }
-        _total += other.total();
+        _total += other.total_count();
         add_to_sum_saturating(other.sum().high == 0 ? other.sum().low : kMaxSum);
         _max = std::max(_max, other.max());
     }
 
-    void add(const CoarseCounts& other) noexcept {
+    void add(const CoarseHistogram& other) noexcept {
         for (std::size_t index = 0; index < other.used_bucket_count(); ++index) {
             _counts[index] += other._counts[index];
         }
@@ -194,7 +194,7 @@ class CoarseCounts {
         _total = _sum = _max = 0;
     }
 
-    [[nodiscard]] std::uint64_t total() const noexcept { return _total; }
+    [[nodiscard]] std::uint64_t total_count() const noexcept { return _total; }
 
     [[nodiscard]] std::string pack() const {
         std::string text;

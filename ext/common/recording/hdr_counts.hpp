@@ -180,7 +180,7 @@ class HdrCounts {
     }
 
     /// The number of values up to `value`, including those in the same bucket.
-    [[nodiscard]] std::uint64_t at_or_below(std::uint64_t value) const noexcept {
+    [[nodiscard]] std::uint64_t count_at_or_below(std::uint64_t value) const noexcept {
         if (value >= _max) {
             return _total;
         }
@@ -188,7 +188,7 @@ class HdrCounts {
         return std::accumulate(begin, begin + clamped_bucket_index(value) + 1, std::uint64_t{0});
     }
 
-    [[nodiscard]] std::uint64_t total() const noexcept { return _total; }
+    [[nodiscard]] std::uint64_t total_count() const noexcept { return _total; }
     [[nodiscard]] Sum128 sum() const noexcept { return _sum; }
     [[nodiscard]] std::uint64_t min() const noexcept { return _total == 0 ? 0 : _min; }
     [[nodiscard]] std::uint64_t max() const noexcept { return _max; }

@@ -23,17 +23,21 @@ class Recorder {
     /// operation's actual start (service time). If `response` is true, it also measures from the scheduled start
     /// (response time). `samples` must outlive the recorder.
     Recorder(std::size_t kinds, std::size_t outcomes, bool response, SampleQueue* samples = nullptr)
-        : _kinds(kinds), _outcomes(outcomes), _response(response), _samples(samples), _cells(kinds * outcomes * 2) {}
+        : _kinds(kinds),
+          _outcomes(outcomes),
+          _response(response),
+          _samples(samples),
+          _histograms(kinds * outcomes * 2) {}
 
     /// Record one operation's latency. Times are nanoseconds on the same clock, with intended ≤ start ≤ end. Allocates
     /// memory only when a histogram is first used.
     ///
     /// Never blocks. If each latency is also queued for a CSV file, the caller must check `SampleQueue::is_full`.
     void record(std::size_t kind, std::size_t outcome, std::int64_t intended, std::int64_t start, std::int64_t end) {
-        const std::size_t cell = histogram_index(kind, outcome);
-        histogram(cell).record(elapsed(start, end));
+        const std::size_t index = histogram_index(kind, outcome);
+        histogram(index).record(elapsed(start, end));
         if (_response) {
-            histogram(cell + 1).record(elapsed(intended, end));
+            histogram(index + 1).record(elapsed(intended, end));
         }
         ++_recorded;
         if (_samples != nullptr) {
@@ -44,7 +48,7 @@ class Recorder {
 
     /// Record an operation that was scheduled but never sent. Its wait since the scheduled start counts as its response
     /// time, and no service time is recorded.
-    void record_dropped(std::size_t kind, std::int64_t intended, std::int64_t now) {
+    void record_unsent_operation(std::size_t kind, std::int64_t intended, std::int64_t now) {
         histogram(histogram_index(kind, 0) + 1).record(elapsed(intended, now));
     }
 
@@ -57,30 +61,31 @@ class Recorder {
 
     /// Remove and return the latency histogram of one operation type and outcome; null if it is empty. `response`
     /// selects latencies measured from the scheduled start instead of the actual start.
-    [[nodiscard]] std::unique_ptr<HdrCounts> take(std::size_t kind, std::size_t outcome, bool response) noexcept {
-        return std::move(_cells[histogram_index(kind, outcome) + (response ? 1 : 0)]);
+    [[nodiscard]] std::unique_ptr<HdrCounts> take_histogram(std::size_t kind, std::size_t outcome,
+                                                            bool response) noexcept {
+        return std::move(_histograms[histogram_index(kind, outcome) + (response ? 1 : 0)]);
     }
 
     /// Swap all histograms with another recorder, which must have the same numbers of operation types and outcomes. The
     /// lifetime counter `recorded()` is not swapped.
-    void swap(Recorder& other) noexcept { _cells.swap(other._cells); }
+    void swap(Recorder& other) noexcept { _histograms.swap(other._histograms); }
 
     /// Merge another recorder's histograms into this one. Both must have the same number of outcomes. Operation types
     /// that this recorder lacks are skipped.
     void add(const Recorder& other) {
-        const std::size_t both = std::min(_cells.size(), other._cells.size());
-        for (std::size_t cell = 0; cell < both; ++cell) {
-            if (other._cells[cell] != nullptr) {
-                histogram(cell).add(*other._cells[cell]);
-                if (cell % 2 == 0) {
-                    _recorded += other._cells[cell]->total();
+        const std::size_t both = std::min(_histograms.size(), other._histograms.size());
+        for (std::size_t index = 0; index < both; ++index) {
+            if (other._histograms[index] != nullptr) {
+                histogram(index).add(*other._histograms[index]);
+                if (index % 2 == 0) {
+                    _recorded += other._histograms[index]->total_count();
                 }
             }
         }
     }
 
-    [[nodiscard]] std::size_t kinds() const noexcept { return _kinds; }
-    [[nodiscard]] std::size_t outcomes() const noexcept { return _outcomes; }
+    [[nodiscard]] std::size_t operation_kind_count() const noexcept { return _kinds; }
+    [[nodiscard]] std::size_t outcome_type_count() const noexcept { return _outcomes; }
     [[nodiscard]] std::uint64_t recorded() const noexcept { return _recorded; }
 
   private:
@@ -98,8 +103,8 @@ class Recorder {
         return (kind * _outcomes + outcome) * 2;
     }
 
-    [[nodiscard]] HdrCounts& histogram(std::size_t cell) {
-        std::unique_ptr<HdrCounts>& entry = _cells[cell];
+    [[nodiscard]] HdrCounts& histogram(std::size_t index) {
+        std::unique_ptr<HdrCounts>& entry = _histograms[index];
         if (entry == nullptr) [[unlikely]] {
             entry = std::make_unique<HdrCounts>();
         }
@@ -116,7 +121,7 @@ class Recorder {
     std::uint64_t _recorded = 0;
     SampleQueue* _samples;
     SampleQueue::Block _block;
-    std::vector<std::unique_ptr<HdrCounts>> _cells;
+    std::vector<std::unique_ptr<HdrCounts>> _histograms;
 };
 
 }  // namespace ycsbpy

@@ -97,7 +97,7 @@ class SampleQueue {
     }
 
     /// The total time for which recording threads were blocked because the queue was full.
-    [[nodiscard]] std::int64_t blocked_ns() {
+    [[nodiscard]] std::int64_t producer_wait_ns() {
         const std::lock_guard lock(_mutex);
         return std::chrono::duration_cast<std::chrono::nanoseconds>(_blocked_time).count();
     }

@@ -73,7 +73,7 @@ class Call {
         return _status.origin == Origin::client ? http2::ErrorCode::cancel : http2::ErrorCode::no_error;
     }
 
-    Progress on_head(http2::Fields fields, bool end) {
+    Progress on_headers(http2::Fields fields, bool end) {
         if (_progress == Progress::finished) {
             return _progress;
         }
@@ -118,7 +118,7 @@ class Call {
         return _progress == Progress::finished ? _progress : finish_from_trailers(fields);
     }
 
-    Progress on_closed(const http2::Closed& closed) {
+    Progress on_closed(const http2::StreamCloseReason& closed) {
         if (_progress == Progress::finished) {
             return _progress;
         }

@@ -9,14 +9,13 @@
 // --------------------
 //     struct Store {                                       // the handler: any class with these functions
 //         void on_settings(const PeerSettings&);           // the peer has sent SETTINGS, for the first time or again
-//         void on_head(StreamRef, Fields, bool end);       // header of a response (for a server: of a new request)
+//         void on_headers(StreamRef, Fields, bool end);       // header of a response (for a server: of a new request)
 //         void on_data(StreamRef, Bytes, bool end);        // a piece of data of any size; `end`: nothing follows
 //         void on_trailers(StreamRef, Fields);             // trailers; nothing follows
 //         void on_closed(StreamRef, const Closed&);        // the stream ended abnormally; see Closed::unprocessed
-//         void on_released(std::uint64_t tag, Sent);       // the bytes passed to `send` are no longer needed
-//         void on_pong(std::uint64_t payload);
-//         void on_goaway(std::uint32_t last, ErrorCode, std::string_view text);
-//         Connection<Store> connection{Role::client, Config{}, *this};
+//         void on_send_buffer_released(std::uint64_t tag, Sent);       // the bytes passed to `send` are no longer
+//         needed void on_pong(std::uint64_t payload); void on_goaway(std::uint32_t last, ErrorCode, std::string_view
+//         text); Connection<Store> connection{Role::client, Config{}, *this};
 //     };
 //
 //     call = connection.open(head_of_batch_commands, context);         // once; written together with the preface
@@ -24,8 +23,8 @@
 //         wait for readiness; now = clock
 //         while (readable: n = recv(socket, buffer))
 //             if (!connection.receive({buffer, n}, now)) goto over;    // a protocol error; see failure()
-//         prepare requests; connection.send(call, message, tag);       // keep `message` until on_released(tag)
-//         while ((n = connection.gather(iovecs)) != 0) {
+//         prepare requests; connection.send(call, message, tag);       // keep `message` until
+//         on_send_buffer_released(tag) while ((n = connection.gather(iovecs)) != 0) {
 //             written = sendmsg(socket, iovecs, n);                    // EAGAIN counts as 0
 //             connection.wrote(written);
 //             if (written < all of iovecs) { also wait until the socket is writable; break; }
@@ -38,15 +37,17 @@
 // -----
 // * The bytes passed to `receive` may be divided at any position, so a message may arrive in several pieces. Spans and
 //   views passed to the handler are valid until it returns.
-// * The handler may call `open`, `send`, `send_head`, `send_trailers`, `reset`, `ping`, `shutdown` and `disconnect`,
-//   but not `receive`, `gather` or `wrote`.
+// * The handler may call `open`, `send`, `send_response_headers`, `send_trailers`, `reset`, `ping`, `shutdown` and
+// `disconnect`,
+//   but not `receive`, `gather` or `on_bytes_written`.
 // * A stream no longer exists when both sides have ended it, or after `reset` or `on_closed`. Functions ignore the ids
 //   of such streams, and 0. If the response ends before the request, the stream stays half open: call `reset`, or send
 //   the rest.
-// * For each `send` that returned true, `on_released` is called exactly once, even after `reset` and `disconnect`. Its
+// * For each `send` that returned true, `on_send_buffer_released` is called exactly once, even after `reset` and
+// `disconnect`. Its
 //   `Sent` argument tells whether any of the bytes can have reached the peer.
 // * Flow control for received data is automatic. To apply back-pressure, stop reading the socket. For sent data,
-//   `queued` returns how much is waiting. Replies to PING are sent before waiting data.
+//   `unsent_byte_count` returns how much is waiting. Replies to PING are sent before waiting data.
 // * After GOAWAY, the connection calls `on_goaway`, and `on_closed` with `unprocessed` for each stream above the last
 //   id. Lower streams continue, but `open` no longer works. The owner of a long-lived stream, such as BatchCommands,
 //   must end it: send no more batches, wait for the responses, end the stream, disconnect, and use a new connection.
@@ -78,7 +79,7 @@ enum class ClosedBy : std::uint8_t {
 
 /// Why a stream was closed abnormally. Passed to the handler's `on_closed`, which is not called for streams that the
 /// caller resets itself.
-struct Closed {
+struct StreamCloseReason {
     ClosedBy by;
     ErrorCode code;
     const char* reason;  ///< a description (string literal); empty if the peer sent only `code`
@@ -86,14 +87,14 @@ struct Closed {
 };
 
 template <class H>
-concept Handler = requires(H& handler, StreamRef stream, Fields fields, Bytes bytes, const Closed& closed,
+concept Handler = requires(H& handler, StreamRef stream, Fields fields, Bytes bytes, const StreamCloseReason& closed,
                            const PeerSettings& settings) {
     handler.on_settings(settings);
-    handler.on_head(stream, fields, true);
+    handler.on_headers(stream, fields, true);
     handler.on_data(stream, bytes, true);
     handler.on_trailers(stream, fields);
     handler.on_closed(stream, closed);
-    handler.on_released(std::uint64_t{}, Sent::all);
+    handler.on_send_buffer_released(std::uint64_t{}, Sent::all);
     handler.on_pong(std::uint64_t{});
     handler.on_goaway(std::uint32_t{}, ErrorCode::no_error, std::string_view());
 };
@@ -121,12 +122,12 @@ class Connection : public ConnectionCore {
     }
 
     /// Call this after a socket write, with the number of bytes from `gather` that the socket accepted (possibly 0).
-    void wrote(std::size_t count) {
-        _sender.wrote(count, [this](std::uint32_t slot) { on_end_stream_sent(slot); });
+    void on_bytes_written(std::size_t count) {
+        _sender.on_bytes_written(count, [this](std::uint32_t slot) { on_end_stream_sent(slot); });
         notify_released_buffers();
     }
 
-    /// Reset a stream. The handler gets no further events of the stream except `on_released`.
+    /// Reset a stream. The handler gets no further events of the stream except `on_send_buffer_released`.
     void reset(std::uint32_t id, ErrorCode code = ErrorCode::cancel) {
         if (const std::uint32_t slot = _streams.find(id); slot != kNone && _phase != Phase::closed) {
             reset_stream(slot, code);
@@ -142,12 +143,12 @@ class Connection : public ConnectionCore {
             reason = _failure.reason;
         }
         _phase = Phase::closed;
-        for (std::uint32_t slot = 0; slot < _streams.slots(); ++slot) {
+        for (std::uint32_t slot = 0; slot < _streams.slot_count(); ++slot) {
             if (const Stream& stream = _streams.at(slot); stream.id != 0) {
                 const StreamRef ref = stream.ref();
                 const bool unsent = is_request_unsent(stream);
                 remove_reset_stream(slot);
-                notify_closed(ref, Closed{ClosedBy::connection, code, reason, unsent});
+                notify_closed(ref, StreamCloseReason{ClosedBy::connection, code, reason, unsent});
             }
         }
         _sender.discard_pending_output();
@@ -170,7 +171,7 @@ class Connection : public ConnectionCore {
         }
         return false;
     }
-    PayloadAction stop(const Failure& failure) {
+    PayloadAction fail_and_stop_reading(const Failure& failure) {
         fail(failure);
         return PayloadAction::stop;
     }
@@ -183,10 +184,10 @@ class Connection : public ConnectionCore {
         if (!is_known) {
             return is_alive();  // the request was malformed, and the handler does not know the stream yet
         }
-        notify_closed(ref, Closed{ClosedBy::violation, failure.code, failure.reason, false});
+        notify_closed(ref, StreamCloseReason{ClosedBy::violation, failure.code, failure.reason, false});
         return is_alive();
     }
-    bool malformed(std::uint32_t slot, const char* reason) {
+    bool reset_malformed_stream(std::uint32_t slot, const char* reason) {
         return fail_stream(slot, {ErrorCode::protocol_error, reason});
     }
 
@@ -196,14 +197,14 @@ class Connection : public ConnectionCore {
         if (found.is_connection_error) {
             return fail(found.failure);
         }
-        if (!take_token()) {
+        if (!check_frame_rate_limit()) {
             return false;
         }
         write_reset(id, found.failure.code);
         return true;
     }
 
-    void notify_closed(StreamRef stream, const Closed& closed) {
+    void notify_closed(StreamRef stream, const StreamCloseReason& closed) {
         _handler.on_closed(stream, closed);
         notify_released_buffers();
     }
@@ -216,7 +217,7 @@ class Connection : public ConnectionCore {
         _delivering = true;
         for (std::size_t i = 0; i < released.size(); ++i) {
             const ReleasedBuffer one = released[i];
-            _handler.on_released(one.tag, one.sent);
+            _handler.on_send_buffer_released(one.tag, one.sent);
         }
         released.clear();
         _delivering = false;
@@ -224,8 +225,9 @@ class Connection : public ConnectionCore {
 
     /// Count a frame without data, such as a PING, against the rate limit for such frames. Fails the connection and
     /// returns false if the peer has sent too many.
-    [[nodiscard]] bool take_token() {
-        return _flood.take_token(_now_ns) || fail({ErrorCode::enhance_your_calm, "too many frames that carry nothing"});
+    [[nodiscard]] bool check_frame_rate_limit() {
+        return _flood.check_frame_rate_limit(_now_ns) ||
+               fail({ErrorCode::enhance_your_calm, "too many frames that carry nothing"});
     }
 
     /// Tolerate a frame that arrives after this side has reset its stream. Each reset allows a few such frames, which
@@ -233,7 +235,7 @@ class Connection : public ConnectionCore {
     /// exceeds the rate limit.
     [[nodiscard]] bool accept_frame_after_reset() {
         if (_late_frames == 0) {
-            return take_token();
+            return check_frame_rate_limit();
         }
         --_late_frames;
         return true;
@@ -242,9 +244,9 @@ class Connection : public ConnectionCore {
     void receive_end(std::uint32_t slot) {
         Stream& stream = _streams.at(slot);
         stream.part = MessageState::ended;
-        stream.state = next(stream.state, StreamInput::receive_end).value_or(StreamState::closed);
+        stream.state = next_state(stream.state, StreamInput::receive_end).value_or(StreamState::closed);
         if (is_closed(stream.state)) {
-            _sender.drop(slot);
+            _sender.discard_unsent_data(slot);
             _streams.erase(slot);
         }
     }
@@ -264,12 +266,12 @@ class Connection : public ConnectionCore {
         }
     }
 
-    [[nodiscard]] PayloadAction begin(const FrameHeader& header) {
+    [[nodiscard]] PayloadAction on_frame_header(const FrameHeader& header) {
         if (const Failure failure = check_frame_type_allowed(_phase, header.type)) {
-            return stop(failure);
+            return fail_and_stop_reading(failure);
         }
         if (const Failure failure = check_frame(header, _config.max_frame_size)) {
-            return stop(failure);
+            return fail_and_stop_reading(failure);
         }
         switch (header.type) {
             case FrameType::data:
@@ -279,19 +281,19 @@ class Connection : public ConnectionCore {
                 return begin_header_block(header);
             case FrameType::settings:
                 if (header.length > _config.max_settings * kSettingSize) {
-                    return stop({ErrorCode::enhance_your_calm, "too many settings in one frame"});
+                    return fail_and_stop_reading({ErrorCode::enhance_your_calm, "too many settings in one frame"});
                 }
                 return PayloadAction::whole;
             case FrameType::goaway:
                 return PayloadAction::start;
             case FrameType::unknown:
-                return take_token() ? PayloadAction::skip : PayloadAction::stop;
+                return check_frame_rate_limit() ? PayloadAction::skip : PayloadAction::stop;
             default:
                 return PayloadAction::whole;
         }
     }
 
-    [[nodiscard]] bool frame(const FrameHeader& header, Bytes payload) {
+    [[nodiscard]] bool on_whole_frame(const FrameHeader& header, Bytes payload) {
         switch (header.type) {
             case FrameType::headers:
                 return on_headers_frame(header, payload);
@@ -308,7 +310,7 @@ class Connection : public ConnectionCore {
             case FrameType::window_update:
                 return on_window_update_frame(header, load32(payload.data()) & kMaxWindow);
             default:
-                return take_token();  // PRIORITY, which is ignored
+                return check_frame_rate_limit();  // PRIORITY, which is ignored
         }
     }
 
@@ -320,21 +322,22 @@ class Connection : public ConnectionCore {
 
     [[nodiscard]] PayloadAction begin_data_frame(const FrameHeader& header) {
         if (!_receive_window.take(header.length)) {
-            return stop({ErrorCode::flow_control_error, "more data than the connection's window allows"});
+            return fail_and_stop_reading(
+                {ErrorCode::flow_control_error, "more data than the connection's window allows"});
         }
         if (const std::uint32_t due = _receive_window.take_window_update(); due != 0) {
             write_window_update(0, due);
         }
         if (header.length != 0) {
             _flood.add_token();
-        } else if (!header.has(flag::kEndStream) && !take_token()) {
+        } else if (!header.has(flag::kEndStream) && !check_frame_rate_limit()) {
             return PayloadAction::stop;
         }
         const std::uint32_t slot = _streams.find(header.stream);
         if (slot == kNone) [[unlikely]] {
             const StreamState state = _streams.state_of_inactive_stream(header.stream);
             _data_slot = kNone;  // ignore the data
-            return next(state, StreamInput::receive_data) || on_state_violation(header.stream, state)
+            return next_state(state, StreamInput::receive_data) || on_state_violation(header.stream, state)
                        ? PayloadAction::data
                        : PayloadAction::stop;
         }
@@ -352,10 +355,10 @@ class Connection : public ConnectionCore {
     /// window, or is not allowed in the stream's state.
     [[nodiscard]] Failure account_data_frame(std::uint32_t slot, const FrameHeader& header) {
         Stream& stream = _streams.at(slot);
-        if (!next(stream.state, StreamInput::receive_data)) {
+        if (!next_state(stream.state, StreamInput::receive_data)) {
             return violation(stream.state).failure;
         }
-        if (!next(stream.part, MessageInput::data)) {
+        if (!next_state(stream.part, MessageInput::data)) {
             return {ErrorCode::protocol_error, "data came before the head of the message"};
         }
         if (!stream.receive_window.take(header.length)) {
@@ -370,8 +373,8 @@ class Connection : public ConnectionCore {
         return {};
     }
 
-    [[nodiscard]] bool data(Bytes piece, bool is_last) {
-        if (_data_slot >= _streams.slots() || _streams.at(_data_slot).id != _data_id) [[unlikely]] {
+    [[nodiscard]] bool on_data_chunk(Bytes piece, bool is_last) {
+        if (_data_slot >= _streams.slot_count() || _streams.at(_data_slot).id != _data_id) [[unlikely]] {
             return true;  // ignored, or the stream was reset after the frame began
         }
         Stream& stream = _streams.at(_data_slot);
@@ -379,7 +382,7 @@ class Connection : public ConnectionCore {
         if (stream.content_left >= 0) {
             stream.content_left -= static_cast<std::int64_t>(piece.size());
             if (stream.content_left < 0 || (ends && stream.content_left != 0)) {
-                return malformed(_data_slot, "the data are not as long as content-length says");
+                return reset_malformed_stream(_data_slot, "the data are not as long as content-length says");
             }
         }
         const StreamRef ref = stream.ref();
@@ -397,12 +400,12 @@ class Connection : public ConnectionCore {
     [[nodiscard]] PayloadAction begin_header_block(const FrameHeader& header) {
         const bool begins = header.type == FrameType::headers;
         if (!begins && header.stream != _block_stream) {
-            return stop({ErrorCode::protocol_error, "CONTINUATION came for another stream"});
+            return fail_and_stop_reading({ErrorCode::protocol_error, "CONTINUATION came for another stream"});
         }
         _block_frames = begins ? 1 : _block_frames + 1;
         const std::size_t size = header.length + (begins ? 0 : _block.size());
         if (size > _config.max_header_block || _block_frames > _config.max_header_frames) {
-            return stop({ErrorCode::enhance_your_calm, "a header block is too large"});
+            return fail_and_stop_reading({ErrorCode::enhance_your_calm, "a header block is too large"});
         }
         return PayloadAction::whole;
     }
@@ -446,12 +449,12 @@ class Connection : public ConnectionCore {
     bool on_header_block(Bytes block) {
         const hpack::Decoded decoded = _decoder.decode(block);
         if (decoded == hpack::Decoded::malformed) {
-            return fail({ErrorCode::compression_error, _decoder.reason()});
+            return fail({ErrorCode::compression_error, _decoder.error_message()});
         }
         std::uint32_t slot = _streams.find(_block_stream);
         if (slot == kNone) {
             const StreamState state = _streams.state_of_inactive_stream(_block_stream);
-            if (state != StreamState::idle && next(state, StreamInput::receive_headers)) {
+            if (state != StreamState::idle && next_state(state, StreamInput::receive_headers)) {
                 return accept_frame_after_reset();
             }
             if (state != StreamState::idle || _role == Role::client || _streams.is_locally_initiated(_block_stream)) {
@@ -461,7 +464,8 @@ class Connection : public ConnectionCore {
             if (slot == kNone) {
                 return is_alive();
             }
-        } else if (const StreamState state = _streams.at(slot).state; !next(state, StreamInput::receive_headers)) {
+        } else if (const StreamState state = _streams.at(slot).state;
+                   !next_state(state, StreamInput::receive_headers)) {
             return fail_stream(slot, violation(state).failure);
         }
         if (decoded == hpack::Decoded::too_large) {
@@ -475,14 +479,14 @@ class Connection : public ConnectionCore {
         if (_goaway_sent || _streams.size() >= _config.max_concurrent_streams) {
             _streams.skip_peer_stream_id(_block_stream);
             _streams.remember_reset_by_us(_block_stream);
-            if (take_token()) {
+            if (check_frame_rate_limit()) {
                 write_reset(_block_stream, ErrorCode::refused_stream);
             }
             return kNone;
         }
         const std::uint32_t slot = add_stream(_block_stream);
         Stream& stream = _streams.at(slot);
-        stream.state = *next(stream.state, StreamInput::receive_headers);
+        stream.state = *next_state(stream.state, StreamInput::receive_headers);
         return slot;
     }
 
@@ -495,33 +499,34 @@ class Connection : public ConnectionCore {
         Stream& stream = _streams.at(slot);
         if (_role == Role::client && head.status < 200) {
             if (_block_ends || ++stream.informational > kMax1xxResponses) {
-                return malformed(slot, "an informational response ends the stream, or there are too many of them");
+                return reset_malformed_stream(
+                    slot, "an informational response ends the stream, or there are too many of them");
             }
             return true;
         }
         if (_block_ends && head.content_length > 0) {
-            return malformed(slot, "there are no data where content-length says some");
+            return reset_malformed_stream(slot, "there are no data where content-length says some");
         }
         stream.content_left = head.content_length;
-        stream.part = *next(stream.part, MessageInput::head);
+        stream.part = *next_state(stream.part, MessageInput::head);
         const StreamRef ref = stream.ref();
         if (_block_ends) {
             receive_end(slot);
         }
-        _handler.on_head(ref, _decoder.fields(), _block_ends);
+        _handler.on_headers(ref, _decoder.fields(), _block_ends);
         return is_alive();
     }
 
     bool on_trailers_block(std::uint32_t slot) {
         Stream& stream = _streams.at(slot);
-        if (!_block_ends || !next(stream.part, MessageInput::trailers)) {
-            return malformed(slot, "fields came behind data and do not end the stream");
+        if (!_block_ends || !next_state(stream.part, MessageInput::trailers)) {
+            return reset_malformed_stream(slot, "fields came behind data and do not end the stream");
         }
         if (const char* const wrong = check_trailers(_decoder.fields())) {
-            return malformed(slot, wrong);
+            return reset_malformed_stream(slot, wrong);
         }
         if (stream.content_left > 0) {
-            return malformed(slot, "the data are not as long as content-length says");
+            return reset_malformed_stream(slot, "the data are not as long as content-length says");
         }
         const StreamRef ref = stream.ref();
         receive_end(slot);
@@ -535,19 +540,20 @@ class Connection : public ConnectionCore {
         const std::uint32_t slot = _streams.find(header.stream);
         if (slot == kNone) {
             const StreamState state = _streams.state_of_inactive_stream(header.stream);
-            if (!next(state, StreamInput::receive_reset)) {
+            if (!next_state(state, StreamInput::receive_reset)) {
                 return on_state_violation(header.stream, state);
             }
             return accept_frame_after_reset();
         }
-        if (_role == Role::server && !take_token()) {  // clients could flood a server by opening and resetting streams
+        if (_role == Role::server &&
+            !check_frame_rate_limit()) {  // clients could flood a server by opening and resetting streams
             return false;
         }
         const StreamRef ref = _streams.at(slot).ref();
         _streams.remember_reset_by_peer(ref.id);
-        _sender.drop(slot);
+        _sender.discard_unsent_data(slot);
         _streams.erase(slot);
-        notify_closed(ref, Closed{ClosedBy::peer, code, "", code == ErrorCode::refused_stream});
+        notify_closed(ref, StreamCloseReason{ClosedBy::peer, code, "", code == ErrorCode::refused_stream});
         return is_alive();
     }
 
@@ -556,12 +562,12 @@ class Connection : public ConnectionCore {
             return fail({ErrorCode::protocol_error, "the first frame is not SETTINGS"});
         }
         if (_settings_acknowledged) {
-            return take_token();
+            return check_frame_rate_limit();
         }
         _settings_acknowledged = true;
-        _decoder.acknowledged();
+        _decoder.on_settings_ack();
         if (_config.stream_window < kDefaultWindow) {
-            for (std::uint32_t slot = 0; slot < _streams.slots(); ++slot) {
+            for (std::uint32_t slot = 0; slot < _streams.slot_count(); ++slot) {
                 _streams.at(slot).receive_window.narrow(kDefaultWindow - _config.stream_window);
             }
         }
@@ -571,7 +577,7 @@ class Connection : public ConnectionCore {
     bool on_settings_frame(Bytes payload) {
         if (_phase == Phase::settings) {
             _phase = Phase::frames;
-        } else if (!take_token()) {
+        } else if (!check_frame_rate_limit()) {
             return false;
         }
         const std::int64_t before = _peer.initial_window;
@@ -592,12 +598,12 @@ class Connection : public ConnectionCore {
     }
 
     [[nodiscard]] bool adjust_send_windows(std::int64_t bytes) {
-        for (std::uint32_t slot = 0; slot < _streams.slots(); ++slot) {
+        for (std::uint32_t slot = 0; slot < _streams.slot_count(); ++slot) {
             Stream& stream = _streams.at(slot);
             if (stream.id == 0) {
                 continue;
             }
-            if (!stream.send_window.shift(bytes)) {
+            if (!stream.send_window.adjust_size(bytes)) {
                 return false;
             }
             _sender.resume_stream(slot);
@@ -608,13 +614,13 @@ class Connection : public ConnectionCore {
     bool on_ping_frame(const FrameHeader& header, std::uint64_t payload) {
         if (header.has(flag::kAck)) {
             if (_pings == 0) {
-                return take_token();
+                return check_frame_rate_limit();
             }
             --_pings;
             _handler.on_pong(payload);
             return is_alive();
         }
-        if (!take_token()) {
+        if (!check_frame_rate_limit()) {
             return false;
         }
         if (!try_reserve_ack_slot()) {
@@ -625,19 +631,19 @@ class Connection : public ConnectionCore {
     }
 
     bool on_goaway_frame(Bytes payload) {
-        if (_goaway_received && !take_token()) {
+        if (_goaway_received && !check_frame_rate_limit()) {
             return false;
         }
         _goaway_received = true;
         const std::uint32_t last = load32(payload.data()) & kMaxStreamId;
         const auto code = static_cast<ErrorCode>(load32(payload.data() + 4));
         _handler.on_goaway(last, code, as_text(payload.subspan(8)));
-        for (std::uint32_t slot = 0; slot < _streams.slots() && is_alive(); ++slot) {
+        for (std::uint32_t slot = 0; slot < _streams.slot_count() && is_alive(); ++slot) {
             const Stream& stream = _streams.at(slot);
             if (stream.id > last && _streams.is_locally_initiated(stream.id)) {
                 const StreamRef ref = stream.ref();
                 remove_reset_stream(slot);
-                notify_closed(ref, Closed{ClosedBy::goaway, code, "", true});
+                notify_closed(ref, StreamCloseReason{ClosedBy::goaway, code, "", true});
             }
         }
         return is_alive();
@@ -648,19 +654,19 @@ class Connection : public ConnectionCore {
             if (increment == 0) {
                 return fail({ErrorCode::protocol_error, "WINDOW_UPDATE by 0"});
             }
-            return _sender.window().shift(increment) ||
+            return _sender.window().adjust_size(increment) ||
                    fail({ErrorCode::flow_control_error, "WINDOW_UPDATE makes the connection's window too large"});
         }
         const std::uint32_t slot = _streams.find(header.stream);
         if (slot == kNone) {
             const StreamState state = _streams.state_of_inactive_stream(header.stream);
-            return next(state, StreamInput::receive_window_update).has_value() ||
+            return next_state(state, StreamInput::receive_window_update).has_value() ||
                    on_state_violation(header.stream, state);
         }
         if (increment == 0) {
-            return malformed(slot, "WINDOW_UPDATE by 0");
+            return reset_malformed_stream(slot, "WINDOW_UPDATE by 0");
         }
-        if (!_streams.at(slot).send_window.shift(increment)) {
+        if (!_streams.at(slot).send_window.adjust_size(increment)) {
             return fail_stream(slot,
                                {ErrorCode::flow_control_error, "WINDOW_UPDATE makes a stream's window too large"});
         }

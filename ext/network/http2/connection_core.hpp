@@ -36,7 +36,7 @@ class ConnectionCore {
           _receive_window(std::max(config.connection_window, kDefaultWindow), config.connection_window),
           _decoder(config.header_table_size, config.max_header_list),
           _flood(config.flood_burst, config.flood_per_second) {
-        begin();
+        write_connection_preface();
     }
     ConnectionCore(const ConnectionCore&) = delete;
     ConnectionCore& operator=(const ConnectionCore&) = delete;
@@ -52,28 +52,29 @@ class ConnectionCore {
     [[nodiscard]] std::size_t open_streams() const noexcept { return _streams.size(); }
 
     /// Whether `open` would succeed now. Permanently false after GOAWAY in either direction, an error, or 2^30 streams.
-    [[nodiscard]] bool can_open() const noexcept {
+    [[nodiscard]] bool can_open_stream() const noexcept {
         return _phase != Phase::closed && !_goaway_sent && !_goaway_received && _role == Role::client &&
                _streams.next_local_id() <= kMaxStreamId && _streams.size() < _peer.max_concurrent_streams;
     }
 
-    /// Open a stream and send a request header. Returns the stream id, or 0 if `can_open()` is false.
+    /// Open a stream and send a request header. Returns the stream id, or 0 if `can_open_stream()` is false.
     [[nodiscard]] std::uint32_t open(const hpack::Block& head, std::uint64_t context, bool end_stream = false) {
-        if (!can_open()) {
+        if (!can_open_stream()) {
             return 0;
         }
         const std::uint32_t id = _streams.next_local_id();
         Stream& stream = _streams.at(add_stream(id));
-        stream.state = *next(stream.state, StreamInput::send_headers);
+        stream.state = *next_state(stream.state, StreamInput::send_headers);
         stream.context = context;
         write_header_frames(stream, head, end_stream);
         return id;
     }
 
     /// Send a response header. For servers only, once per stream. Returns false if the stream does not exist.
-    bool send_head(std::uint32_t id, const hpack::Block& head, bool end_stream = false) {
+    bool send_response_headers(std::uint32_t id, const hpack::Block& head, bool end_stream = false) {
         const std::uint32_t slot = _streams.find(id);
-        if (slot == kNone || _streams.at(slot).head_sent || !next(_streams.at(slot).state, StreamInput::send_headers)) {
+        if (slot == kNone || _streams.at(slot).head_sent ||
+            !next_state(_streams.at(slot).state, StreamInput::send_headers)) {
             return false;
         }
         write_header_frames(_streams.at(slot), head, end_stream);
@@ -82,21 +83,21 @@ class ConnectionCore {
 
     /// Queue data on a stream without copying it. Returns false if the stream is closed or was ended.
     ///
-    /// After a successful call, keep `bytes` unchanged until the handler's `on_released` is called, which happens
-    /// exactly once. It receives `tag`, a value that the caller chooses to identify the buffer.
+    /// After a successful call, keep `bytes` unchanged until the handler's `on_send_buffer_released` is called, which
+    /// happens exactly once. It receives `tag`, a value that the caller chooses to identify the buffer.
     bool send(std::uint32_t id, std::span<const std::byte> bytes, std::uint64_t tag, bool end_stream = false) {
         return queue(id, SliceKind::data, bytes, tag, end_stream);
     }
 
-    /// Send trailers and end the stream. The caller must keep `trailers` unchanged until `on_released(tag, ...)`.
-    /// Returns false if the stream is closed or was ended, or if the trailers do not fit in one frame.
+    /// Send trailers and end the stream. The caller must keep `trailers` unchanged until `on_send_buffer_released(tag,
+    /// ...)`. Returns false if the stream is closed or was ended, or if the trailers do not fit in one frame.
     bool send_trailers(std::uint32_t id, const hpack::Block& trailers, std::uint64_t tag) {
         return trailers.bytes().size() <= kMinMaxFrameSize &&
                queue(id, SliceKind::trailers, trailers.bytes(), tag, true);
     }
 
     /// Number of bytes passed to `send` but not written yet.
-    [[nodiscard]] std::uint64_t queued(std::uint32_t id) const noexcept {
+    [[nodiscard]] std::uint64_t unsent_byte_count(std::uint32_t id) const noexcept {
         const std::uint32_t slot = _streams.find(id);
         return slot == kNone ? 0 : _streams.at(slot).queued;
     }
@@ -109,7 +110,7 @@ class ConnectionCore {
     }
     [[nodiscard]] std::int64_t send_window() noexcept { return _sender.window().size(); }
 
-    void set_context(std::uint32_t id, std::uint64_t context) noexcept {
+    void set_stream_user_data(std::uint32_t id, std::uint64_t context) noexcept {
         if (const std::uint32_t slot = _streams.find(id); slot != kNone) {
             _streams.at(slot).context = context;
         }
@@ -131,7 +132,7 @@ class ConnectionCore {
     }
 
     /// Fill `iovecs`, which must have at least 5 entries, with the data for the next sendmsg. Returns the number of
-    /// entries used; 0 if there is nothing to write. Call `wrote` before any other function of this object.
+    /// entries used; 0 if there is nothing to write. Call `on_bytes_written` before any other function of this object.
     [[nodiscard]] std::size_t gather(std::span<iovec> iovecs) { return _sender.gather(iovecs, _peer.max_frame_size); }
 
     /// Whether there is data to write. `gather` may return 0 even if this is true, because of flow control.
@@ -144,7 +145,7 @@ class ConnectionCore {
 
     /// Append a control frame, which is not subject to flow control. Returns where its payload must be written.
     std::byte* write_frame(FrameType type, std::uint8_t flags, std::uint32_t stream, std::uint32_t length) {
-        std::byte* const out = _sender.control().extend(kFrameHeaderSize + length);
+        std::byte* const out = _sender.control_frame_buffer().extend(kFrameHeaderSize + length);
         return write_frame_header(out, {length, type, flags, stream});
     }
 
@@ -213,7 +214,7 @@ class ConnectionCore {
     /// Update the stream's state after END_STREAM has been written.
     void on_end_stream_sent(std::uint32_t slot) noexcept {
         Stream& stream = _streams.at(slot);
-        stream.state = next(stream.state, StreamInput::send_end).value_or(StreamState::closed);
+        stream.state = next_state(stream.state, StreamInput::send_end).value_or(StreamState::closed);
         if (is_closed(stream.state)) {
             _streams.erase(slot);
         }
@@ -229,7 +230,7 @@ class ConnectionCore {
     void remove_reset_stream(std::uint32_t slot) {
         _streams.remember_reset_by_us(_streams.at(slot).id);
         _late_frames += kMaxFramesAfterReset;
-        _sender.drop(slot);
+        _sender.discard_unsent_data(slot);
         _streams.erase(slot);
     }
 
@@ -244,7 +245,7 @@ class ConnectionCore {
             return false;
         }
         Stream& stream = _streams.at(slot);
-        if (!stream.head_sent || stream.end_queued || !next(stream.state, StreamInput::send_data)) {
+        if (!stream.head_sent || stream.end_queued || !next_state(stream.state, StreamInput::send_data)) {
             return false;
         }
         stream.end_queued = ends;
@@ -272,9 +273,9 @@ class ConnectionCore {
     std::uint64_t _late_frames = 0;  // frames that are still accepted for streams that this side has reset
 
   private:
-    void begin() {
+    void write_connection_preface() {
         if (_role == Role::client) {
-            _sender.control().append(as_bytes(kPreface));
+            _sender.control_frame_buffer().append(as_bytes(kPreface));
         }
         const LocalSettings own(_config, _role);
         std::byte* const out = write_frame(FrameType::settings, 0, 0, static_cast<std::uint32_t>(own.size));

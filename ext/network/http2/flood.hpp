@@ -18,7 +18,7 @@ class FloodGuard {
     void add_token() noexcept { _tokens += _tokens < _burst ? 1 : 0; }
 
     /// Take one token from the rate limiter's bucket for a received frame. Returns false if the peer has used them up.
-    [[nodiscard]] bool take_token(std::uint64_t now_ns) noexcept {
+    [[nodiscard]] bool check_frame_rate_limit(std::uint64_t now_ns) noexcept {
         refill(now_ns);
         if (_tokens == 0) {
             return false;

@@ -80,7 +80,7 @@ class FrameReader {
         if (_header_bytes == 0 && bytes.size() >= kFrameHeaderSize) [[likely]] {
             _header = parse_frame_header(bytes.data());
             bytes = bytes.subspan(kFrameHeaderSize);
-            return begin(bytes, sink);
+            return begin_frame_payload(bytes, sink);
         }
         const std::size_t count = std::min(bytes.size(), kFrameHeaderSize - _header_bytes);
         std::memcpy(_head.data() + _header_bytes, bytes.data(), count);
@@ -91,14 +91,14 @@ class FrameReader {
         }
         _header_bytes = 0;
         _header = parse_frame_header(_head.data());
-        return begin(bytes, sink);
+        return begin_frame_payload(bytes, sink);
     }
 
     template <class Sink>
-    [[nodiscard]] bool begin(std::span<const std::byte>& bytes, Sink& sink) {
+    [[nodiscard]] bool begin_frame_payload(std::span<const std::byte>& bytes, Sink& sink) {
         _left = _header.length;
         _skip_after = 0;
-        switch (sink.begin(_header)) {
+        switch (sink.on_frame_header(_header)) {
             case PayloadAction::data:
                 if (_header.has(flag::kPadded)) {
                     _state = State::pad_length;
@@ -139,7 +139,7 @@ class FrameReader {
         _state = State::data;
         if (_left == 0) {
             skip_to_next_frame(_skip_after);
-            return sink.data(std::span<const std::byte>(), true);
+            return sink.on_data_chunk(std::span<const std::byte>(), true);
         }
         return bytes.empty() || read_data(bytes, sink);
     }
@@ -153,7 +153,7 @@ class FrameReader {
         if (is_last) {
             skip_to_next_frame(_skip_after);
         }
-        return sink.data(piece, is_last);
+        return sink.on_data_chunk(piece, is_last);
     }
 
     template <class Sink>
@@ -171,7 +171,7 @@ class FrameReader {
     template <class Sink>
     [[nodiscard]] bool deliver_frame(std::span<const std::byte> payload, Sink& sink) {
         skip_to_next_frame(_skip_after);
-        return sink.frame(_header, payload);
+        return sink.on_whole_frame(_header, payload);
     }
 
     void skip(std::span<const std::byte>& bytes) noexcept {

@@ -42,7 +42,7 @@ class Decoder {
   public:
     /// Create an HPACK decoder. `list_limit` is the maximum size of a decoded header list, in bytes.
     ///
-    /// `table_limit` is the SETTINGS_HEADER_TABLE_SIZE announced to the peer. Call `acknowledged()` when the peer
+    /// `table_limit` is the SETTINGS_HEADER_TABLE_SIZE announced to the peer. Call `on_settings_ack()` when the peer
     /// acknowledges that setting. Until then, the peer may still use the default table size of 4096.
     explicit Decoder(std::uint32_t table_limit = kDefaultTableSize, std::uint32_t list_limit = 16'384)
         : _table(std::max(table_limit, kDefaultTableSize)),
@@ -53,13 +53,13 @@ class Decoder {
         _table.resize(kDefaultTableSize);
     }
 
-    void acknowledged() noexcept { _max_table_size = _announced_table_size; }
+    void on_settings_ack() noexcept { _max_table_size = _announced_table_size; }
 
     [[nodiscard]] Decoded decode(std::span<const std::byte> block) {
         _fields.clear();
         _arena_used = 0;
         _list_size = 0;
-        _reason = nullptr;
+        _error_message = nullptr;
         _next = block.data();
         _end = block.data() + block.size();
         bool at_start = true;
@@ -73,7 +73,7 @@ class Decoder {
                 return fail("the block does not begin with the table size update that SETTINGS asked for");
             }
             at_start = resizes;
-            if (!(resizes ? resize() : field(first))) {
+            if (!(resizes ? read_table_size_update() : read_header_field(first))) {
                 return Decoded::malformed;
             }
         }
@@ -82,24 +82,24 @@ class Decoder {
 
     /// The header fields of the most recently decoded header block. Valid only if `decode` returned `ok`.
     [[nodiscard]] std::span<const Field> fields() const noexcept { return _fields; }
-    [[nodiscard]] const char* reason() const noexcept { return _reason; }
+    [[nodiscard]] const char* error_message() const noexcept { return _error_message; }
     [[nodiscard]] const DynamicTable& table() const noexcept { return _table; }
 
   private:
     static constexpr std::uint32_t kMaxInteger = 1U << 28;
 
     Decoded fail(const char* reason) noexcept {
-        _reason = reason;
+        _error_message = reason;
         return Decoded::malformed;
     }
     bool set_decode_error(const char* reason) noexcept {
-        _reason = reason;
+        _error_message = reason;
         return false;
     }
 
     [[nodiscard]] bool is_table_size_allowed() const noexcept { return _table.size_limit() <= _max_table_size; }
 
-    [[nodiscard]] bool resize() noexcept {
+    [[nodiscard]] bool read_table_size_update() noexcept {
         const auto size = read_integer(5);
         if (!size) {
             return false;
@@ -111,7 +111,7 @@ class Decoder {
         return true;
     }
 
-    [[nodiscard]] bool field(std::uint8_t first) {
+    [[nodiscard]] bool read_header_field(std::uint8_t first) {
         if ((first & 0x80) != 0) {
             return read_indexed_field();
         }
@@ -120,17 +120,17 @@ class Decoder {
         if (!index) {
             return false;
         }
-        reuse_arena_if_over_limit();
+        discard_oversized_headers();
         Field read;
         read.never_indexed = (first & 0xf0) == 0x10;
         if (*index != 0) {
             if (!look_up_table_entry(*index, read.name, nullptr)) {
                 return false;
             }
-        } else if (!string(read.name)) {
+        } else if (!read_string_literal(read.name)) {
             return false;
         }
-        if (!string(read.value)) {
+        if (!read_string_literal(read.value)) {
             return false;
         }
         if (inserts) {
@@ -145,7 +145,7 @@ class Decoder {
         if (!index) {
             return false;
         }
-        reuse_arena_if_over_limit();
+        discard_oversized_headers();
         Field read;
         if (!look_up_table_entry(*index, read.name, &read.value)) {
             return false;
@@ -184,7 +184,7 @@ class Decoder {
         }
         for (unsigned shift = 0; shift <= 28; shift += 7) {
             if (_next == _end) {
-                _reason = "the block ends within a number";
+                _error_message = "the block ends within a number";
                 return std::nullopt;
             }
             const auto byte = static_cast<std::uint32_t>(*_next++);
@@ -196,11 +196,11 @@ class Decoder {
                 return number;
             }
         }
-        _reason = "a number is too large";
+        _error_message = "a number is too large";
         return std::nullopt;
     }
 
-    [[nodiscard]] bool string(std::string_view& text) {
+    [[nodiscard]] bool read_string_literal(std::string_view& text) {
         if (_next == _end) {
             return set_decode_error("the block ends where a string should begin");
         }
@@ -260,7 +260,7 @@ class Decoder {
     ///
     /// This runs before each field. So the buffer holds at most the earlier fields, one name and one value, each of up
     /// to `list_limit` bytes.
-    void reuse_arena_if_over_limit() noexcept {
+    void discard_oversized_headers() noexcept {
         if (_list_size > _list_limit) {
             _arena_used = 0;
         }
@@ -286,7 +286,7 @@ class Decoder {
     std::vector<Field> _fields;
     const std::byte* _next = nullptr;
     const std::byte* _end = nullptr;
-    const char* _reason = nullptr;
+    const char* _error_message = nullptr;
 };
 
 }  // namespace ycsbpy::http2::hpack

@@ -35,9 +35,9 @@ class Block {
         }
         write_integer(secret ? 0x10 : 0x00, 4, found.index);
         if (found.index == 0) {
-            string(name);
+            write_string_literal(name);
         }
-        string(value);
+        write_string_literal(value);
         return *this;
     }
 
@@ -79,7 +79,7 @@ class Block {
         *_bytes.extend(1) = static_cast<std::byte>(number);
     }
 
-    void string(std::string_view text) {
+    void write_string_literal(std::string_view text) {
         const std::size_t encoded = huffman::encoded_size(text);
         if (_huffman == Huffman::when_shorter && encoded < text.size()) {
             write_integer(0x80, 7, encoded);

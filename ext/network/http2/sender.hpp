@@ -1,9 +1,9 @@
 // The send queue of a connection: control frames first, then DATA as far as the flow control windows allow.
 //
 // DATA is divided into frames only when the caller is about to write (`gather`), and the frames are accounted for only
-// when they have been written (`wrote`). So replies to PING never wait behind data, frames use the current windows and
-// sizes, and unsent data of a reset stream is dropped. If a frame was written partially, its rest is sent before
-// anything else.
+// when they have been written (`on_bytes_written`). So replies to PING never wait behind data, frames use the current
+// windows and sizes, and unsent data of a reset stream is dropped. If a frame was written partially, its rest is sent
+// before anything else.
 //
 // Payloads are not copied. A slice points to the caller's bytes until its tag is released, which happens when all of it
 // has been written or will never be written. Streams with data to send take turns in a ring, so that a large message
@@ -46,7 +46,7 @@ class Sender {
     [[nodiscard]] SendWindow& window() noexcept { return _window; }
 
     /// Buffer for complete frames that are not subject to flow control.
-    [[nodiscard]] Buffer& control() noexcept { return _control; }
+    [[nodiscard]] Buffer& control_frame_buffer() noexcept { return _control; }
     [[nodiscard]] bool is_control_buffer_empty() const noexcept { return _control.empty(); }
 
     [[nodiscard]] bool wants_write() const noexcept {
@@ -64,7 +64,7 @@ class Sender {
     }
 
     void queue(std::uint32_t slot, SliceKind kind, std::span<const std::byte> bytes, std::uint64_t tag, bool ends) {
-        const std::uint32_t index = allocate_slice();
+        const std::uint32_t index = allocate_send_queue_entry();
         _slices[index] = Slice{bytes.data(), bytes.size(), 0, tag, kNone, kind, ends};
         Stream& stream = _streams.at(slot);
         (stream.first_slice == kNone ? stream.first_slice : _slices[stream.last_slice].next) = index;
@@ -81,7 +81,7 @@ class Sender {
     }
 
     /// Drop all unsent data of a stream.
-    void drop(std::uint32_t slot) {
+    void discard_unsent_data(std::uint32_t slot) {
         Stream& stream = _streams.at(slot);
         remove_from_send_ring(slot);
         for (std::uint32_t index = stream.first_slice; index != kNone;) {
@@ -89,7 +89,7 @@ class Sender {
             if (_partial_frame.left() != 0 && _partial_frame.slice == index) {
                 _partial_frame.finishes = true;
             } else {
-                release_slice(index, _slices[index].sent == 0 ? Sent::nothing : Sent::part);
+                release_send_queue_entry(index, _slices[index].sent == 0 ? Sent::nothing : Sent::part);
             }
             index = following;
         }
@@ -129,7 +129,7 @@ class Sender {
     /// Remove `count` bytes from the send queue after they were written to the socket. Calls `ended(slot)` for each
     /// stream whose END_STREAM frame was among those bytes.
     template <class Ended>
-    void wrote(std::size_t count, Ended&& ended) {
+    void on_bytes_written(std::size_t count, Ended&& ended) {
         count -= advance_partial_frame(count);
         const std::size_t control = std::min(count, _control.size() - _control_sent);
         count -= control;
@@ -145,7 +145,7 @@ class Sender {
             if (count >= size) {
                 count -= size;
                 if (finished) {
-                    release_slice(_plan[i].slice, Sent::all);
+                    release_send_queue_entry(_plan[i].slice, Sent::all);
                 }
             } else {
                 save_partial_frame(_plan[i], finished, count);
@@ -158,11 +158,11 @@ class Sender {
         _plan.clear();
     }
 
-    /// Discard unsent control frames and any partially written frame after the connection has closed. Call `drop` for
-    /// every stream first.
+    /// Discard unsent control frames and any partially written frame after the connection has closed. Call
+    /// `discard_unsent_data` for every stream first.
     void discard_pending_output() {
         if (_partial_frame.left() != 0 && _partial_frame.finishes) {
-            release_slice(_partial_frame.slice, Sent::part);
+            release_send_queue_entry(_partial_frame.slice, Sent::part);
         }
         _partial_frame = {};
         _control.clear();
@@ -207,7 +207,7 @@ class Sender {
 
     // ---- slices
 
-    [[nodiscard]] std::uint32_t allocate_slice() {
+    [[nodiscard]] std::uint32_t allocate_send_queue_entry() {
         if (_free_slices.empty()) {
             _slices.emplace_back();
             _free_slices.reserve(_slices.capacity());
@@ -219,7 +219,7 @@ class Sender {
         return index;
     }
 
-    void release_slice(std::uint32_t index, Sent sent) {
+    void release_send_queue_entry(std::uint32_t index, Sent sent) {
         _released.push_back({_slices[index].tag, sent});
         _free_slices.push_back(index);
     }
@@ -335,7 +335,7 @@ class Sender {
         _partial_frame.payload += of_payload;
         if (_partial_frame.left() == 0 && _partial_frame.finishes) {
             const Slice& slice = _slices[_partial_frame.slice];
-            release_slice(_partial_frame.slice, slice.sent == slice.size ? Sent::all : Sent::part);
+            release_send_queue_entry(_partial_frame.slice, slice.sent == slice.size ? Sent::all : Sent::part);
         }
         return of_header + of_payload;
     }

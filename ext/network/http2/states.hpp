@@ -149,7 +149,7 @@ struct Transition {
     bool exists = false;
 };
 
-[[nodiscard]] constexpr auto make_stream_table() {
+[[nodiscard]] constexpr auto make_state_transition_table() {
     std::array<std::array<Transition, kStreamInputCount>, kStreamStateCount> table{};
     for (const StreamTransition& t : kStreamTransitions) {
         table[static_cast<std::size_t>(t.from)][static_cast<std::size_t>(t.input)] = {t.to, true};
@@ -157,14 +157,14 @@ struct Transition {
     return table;
 }
 
-inline constexpr auto kStreamTable = make_stream_table();
+inline constexpr auto kStateTransitionTable = make_state_transition_table();
 
 }  // namespace detail
 
 /// Return a stream's next state after the event `input`, or `std::nullopt` if HTTP/2 forbids that event in `state`.
-[[nodiscard]] constexpr std::optional<StreamState> next(StreamState state, StreamInput input) noexcept {
+[[nodiscard]] constexpr std::optional<StreamState> next_state(StreamState state, StreamInput input) noexcept {
     const detail::Transition& to =
-        detail::kStreamTable[static_cast<std::size_t>(state)][static_cast<std::size_t>(input)];
+        detail::kStateTransitionTable[static_cast<std::size_t>(state)][static_cast<std::size_t>(input)];
     return to.exists ? std::optional(to.state) : std::nullopt;
 }
 
@@ -203,14 +203,14 @@ enum class MessageInput : std::uint8_t { informational, head, data, trailers };
 
 /// Return the next state of an incoming HTTP message after headers, data or trailers have arrived. Returns
 /// `std::nullopt` if they arrived out of order.
-[[nodiscard]] constexpr std::optional<MessageState> next(MessageState part, MessageInput input) noexcept {
+[[nodiscard]] constexpr std::optional<MessageState> next_state(MessageState state, MessageInput input) noexcept {
     constexpr std::array<std::array<std::optional<MessageState>, 4>, 3> kTable{{
         // informational, head, data, trailers
         {MessageState::head, MessageState::body, std::nullopt, std::nullopt},
         {std::nullopt, std::nullopt, MessageState::body, MessageState::ended},
         {std::nullopt, std::nullopt, std::nullopt, std::nullopt},
     }};
-    return kTable[static_cast<std::size_t>(part)][static_cast<std::size_t>(input)];
+    return kTable[static_cast<std::size_t>(state)][static_cast<std::size_t>(input)];
 }
 
 }  // namespace ycsbpy::http2

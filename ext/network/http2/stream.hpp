@@ -27,7 +27,7 @@ inline constexpr std::uint32_t kNone = std::numeric_limits<std::uint32_t>::max()
 /// A stream's id and user data, as passed to the connection's event callbacks.
 struct StreamRef {
     std::uint32_t id = 0;
-    std::uint64_t context = 0;  ///< the caller's value, from `open` or `set_context`
+    std::uint64_t context = 0;  ///< the caller's value, from `open` or `set_stream_user_data`
 };
 
 struct Stream {
@@ -130,7 +130,7 @@ class StreamTable {
             _slots[slot] = Stream{};
         }
         _slots[slot].id = id;
-        insert_id(id, slot);
+        add_to_hash_table(id, slot);
         ++_size;
         return slot;
     }
@@ -142,14 +142,14 @@ class StreamTable {
     void skip_peer_stream_id(std::uint32_t id) noexcept { _last_peer_id = std::max(_last_peer_id, id); }
 
     void erase(std::uint32_t slot) noexcept {
-        erase_id(_slots[slot].id);
+        remove_from_hash_table(_slots[slot].id);
         _slots[slot].id = 0;
         _free.push_back(slot);
         --_size;
     }
 
     /// Number of slots, for iteration. Slots with id 0 are empty.
-    [[nodiscard]] std::uint32_t slots() const noexcept { return static_cast<std::uint32_t>(_slots.size()); }
+    [[nodiscard]] std::uint32_t slot_count() const noexcept { return static_cast<std::uint32_t>(_slots.size()); }
 
   private:
     struct Bucket {
@@ -161,7 +161,7 @@ class StreamTable {
         return (id * std::uint32_t{0x9e3779b1}) >> (32 - std::countr_zero(_buckets.size()));
     }
 
-    void insert_id(std::uint32_t id, std::uint32_t slot) noexcept {
+    void add_to_hash_table(std::uint32_t id, std::uint32_t slot) noexcept {
         std::size_t bucket = home_bucket(id);
         while (_buckets[bucket].id != 0) {
             bucket = (bucket + 1) & (_buckets.size() - 1);
@@ -171,7 +171,7 @@ class StreamTable {
 
     /// Remove a stream id from the open-addressing hash table. Later entries move back to close the gap, so that no
     /// tombstones are needed.
-    void erase_id(std::uint32_t id) noexcept {
+    void remove_from_hash_table(std::uint32_t id) noexcept {
         const std::size_t mask = _buckets.size() - 1;
         std::size_t gap = home_bucket(id);
         while (_buckets[gap].id != id) {
@@ -192,7 +192,7 @@ class StreamTable {
         old.swap(_buckets);
         for (const Bucket& bucket : old) {
             if (bucket.id != 0) {
-                insert_id(bucket.id, bucket.slot);
+                add_to_hash_table(bucket.id, bucket.slot);
             }
         }
     }

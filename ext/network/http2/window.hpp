@@ -27,7 +27,7 @@ class SendWindow {
     constexpr void use(std::uint32_t bytes) noexcept { _size -= bytes; }
 
     /// Change the window by `bytes`. Returns false and changes nothing if it would exceed 2^31 - 1.
-    [[nodiscard]] constexpr bool shift(std::int64_t bytes) noexcept {
+    [[nodiscard]] constexpr bool adjust_size(std::int64_t bytes) noexcept {
         if (_size + bytes > static_cast<std::int64_t>(kMaxWindow)) {
             return false;
         }

@@ -19,7 +19,7 @@ namespace ycsbpy::loop {
 class Lookup {
   public:
     /// Register a waker to be notified when the DNS lookup finishes. Returns false if the lookup has already finished.
-    [[nodiscard]] bool join(const std::shared_ptr<const Waker>& waiting) {
+    [[nodiscard]] bool add_waiter(const std::shared_ptr<const Waker>& waiting) {
         const std::lock_guard lock(_mutex);
         if (!_is_done) {
             _waiting.push_back(waiting);
@@ -61,11 +61,11 @@ class Resolver {
                                                   const std::shared_ptr<const Waker>& waiting) {
         const std::lock_guard lock(_mutex);
         std::weak_ptr<Lookup>& pending = _pending[address];
-        if (auto lookup = pending.lock(); lookup != nullptr && lookup->join(waiting)) {
+        if (auto lookup = pending.lock(); lookup != nullptr && lookup->add_waiter(waiting)) {
             return lookup;
         }
         const auto lookup = std::make_shared<Lookup>();
-        static_cast<void>(lookup->join(waiting));
+        static_cast<void>(lookup->add_waiter(waiting));
         pending = lookup;
         try {
             std::thread([lookup, address] { lookup->finish(resolve_endpoints(address)); }).detach();

@@ -90,7 +90,7 @@ class Waker {
         const std::uint64_t one = 1;
         [[maybe_unused]] const auto ignored = ::write(_fd.get(), &one, sizeof one);
     }
-    void take() const noexcept {
+    void clear_notifications() const noexcept {
         std::uint64_t count = 0;
         [[maybe_unused]] const auto ignored = ::read(_fd.get(), &count, sizeof count);
     }

@@ -85,7 +85,7 @@ class Poller {
 namespace detail {
 
 /// Make a new descriptor non-blocking and close-on-exec.
-inline Fd set_fd_flags(Fd fd) noexcept {
+inline Fd set_nonblocking_and_cloexec(Fd fd) noexcept {
     if (fd) {
         fcntl(fd.get(), F_SETFL, fcntl(fd.get(), F_GETFL) | O_NONBLOCK);
         fcntl(fd.get(), F_SETFD, FD_CLOEXEC);
@@ -98,7 +98,7 @@ inline Fd set_socket_flags(Fd fd) noexcept {
     const int on = 1;
     setsockopt(fd.get(), SOL_SOCKET, SO_NOSIGPIPE, &on, sizeof on);
 #endif
-    return set_fd_flags(std::move(fd));
+    return set_nonblocking_and_cloexec(std::move(fd));
 }
 
 }  // namespace detail
@@ -110,14 +110,14 @@ class Waker {
         if (::pipe(ends.data()) != 0) {
             throw std::system_error(errno, std::generic_category(), "pipe");
         }
-        _out = detail::set_fd_flags(Fd(ends[0]));
-        _in = detail::set_fd_flags(Fd(ends[1]));
+        _out = detail::set_nonblocking_and_cloexec(Fd(ends[0]));
+        _in = detail::set_nonblocking_and_cloexec(Fd(ends[1]));
     }
     void notify() const noexcept {
         const char one = 1;
         [[maybe_unused]] const auto ignored = ::write(_in.get(), &one, sizeof one);  // a full pipe is readable already
     }
-    void take() const noexcept {
+    void clear_notifications() const noexcept {
         std::array<char, 512> given{};
         while (::read(_out.get(), given.data(), given.size()) == static_cast<ssize_t>(given.size())) {
         }

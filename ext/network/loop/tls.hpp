@@ -63,19 +63,19 @@ class TlsContext {
   public:
     /// Create a client context from PEM certificates. Throws std::runtime_error with a one-line message if a file is
     /// invalid or the key does not match the certificate.
-    explicit TlsContext(const TlsFiles& files, const TlsOptions& rules = {})
-        : _context(SSL_CTX_new(TLS_client_method())), _rules(rules) {
+    explicit TlsContext(const TlsFiles& files, const TlsOptions& options = {})
+        : _context(SSL_CTX_new(TLS_client_method())), _options(options) {
         check(_context != nullptr, "no TLS context");
         SSL_CTX* const context = _context.get();
         check(SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) == 1, "TLS 1.2");
-        SSL_CTX_set_verify(context, rules.check == TlsCheck::nothing ? SSL_VERIFY_NONE : SSL_VERIFY_PEER, nullptr);
+        SSL_CTX_set_verify(context, options.check == TlsCheck::nothing ? SSL_VERIFY_NONE : SSL_VERIFY_PEER, nullptr);
         SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);
         static constexpr unsigned char kH2[] = {2, 'h', '2'};
-        check(!rules.is_http2 || SSL_CTX_set_alpn_protos(context, kH2, sizeof kH2) == 0, "ALPN");
+        check(!options.is_http2 || SSL_CTX_set_alpn_protos(context, kH2, sizeof kH2) == 0, "ALPN");
         const auto authorities = parse_pem_certificates(files.ca);
-        if (!rules.ca_folder.empty()) {
-            check(SSL_CTX_load_verify_locations(context, nullptr, rules.ca_folder.c_str()) == 1, "the authorities");
-        } else if (rules.check != TlsCheck::nothing) {
+        if (!options.ca_folder.empty()) {
+            check(SSL_CTX_load_verify_locations(context, nullptr, options.ca_folder.c_str()) == 1, "the authorities");
+        } else if (options.check != TlsCheck::nothing) {
             check(!authorities.empty(), "tikv.ca holds no certificate");
         }
         for (const Certificate& one : authorities) {
@@ -87,7 +87,7 @@ class TlsContext {
     }
 
     [[nodiscard]] SSL_CTX* get() const noexcept { return _context.get(); }
-    [[nodiscard]] const TlsOptions& rules() const noexcept { return _rules; }
+    [[nodiscard]] const TlsOptions& options() const noexcept { return _options; }
 
   private:
     using Certificate = detail::Owned<X509, &X509_free>;
@@ -132,7 +132,7 @@ class TlsContext {
     }
 
     detail::Owned<SSL_CTX, &SSL_CTX_free> _context;
-    TlsOptions _rules;
+    TlsOptions _options;
 };
 
 /// The TLS state of one connection. The caller keeps ownership of the file descriptor.
@@ -142,7 +142,7 @@ class TlsSession {
 
     /// Create a client session. `host` is the name or IP address that the server's certificate is checked against.
     TlsSession(const TlsContext& context, const std::string& host)
-        : _ssl(SSL_new(context.get())), _is_http2(context.rules().is_http2) {
+        : _ssl(SSL_new(context.get())), _is_http2(context.options().is_http2) {
         BIO* const in = BIO_new(BIO_s_mem());
         BIO* const out = BIO_new(BIO_s_mem());
         if (_ssl == nullptr || in == nullptr || out == nullptr) {
@@ -158,7 +158,7 @@ class TlsSession {
             SSL_set1_host(_ssl.get(), host.c_str());
             SSL_set_tlsext_host_name(_ssl.get(), host.c_str());
         }
-        if (context.rules().check != TlsCheck::name) {
+        if (context.options().check != TlsCheck::name) {
             X509_VERIFY_PARAM_set1_ip(rules, nullptr, 0);
             SSL_set1_host(_ssl.get(), nullptr);
         }

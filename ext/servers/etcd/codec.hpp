@@ -25,7 +25,7 @@ class Session final : public servers::Session {
   public:
     /// Create the session of a new connection. `login` holds the member's address, a TLS flag, the auth token (may be
     /// empty), the timeout for the server's SETTINGS in milliseconds, and the error messages for an expired token.
-    Session(TableContext& table, const servers::CodecArgs& login)
+    Session(SharedTableState& table, const servers::CodecArgs& login)
         : _table(table),
           _settings_timeout_ns(static_cast<std::int64_t>(servers::parse_uint(login.at(3))) * 1'000'000),
           _expired_token_errors(login.begin() + 4, login.end()) {
@@ -40,7 +40,7 @@ class Session final : public servers::Session {
     }
 
     [[nodiscard]] bool accepts_call() const noexcept override {
-        return _close_reason == nullptr && _http.has_peer_settings() && _http.can_open();
+        return _close_reason == nullptr && _http.has_peer_settings() && _http.can_open_stream();
     }
 
     void begin(Call& call) override {
@@ -85,39 +85,39 @@ class Session final : public servers::Session {
             for (const iovec& place : std::span(places).first(count)) {
                 out.append({static_cast<const std::byte*>(place.iov_base), place.iov_len});
             }
-            _http.wrote(out.size() - before);
+            _http.on_bytes_written(out.size() - before);
         }
     }
 
-    void leave() override { _http.shutdown(); }
+    void write_disconnect_message() override { _http.shutdown(); }
 
     // ---- the handler of the HTTP/2 connection
 
-    void on_head(http2::StreamRef stream, http2::Fields fields, bool end) {
-        queue_if_finished(stream, _streams[stream.context].rpc.on_head(fields, end));
+    void on_headers(http2::StreamRef stream, http2::Fields fields, bool end) {
+        queue_stream_if_finished(stream, _streams[stream.context].rpc.on_headers(fields, end));
     }
     void on_data(http2::StreamRef stream, http2::Bytes data, bool end) {
         Stream& own = _streams[stream.context];
-        queue_if_finished(stream,
-                          own.rpc.on_data(data, end, [&](grpc::Bytes message) { own.response.append(message); }));
+        queue_stream_if_finished(
+            stream, own.rpc.on_data(data, end, [&](grpc::Bytes message) { own.response.append(message); }));
     }
     void on_trailers(http2::StreamRef stream, http2::Fields fields) {
-        queue_if_finished(stream, _streams[stream.context].rpc.on_trailers(fields));
+        queue_stream_if_finished(stream, _streams[stream.context].rpc.on_trailers(fields));
     }
-    void on_closed(http2::StreamRef stream, const http2::Closed& closed) {
-        queue_if_finished(stream, _streams[stream.context].rpc.on_closed(closed));
+    void on_closed(http2::StreamRef stream, const http2::StreamCloseReason& closed) {
+        queue_stream_if_finished(stream, _streams[stream.context].rpc.on_closed(closed));
     }
     void on_goaway(std::uint32_t, http2::ErrorCode, std::string_view) { _close_reason = "the server is leaving"; }
     void on_settings(const http2::PeerSettings&) {}
-    void on_released(std::uint64_t, http2::Sent) {}
+    void on_send_buffer_released(std::uint64_t, http2::Sent) {}
     void on_pong(std::uint64_t) {}
 
   private:
     /// A driver call in progress, and the HTTP/2 stream of its current gRPC request.
     struct Stream {
-        explicit Stream(TableContext& table) : exchange(table) {}
+        explicit Stream(SharedTableState& table) : exchange(table) {}
 
-        CallRequestSequence exchange;
+        OperationRequests exchange;
         grpc::Call rpc;
         std::uint32_t id = 0;  ///< 0 after the stream has finished
         std::string request;
@@ -147,7 +147,7 @@ class Session final : public servers::Session {
         _http.send(stream.id, http2::as_bytes(stream.request), index, true);
     }
 
-    void queue_if_finished(http2::StreamRef ref, grpc::Progress progress) {
+    void queue_stream_if_finished(http2::StreamRef ref, grpc::Progress progress) {
         Stream& stream = _streams[ref.context];
         if (progress == grpc::Progress::finished && stream.id != 0) {
             _finished.push_back(ref.context);
@@ -156,7 +156,7 @@ class Session final : public servers::Session {
     }
 
     void complete_stream(std::size_t index) {
-        CallRequestSequence& exchange = _streams[index].exchange;
+        OperationRequests& exchange = _streams[index].exchange;
         const grpc::Status& status = _streams[index].rpc.status();
         if (status.origin == grpc::Origin::client) {
             throw servers::BadReply(status.message);
@@ -207,7 +207,7 @@ class Session final : public servers::Session {
         }
     }
 
-    TableContext& _table;
+    SharedTableState& _table;
     const std::int64_t _settings_timeout_ns;
     const servers::CodecArgs _expired_token_errors;
     std::vector<http2::hpack::Block> _heads;  ///< request headers for each method
@@ -221,14 +221,14 @@ class Session final : public servers::Session {
 
 class Codec final : public servers::Codec {
   public:
-    explicit Codec(servers::Context& context) : _table(context) {}
+    explicit Codec(servers::CodecContext& context) : _table(context) {}
 
     [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::CodecArgs& login) override {
         return std::make_unique<Session>(_table, login);
     }
 
   private:
-    TableContext _table;
+    SharedTableState _table;
 };
 
 }  // namespace ycsbpy::etcd

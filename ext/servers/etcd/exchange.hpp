@@ -26,9 +26,9 @@ using servers::Rows;
 using servers::Verb;
 
 /// The benchmark table's key range, etcd's request limits, and scratch buffers. Each engine thread has one instance.
-struct TableContext {
-    explicit TableContext(servers::Context& context) : json(context.source().field_names()) {
-        const servers::CodecArgs settings = context.query_python({"settings"});
+struct SharedTableState {
+    explicit SharedTableState(servers::CodecContext& context) : json(context.source().field_names()) {
+        const servers::CodecArgs settings = context.call_python_driver({"settings"});
         prefix = settings.at(0);
         end = settings.at(1);
         is_serializable = servers::parse_uint(settings.at(2)) != 0;
@@ -51,9 +51,9 @@ struct TableContext {
     std::string copy;
 };
 
-class CallRequestSequence {
+class OperationRequests {
   public:
-    explicit CallRequestSequence(TableContext& table) : _table(table) {}
+    explicit OperationRequests(SharedTableState& table) : _table(table) {}
 
     [[nodiscard]] Call& call() const noexcept { return *_call; }
 
@@ -64,7 +64,7 @@ class CallRequestSequence {
         _requests.restart(initial_rpc_method());
         _writes.restart(call.rows.size() == 1 ? Method::put : Method::txn);
         for (std::uint32_t row_index = 0; row_index < call.rows.size(); ++row_index) {
-            if (!call.rows[row_index].is_finished && rows_sharing_request(row_index).front() == row_index) {
+            if (!call.rows[row_index].is_finished && rows_in_same_request(row_index).front() == row_index) {
                 add_request(row_index);
             }
         }
@@ -174,7 +174,7 @@ class CallRequestSequence {
     /// Inserts or updates of the same key share one request, because an etcd transaction may put a key only once.
     ///
     /// The result may point to `row_index`, so do not pass a temporary.
-    [[nodiscard]] std::span<const std::uint32_t> rows_sharing_request(const std::uint32_t& row_index) const {
+    [[nodiscard]] std::span<const std::uint32_t> rows_in_same_request(const std::uint32_t& row_index) const {
         if (_call->rows.size() > 1 && (_call->verb == Verb::insert || _call->verb == Verb::update)) {
             return _call->rows_with_key(_call->rows[row_index].key);
         }
@@ -183,7 +183,7 @@ class CallRequestSequence {
 
     template <class Use>
     void for_each_row_of_request(std::uint32_t row_index, Use&& use) {
-        for (const std::uint32_t each : rows_sharing_request(row_index)) {
+        for (const std::uint32_t each : rows_in_same_request(row_index)) {
             use(_call->rows[each]);
         }
     }
@@ -197,7 +197,7 @@ class CallRequestSequence {
     }
 
     void add_request(std::uint32_t row_index) {
-        Row& row = _call->rows[rows_sharing_request(row_index).back()];
+        Row& row = _call->rows[rows_in_same_request(row_index).back()];
         const std::string_view key = _table.prefixed_key(row);
         std::string& out = _requests.bodies;
         switch (_call->verb) {
@@ -276,7 +276,8 @@ class CallRequestSequence {
         } else if (_call->verb == Verb::update) {
             queue_update_put(row_index, key);
         } else {
-            _call->found(_call->rows[row_index], [&](std::size_t field) { return _table.json.value(field); });
+            _call->mark_record_found(_call->rows[row_index],
+                                     [&](std::size_t field) { return _table.json.value(field); });
         }
     }
 
@@ -292,12 +293,12 @@ class CallRequestSequence {
         if (_writes.method == Method::put) {
             append_put(_writes.bodies, key, value, true);
         } else {
-            append_put_unless_missing(_writes.bodies, key, value);
+            append_put_if_key_exists(_writes.bodies, key, value);
         }
         _writes.register_request(row_index);
     }
 
-    TableContext& _table;
+    SharedTableState& _table;
     Call* _call = nullptr;
     Requests _requests;
     Requests _writes;        ///< the puts that an update collects while it reads

@@ -54,7 +54,7 @@ inline void append_delete(std::string& out, std::string_view key) {
 
 /// Append an etcd transaction that puts the value only if the key exists. Its condition is "the key is missing", and
 /// the put is in the else branch. So `succeeded` in the response means that nothing was written.
-inline void append_put_unless_missing(std::string& out, std::string_view key, std::string_view value) {
+inline void append_put_if_key_exists(std::string& out, std::string_view key, std::string_view value) {
     const std::size_t put = kvproto::bytes_field_size(1, key.size()) + kvproto::bytes_field_size(2, value.size());
     append_field_header(out, 1, kvproto::bytes_field_size(3, key.size()));
     append_bytes_field(out, 3, key);

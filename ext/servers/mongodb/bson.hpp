@@ -45,7 +45,7 @@ struct Element {
     /// Return an integer value, which servers encode as int32, int64 or double.
     [[nodiscard]] std::int64_t as_integer() const {
         expect(type == Type::int32 || type == Type::int64 || type == Type::real, "a number has another type");
-        const std::uint64_t bits = servers::Reader(value).little_endian(value.size());
+        const std::uint64_t bits = servers::Reader(value).read_little_endian(value.size());
         if (type == Type::int32) {
             return static_cast<std::int32_t>(bits);
         }
@@ -86,8 +86,8 @@ class ElementReader {
     [[nodiscard]] bool empty() const noexcept { return _remaining.empty(); }
 
     Element next_element() {
-        const auto type = static_cast<Type>(_remaining.byte());
-        const std::string_view name = _remaining.text();
+        const auto type = static_cast<Type>(_remaining.read_byte());
+        const std::string_view name = _remaining.read_c_string();
         return {type, name, value(type, _remaining)};
     }
 
@@ -100,33 +100,34 @@ class ElementReader {
             case Type::max_key:
                 return {};
             case Type::boolean:
-                return from.bytes(1);
+                return from.read_bytes(1);
             case Type::int32:
-                return from.bytes(4);
+                return from.read_bytes(4);
             case Type::real:
             case Type::time:
             case Type::timestamp:
             case Type::int64:
-                return from.bytes(8);
+                return from.read_bytes(8);
             case Type::object_id:
-                return from.bytes(12);
+                return from.read_bytes(12);
             case Type::decimal:
-                return from.bytes(16);
+                return from.read_bytes(16);
             case Type::text:
             case Type::code:
             case Type::symbol:
-                return from.bytes(from.little_endian(4));
+                return from.read_bytes(from.read_little_endian(4));
             case Type::binary:
-                return from.bytes(from.little_endian(4) + 1);
+                return from.read_bytes(from.read_little_endian(4) + 1);
             case Type::pointer:
-                return from.bytes(from.little_endian(4) + 12);
+                return from.read_bytes(from.read_little_endian(4) + 12);
             case Type::document:
             case Type::array:
             case Type::code_with_scope:
-                return from.bytes(from.little_endian(4) - 4);  // a length below 4 wraps around and is rejected
+                return from.read_bytes(from.read_little_endian(4) -
+                                       4);  // a length below 4 wraps around and is rejected
             case Type::pattern:
-                from.text();
-                return from.text();
+                from.read_c_string();
+                return from.read_c_string();
         }
         servers::throw_bad_reply("an element has an unknown type");
     }
@@ -141,52 +142,52 @@ class Writer {
 
     /// Start a document or message by reserving its 4-byte length. Returns the offset at which to fill the length in
     /// later.
-    [[nodiscard]] std::size_t begin() {
-        _out.little_endian(0, 4);
+    [[nodiscard]] std::size_t reserve_length_prefix() {
+        _out.append_little_endian(0, 4);
         return _out.size() - 4;
     }
     void patch_length_prefix(std::size_t position) {
         servers::Output::set_little_endian(_out.at(position), _out.size() - position, 4);
     }
 
-    [[nodiscard]] std::size_t open(std::string_view name, Type type = Type::document) {
+    [[nodiscard]] std::size_t begin_document(std::string_view name, Type type = Type::document) {
         write_element_header(type, name);
-        return begin();
+        return reserve_length_prefix();
     }
-    void close(std::size_t position) {
-        _out.byte(0);
+    void end_document(std::size_t position) {
+        _out.append_byte(0);
         patch_length_prefix(position);
     }
 
     void text(std::string_view name, std::string_view value) {
         write_element_header(Type::text, name);
-        _out.little_endian(value.size() + 1, 4);
-        _out.text(value);
+        _out.append_little_endian(value.size() + 1, 4);
+        _out.append_c_string(value);
     }
     void boolean(std::string_view name, bool value) {
         write_element_header(Type::boolean, name);
-        _out.byte(value ? 1 : 0);
+        _out.append_byte(value ? 1 : 0);
     }
     void int32(std::string_view name, std::uint64_t value) {
         write_element_header(Type::int32, name);
-        _out.little_endian(value, 4);
+        _out.append_little_endian(value, 4);
     }
     void int64(std::string_view name, std::uint64_t value) {
         write_element_header(Type::int64, name);
-        _out.little_endian(value, 8);
+        _out.append_little_endian(value, 8);
     }
 
     /// Append a binary element, and return the buffer that the caller must fill.
     [[nodiscard]] char* binary(std::string_view name, std::size_t size) {
         write_element_header(Type::binary, name);
-        _out.little_endian(size, 5);  // with the subtype 0
-        return _out.room(size);
+        _out.append_little_endian(size, 5);  // with the subtype 0
+        return _out.append_uninitialized(size);
     }
 
   private:
     void write_element_header(Type type, std::string_view name) {
-        _out.byte(static_cast<std::uint8_t>(type));
-        _out.text(name);
+        _out.append_byte(static_cast<std::uint8_t>(type));
+        _out.append_c_string(name);
     }
 
     servers::Output& _out;

@@ -20,7 +20,7 @@ namespace ycsbpy::mongodb {
 
 class Session final : public servers::Session {
   public:
-    Session(servers::Context& context, const servers::CodecArgs& login)
+    Session(servers::CodecContext& context, const servers::CodecArgs& login)
         : _fields(context.fields()), _commands(context.source().field_names(), login, out) {}
 
     [[nodiscard]] bool accepts_call() const noexcept override { return _call == nullptr; }
@@ -160,7 +160,7 @@ class Session final : public servers::Session {
         }
         for_each_unfinished_row(record.first(1), [&](Row& row) {
             if (document.is_record) {
-                _call->found(row, [&](std::size_t field) { return document.value(_fields[field]); });
+                _call->mark_record_found(row, [&](std::size_t field) { return document.value(_fields[field]); });
             } else {
                 _call->fail_undecodable(row);
             }
@@ -278,14 +278,14 @@ class Session final : public servers::Session {
 
 class Codec final : public servers::Codec {
   public:
-    explicit Codec(servers::Context& context) noexcept : _context(context) {}
+    explicit Codec(servers::CodecContext& context) noexcept : _context(context) {}
 
     [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::CodecArgs& login) override {
         return std::make_unique<Session>(_context, login);
     }
 
   private:
-    servers::Context& _context;
+    servers::CodecContext& _context;
 };
 
 }  // namespace ycsbpy::mongodb

@@ -50,12 +50,12 @@ class CommandEncoder {
     [[nodiscard]] std::uint32_t request_id() const noexcept { return _request_id; }
 
     void encode_find_one(const Call& call) {
-        begin("find");
+        begin_command("find");
         write_id_filter("filter", call.rows[0].key);
         write_projection(call);
         _bson.int32("limit", 1);
         _bson.boolean("singleBatch", true);
-        end(_target.read_options);
+        end_command(_target.read_options);
     }
 
     void encode_find_many(const Call& call, RowIndexes records) {
@@ -71,11 +71,11 @@ class CommandEncoder {
     }
 
     void scan(const Call& call, std::uint64_t count) {
-        begin("find");
-        const std::size_t filter = _bson.open("filter"), id = _bson.open("_id");
+        begin_command("find");
+        const std::size_t filter = _bson.begin_document("filter"), id = _bson.begin_document("_id");
         _bson.text("$gte", call.rows[0].key);
-        _bson.close(id);
-        _bson.close(filter);
+        _bson.end_document(id);
+        _bson.end_document(filter);
         write_single_field_document("sort", "_id");
         write_projection(call);
         end_find_command(count);
@@ -85,17 +85,17 @@ class CommandEncoder {
         begin_message();
         _bson.int64("getMore", static_cast<std::uint64_t>(cursor));
         _bson.text("collection", _target.table);
-        end({});
+        end_command({});
     }
 
     /// Encode a write command for as many records as fit, at least one. Returns their number.
     [[nodiscard]] std::size_t write(WriteKind kind, Call& call, RowIndexes records) {
-        begin(command_names(kind).command);
+        begin_command(command_names(kind).command);
         _bson.boolean("ordered", false);
-        end(_target.write_options);
-        _out.byte(1);  // a sequence of documents
-        const std::size_t sequence = _bson.begin();
-        _out.text(command_names(kind).statements);
+        end_command(_target.write_options);
+        _out.append_byte(1);  // a sequence of documents
+        const std::size_t sequence = _bson.reserve_length_prefix();
+        _out.append_c_string(command_names(kind).statements);
         std::size_t count = 0, size = 0;
         for (; count < std::min(records.size(), kMaxStatements); ++count) {
             const std::string_view key = call.rows[records[count]].key;
@@ -136,23 +136,23 @@ class CommandEncoder {
 
     void begin_message() {
         _request_id = _request_id % 0x7FFF'FFFF + 1;
-        _message = _bson.begin();
-        _out.little_endian(_request_id, 8);  // requestID, and responseTo = 0
-        _out.little_endian(kOpMsg, 8);       // without flags
-        _out.byte(0);                        // the body
-        _body = _bson.begin();
+        _message = _bson.reserve_length_prefix();
+        _out.append_little_endian(_request_id, 8);  // requestID, and responseTo = 0
+        _out.append_little_endian(kOpMsg, 8);       // without flags
+        _out.append_byte(0);                        // the body
+        _body = _bson.reserve_length_prefix();
     }
 
-    void begin(std::string_view command) {
+    void begin_command(std::string_view command) {
         begin_message();
         _bson.text(command, _target.table);
     }
 
-    void end(std::string_view options) {
-        _out.bytes(options);
-        _out.bytes(_target.session);
+    void end_command(std::string_view options) {
+        _out.append_bytes(options);
+        _out.append_bytes(_target.session);
         _bson.text("$db", _target.database);
-        _bson.close(_body);
+        _bson.end_document(_body);
         _bson.patch_length_prefix(_message);
     }
 
@@ -161,30 +161,31 @@ class CommandEncoder {
     void end_find_command(std::uint64_t count) {
         _bson.int64("limit", count);
         _bson.int64("batchSize", count + 1);
-        end(_target.read_options);
+        end_command(_target.read_options);
     }
 
     void begin_find_by_ids(const Call& call, RowIndexes records) {
-        begin("find");
-        const std::size_t filter = _bson.open("filter"), id = _bson.open("_id"), keys = _bson.open("$in", Type::array);
+        begin_command("find");
+        const std::size_t filter = _bson.begin_document("filter"), id = _bson.begin_document("_id"),
+                          keys = _bson.begin_document("$in", Type::array);
         for (std::size_t i = 0; i < records.size(); ++i) {
             _bson.text(std::to_string(i), call.rows[records[i]].key);
         }
-        _bson.close(keys);
-        _bson.close(id);
-        _bson.close(filter);
+        _bson.end_document(keys);
+        _bson.end_document(id);
+        _bson.end_document(filter);
     }
 
     void write_id_filter(std::string_view name, std::string_view key) {
-        const std::size_t position = _bson.open(name);
+        const std::size_t position = _bson.begin_document(name);
         _bson.text("_id", key);
-        _bson.close(position);
+        _bson.end_document(position);
     }
 
     void write_single_field_document(std::string_view name, std::string_view field) {
-        const std::size_t position = _bson.open(name);
+        const std::size_t position = _bson.begin_document(name);
         _bson.int32(field, 1);
-        _bson.close(position);
+        _bson.end_document(position);
     }
 
     /// Write a find command's projection: the union of the fields that the batch reads. It is omitted if all are
@@ -193,7 +194,7 @@ class CommandEncoder {
         if (std::ranges::any_of(call.rows, [](const Row& row) { return row.op->fields_to_read().empty(); })) {
             return;
         }
-        const std::size_t position = _bson.open("projection");
+        const std::size_t position = _bson.begin_document("projection");
         _projected.clear();
         for (const Row& row : call.rows) {
             for (const std::uint32_t field : row.op->fields_to_read()) {
@@ -203,7 +204,7 @@ class CommandEncoder {
                 }
             }
         }
-        _bson.close(position);
+        _bson.end_document(position);
     }
 
     /// Collect the field values that a batch writes to one key. MongoDB may apply a batch in any order, so repeated
@@ -238,24 +239,24 @@ class CommandEncoder {
         return size;
     }
 
-    void values(const Call& call) {
+    void write_field_values(const Call& call) {
         for (const Value& value : _values) {
             call.write_value(*value.row, *value.plan, _bson.binary(_fields[value.plan->field], value.plan->length));
         }
     }
 
     void write_values_document(std::string_view name, const Call& call) {
-        const std::size_t position = _bson.open(name);
-        values(call);
-        _bson.close(position);
+        const std::size_t position = _bson.begin_document(name);
+        write_field_values(call);
+        _bson.end_document(position);
     }
 
     void write_statement(WriteKind kind, const Call& call, std::string_view key) {
-        const std::size_t position = _bson.begin();
+        const std::size_t position = _bson.reserve_length_prefix();
         switch (kind) {
             case WriteKind::insert:
                 _bson.text("_id", key);
-                values(call);
+                write_field_values(call);
                 break;
             case WriteKind::replace:
                 write_id_filter("q", key);
@@ -264,9 +265,9 @@ class CommandEncoder {
                 break;
             case WriteKind::update: {
                 write_id_filter("q", key);
-                const std::size_t change = _bson.open("u");
+                const std::size_t change = _bson.begin_document("u");
                 write_values_document("$set", call);
-                _bson.close(change);
+                _bson.end_document(change);
                 break;
             }
             case WriteKind::remove:
@@ -274,7 +275,7 @@ class CommandEncoder {
                 _bson.int32("limit", 1);
                 break;
         }
-        _bson.close(position);
+        _bson.end_document(position);
     }
 
     const std::vector<std::string>& _fields;

@@ -84,17 +84,17 @@ class Reply {
             return 0;
         }
         servers::Reader header(bytes);
-        const std::uint64_t size = header.little_endian(4);
-        header.bytes(4);
-        expect(header.little_endian(4) == request, "a reply is for another request");
-        expect(header.little_endian(4) == kOpMsg, "a reply is no OP_MSG");
+        const std::uint64_t size = header.read_little_endian(4);
+        header.read_bytes(4);
+        expect(header.read_little_endian(4) == request, "a reply is for another request");
+        expect(header.read_little_endian(4) == kOpMsg, "a reply is no OP_MSG");
         expect(size > kHeaderBytes && size <= kMaxMessageBytes, "a reply has an impossible size");
         if (bytes.size() < size) {
             return 0;
         }
         servers::Reader message(bytes.substr(kHeaderBytes, size - kHeaderBytes));
-        expect((message.little_endian(4) & kRequiredFlags) == 0, "a reply has flags that were not asked for");
-        expect(message.byte() == 0, "a reply does not begin with its body");
+        expect((message.read_little_endian(4) & kRequiredFlags) == 0, "a reply has flags that were not asked for");
+        expect(message.read_byte() == 0, "a reply does not begin with its body");
         const ElementReader body = ElementReader::read_document(message);
         expect(message.empty(), "a reply has more than its body");
         read_body(body);

@@ -18,13 +18,13 @@ namespace ycsbpy::mysql {
 inline constexpr char kPlaceholder = '\0';
 
 inline void write_quoted(servers::Output& out, std::string_view text) {
-    out.byte('\'');
+    out.append_byte('\'');
     for (std::size_t quote; (quote = text.find('\'')) != text.npos; text.remove_prefix(quote + 1)) {
-        out.bytes(text.substr(0, quote));
-        out.bytes("''");
+        out.append_bytes(text.substr(0, quote));
+        out.append_bytes("''");
     }
-    out.bytes(text);
-    out.byte('\'');
+    out.append_bytes(text);
+    out.append_byte('\'');
 }
 
 /// Write a string as an SQL expression that has the same value under every `sql_mode`.
@@ -38,27 +38,27 @@ inline void write_string(servers::Output& out, std::string_view text) {
     if (text.find('\\') == text.npos) {
         return write_quoted(out, text);
     }
-    out.bytes(R"(CONCAT_WS(LEFT('\\',1))");
+    out.append_bytes(R"(CONCAT_WS(LEFT('\\',1))");
     for (std::size_t start = 0; start <= text.size();) {
         const std::string_view part = text.substr(start, text.find('\\', start) - start);
-        out.byte(',');
-        part.empty() ? out.bytes("SPACE(0)") : write_quoted(out, part);
+        out.append_byte(',');
+        part.empty() ? out.append_bytes("SPACE(0)") : write_quoted(out, part);
         start += part.size() + 1;
     }
-    out.byte(')');
+    out.append_byte(')');
 }
 
 /// Write binary data as the SQL expression UNHEX('…'). The literal X'…' is avoided, because TiDB treats it as a number
 /// in an integer column, even after _binary: X'37', the text "7", would be stored as 55.
 inline void write_binary(servers::Output& out, std::string_view data) {
     static constexpr char kDigits[] = "0123456789ABCDEF";
-    out.bytes("UNHEX('");
-    char* digit = out.room(2 * data.size());
+    out.append_bytes("UNHEX('");
+    char* digit = out.append_uninitialized(2 * data.size());
     for (const char byte : data) {
         *digit++ = kDigits[byte >> 4 & 15];
         *digit++ = kDigits[byte & 15];
     }
-    out.bytes("')");
+    out.append_bytes("')");
 }
 
 /// Write a parameter as an SQL literal. Returns false for NaN and infinity, which have no literal.
@@ -66,20 +66,21 @@ inline void write_binary(servers::Output& out, std::string_view data) {
     char digits[32];
     switch (value.type) {
         case sql::Type::null:
-            out.bytes("NULL");
+            out.append_bytes("NULL");
             return true;
         case sql::Type::boolean:
         case sql::Type::integer:
-            out.bytes(sql::number_text(value.integer, digits));
+            out.append_bytes(sql::number_text(value.integer, digits));
             return true;
         case sql::Type::real: {
             const std::string_view number = sql::number_text(value.real, digits);
-            out.bytes(number);
-            out.bytes(number.find('e') == number.npos ? "e0" : "");  // without an exponent, it would be a decimal
+            out.append_bytes(number);
+            out.append_bytes(number.find('e') == number.npos ? "e0"
+                                                             : "");  // without an exponent, it would be a decimal
             return std::isfinite(value.real);
         }
         case sql::Type::decimal:
-            out.bytes(value.data);
+            out.append_bytes(value.data);
             return value.data.find_first_not_of("-.0123456789") == value.data.npos;
         case sql::Type::bytes:
             write_binary(out, value.data);
@@ -96,13 +97,13 @@ inline void write_binary(servers::Output& out, std::string_view data) {
                                               const std::vector<sql::Parameter>& values) {
     for (const sql::Parameter& value : values) {
         const std::size_t placeholder = text.find(kPlaceholder);
-        out.bytes(text.substr(0, placeholder));
+        out.append_bytes(text.substr(0, placeholder));
         if (placeholder == text.npos || !write_literal(out, value)) {
             return false;
         }
         text.remove_prefix(placeholder + 1);
     }
-    out.bytes(text);
+    out.append_bytes(text);
     return true;
 }
 

@@ -26,8 +26,8 @@ class PacketFramer {
   public:
     [[nodiscard]] static std::size_t begin_request(Output& out, std::uint8_t command) {
         const std::size_t start = out.size();
-        out.little_endian(0, kHeaderBytes);
-        out.byte(command);
+        out.append_little_endian(0, kHeaderBytes);
+        out.append_byte(command);
         return start;
     }
 
@@ -36,7 +36,7 @@ class PacketFramer {
     void end_request(Output& out, std::size_t start) {
         const std::size_t size = out.size() - start - kHeaderBytes;
         const std::size_t last = size / kMaxPayloadBytes;
-        static_cast<void>(out.room(last * kHeaderBytes));
+        static_cast<void>(out.append_uninitialized(last * kHeaderBytes));
         for (std::size_t number = last + 1; number-- != 0;) {
             const std::size_t part = std::min(kMaxPayloadBytes, size - number * kMaxPayloadBytes);
             char* const header = out.at(start + number * (kHeaderBytes + kMaxPayloadBytes));
@@ -51,14 +51,14 @@ class PacketFramer {
     /// Write a request that consists of a command byte and a text.
     void write_request(Output& out, std::uint8_t command, std::string_view text = {}) {
         const std::size_t start = begin_request(out, command);
-        out.bytes(text);
+        out.append_bytes(text);
         end_request(out, start);
     }
 
     /// Write COM_STMT_CLOSE, which has no reply.
     void close_statement(Output& out, std::uint32_t handle) {
         const std::size_t start = begin_request(out, kClose);
-        out.little_endian(handle, 4);
+        out.append_little_endian(handle, 4);
         end_request(out, start);
     }
 
@@ -69,12 +69,12 @@ class PacketFramer {
         Reader packets(bytes);
         while (packets.rest().size() >= kHeaderBytes) {
             Reader next = packets;
-            const std::uint64_t size = next.little_endian(3);
-            const std::uint8_t sequence = next.byte();
+            const std::uint64_t size = next.read_little_endian(3);
+            const std::uint8_t sequence = next.read_byte();
             if (next.rest().size() < size) {
                 break;
             }
-            on_packet(next.bytes(size), sequence, max_size, use);
+            on_packet(next.read_bytes(size), sequence, max_size, use);
             packets = next;
         }
         return bytes.size() - packets.rest().size();
@@ -106,39 +106,39 @@ class PacketFramer {
 
 inline void write_lenenc_int(Output& out, std::uint64_t size) {
     if (size < 0xFB) {
-        out.byte(size);
+        out.append_byte(size);
     } else if (size <= 0xFFFF) {
-        out.little_endian(size << 8 | 0xFC, 3);
+        out.append_little_endian(size << 8 | 0xFC, 3);
     } else if (size <= 0xFFFFFF) {
-        out.little_endian(size << 8 | 0xFD, 4);
+        out.append_little_endian(size << 8 | 0xFD, 4);
     } else {
-        out.byte(0xFE);
-        out.little_endian(size, 8);
+        out.append_byte(0xFE);
+        out.append_little_endian(size, 8);
     }
 }
 
 inline std::uint64_t read_lenenc_int(Reader& reader) {
-    const std::uint8_t first = reader.byte();
+    const std::uint8_t first = reader.read_byte();
     if (first < 0xFB) [[likely]] {
         return first;
     }
     expect(first >= 0xFC && first <= 0xFE, "a length is not a number");
-    return reader.little_endian(first == 0xFE ? 8 : first - 0xFAU);
+    return reader.read_little_endian(first == 0xFE ? 8 : first - 0xFAU);
 }
 
 /// Parse an EOF packet, and return the server's status flags.
 inline std::uint64_t read_eof(Reader reader) {
-    expect(reader.rest().size() == 5 && reader.byte() == kEof, "a list does not end");
-    reader.bytes(2);  // warnings
-    return reader.little_endian(2);
+    expect(reader.rest().size() == 5 && reader.read_byte() == kEof, "a list does not end");
+    reader.read_bytes(2);  // warnings
+    return reader.read_little_endian(2);
 }
 
 /// Parse an error packet's code as "NUMBER/SQLSTATE". The message remains in the reader.
 [[nodiscard]] inline std::string read_error_code(Reader& reader) {
-    reader.byte();
-    std::string code = std::to_string(reader.little_endian(2)) + "/";
+    reader.read_byte();
+    std::string code = std::to_string(reader.read_little_endian(2)) + "/";
     if (reader.rest().starts_with('#')) {
-        code += reader.bytes(6).substr(1);
+        code += reader.read_bytes(6).substr(1);
     }
     return code;
 }

@@ -47,14 +47,14 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         if (prepared != nullptr) {
             return execute(*prepared);
         }
-        prepare();
+        write_prepare_request();
     }
 
     [[nodiscard]] std::size_t receive(std::string_view bytes) override {
         return _packets.for_each_message(bytes, reply.max_bytes, [this](Reader reader) { on_message(reader); });
     }
 
-    void leave() override { _packets.write_request(out, kQuit); }
+    void write_disconnect_message() override { _packets.write_request(out, kQuit); }
 
   private:
     enum class ExpectedMessage : std::uint8_t {
@@ -100,13 +100,13 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         return first;
     }
 
-    void prepare() {
+    void write_prepare_request() {
         _prepared.evict_if_full(_text.size(), [this](std::uint32_t handle) {
             _packets.close_statement(out, handle);
             ++statements_evicted;
         });
         const std::size_t start = PacketFramer::begin_request(out, kPrepare);
-        std::replace_copy(_text.begin(), _text.end(), out.room(_text.size()), kPlaceholder, '?');
+        std::replace_copy(_text.begin(), _text.end(), out.append_uninitialized(_text.size()), kPlaceholder, '?');
         _packets.end_request(out, start);
         _expected_message = ExpectedMessage::prepared;
     }
@@ -128,9 +128,9 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
             return on_error(std::string(kWrongArguments), "the marks for values are $1, $2 and so on, and not ?");
         }
         const std::size_t start = PacketFramer::begin_request(out, kExecute);
-        out.little_endian(prepared.handle, 4);
-        out.byte(0);              // no cursor
-        out.little_endian(1, 4);  // iteration count
+        out.append_little_endian(prepared.handle, 4);
+        out.append_byte(0);              // no cursor
+        out.append_little_endian(1, 4);  // iteration count
         if (!parameters.empty()) {
             write_parameters();
         }
@@ -145,23 +145,23 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         static constexpr std::uint8_t kTypes[] = {type::kNull,    type::kLongLong,  type::kLongLong, type::kDouble,
                                                   type::kDecimal, type::kVarString, type::kBlob};
         const std::size_t null_bytes = (parameters.size() + 7) / 8;
-        char* const nulls = out.room(null_bytes);
+        char* const nulls = out.append_uninitialized(null_bytes);
         std::memset(nulls, 0, null_bytes);
         for (std::size_t i = 0; i < parameters.size(); ++i) {
             nulls[i / 8] = static_cast<char>(nulls[i / 8] | (parameters[i].type == sql::Type::null) << i % 8);
         }
-        out.byte(1);  // the types follow
+        out.append_byte(1);  // the types follow
         for (const sql::Parameter& parameter : parameters) {
-            out.little_endian(kTypes[static_cast<std::size_t>(parameter.type)], 2);
+            out.append_little_endian(kTypes[static_cast<std::size_t>(parameter.type)], 2);
         }
         for (const sql::Parameter& parameter : parameters) {
             if (parameter.type == sql::Type::boolean || parameter.type == sql::Type::integer) {
-                out.little_endian(static_cast<std::uint64_t>(parameter.integer), 8);
+                out.append_little_endian(static_cast<std::uint64_t>(parameter.integer), 8);
             } else if (parameter.type == sql::Type::real) {
-                out.little_endian(std::bit_cast<std::uint64_t>(parameter.real), 8);
+                out.append_little_endian(std::bit_cast<std::uint64_t>(parameter.real), 8);
             } else if (parameter.type != sql::Type::null) {
                 write_lenenc_int(out, parameter.data.size());
-                out.bytes(parameter.data);
+                out.append_bytes(parameter.data);
             }
         }
     }
@@ -169,7 +169,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     // ---- replies
 
     void on_message(Reader reader) {
-        const std::uint8_t first = Reader(reader).byte();
+        const std::uint8_t first = Reader(reader).read_byte();
         if (first == kError) {
             return on_error_message(reader);
         }
@@ -177,11 +177,11 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
             case ExpectedMessage::nothing:
                 servers::throw_bad_reply("nothing was asked");
             case ExpectedMessage::prepared:
-                return prepared(reader);
+                return on_prepare_response(reader);
             case ExpectedMessage::parameters:
             case ExpectedMessage::prepared_columns:
             case ExpectedMessage::columns:
-                return _definitions != 0 ? on_column_definition(reader) : on_definitions_end(reader);
+                return _definitions != 0 ? on_column_definition(reader) : on_column_definitions_end(reader);
             case ExpectedMessage::result:
                 return first == kOk ? on_ok_packet(reader) : on_result_header(reader);
             case ExpectedMessage::rows:
@@ -205,7 +205,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         if (_expected_message == ExpectedMessage::prepared && code.starts_with(kTooManyPrepared) &&
             !_prepared.empty()) {
             _prepared.halve_capacity();  // all connections share the server's limit
-            return prepare();
+            return write_prepare_request();
         }
         on_error(std::move(code), reader.rest());
     }
@@ -221,12 +221,12 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         _expected_message = ExpectedMessage::nothing;
     }
 
-    void prepared(Reader reader) {
-        expect(reader.byte() == kOk, "a statement was not prepared");
-        _preparing.handle = static_cast<std::uint32_t>(reader.little_endian(4));
+    void on_prepare_response(Reader reader) {
+        expect(reader.read_byte() == kOk, "a statement was not prepared");
+        _preparing.handle = static_cast<std::uint32_t>(reader.read_little_endian(4));
         _preparing.text_bytes = _text.size();
-        _prepared_columns = reader.little_endian(2);
-        _definitions = _preparing.parameters = reader.little_endian(2);
+        _prepared_columns = reader.read_little_endian(2);
+        _definitions = _preparing.parameters = reader.read_little_endian(2);
         _expected_message = ExpectedMessage::parameters;
         if (_definitions == 0) {
             advance_after_column_definitions();
@@ -241,7 +241,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         --_definitions;
     }
 
-    void on_definitions_end(Reader reader) {
+    void on_column_definitions_end(Reader reader) {
         _has_out_parameters = (read_eof(reader) & kOutParameters) != 0;
         advance_after_column_definitions();
     }
@@ -259,10 +259,10 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     }
 
     void on_ok_packet(Reader reader) {
-        reader.byte();
+        reader.read_byte();
         reply.changed = read_lenenc_int(reader);
         read_lenenc_int(reader);  // the last inserted id
-        on_result_end(reader.little_endian(2));
+        on_result_end(reader.read_little_endian(2));
     }
 
     /// Start a result set. If a procedure returns several, the reply keeps the last one with columns.
@@ -276,8 +276,8 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     }
 
     void on_binary_row(Reader reader) {
-        expect(reader.byte() == 0, "a row is not binary");
-        const std::string_view nulls = reader.bytes((_columns.size() + 9) / 8);  // the first two bits are not used
+        expect(reader.read_byte() == 0, "a row is not binary");
+        const std::string_view nulls = reader.read_bytes((_columns.size() + 9) / 8);  // the first two bits are not used
         reply.begin_row();
         for (std::size_t i = 0; i < _columns.size(); ++i) {
             const bool is_null = (nulls[(i + 2) / 8] >> (i + 2) % 8 & 1) != 0;
@@ -289,11 +289,11 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     void on_text_row(Reader reader) {
         reply.begin_row();
         for (const Column& column : _columns) {
-            if (Reader(reader).byte() == kNullText) {
-                reader.byte();
+            if (Reader(reader).read_byte() == kNullText) {
+                reader.read_byte();
                 reply.add_null();
             } else {
-                column.decode_text_value(reader.bytes(read_lenenc_int(reader)), reply);
+                column.decode_text_value(reader.read_bytes(read_lenenc_int(reader)), reply);
             }
         }
         expect(reader.empty(), "a row is longer than its columns");

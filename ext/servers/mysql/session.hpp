@@ -26,7 +26,7 @@ class Session final : public sql::SqlSession {
                                          [this](Reader reader) { on_message(reader); });
     }
 
-    void leave() override { _packets.write_request(out, kQuit); }
+    void write_disconnect_message() override { _packets.write_request(out, kQuit); }
 
   private:
     enum class ExpectedMessage : std::uint8_t {
@@ -43,7 +43,7 @@ class Session final : public sql::SqlSession {
 
     // ---- requests
 
-    void prepare() override {
+    void write_prepare_request() override {
         if (const auto oldest = evict_if_full()) {
             _packets.close_statement(out, oldest->handle);
         }
@@ -54,18 +54,18 @@ class Session final : public sql::SqlSession {
     void execute() override {
         const auto prepared = find_prepared();
         if (prepared == _prepared.end()) {
-            return prepare();
+            return write_prepare_request();
         }
         const std::size_t parameters = statement().parameters;
         const std::size_t start = PacketFramer::begin_request(out, kExecute);
-        out.little_endian(prepared->handle, 4);
-        out.byte(0);                           // no cursor
-        out.little_endian(1, 4);               // iteration count
+        out.append_little_endian(prepared->handle, 4);
+        out.append_byte(0);                    // no cursor
+        out.append_little_endian(1, 4);        // iteration count
         const std::size_t nulls = out.size();  // a bit for each parameter
-        std::memset(out.room((parameters + 7) / 8), 0, (parameters + 7) / 8);
-        out.byte(1);  // the types follow
+        std::memset(out.append_uninitialized((parameters + 7) / 8), 0, (parameters + 7) / 8);
+        out.append_byte(1);  // the types follow
         for (std::size_t i = 0; i < parameters; ++i) {
-            out.little_endian(is_scan() && i == 1 ? kLongLong : kVarString, 2);
+            out.append_little_endian(is_scan() && i == 1 ? kLongLong : kVarString, 2);
         }
         std::size_t written = 0;
         const auto length = [&](std::uint64_t size) {
@@ -76,7 +76,7 @@ class Session final : public sql::SqlSession {
             *out.at(nulls + written / 8) |= static_cast<char>(1 << written % 8);
             ++written;
         };
-        write_parameters(length, null, [this](std::uint64_t limit) { out.little_endian(limit, 8); });
+        write_parameters(length, null, [this](std::uint64_t limit) { out.append_little_endian(limit, 8); });
         _packets.end_request(out, start);
         _expected_message = ExpectedMessage::result;
     }
@@ -84,7 +84,7 @@ class Session final : public sql::SqlSession {
     // ---- replies
 
     void on_message(Reader reader) {
-        const std::uint8_t first = Reader(reader).byte();
+        const std::uint8_t first = Reader(reader).read_byte();
         if (first == kError) {
             return on_error_message(reader);
         }
@@ -92,13 +92,13 @@ class Session final : public sql::SqlSession {
             case ExpectedMessage::nothing:
                 servers::throw_bad_reply("nothing was asked");
             case ExpectedMessage::prepared:
-                return prepared(reader);
+                return on_prepare_response(reader);
             case ExpectedMessage::parameters:
             case ExpectedMessage::prepared_columns:
             case ExpectedMessage::columns:
-                return _definitions != 0 ? on_column_definition(reader) : on_definitions_end(reader);
+                return _definitions != 0 ? on_column_definition(reader) : on_column_definitions_end(reader);
             case ExpectedMessage::result:
-                return result(reader);
+                return on_execute_response(reader);
             case ExpectedMessage::rows:
                 if (first != kEof) {
                     return on_data_row(reader);
@@ -115,32 +115,32 @@ class Session final : public sql::SqlSession {
         on_error(code, reader.rest());
     }
 
-    void prepared(Reader reader) {
-        expect(reader.byte() == kOk, "a statement was not prepared");
-        _handle = static_cast<std::uint32_t>(reader.little_endian(4));
-        _prepared_columns = reader.little_endian(2);
-        _definitions = reader.little_endian(2);
+    void on_prepare_response(Reader reader) {
+        expect(reader.read_byte() == kOk, "a statement was not prepared");
+        _handle = static_cast<std::uint32_t>(reader.read_little_endian(4));
+        _prepared_columns = reader.read_little_endian(2);
+        _definitions = reader.read_little_endian(2);
         expect(_definitions == statement().parameters, "a statement has other parameters");
         _expected_message = ExpectedMessage::parameters;
     }
 
-    void result(Reader reader) {
-        if (statement().columns() != 0) {
+    void on_execute_response(Reader reader) {
+        if (statement().column_count() != 0) {
             _definitions = read_lenenc_int(reader);
-            expect(_definitions == statement().columns() && reader.empty(), "a result has other columns");
+            expect(_definitions == statement().column_count() && reader.empty(), "a result has other columns");
             _expected_message = ExpectedMessage::columns;
             return;
         }
-        expect(reader.byte() == kOk, "a write has a result");
+        expect(reader.read_byte() == kOk, "a write has a result");
         const std::uint64_t matched = read_lenenc_int(reader);
         read_lenenc_int(reader);  // the last inserted id
-        on_result_end(reader.little_endian(2), matched);
+        on_result_end(reader.read_little_endian(2), matched);
     }
 
     void on_result_end(std::uint64_t status, std::uint64_t matched) {
         expect((status & kMoreResults) == 0, "a statement has several results");
         if ((status & kInTransaction) != 0) [[unlikely]] {
-            fail_not_committed();
+            throw_transaction_left_open();
         }
         _expected_message = ExpectedMessage::nothing;
         on_statement_committed(matched);
@@ -156,7 +156,7 @@ class Session final : public sql::SqlSession {
         --_definitions;
     }
 
-    void on_definitions_end(Reader reader) {
+    void on_column_definitions_end(Reader reader) {
         read_eof(reader);
         if (_expected_message == ExpectedMessage::columns) {
             _expected_message = ExpectedMessage::rows;
@@ -171,13 +171,13 @@ class Session final : public sql::SqlSession {
     }
 
     void on_data_row(Reader reader) {
-        const std::size_t count = statement().columns();
-        expect(reader.byte() == 0, "a row is not binary");
-        const std::string_view nulls = reader.bytes((count + 9) / 8);  // the first two bits are not used
+        const std::size_t count = statement().column_count();
+        expect(reader.read_byte() == 0, "a row is not binary");
+        const std::string_view nulls = reader.read_bytes((count + 9) / 8);  // the first two bits are not used
         _columns.resize(count);
         for (std::size_t i = 0; i < count; ++i) {
             const bool is_null = (nulls[(i + 2) / 8] >> (i + 2) % 8 & 1) != 0;
-            _columns[i] = is_null ? sql::Column() : reader.bytes(read_lenenc_int(reader));
+            _columns[i] = is_null ? sql::Column() : reader.read_bytes(read_lenenc_int(reader));
         }
         expect(reader.empty(), "a row is longer than its columns");
         on_row();

@@ -29,11 +29,11 @@ class Column {
     explicit Column(Reader definition) {
         static constexpr std::uint64_t kBinaryCharacters = 63, kUnsigned = 32;
         expect(definition.rest().size() >= 19, "a column's definition is too short");
-        definition.bytes(definition.rest().size() - 12);
-        _is_binary = definition.little_endian(2) == kBinaryCharacters;
-        const std::uint64_t length = definition.little_endian(4);
-        _type = definition.byte();
-        _is_unsigned = (definition.little_endian(2) & kUnsigned) != 0;
+        definition.read_bytes(definition.rest().size() - 12);
+        _is_binary = definition.read_little_endian(2) == kBinaryCharacters;
+        const std::uint64_t length = definition.read_little_endian(4);
+        _type = definition.read_byte();
+        _is_unsigned = (definition.read_little_endian(2) & kUnsigned) != 0;
         _is_boolean = _type == type::kTiny && length == 1;
     }
 
@@ -51,17 +51,17 @@ class Column {
             case type::kLongLong:
                 return add_integer(row, 8, reply);
             case type::kFloat:
-                return add_float(std::bit_cast<float>(static_cast<std::uint32_t>(row.little_endian(4))), reply);
+                return add_float(std::bit_cast<float>(static_cast<std::uint32_t>(row.read_little_endian(4))), reply);
             case type::kDouble:
-                return reply.add_real(std::bit_cast<double>(row.little_endian(8)));
+                return reply.add_real(std::bit_cast<double>(row.read_little_endian(8)));
             case type::kDate:
             case type::kDateTime:
             case type::kTimestamp:
-                return reply.add_data(sql::Type::text, format_datetime(Reader(row.bytes(row.byte()))));
+                return reply.add_data(sql::Type::text, format_datetime(Reader(row.read_bytes(row.read_byte()))));
             case type::kTime:
-                return reply.add_data(sql::Type::text, format_time(Reader(row.bytes(row.byte()))));
+                return reply.add_data(sql::Type::text, format_time(Reader(row.read_bytes(row.read_byte()))));
             default:
-                return decode_text_value(row.bytes(read_lenenc_int(row)), reply);
+                return decode_text_value(row.read_bytes(read_lenenc_int(row)), reply);
         }
     }
 
@@ -97,7 +97,7 @@ class Column {
 
   private:
     void add_integer(Reader& row, std::size_t size, sql::Reply& reply) const {
-        const std::uint64_t bits = row.little_endian(size);
+        const std::uint64_t bits = row.read_little_endian(size);
         const std::size_t unused = _is_unsigned ? 0 : 64 - 8 * size;
         const std::int64_t value = static_cast<std::int64_t>(bits << unused) >> unused;
         if (_is_unsigned && value < 0) {
@@ -116,7 +116,7 @@ class Column {
 
     /// Read the next component of a date or time. The server omits trailing components that are zero.
     static unsigned read_time_component(Reader& parts, std::size_t size) {
-        return parts.empty() ? 0 : static_cast<unsigned>(parts.little_endian(size));
+        return parts.empty() ? 0 : static_cast<unsigned>(parts.read_little_endian(size));
     }
 
     [[nodiscard]] std::string format_datetime(Reader parts) const {

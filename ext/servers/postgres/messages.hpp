@@ -27,22 +27,22 @@ template <class Use>
     Reader messages(bytes);
     while (messages.rest().size() >= 5) {
         Reader next = messages;
-        const std::uint8_t type = next.byte();
-        const std::uint64_t size = next.big_endian(4);
+        const std::uint8_t type = next.read_byte();
+        const std::uint64_t size = next.read_big_endian(4);
         expect(types.find(static_cast<char>(type)) != types.npos, "a message has an unknown type");
         expect(size >= 4 && size <= max_size, "a message has an impossible length");
         if (next.rest().size() < size - 4) {
             break;
         }
-        use(type, Reader(next.bytes(size - 4)));
+        use(type, Reader(next.read_bytes(size - 4)));
         messages = next;
     }
     return bytes.size() - messages.rest().size();
 }
 
 [[nodiscard]] inline std::size_t begin_message(Output& out, char type) {
-    out.byte(static_cast<std::uint8_t>(type));
-    out.big_endian(0, 4);
+    out.append_byte(static_cast<std::uint8_t>(type));
+    out.append_big_endian(0, 4);
     return out.size() - 4;
 }
 
@@ -58,15 +58,15 @@ inline void write_empty_message(Output& out, char type) {
 inline void write_statement_name(Output& out, std::string_view prefix, std::uint32_t handle) {
     if (!prefix.empty()) {
         char digits[16];
-        out.bytes(prefix);
-        out.bytes({digits, std::to_chars(digits, digits + sizeof digits, handle).ptr});
+        out.append_bytes(prefix);
+        out.append_bytes({digits, std::to_chars(digits, digits + sizeof digits, handle).ptr});
     }
-    out.byte(0);
+    out.append_byte(0);
 }
 
 inline void close_statement(Output& out, std::string_view prefix, std::uint32_t handle) {
     const std::size_t start = begin_message(out, 'C');
-    out.byte('S');
+    out.append_byte('S');
     write_statement_name(out, prefix, handle);
     end_message(out, start);
 }
@@ -75,8 +75,8 @@ inline void close_statement(Output& out, std::string_view prefix, std::uint32_t 
 /// transaction is open.
 inline void execute_and_sync(Output& out) {
     const std::size_t start = begin_message(out, 'E');
-    out.text("");
-    out.big_endian(0, 4);  // all rows
+    out.append_c_string("");
+    out.append_big_endian(0, 4);  // all rows
     end_message(out, start);
     write_empty_message(out, 'S');
 }
@@ -89,8 +89,8 @@ struct Error {
 
 [[nodiscard]] inline Error read_error(Reader reader) {
     Error error;
-    for (std::uint8_t field = reader.byte(); field != 0; field = reader.byte()) {
-        const std::string_view value = reader.text();
+    for (std::uint8_t field = reader.read_byte(); field != 0; field = reader.read_byte()) {
+        const std::string_view value = reader.read_c_string();
         if (field == 'C') {
             error.code.append(value);
         } else if (field == 'M') {

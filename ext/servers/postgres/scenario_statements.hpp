@@ -52,7 +52,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         if (only_prepares) {
             reply.is_complete = _prepared.find(_key) != nullptr || !_prepared.has_capacity(text.size());
             if (!reply.is_complete) {
-                prepare(text);
+                write_prepare_request(text);
                 write_empty_message(out, 'S');
             }
             return;
@@ -64,7 +64,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         } else if (const auto* const prepared = _prepared.find(_key)) {
             _handle = prepared->handle;
         } else {
-            prepare(text);
+            write_prepare_request(text);
         }
         write_bind_message();
         write_describe_message('P');
@@ -84,7 +84,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
                                 [this](std::uint8_t type, Reader reader) { on_message(type, reader); });
     }
 
-    void leave() override { write_empty_message(out, 'X'); }
+    void write_disconnect_message() override { write_empty_message(out, 'X'); }
 
   private:
     enum class ExpectedMessage : std::uint8_t {
@@ -155,26 +155,26 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         }
     }
 
-    [[nodiscard]] std::string_view prefix() const noexcept {
+    [[nodiscard]] std::string_view statement_name_prefix() const noexcept {
         return _prepared.is_disabled() || is_uncached ? std::string_view() : _prefix;
     }
 
-    void prepare(std::string_view text) {
+    void write_prepare_request(std::string_view text) {
         _prepared.evict_if_full(text.size(), [this](std::uint32_t handle) {
             close_statement(out, _prefix, handle);
             ++statements_evicted;
         });
         _handle = ++_last_handle;
         _text_bytes = text.size();
-        write_parse_message(prefix(), text);
+        write_parse_message(statement_name_prefix(), text);
         _expected_message = ExpectedMessage::parsed;
     }
 
     /// Write a Describe message for the unnamed statement (S) or portal (P).
     void write_describe_message(char what) {
         const std::size_t start = begin_message(out, 'D');
-        out.byte(static_cast<std::uint8_t>(what));
-        out.text("");
+        out.append_byte(static_cast<std::uint8_t>(what));
+        out.append_c_string("");
         end_message(out, start);
     }
 
@@ -182,37 +182,37 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         const std::size_t start = begin_message(out, 'P');
         write_statement_name(out, name_prefix, _handle);
         out.text(text);
-        out.big_endian(parameters.size(), 2);
+        out.append_big_endian(parameters.size(), 2);
         for (const sql::Parameter& parameter : parameters) {
-            out.big_endian(type_oid_of(parameter), 4);
+            out.append_big_endian(type_oid_of(parameter), 4);
         }
         end_message(out, start);
     }
 
     [[gnu::flatten]] void write_bind_message() {
         const std::size_t start = begin_message(out, 'B');
-        out.text("");  // the portal
-        write_statement_name(out, prefix(), _handle);
-        out.big_endian(parameters.size(), 2);
+        out.append_c_string("");  // the portal
+        write_statement_name(out, statement_name_prefix(), _handle);
+        out.append_big_endian(parameters.size(), 2);
         for (const sql::Parameter& parameter : parameters) {
-            out.big_endian(uses_binary_format(parameter) ? 1 : 0, 2);
+            out.append_big_endian(uses_binary_format(parameter) ? 1 : 0, 2);
         }
-        out.big_endian(parameters.size(), 2);
+        out.append_big_endian(parameters.size(), 2);
         for (const sql::Parameter& parameter : parameters) {
             write_value(parameter);
         }
-        out.big_endian(0, 2);  // all results as text
+        out.append_big_endian(0, 2);  // all results as text
         end_message(out, start);
     }
 
     void write_value(const sql::Parameter& parameter) {
         const auto number = [this](std::uint64_t bits, std::size_t size) {
-            out.big_endian(size, 4);
-            out.big_endian(bits, size);
+            out.append_big_endian(size, 4);
+            out.append_big_endian(bits, size);
         };
         switch (parameter.type) {
             case sql::Type::null:
-                return out.big_endian(kNullSize, 4);
+                return out.append_big_endian(kNullSize, 4);
             case sql::Type::boolean:
                 if (uses_binary_format(parameter)) {
                     return number(static_cast<std::uint64_t>(parameter.integer), 1);
@@ -246,15 +246,15 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     }
 
     void write_length_prefixed(std::string_view data) {
-        out.big_endian(data.size(), 4);
-        out.bytes(data);
+        out.append_big_endian(data.size(), 4);
+        out.append_bytes(data);
     }
 
     void send_copy_data() {
         expect(std::exchange(_has_copy_data, false) && _expected_message == ExpectedMessage::description,
                "COPY has no data to send");
         const std::size_t start = begin_message(out, 'd');
-        out.bytes(parameters.front().data);
+        out.append_bytes(parameters.front().data);
         end_message(out, start);
         write_empty_message(out, 'c');
     }
@@ -282,7 +282,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
                 return advance_expected_message(ExpectedMessage::bound, ExpectedMessage::description);
             case 'T':
                 advance_expected_message(ExpectedMessage::description, ExpectedMessage::rows);
-                return description(reader);
+                return on_row_description(reader);
             case 'n':  // NoData
                 return advance_expected_message(ExpectedMessage::description, ExpectedMessage::description);
             case 'D':
@@ -292,7 +292,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
                 advance_expected_message(
                     _expected_message == ExpectedMessage::rows ? ExpectedMessage::rows : ExpectedMessage::description,
                     ExpectedMessage::ready);
-                return on_command_complete(reader.text());
+                return on_command_complete(reader.read_c_string());
             case 'I':  // EmptyQueryResponse
                 return advance_expected_message(ExpectedMessage::description, ExpectedMessage::ready);
             case 't':
@@ -303,7 +303,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
                 servers::throw_bad_reply("COPY cannot receive data here");
             case 'Z':
                 advance_expected_message(ExpectedMessage::ready, ExpectedMessage::nothing);
-                return ready(reader.rest());
+                return on_ready_for_query(reader.rest());
             default:  // a notice, a changed setting and a notification can come at any time
                 return;
         }
@@ -316,14 +316,14 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
             advance_expected_message(ExpectedMessage::parsed_to_describe, ExpectedMessage::parameter_types);
         } else if (type == 't') {
             advance_expected_message(ExpectedMessage::parameter_types, ExpectedMessage::column_types);
-            expect(reader.big_endian(2) == parameters.size(), "a statement has other marks");
+            expect(reader.read_big_endian(2) == parameters.size(), "a statement has other marks");
             for (std::size_t placeholder = 0; placeholder < parameters.size(); ++placeholder) {
-                _types.push_back(static_cast<std::uint32_t>(reader.big_endian(4)));
+                _types.push_back(static_cast<std::uint32_t>(reader.read_big_endian(4)));
             }
         } else if (type == 'T' || type == 'n') {
             advance_expected_message(ExpectedMessage::column_types, ExpectedMessage::ready);
             if (type == 'T') {
-                description(reader);
+                on_row_description(reader);
             }
             reply.columns = _types.size();
             reply.begin_row();
@@ -341,23 +341,23 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         _expected_message = then;
     }
 
-    void description(Reader reader) {
-        reply.columns = reader.big_endian(2);
+    void on_row_description(Reader reader) {
+        reply.columns = reader.read_big_endian(2);
         for (std::size_t column = 0; column < reply.columns; ++column) {
-            reader.text();    // the name
-            reader.bytes(6);  // table OID and column number
-            _types.push_back(static_cast<std::uint32_t>(reader.big_endian(4)));
-            reader.bytes(6);  // the size and the modifier
-            expect(reader.big_endian(2) == 0, "a column is not sent as text");
+            reader.read_c_string();  // the name
+            reader.read_bytes(6);    // table OID and column number
+            _types.push_back(static_cast<std::uint32_t>(reader.read_big_endian(4)));
+            reader.read_bytes(6);  // the size and the modifier
+            expect(reader.read_big_endian(2) == 0, "a column is not sent as text");
         }
     }
 
     [[gnu::flatten]] void on_data_row(Reader reader) {
-        expect(reader.big_endian(2) == _types.size(), "a row has other columns");
+        expect(reader.read_big_endian(2) == _types.size(), "a row has other columns");
         reply.begin_row();
         for (const std::uint32_t type : _types) {
-            const std::uint64_t size = reader.big_endian(4);
-            size == kNullSize ? reply.add_null() : decode_column_value(type, reader.bytes(size));
+            const std::uint64_t size = reader.read_big_endian(4);
+            size == kNullSize ? reply.add_null() : decode_column_value(type, reader.read_bytes(size));
         }
         expect(reader.empty(), "a row is longer than its columns");
     }
@@ -389,7 +389,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         const bool is_hex = text.starts_with("\\x");
         Reader reader(text.substr(is_hex ? 2 : 0));
         const auto add_number_from_text = [&](std::size_t count, int base) {
-            const std::string_view digits = reader.bytes(count);
+            const std::string_view digits = reader.read_bytes(count);
             std::uint8_t value = 0;
             const auto [end, problem] = std::from_chars(digits.data(), digits.data() + count, value, base);
             expect(problem == std::errc() && end == digits.data() + count, "a binary value has wrong digits");
@@ -398,7 +398,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         while (!reader.empty()) {
             if (is_hex) {
                 add_number_from_text(2, 16);
-            } else if (const std::uint8_t first = reader.byte(); first != '\\') {
+            } else if (const std::uint8_t first = reader.read_byte(); first != '\\') {
                 bytes.push_back(static_cast<char>(first));
             } else if (reader.rest().starts_with('\\')) {
                 bytes.append(reader.bytes(1));
@@ -433,7 +433,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
 
     /// Handle ReadyForQuery, and mark the statement's reply as complete. The earlier CommandComplete message is not
     /// enough for that, because the commit can still fail after it.
-    void ready(std::string_view status) {
+    void on_ready_for_query(std::string_view status) {
         expect(status == "I" || status == "T" || status == "E", "the state of the transaction is unknown");
         reply.is_in_transaction = status != "I";
         reply.is_complete = true;

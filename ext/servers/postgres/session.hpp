@@ -27,7 +27,7 @@ class Session final : public sql::SqlSession {
                                 [this](std::uint8_t type, Reader reader) { on_message(type, reader); });
     }
 
-    void leave() override { write_empty_message(out, 'X'); }
+    void write_disconnect_message() override { write_empty_message(out, 'X'); }
 
   private:
     enum class ExpectedMessage : std::uint8_t { nothing, parsed, bound, rows, ready };
@@ -36,7 +36,7 @@ class Session final : public sql::SqlSession {
 
     // ---- requests
 
-    void prepare() override {
+    void write_prepare_request() override {
         write_parse_message();
         write_empty_message(out, 'S');
     }
@@ -49,15 +49,15 @@ class Session final : public sql::SqlSession {
             write_parse_message();
         }
         const std::size_t start = begin_message(out, 'B');
-        out.text("");  // the portal
-        write_statement_name(out, prefix(), _handle);
+        out.append_c_string("");  // the portal
+        write_statement_name(out, statement_name_prefix(), _handle);
         write_binary_format_codes();
-        out.big_endian(statement().parameters, 2);
-        write_parameters([this](std::uint64_t size) { out.big_endian(size, 4); },
-                         [this] { out.big_endian(kNullSize, 4); },
+        out.append_big_endian(statement().parameters, 2);
+        write_parameters([this](std::uint64_t size) { out.append_big_endian(size, 4); },
+                         [this] { out.append_big_endian(kNullSize, 4); },
                          [this](std::uint64_t limit) {
-                             out.big_endian(8, 4);
-                             out.big_endian(limit, 8);
+                             out.append_big_endian(8, 4);
+                             out.append_big_endian(limit, 8);
                          });
         write_binary_format_codes();
         end_message(out, start);
@@ -66,24 +66,24 @@ class Session final : public sql::SqlSession {
 
     void write_parse_message() {
         if (const auto oldest = evict_if_full()) {
-            close_statement(out, prefix(), oldest->handle);
+            close_statement(out, statement_name_prefix(), oldest->handle);
         }
         _handle = ++_last_handle;
         const std::size_t start = begin_message(out, 'P');
-        write_statement_name(out, prefix(), _handle);
+        write_statement_name(out, statement_name_prefix(), _handle);
         out.text(statement().text);
-        out.big_endian(0, 2);  // the server infers the types
+        out.append_big_endian(0, 2);  // the server infers the types
         end_message(out, start);
         _expected_message = ExpectedMessage::parsed;
     }
 
-    [[nodiscard]] std::string_view prefix() const noexcept {
+    [[nodiscard]] std::string_view statement_name_prefix() const noexcept {
         return settings().max_prepared == 0 ? std::string_view() : _prefix;
     }
 
     void write_binary_format_codes() {
-        out.big_endian(1, 2);
-        out.big_endian(1, 2);
+        out.append_big_endian(1, 2);
+        out.append_big_endian(1, 2);
     }
 
     // ---- replies
@@ -96,7 +96,7 @@ class Session final : public sql::SqlSession {
                 return advance_expected_message(ExpectedMessage::parsed, ExpectedMessage::parsed);
             case '1':
                 advance_expected_message(ExpectedMessage::parsed, ExpectedMessage::bound);
-                return parsed();
+                return on_parse_complete();
             case '2':
                 return advance_expected_message(ExpectedMessage::bound, ExpectedMessage::rows);
             case 'D':
@@ -104,10 +104,10 @@ class Session final : public sql::SqlSession {
                 return on_data_row(reader);
             case 'C':
                 advance_expected_message(ExpectedMessage::rows, ExpectedMessage::ready);
-                return on_command_complete(reader.text());
+                return on_command_complete(reader.read_c_string());
             case 'Z':
                 advance_expected_message(ExpectedMessage::ready, ExpectedMessage::nothing);
-                return reader.rest() == "I" ? ready() : fail_not_committed();
+                return reader.rest() == "I" ? on_ready_for_query() : throw_transaction_left_open();
             default:  // a notice, a changed setting and a notification can come at any time
                 return;
         }
@@ -118,7 +118,7 @@ class Session final : public sql::SqlSession {
         _expected_message = then;
     }
 
-    void parsed() {
+    void on_parse_complete() {
         if (settings().max_prepared != 0) {
             _prepared.push_back({statement().id, _handle});
         }
@@ -128,10 +128,10 @@ class Session final : public sql::SqlSession {
     }
 
     void on_data_row(Reader reader) {
-        _columns.resize(reader.big_endian(2));
+        _columns.resize(reader.read_big_endian(2));
         for (sql::Column& column : _columns) {
-            const std::uint64_t size = reader.big_endian(4);
-            column = size == kNullSize ? sql::Column() : reader.bytes(size);
+            const std::uint64_t size = reader.read_big_endian(4);
+            column = size == kNullSize ? sql::Column() : reader.read_bytes(size);
         }
         expect(reader.empty(), "a row is longer than its columns");
         on_row();
@@ -154,7 +154,7 @@ class Session final : public sql::SqlSession {
         _expected_message = ExpectedMessage::ready;
     }
 
-    void ready() {
+    void on_ready_for_query() {
         if (_code.empty()) {
             return has_call_in_progress() ? on_statement_committed(_matched) : prepare_next_statement();
         }

@@ -11,8 +11,8 @@ namespace ycsbpy::redis {
 
 class Codec final : public servers::Codec {
   public:
-    explicit Codec(servers::Context& context)
-        : _common(context, context.query_python({"settings"})), _json(context.source().field_names()) {}
+    explicit Codec(servers::CodecContext& context)
+        : _common(context, context.call_python_driver({"settings"})), _json(context.source().field_names()) {}
 
     /// Create the session of a new connection, for records stored as hashes or as JSON strings. `login[0]` is the index
     /// of the connection's pool; each Redis node has one pool.

@@ -46,96 +46,97 @@ class HashSession final : public Session {
             --_table.checked_updates_left;
             return RecordCommand::check;
         }
-        return default_command_for(call.verb);
+        return command_for_operation(call.verb);
     }
 
     // ---- commands
 
-    void send(PendingCommand sent) override {
-        const Operation& op = *sent.row->op;
-        switch (sent.step) {
+    void send(PendingCommand command) override {
+        const Operation& op = *command.row->op;
+        switch (command.step) {
             case RecordCommand::read:
-                return read(sent, op.fields_to_read());
+                return send_read_command(command, op.fields_to_read());
             case RecordCommand::insert:
-                sent.has_hkeys = _table.expects_existing || !op.writes_only_first_fields(_field_count);
-                hset(sent);
-                if (sent.has_hkeys) {
-                    sent.step = RecordCommand::names;
-                    begin_command(sent, "HKEYS");
+                command.has_hkeys = _table.expects_existing || !op.writes_only_first_fields(_field_count);
+                hset(command);
+                if (command.has_hkeys) {
+                    command.step = RecordCommand::names;
+                    begin_command(command, "HKEYS");
                 }
                 return;
             case RecordCommand::update:
-                return hset(sent);
+                return hset(command);
             case RecordCommand::undo:
-                begin_command(sent, "HDEL", op.values.size());
+                begin_command(command, "HDEL", op.values.size());
                 for (const FieldValueSpec& plan : op.values) {
                     write_bulk_string(out, _names[plan.field]);
                 }
                 return;
             case RecordCommand::check:
-                return begin_command(sent, "HLEN");
+                return begin_command(command, "HLEN");
             case RecordCommand::exists:
-                return begin_command(sent, "EXISTS");
+                return begin_command(command, "EXISTS");
             case RecordCommand::names:
-                return begin_command(sent, "HKEYS");
+                return begin_command(command, "HKEYS");
             default:
-                return begin_write_command(sent, "DEL");
+                return begin_mutating_command(command, "DEL");
         }
     }
 
-    void read(const PendingCommand& sent, std::span<const std::uint32_t> fields) {
+    void send_read_command(const PendingCommand& command, std::span<const std::uint32_t> fields) {
         if (fields.empty()) {
-            return begin_command(sent, "HGETALL");
+            return begin_command(command, "HGETALL");
         }
-        begin_command(sent, "HMGET", fields.size());
+        begin_command(command, "HMGET", fields.size());
         for (const std::uint32_t field : fields) {
             write_bulk_string(out, _names[field]);
         }
     }
 
-    void hset(const PendingCommand& sent) {
-        const std::vector<FieldValueSpec>& values = sent.row->op->values;
-        begin_write_command(sent, "HSET", 2 * values.size());
+    void hset(const PendingCommand& command) {
+        const std::vector<FieldValueSpec>& values = command.row->op->values;
+        begin_mutating_command(command, "HSET", 2 * values.size());
         for (const FieldValueSpec& plan : values) {
             write_bulk_string(out, _names[plan.field]);
-            sent.call->write_value(*sent.row, plan, reserve_bulk_string(out, plan.length));
+            command.call->write_value(*command.row, plan, reserve_bulk_string(out, plan.length));
         }
     }
 
-    void send_follow_up(PendingCommand sent, RecordCommand step) {
-        sent.step = step;
-        send(sent);
+    void send_follow_up(PendingCommand command, RecordCommand step) {
+        command.step = step;
+        send(command);
     }
 
     // ---- replies
 
-    void on_reply(PendingCommand sent, const Reply& reply, std::int64_t now_ns) override {
-        const std::size_t values = sent.row->op->values.size();
-        switch (sent.step) {
+    void on_reply(PendingCommand command, const Reply& reply, std::int64_t now_ns) override {
+        const std::size_t values = command.row->op->values.size();
+        switch (command.step) {
             case RecordCommand::read:
-                return on_read_reply(sent, reply);
+                return on_read_reply(command, reply);
             case RecordCommand::insert:
-                return on_insert_reply(sent, reply.count(values) < values);
+                return on_insert_reply(command, reply.as_bounded_integer(values) < values);
             case RecordCommand::names:
-                return delete_other_fields(sent, expect_string_array(reply));
+                return delete_leftover_fields(command, expect_string_array(reply));
             case RecordCommand::delete_others:
-                static_cast<void>(reply.count(kAnyCount));
-                return sent.call->mark_succeeded(*sent.row);
+                static_cast<void>(reply.as_bounded_integer(kAnyCount));
+                return command.call->mark_succeeded(*command.row);
             case RecordCommand::update:
-                return on_update_reply(sent, reply.count(values) == values, now_ns);
+                return on_update_reply(command, reply.as_bounded_integer(values) == values, now_ns);
             case RecordCommand::undo:
-                static_cast<void>(reply.count(values));
-                Call::mark_not_written({sent.row, 1});
-                return send_follow_up(sent, RecordCommand::check);
+                static_cast<void>(reply.as_bounded_integer(values));
+                Call::mark_not_written({command.row, 1});
+                return send_follow_up(command, RecordCommand::check);
             case RecordCommand::check:
-                return on_hlen_reply(sent, reply.count(kAnyCount), now_ns);
+                return on_hlen_reply(command, reply.as_bounded_integer(kAnyCount), now_ns);
             case RecordCommand::exists:
-                if (reply.count(1) == 0) {
-                    return sent.call->mark_not_found(*sent.row);
+                if (reply.as_bounded_integer(1) == 0) {
+                    return command.call->mark_not_found(*command.row);
                 }
-                return sent.call->found(*sent.row, [](std::size_t) { return std::optional<std::string_view>(); });
+                return command.call->mark_record_found(*command.row,
+                                                       [](std::size_t) { return std::optional<std::string_view>(); });
             default:
-                return finish_row(sent, reply.count(1) == 1);
+                return finish_row(command, reply.as_bounded_integer(1) == 1);
         }
     }
 
@@ -145,21 +146,22 @@ class HashSession final : public Session {
         return reply.items;
     }
 
-    void on_read_reply(const PendingCommand& sent, const Reply& reply) {
-        if (const auto fields = sent.row->op->fields_to_read(); !fields.empty()) {
+    void on_read_reply(const PendingCommand& command, const Reply& reply) {
+        if (const auto fields = command.row->op->fields_to_read(); !fields.empty()) {
             expect(reply.kind == Reply::Kind::array && reply.items.size() == fields.size(),
                    "HMGET did not return one value for each field");
             if (std::ranges::all_of(reply.items, Reply::is_nil)) {
-                return send_follow_up(sent, RecordCommand::exists);
+                return send_follow_up(command, RecordCommand::exists);
             }
-            return sent.call->found(*sent.row, [&](std::size_t) { return std::optional(reply.items[0]); });
+            return command.call->mark_record_found(*command.row,
+                                                   [&](std::size_t) { return std::optional(reply.items[0]); });
         }
         const auto& pairs = expect_string_array(reply);
         expect(pairs.size() % 2 == 0, "a field has no value");
         if (pairs.empty()) {
-            return sent.call->mark_not_found(*sent.row);
+            return command.call->mark_not_found(*command.row);
         }
-        sent.call->found(*sent.row, [&](std::size_t field) -> std::optional<std::string_view> {
+        command.call->mark_record_found(*command.row, [&](std::size_t field) -> std::optional<std::string_view> {
             for (std::size_t at = 0; at < pairs.size(); at += 2) {
                 if (pairs[at] == _names[field]) {
                     return pairs[at + 1];
@@ -169,22 +171,22 @@ class HashSession final : public Session {
         });
     }
 
-    void on_insert_reply(const PendingCommand& sent, bool is_old) {
-        _table.expects_existing = is_old || !sent.row->op->writes_only_first_fields(_field_count);
-        _table.recheck_until.erase(sent.row->op->record);
-        if (sent.has_hkeys) {
+    void on_insert_reply(const PendingCommand& command, bool is_old) {
+        _table.expects_existing = is_old || !command.row->op->writes_only_first_fields(_field_count);
+        _table.recheck_until.erase(command.row->op->record);
+        if (command.has_hkeys) {
             _record_existed = is_old;
         } else if (is_old) {
-            send_follow_up(sent, RecordCommand::names);
+            send_follow_up(command, RecordCommand::names);
         } else {
-            sent.call->mark_succeeded(*sent.row);
+            command.call->mark_succeeded(*command.row);
         }
     }
 
-    void delete_other_fields(PendingCommand sent, const std::vector<std::string_view>& names) {
-        const std::vector<FieldValueSpec>& values = sent.row->op->values;
-        if (names.size() <= values.size() || has_later_insert_of_key(*sent.call, *sent.row)) [[likely]] {
-            return sent.call->mark_succeeded(*sent.row);
+    void delete_leftover_fields(PendingCommand command, const std::vector<std::string_view>& names) {
+        const std::vector<FieldValueSpec>& values = command.row->op->values;
+        if (names.size() <= values.size() || has_later_insert_of_key(*command.call, *command.row)) [[likely]] {
+            return command.call->mark_succeeded(*command.row);
         }
         std::set<std::string_view> written;
         for (const FieldValueSpec& plan : values) {
@@ -193,11 +195,11 @@ class HashSession final : public Session {
         const auto is_other = [&](std::string_view name) { return !written.contains(name); };
         const auto others = std::ranges::count_if(names, is_other);
         if (others == 0) {
-            return sent.call->mark_succeeded(*sent.row);
+            return command.call->mark_succeeded(*command.row);
         }
         _table.expects_existing = true;
-        sent.step = RecordCommand::delete_others;
-        begin_command(sent, "HDEL", static_cast<std::size_t>(others));
+        command.step = RecordCommand::delete_others;
+        begin_command(command, "HDEL", static_cast<std::size_t>(others));
         for (const std::string_view name : names) {
             if (is_other(name)) {
                 write_bulk_string(out, name);
@@ -210,22 +212,22 @@ class HashSession final : public Session {
         return &row != &call.rows[call.rows_with_key(row.key).back()];
     }
 
-    void on_update_reply(PendingCommand sent, bool are_all_new, std::int64_t now_ns) {
-        bool may_be_missing = are_all_new || has_earlier_pending_update(*sent.call, *sent.row);
-        if (sent.undos != 0) {
-            may_be_missing = are_all_new && sent.undos < kMaxUndos && !_table.has_partial_records;
+    void on_update_reply(PendingCommand command, bool are_all_new, std::int64_t now_ns) {
+        bool may_be_missing = are_all_new || has_earlier_pending_update(*command.call, *command.row);
+        if (command.undos != 0) {
+            may_be_missing = are_all_new && command.undos < kMaxUndos && !_table.has_partial_records;
         }
         if (!may_be_missing) [[likely]] {
-            return sent.call->mark_succeeded(*sent.row);
+            return command.call->mark_succeeded(*command.row);
         }
         _table.checked_updates_left = kUpdatesToCheckAfterMiss;
         if (_table.recheck_until.size() > kMaxRecheckRecords) {
             _table.recheck_until.clear();
         }
-        _table.recheck_until[sent.row->op->record] = now_ns + kMaxUndoWaitNs;
-        ++sent.undos;
-        sent.since_ns = 0;
-        send_follow_up(sent, RecordCommand::undo);
+        _table.recheck_until[command.row->op->record] = now_ns + kMaxUndoWaitNs;
+        ++command.undos;
+        command.since_ns = 0;
+        send_follow_up(command, RecordCommand::undo);
     }
 
     /// Whether an earlier update of the same key and field in this batch is still in progress.
@@ -241,47 +243,47 @@ class HashSession final : public Session {
         });
     }
 
-    void on_hlen_reply(PendingCommand sent, std::size_t length, std::int64_t now_ns) {
+    void on_hlen_reply(PendingCommand command, std::size_t length, std::int64_t now_ns) {
         if (length == 0) {
             _table.checked_updates_left = kUpdatesToCheckAfterMiss;
-            return sent.call->mark_not_found(*sent.row);
+            return command.call->mark_not_found(*command.row);
         }
         if (length < _field_count && !_table.has_partial_records) {
-            sent.since_ns = sent.since_ns == 0 ? now_ns : sent.since_ns;
-            _table.has_partial_records = now_ns - sent.since_ns > kMaxUndoWaitNs;
-            return send_follow_up(sent, RecordCommand::check);
+            command.since_ns = command.since_ns == 0 ? now_ns : command.since_ns;
+            _table.has_partial_records = now_ns - command.since_ns > kMaxUndoWaitNs;
+            return send_follow_up(command, RecordCommand::check);
         }
-        const auto doubted = _table.recheck_until.find(sent.row->op->record);
+        const auto doubted = _table.recheck_until.find(command.row->op->record);
         if (doubted != _table.recheck_until.end() && now_ns < doubted->second && !_table.has_partial_records) {
-            return send_follow_up(sent, RecordCommand::check);
+            return send_follow_up(command, RecordCommand::check);
         }
-        send_follow_up(sent, RecordCommand::update);
+        send_follow_up(command, RecordCommand::update);
     }
 
     // ---- errors
 
-    [[nodiscard]] RecordCommand command_after_redirect(const PendingCommand& sent) override {
-        if (!is_partly_written(sent)) {
-            Call::mark_not_written({sent.row, 1});
+    [[nodiscard]] RecordCommand command_after_redirect(const PendingCommand& command) override {
+        if (!is_partly_written(command)) {
+            Call::mark_not_written({command.row, 1});
         }
-        return sent.step == RecordCommand::delete_others ? RecordCommand::names : sent.step;
+        return command.step == RecordCommand::delete_others ? RecordCommand::names : command.step;
     }
 
-    void on_error_reply(const PendingCommand& sent, std::string_view code, std::string_view message) override {
-        if (sent.step == RecordCommand::names && sent.has_hkeys &&
+    void on_error_reply(const PendingCommand& command, std::string_view code, std::string_view message) override {
+        if (command.step == RecordCommand::names && command.has_hkeys &&
             !_record_existed) {  // the user may lack permission for HKEYS
-            return sent.call->mark_succeeded(*sent.row);
+            return command.call->mark_succeeded(*command.row);
         }
-        if (!is_partly_written(sent)) {
-            return sent.call->on_error({sent.row, 1}, code, message);
+        if (!is_partly_written(command)) {
+            return command.call->on_error({command.row, 1}, code, message);
         }
         const servers::ErrorClass& error_class = _common.context.classify_server_error(code, message);
-        sent.call->fail(*sent.row, Outcome::unknown, error_class.name, error_class.detail);
+        command.call->fail(*command.row, Outcome::unknown, error_class.name, error_class.detail);
     }
 
-    [[nodiscard]] static bool is_partly_written(const PendingCommand& sent) noexcept {
-        return sent.step == RecordCommand::names || sent.step == RecordCommand::delete_others ||
-               sent.step == RecordCommand::undo;
+    [[nodiscard]] static bool is_partly_written(const PendingCommand& command) noexcept {
+        return command.step == RecordCommand::names || command.step == RecordCommand::delete_others ||
+               command.step == RecordCommand::undo;
     }
 
     static constexpr std::size_t kAnyCount = std::numeric_limits<std::size_t>::max();

@@ -20,7 +20,7 @@ inline void write_length_header(Output& out, char sign, std::size_t number) {
     char head[24] = {sign};
     char* const end = std::to_chars(head + 1, head + 21, number).ptr;
     std::memcpy(end, "\r\n", 2);
-    out.bytes({head, static_cast<std::size_t>(end + 2 - head)});
+    out.append_bytes({head, static_cast<std::size_t>(end + 2 - head)});
 }
 
 /// Append a bulk string, and return the buffer that the caller must fill.
@@ -47,7 +47,7 @@ class Reply {
     [[nodiscard]] static bool is_nil(std::string_view item) noexcept { return item.data() == nullptr; }
 
     /// Consume one reply from the front of `bytes`. Returns false and consumes nothing if the reply is incomplete.
-    [[nodiscard]] bool take(std::string_view& bytes) {
+    [[nodiscard]] bool try_parse_next(std::string_view& bytes) {
         _remaining = bytes;
         if (_remaining.empty() || !parse_value()) {
             return false;
@@ -57,7 +57,7 @@ class Reply {
     }
 
     /// Return an integer reply. Throws `BadReply` unless it is between 0 and `maximum`.
-    [[nodiscard]] std::size_t count(std::size_t maximum) const {
+    [[nodiscard]] std::size_t as_bounded_integer(std::size_t maximum) const {
         expect(kind == Kind::integer && _number >= 0 && static_cast<std::size_t>(_number) <= maximum,
                "it is not a possible count");
         return static_cast<std::size_t>(_number);

@@ -37,7 +37,7 @@ class ScenarioReplyParser {
 
     /// Consume one value from the front of `bytes`. Returns false and consumes nothing if the value is incomplete.
     /// Throws `BadReply`, or `std::overflow_error` if the result is too large.
-    [[nodiscard]] bool take(std::string_view& bytes) {
+    [[nodiscard]] bool try_parse_next(std::string_view& bytes) {
         const bool is_number = bytes.starts_with(':') || bytes.starts_with('*');
         if (!(is_number ? parse_integer_line(bytes) : parse_string(bytes))) {
             return false;
@@ -54,7 +54,7 @@ class ScenarioReplyParser {
     static constexpr std::size_t kMaxNumberLineBytes = sizeof ":-9223372036854775808\r\n" - 1;
 
     bool parse_string(std::string_view& bytes) {
-        if (!_flat.take(bytes)) {
+        if (!_flat.try_parse_next(bytes)) {
             return false;
         }
         kind = _flat.kind;

@@ -24,20 +24,20 @@ using servers::Verb;
 /// The settings and the cluster slot map that all Redis connections of one thread share. The constructor receives the
 /// settings as a list, built by `ycsbpy/databases/redis/native.py`.
 struct SharedSessionState {
-    SharedSessionState(servers::Context& given, const servers::CodecArgs& settings)
+    SharedSessionState(servers::CodecContext& given, const servers::CodecArgs& settings)
         : context(given),
           prefix(settings.at(0)),
           is_hash(servers::parse_uint(settings.at(1)) != 0),
           is_shared(servers::parse_uint(settings.at(2)) != 0),
           is_cluster(servers::parse_uint(settings.at(3)) != 0),
           max_redirects(servers::parse_uint(settings.at(4))) {
-        slots.set(settings, 5);
+        slots.assign_ranges_to_pools(settings, 5);
     }
 
     /// Return the row's key with the table prefix. The view is valid until the next call.
     [[nodiscard]] std::string_view prefixed_key(const Row& row) { return _key.assign(prefix).append(row.key); }
 
-    servers::Context& context;
+    servers::CodecContext& context;
     const std::string prefix;
     const bool is_hash;
     const bool is_shared;
@@ -96,12 +96,12 @@ class Session : public servers::Session {
 
     [[nodiscard]] std::size_t receive(std::string_view bytes, std::int64_t now_ns) final {
         std::string_view left = bytes;
-        while (_common.reply.take(left)) {
+        while (_common.reply.try_parse_next(left)) {
             expect(!_sent.empty(), "the server said something without being asked");
-            const PendingCommand sent = _sent.front();
+            const PendingCommand command = _sent.front();
             _sent.pop_front();
-            if (sent.call != nullptr) {
-                dispatch_reply(sent, _common.reply, now_ns);
+            if (command.call != nullptr) {
+                dispatch_reply(command, _common.reply, now_ns);
             }
         }
         return bytes.size() - left.size();
@@ -113,36 +113,36 @@ class Session : public servers::Session {
     [[nodiscard]] virtual RecordCommand first_command_for(Call& call, const Row& row) = 0;
     /// Encode one Redis command, such as HSET, into the output buffer. An operation can need several commands in
     /// sequence.
-    virtual void send(PendingCommand sent) = 0;
+    virtual void send(PendingCommand command) = 0;
     /// Called for each reply that is not an error, to set the record's outcome or send its follow-up command.
-    virtual void on_reply(PendingCommand sent, const Reply& reply, std::int64_t now_ns) = 0;
+    virtual void on_reply(PendingCommand command, const Reply& reply, std::int64_t now_ns) = 0;
     /// Choose the command with which an operation resumes on another node after a MOVED or ASK redirection.
-    [[nodiscard]] virtual RecordCommand command_after_redirect(const PendingCommand& sent) = 0;
-    virtual void on_error_reply(const PendingCommand& sent, std::string_view code, std::string_view message) = 0;
+    [[nodiscard]] virtual RecordCommand command_after_redirect(const PendingCommand& command) = 0;
+    virtual void on_error_reply(const PendingCommand& command, std::string_view code, std::string_view message) = 0;
 
-    /// Write the name and key of a Redis command. `more` is the number of arguments that the caller will append after
-    /// the key.
-    void begin_command(const PendingCommand& sent, std::string_view name, std::size_t more = 0) {
-        if ((sent.call->step & kAsking) != 0) {
-            out.bytes("*1\r\n$6\r\nASKING\r\n");
+    /// Write the name and key of a Redis command. `extra_arg_count` is the number of arguments that the caller will
+    /// append after the key.
+    void begin_command(const PendingCommand& command, std::string_view name, std::size_t extra_arg_count = 0) {
+        if ((command.call->step & kAsking) != 0) {
+            out.append_bytes("*1\r\n$6\r\nASKING\r\n");
             _sent.emplace_back();
         }
-        write_length_header(out, '*', 2 + more);
+        write_length_header(out, '*', 2 + extra_arg_count);
         write_bulk_string(out, name);
-        const std::string_view key = sent.row->key;
+        const std::string_view key = command.row->key;
         char* const room = reserve_bulk_string(out, _common.prefix.size() + key.size());
         key.copy(room + _common.prefix.copy(room, _common.prefix.size()), key.size());
-        _sent.push_back(sent);
+        _sent.push_back(command);
     }
 
     /// Write the name and key of a command that modifies a record. The write's outcome is "unknown" until the reply
     /// arrives, in case the connection is lost.
-    void begin_write_command(const PendingCommand& sent, std::string_view name, std::size_t more = 0) {
-        Call::mark_write_sent({sent.row, 1});
-        begin_command(sent, name, more);
+    void begin_mutating_command(const PendingCommand& command, std::string_view name, std::size_t extra_arg_count = 0) {
+        Call::mark_write_sent({command.row, 1});
+        begin_command(command, name, extra_arg_count);
     }
 
-    [[nodiscard]] static RecordCommand default_command_for(Verb verb) noexcept {
+    [[nodiscard]] static RecordCommand command_for_operation(Verb verb) noexcept {
         switch (verb) {
             case Verb::insert:
                 return RecordCommand::insert;
@@ -155,11 +155,11 @@ class Session : public servers::Session {
         }
     }
 
-    static void finish_row(const PendingCommand& sent, bool exists) {
+    static void finish_row(const PendingCommand& command, bool exists) {
         if (exists) {
-            sent.call->mark_succeeded(*sent.row);
+            command.call->mark_succeeded(*command.row);
         } else {
-            sent.call->mark_not_found(*sent.row);
+            command.call->mark_not_found(*command.row);
         }
     }
 
@@ -169,36 +169,36 @@ class Session : public servers::Session {
     static constexpr std::uint32_t kAsking = 0x100;  ///< in `Call::step`: the key's slot is moving to this node
     static constexpr std::size_t kErrCodeLength = 32;
 
-    void dispatch_reply(const PendingCommand& sent, const Reply& reply, std::int64_t now_ns) {
-        Call& call = *sent.call;
+    void dispatch_reply(const PendingCommand& command, const Reply& reply, std::int64_t now_ns) {
+        Call& call = *command.call;
         if (reply.kind != Reply::Kind::error) [[likely]] {
-            on_reply(sent, reply, now_ns);
+            on_reply(command, reply, now_ns);
             return end_call_if_finished(call);
         }
-        if (sent.has_hkeys && sent.step == RecordCommand::insert) {
+        if (command.has_hkeys && command.step == RecordCommand::insert) {
             ignore_next_reply();
         }
         if (_common.is_cluster && call.rows.size() == 1 && call.redirects < _common.max_redirects) {
             const auto pool =
-                _common.slots.redirect(_common.context, reply.text, _common.prefixed_key(*sent.row), _pool);
+                _common.slots.redirect(_common.context, reply.text, _common.prefixed_key(*command.row), _pool);
             if (pool != servers::kNoPool) {
                 ++call.redirects;
-                call.step = static_cast<std::uint32_t>(command_after_redirect(sent)) |
+                call.step = static_cast<std::uint32_t>(command_after_redirect(command)) |
                             (reply.text.starts_with("ASK") ? kAsking : 0);
                 return retry_in_pool(call, pool);
             }
         }
         const std::size_t code = reply.text.starts_with("ERR ") ? kErrCodeLength : reply.text.find(' ');
-        on_error_reply(sent, reply.text.substr(0, code), reply.text);
+        on_error_reply(command, reply.text.substr(0, code), reply.text);
         end_call_if_finished(call);
     }
 
     /// Discard the reply to the next pipelined command on a record. An insert sends HSET and HKEYS together; if the
     /// HSET fails, the HKEYS reply is no longer needed.
     void ignore_next_reply() noexcept {
-        for (PendingCommand& sent : _sent) {
-            if (sent.call != nullptr) {
-                sent.call = nullptr;
+        for (PendingCommand& command : _sent) {
+            if (command.call != nullptr) {
+                command.call = nullptr;
                 return;
             }
         }

@@ -33,7 +33,7 @@ class Slots {
 
     /// Assign ranges of hash slots to connection pools. From index `first` on, `args` holds three numbers per range:
     /// first slot, end slot (exclusive) and pool.
-    void set(const servers::CodecArgs& args, std::size_t first) {
+    void assign_ranges_to_pools(const servers::CodecArgs& args, std::size_t first) {
         for (std::size_t at = first; at + 3 <= args.size(); at += 3) {
             for (std::size_t slot = servers::parse_uint(args[at]), end = servers::parse_uint(args[at + 1]); slot < end;
                  ++slot) {
@@ -46,7 +46,7 @@ class Slots {
     [[nodiscard]] std::uint32_t pool_index_for(std::string_view key) const noexcept { return _pools[slot_of_key(key)]; }
 
     /// Return the target pool of a redirection such as `MOVED 3999 10.0.1.5:6379`; `kNoPool` for other errors.
-    [[nodiscard]] std::uint32_t redirect(servers::Context& context, std::string_view error, std::string_view key,
+    [[nodiscard]] std::uint32_t redirect(servers::CodecContext& context, std::string_view error, std::string_view key,
                                          std::uint32_t from) {
         const bool has_moved = error.starts_with("MOVED ");
         if (!has_moved && !error.starts_with("ASK ")) {
@@ -55,7 +55,7 @@ class Slots {
         const servers::CodecArgs query{"pool", std::to_string(from), std::string(error.substr(error.rfind(' ') + 1))};
         auto known = _redirect_cache.find(query);
         if (known == _redirect_cache.end()) {
-            const servers::CodecArgs response = context.query_python(query);
+            const servers::CodecArgs response = context.call_python_driver(query);
             if (response.empty()) {
                 return servers::kNoPool;
             }

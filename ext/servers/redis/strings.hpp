@@ -22,7 +22,7 @@ class StringSession final : public Session {
   private:
     [[nodiscard]] RecordCommand first_command_for(Call& call, const Row& row) override {
         if (call.verb != Verb::update || writes_all_fields(row)) {
-            return default_command_for(call.verb);
+            return command_for_operation(call.verb);
         }
         return &row == &call.rows[call.rows_with_key(row.key).front()] ? RecordCommand::check : RecordCommand::none;
     }
@@ -34,42 +34,42 @@ class StringSession final : public Session {
         return values.size() >= configured && std::cmp_equal(std::ranges::count_if(values, is_configured), configured);
     }
 
-    void send(PendingCommand sent) override {
-        if (sent.step == RecordCommand::read || sent.step == RecordCommand::check) {
-            begin_command(sent, "GET");
-        } else if (sent.step == RecordCommand::remove) {
-            begin_write_command(sent, "DEL");
+    void send(PendingCommand command) override {
+        if (command.step == RecordCommand::read || command.step == RecordCommand::check) {
+            begin_command(command, "GET");
+        } else if (command.step == RecordCommand::remove) {
+            begin_mutating_command(command, "DEL");
         } else {
-            send_set(sent, _json.encode_new_record(*sent.call, *sent.row));
+            send_set_command(command, _json.encode_new_record(*command.call, *command.row));
         }
     }
 
-    void send_set(const PendingCommand& sent, std::string_view record) {
-        begin_write_command(sent, "SET", sent.step == RecordCommand::update ? 2 : 1);
+    void send_set_command(const PendingCommand& command, std::string_view record) {
+        begin_mutating_command(command, "SET", command.step == RecordCommand::update ? 2 : 1);
         write_bulk_string(out, record);
-        if (sent.step == RecordCommand::update) {
+        if (command.step == RecordCommand::update) {
             write_bulk_string(out, "XX");
         }
     }
 
-    void on_reply(PendingCommand sent, const Reply& reply, std::int64_t) override {
+    void on_reply(PendingCommand command, const Reply& reply, std::int64_t) override {
         const bool is_nil = reply.kind == Reply::Kind::nil;
-        if (sent.step == RecordCommand::remove) {
-            return finish_row(sent, reply.count(1) == 1);
+        if (command.step == RecordCommand::remove) {
+            return finish_row(command, reply.as_bounded_integer(1) == 1);
         }
-        if (sent.step == RecordCommand::insert || sent.step == RecordCommand::update) {
-            expect(reply.is_ok() || (is_nil && sent.step == RecordCommand::update), "SET did not return OK");
-            return finish_row(sent, !is_nil);
+        if (command.step == RecordCommand::insert || command.step == RecordCommand::update) {
+            expect(reply.is_ok() || (is_nil && command.step == RecordCommand::update), "SET did not return OK");
+            return finish_row(command, !is_nil);
         }
         expect(is_nil || reply.kind == Reply::Kind::text, "GET did not return a string");
-        if (sent.step == RecordCommand::check) {
-            apply_updates(*sent.call, sent.row->key, reply.text);
+        if (command.step == RecordCommand::check) {
+            apply_updates(*command.call, command.row->key, reply.text);
         } else if (is_nil) {
-            sent.call->mark_not_found(*sent.row);
+            command.call->mark_not_found(*command.row);
         } else if (_json.parse(reply.text)) {
-            sent.call->found(*sent.row, [&](std::size_t field) { return _json.value(field); });
+            command.call->mark_record_found(*command.row, [&](std::size_t field) { return _json.value(field); });
         } else {
-            sent.call->fail_undecodable(*sent.row);
+            command.call->fail_undecodable(*command.row);
         }
     }
 
@@ -84,7 +84,7 @@ class StringSession final : public Session {
                 call.mark_not_found(row);
             } else if (_json.parse(stored)) {
                 const std::string_view record = _json.encode_updated_record(call, row);
-                send_set({&call, &row, RecordCommand::update}, record);
+                send_set_command({&call, &row, RecordCommand::update}, record);
                 if (row_index != row_indexes.back()) {
                     stored = last = record;
                 }
@@ -94,17 +94,17 @@ class StringSession final : public Session {
         }
     }
 
-    [[nodiscard]] RecordCommand command_after_redirect(const PendingCommand& sent) override {
-        Call::mark_not_written({sent.row, 1});
-        return first_command_for(*sent.call, *sent.row);
+    [[nodiscard]] RecordCommand command_after_redirect(const PendingCommand& command) override {
+        Call::mark_not_written({command.row, 1});
+        return first_command_for(*command.call, *command.row);
     }
 
-    void on_error_reply(const PendingCommand& sent, std::string_view code, std::string_view message) override {
-        if (sent.step != RecordCommand::check) {
-            return sent.call->on_error({sent.row, 1}, code, message);
+    void on_error_reply(const PendingCommand& command, std::string_view code, std::string_view message) override {
+        if (command.step != RecordCommand::check) {
+            return command.call->on_error({command.row, 1}, code, message);
         }
-        for (const std::uint32_t row_index : sent.call->rows_with_key(sent.row->key)) {
-            sent.call->on_error({&sent.call->rows[row_index], 1}, code, message);
+        for (const std::uint32_t row_index : command.call->rows_with_key(command.row->key)) {
+            command.call->on_error({&command.call->rows[row_index], 1}, code, message);
         }
     }
 

@@ -222,7 +222,7 @@ class StatementCodec {
     [[nodiscard]] virtual std::size_t receive(std::string_view bytes) = 0;
 
     /// Write the quit message, so that the server does not log an aborted connection.
-    virtual void leave() = 0;
+    virtual void write_disconnect_message() = 0;
 
     std::vector<Parameter> parameters;
     servers::Output out;

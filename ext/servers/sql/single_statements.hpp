@@ -31,13 +31,13 @@ class SingleStatementCodec final : public servers::Codec {
     using MakeProtocol =
         std::function<std::unique_ptr<StatementCodec>(const servers::CodecArgs& login, std::size_t max_prepared)>;
 
-    SingleStatementCodec(servers::Context& context, MakeProtocol make_protocol)
+    SingleStatementCodec(servers::CodecContext& context, MakeProtocol make_protocol)
         : _context(context),
           _make_protocol(std::move(make_protocol)),
-          _settings(context.query_python({"settings"})),
-          _conflicts(context.query_python({"conflicts"})),
-          _max_backoffs_ns(context.query_python({"max_backoffs_ns"})) {
-        for (const std::string& text : context.query_python({"to_prepare"})) {
+          _settings(context.call_python_driver({"settings"})),
+          _conflicts(context.call_python_driver({"conflicts"})),
+          _max_backoffs_ns(context.call_python_driver({"max_backoffs_ns"})) {
+        for (const std::string& text : context.call_python_driver({"to_prepare"})) {
             _to_prepare.push_back(&find(text));
         }
     }
@@ -119,7 +119,9 @@ class SingleStatementCodec final : public servers::Codec {
 
         [[nodiscard]] bool accepts_call() const noexcept override { return _statement == nullptr; }
 
-        [[nodiscard]] bool is_preparing() const noexcept override { return _statement != nullptr && _call == nullptr; }
+        [[nodiscard]] bool is_preparing_statement() const noexcept override {
+            return _statement != nullptr && _call == nullptr;
+        }
 
         /// Send the SQL statement of one operation. If no response arrives, the operation's outcome is "unknown", even
         /// for a SELECT. This matches how clients that run in Python count a lost response.
@@ -144,12 +146,12 @@ class SingleStatementCodec final : public servers::Codec {
 
         void flush_to_output_buffer() override {
             if (servers::Output& requests = _protocol->out; !requests.empty()) {
-                std::memcpy(out.room(requests.size()), requests.data(), requests.size());
+                std::memcpy(out.append_uninitialized(requests.size()), requests.data(), requests.size());
                 requests.drop_front(requests.size());
             }
         }
 
-        void leave() override { _protocol->leave(); }
+        void write_disconnect_message() override { _protocol->write_disconnect_message(); }
 
       private:
         /// Prepare the workload's next SQL statement on the server, ahead of its first use.
@@ -248,13 +250,13 @@ class SingleStatementCodec final : public servers::Codec {
         }
         const std::string name(text);
         _statements.push_back(
-            {_statements.size() + 1, _context.query_python({"for_server", name}).at(0), {.text = name}});
+            {_statements.size() + 1, _context.call_python_driver({"for_server", name}).at(0), {.text = name}});
         CachedStatement& added = _statements.back();
         _by_text[added.counts.text] = &added;
         return added;
     }
 
-    servers::Context& _context;
+    servers::CodecContext& _context;
     MakeProtocol _make_protocol;
     Settings _settings;
     servers::CodecArgs _conflicts;        ///< the names of the errors after which a statement is retried

@@ -41,7 +41,7 @@ class SqlSession : public servers::Session {
     void begin(Call& call) final {
         _call = &call;
         _chunk = {call.rows.data(), 0};
-        execute_for_next_rows();
+        execute_next_statement();
     }
 
     /// Prepare the next statement that the workload will need, if any is left. A new connection does this before it
@@ -51,7 +51,7 @@ class SqlSession : public servers::Session {
         _statement = nullptr;
         if (_prepared.size() < std::min(statements_to_prepare.size(), settings().max_prepared)) {
             _statement = statements_to_prepare[_prepared.size()];
-            prepare();
+            write_prepare_request();
         }
     }
 
@@ -65,7 +65,7 @@ class SqlSession : public servers::Session {
 
     /// Write a request that prepares the current statement without executing it. When the reply arrives, the subclass
     /// must call `prepare_next_statement` or `on_error`.
-    virtual void prepare() = 0;
+    virtual void write_prepare_request() = 0;
     /// Write a request that executes `statement()`. On the reply, call `on_statement_committed` or `on_error`.
     virtual void execute() = 0;
 
@@ -95,11 +95,11 @@ class SqlSession : public servers::Session {
     void write_parameters(Length&& length, Null&& null, Limit&& limit) {
         const auto key = [&](const Row& row) {
             length(row.key.size());
-            out.bytes(row.key);
+            out.append_bytes(row.key);
         };
         const auto value = [&](const Row& row, const FieldValueSpec& plan) __attribute__((always_inline)) {
             length(plan.length);
-            _call->write_value(row, plan, out.room(plan.length));
+            _call->write_value(row, plan, out.append_uninitialized(plan.length));
         };
         const auto values = [&](const Row& row) {
             for (const FieldValueSpec& plan : row.op->values) {
@@ -139,7 +139,7 @@ class SqlSession : public servers::Session {
     /// Handle a result row, whose values are in `_columns`.
     void on_row() {
         const Statement& current = statement();
-        expect(current.columns() != 0 && _columns.size() == current.columns(), "a row has other columns");
+        expect(current.column_count() != 0 && _columns.size() == current.column_count(), "a row has other columns");
         const auto value_of = [&](std::size_t field) {
             return _columns[static_cast<std::size_t>(std::ranges::lower_bound(current.fields, field) -
                                                      current.fields.begin())];
@@ -149,12 +149,12 @@ class SqlSession : public servers::Session {
             expect(_rows <= _chunk.front().op->scan_length, "a scan has too many rows");
         } else if (!current.returns_key) {
             if (_rows == 1) {
-                _call->found(_chunk.front(), value_of);
+                _call->mark_record_found(_chunk.front(), value_of);
             }
         } else {
             for (const std::uint32_t index : _call->rows_with_key(_columns.back().value_or(""))) {
                 if (Row& row = _call->rows[index]; !row.is_finished && &row <= &_chunk.back()) {
-                    _call->found(row, value_of);
+                    _call->mark_record_found(row, value_of);
                 }
             }
         }
@@ -183,10 +183,10 @@ class SqlSession : public servers::Session {
                 _call->mark_not_found(_chunk[index]);
             }
         }
-        execute_for_next_rows();
+        execute_next_statement();
     }
 
-    [[noreturn]] void fail_not_committed() { fail_uncommitted(_call); }
+    [[noreturn]] void throw_transaction_left_open() { fail_uncommitted(_call); }
 
     /// Handle a failed statement. `code` is "NUMBER/SQLSTATE", or `fewer_rows` if an insert stored too few rows.
     void on_error(std::string_view code, std::string_view message) {
@@ -199,14 +199,14 @@ class SqlSession : public servers::Session {
             _call->fail_unfinished_rows("not_sent", "an earlier part of the batch got no response");
             _chunk = _call->rows;
         }
-        execute_for_next_rows();
+        execute_next_statement();
     }
 
     std::vector<Prepared> _prepared;  ///< the oldest first
     std::vector<Column> _columns;
 
   private:
-    void execute_for_next_rows() {
+    void execute_next_statement() {
         Row* const first = _chunk.data() + _chunk.size();
         const auto left = static_cast<std::size_t>(_call->rows.data() + _call->rows.size() - first);
         if (left == 0) {
@@ -254,7 +254,7 @@ class SqlSession : public servers::Session {
 template <class Session>
 class SqlCodec final : public servers::Codec {
   public:
-    explicit SqlCodec(servers::Context& context) : _statements(context) {}
+    explicit SqlCodec(servers::CodecContext& context) : _statements(context) {}
 
     [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::CodecArgs& login) override {
         auto session = std::make_unique<Session>(_statements, login);

@@ -29,7 +29,7 @@ struct Statement {
     std::vector<std::uint32_t> fields;  ///< the field index of each result column
     bool returns_key = false;           ///< whether an extra last column holds the key
 
-    [[nodiscard]] std::size_t columns() const noexcept { return fields.size() + (returns_key ? 1 : 0); }
+    [[nodiscard]] std::size_t column_count() const noexcept { return fields.size() + (returns_key ? 1 : 0); }
 };
 
 struct Settings {
@@ -51,15 +51,15 @@ struct Settings {
 
 class SqlTextCache {
   public:
-    explicit SqlTextCache(servers::Context& context)
-        : _context(context), _settings(context.query_python({"settings"})) {
+    explicit SqlTextCache(servers::CodecContext& context)
+        : _context(context), _settings(context.call_python_driver({"settings"})) {
         if (_settings.is_batch) {
             return;
         }
         if (const PythonWorkloadInfo* const python_workload_info = context.source().python_workload_info()) {
-            plan_prepares_from_examples(python_workload_info->examples);
+            collect_sql_for_sample_ops(python_workload_info->examples);
         } else {
-            plan_prepares_from_mix();
+            collect_sql_for_core_workload();
         }
     }
 
@@ -155,7 +155,8 @@ class SqlTextCache {
         for (const std::uint32_t field : named) {
             query.push_back(_context.source().field_names()[field]);
         }
-        Statement statement{++_last_id, _context.query_python(query).at(0), rows, {}, reads_many || verb == Verb::scan};
+        Statement statement{
+            ++_last_id, _context.call_python_driver(query).at(0), rows, {}, reads_many || verb == Verb::scan};
         if (verb == Verb::scan) {
             statement.parameters = 2;
         } else if (verb == Verb::insert || verb == Verb::update) {
@@ -167,33 +168,33 @@ class SqlTextCache {
         return std::make_shared<const Statement>(std::move(statement));
     }
 
-    void plan_prepares_from_mix() {
+    void collect_sql_for_core_workload() {
         const WorkloadSpec& spec = _context.spec();
         const auto occurs = [&](OpKind kind) {
             return _settings.is_load ? kind == OpKind::insert : spec.proportions[static_cast<std::size_t>(kind)] > 0;
         };
         const bool modifies = occurs(OpKind::read_modify_write);
         const bool updates = occurs(OpKind::update);
-        add_statements_to_prepare(occurs(OpKind::read) || modifies, Verb::read, spec.readallfields);
-        add_statements_to_prepare(occurs(OpKind::scan), Verb::scan, spec.readallfields);
-        add_statements_to_prepare(occurs(OpKind::insert) || (updates && spec.blindupdates), Verb::insert, true);
-        add_statements_to_prepare(modifies || (updates && !spec.blindupdates), Verb::update, spec.writeallfields);
-        add_statements_to_prepare(occurs(OpKind::remove), Verb::remove, true);
+        add_to_prepare_list(occurs(OpKind::read) || modifies, Verb::read, spec.readallfields);
+        add_to_prepare_list(occurs(OpKind::scan), Verb::scan, spec.readallfields);
+        add_to_prepare_list(occurs(OpKind::insert) || (updates && spec.blindupdates), Verb::insert, true);
+        add_to_prepare_list(modifies || (updates && !spec.blindupdates), Verb::update, spec.writeallfields);
+        add_to_prepare_list(occurs(OpKind::remove), Verb::remove, true);
     }
 
-    void plan_prepares_from_examples(const std::vector<Operation>& examples) {
+    void collect_sql_for_sample_ops(const std::vector<Operation>& examples) {
         static constexpr Verb kVerbs[kOpKinds] = {Verb::read, Verb::update, Verb::insert,
                                                   Verb::scan, Verb::update, Verb::remove};
         for (const Operation& op : examples) {
             if (op.kind == OpKind::read_modify_write) {
-                plan_prepare_for_operation(op, Verb::read);
+                collect_sql_for_operation(op, Verb::read);
             }
             const bool is_blind = _context.spec().writes_without_reading(op.kind);
-            plan_prepare_for_operation(op, is_blind ? Verb::insert : kVerbs[static_cast<std::size_t>(op.kind)]);
+            collect_sql_for_operation(op, is_blind ? Verb::insert : kVerbs[static_cast<std::size_t>(op.kind)]);
         }
     }
 
-    void plan_prepare_for_operation(const Operation& op, Verb verb) {
+    void collect_sql_for_operation(const Operation& op, Verb verb) {
         const servers::Row row{&op, {}};
         std::vector<std::uint32_t> fields;
         if (verb == Verb::insert) {
@@ -207,18 +208,18 @@ class SqlTextCache {
         }
     }
 
-    void add_statements_to_prepare(bool is_needed, Verb verb, bool has_all_fields) {
+    void add_to_prepare_list(bool workload_uses_verb, Verb verb, bool has_all_fields) {
         const std::size_t count = _context.fields().size();
-        if (is_needed && (has_all_fields || count == 1)) {
+        if (workload_uses_verb && (has_all_fields || count == 1)) {
             _to_prepare.push_back(get(verb, 1, {}));
-        } else if (is_needed && count <= kMaxPreparedFields) {
+        } else if (workload_uses_verb && count <= kMaxPreparedFields) {
             for (std::uint32_t field = 0; field < count; ++field) {
                 _to_prepare.push_back(get(verb, 1, {&field, 1}));
             }
         }
     }
 
-    servers::Context& _context;
+    servers::CodecContext& _context;
     Settings _settings;
     std::unordered_map<std::string, std::shared_ptr<const Statement>> _cache;
     std::vector<std::shared_ptr<const Statement>> _to_prepare;

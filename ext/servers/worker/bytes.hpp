@@ -35,7 +35,7 @@ class Reader {
     [[nodiscard]] bool empty() const noexcept { return _remaining.empty(); }
     [[nodiscard]] std::string_view rest() const noexcept { return _remaining; }
 
-    std::string_view bytes(std::uint64_t count) {
+    std::string_view read_bytes(std::uint64_t count) {
         expect(count <= _remaining.size(), "a message is too short");
         const std::string_view taken(_remaining.data(), static_cast<std::size_t>(count));
         _remaining.remove_prefix(taken.size());
@@ -43,16 +43,16 @@ class Reader {
     }
 
     /// Read a NUL-terminated string, and return it without the terminator.
-    std::string_view text() {
-        const std::string_view taken = bytes(_remaining.find('\0'));
+    std::string_view read_c_string() {
+        const std::string_view taken = read_bytes(_remaining.find('\0'));
         _remaining.remove_prefix(1);
         return taken;
     }
 
-    std::uint8_t byte() { return static_cast<std::uint8_t>(bytes(1)[0]); }
+    std::uint8_t read_byte() { return static_cast<std::uint8_t>(read_bytes(1)[0]); }
 
-    std::uint64_t little_endian(std::size_t size) {
-        const std::string_view taken = bytes(size);
+    std::uint64_t read_little_endian(std::size_t size) {
+        const std::string_view taken = read_bytes(size);
         std::uint64_t value = 0;
         for (std::size_t i = 0; i < size; ++i) {
             value |= std::uint64_t{static_cast<std::uint8_t>(taken[i])} << (8 * i);
@@ -60,9 +60,9 @@ class Reader {
         return value;
     }
 
-    std::uint64_t big_endian(std::size_t size) {
+    std::uint64_t read_big_endian(std::size_t size) {
         std::uint64_t value = 0;
-        for (const char each : bytes(size)) {
+        for (const char each : read_bytes(size)) {
             value = value << 8 | static_cast<std::uint8_t>(each);
         }
         return value;
@@ -76,18 +76,22 @@ class Reader {
 class Output : public http2::Buffer {
   public:
     /// Append `count` bytes for the caller to fill. The pointer is valid until the next append.
-    [[nodiscard]] char* room(std::size_t count) { return reinterpret_cast<char*>(extend(count)); }
+    [[nodiscard]] char* append_uninitialized(std::size_t count) { return reinterpret_cast<char*>(extend(count)); }
     [[nodiscard]] char* at(std::size_t position) noexcept { return reinterpret_cast<char*>(data()) + position; }
 
-    void bytes(std::string_view some) { append(http2::as_bytes(some)); }
-    void byte(std::uint64_t value) { *room(1) = static_cast<char>(value); }
+    void append_bytes(std::string_view some) { append(http2::as_bytes(some)); }
+    void append_byte(std::uint64_t value) { *append_uninitialized(1) = static_cast<char>(value); }
     /// Append a NUL-terminated string.
-    void text(std::string_view some) {
-        bytes(some);
-        byte(0);
+    void append_c_string(std::string_view some) {
+        append_bytes(some);
+        append_byte(0);
     }
-    void little_endian(std::uint64_t value, std::size_t size) { set_little_endian(room(size), value, size); }
-    void big_endian(std::uint64_t value, std::size_t size) { set_big_endian(room(size), value, size); }
+    void append_little_endian(std::uint64_t value, std::size_t size) {
+        set_little_endian(append_uninitialized(size), value, size);
+    }
+    void append_big_endian(std::uint64_t value, std::size_t size) {
+        set_big_endian(append_uninitialized(size), value, size);
+    }
 
     static void set_little_endian(char* position, std::uint64_t value, std::size_t size) noexcept {
         for (std::size_t i = 0; i < size; ++i) {

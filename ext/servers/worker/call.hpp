@@ -95,7 +95,7 @@ class Call {
     /// Finish a read that found its record, and verify the values if `dataintegrity` is on. `value_of(field_index)`
     /// must return a `std::optional<std::string_view>` that is valid until its next call.
     template <class ValueOf>
-    void found(Row& row, ValueOf&& value_of) {
+    void mark_record_found(Row& row, ValueOf&& value_of) {
         if (verifies_read_values()) [[unlikely]] {
             if (const std::string problem = describe_value_mismatch(row, value_of); !problem.empty()) {
                 return fail_wrong_data(row, problem);
@@ -112,7 +112,7 @@ class Call {
     /// - failed, if data verification (`dataintegrity`) requires the record to exist;
     /// - "not found" otherwise.
     void mark_not_found(Row& row) {
-        if (has_absent_key_flag(row.op->record)) {
+        if (targets_nonexistent_key(row.op->record)) {
             return mark_succeeded(row);
         }
         if (verifies_read_values() && !engine::missing_record_message(_context->spec()).empty()) {
@@ -121,8 +121,8 @@ class Call {
         set_final_outcome(row, Outcome::not_found);
     }
 
-    /// Set the outcome of these records after a server error. `Context::classify_server_error` maps the error to an
-    /// outcome.
+    /// Set the outcome of these records after a server error. `CodecContext::classify_server_error` maps the error to
+    /// an outcome.
     ///
     /// The outcome "unknown" means that a write may have been applied. Reads and unsent writes get "failed" instead.
     void on_error(Rows some, std::string_view code, std::string_view message) {
@@ -158,7 +158,7 @@ class Call {
     // ---- for the worker
 
     /// Reset this object for a new call. The caller adds the rows afterwards.
-    void begin(Context& context, Verb next) {
+    void begin(CodecContext& context, Verb next) {
         _context = &context;
         verb = next;
         rows.clear();
@@ -193,7 +193,7 @@ class Call {
     /// The name of the most severe error since `clear_error`. An error that leaves a write's outcome unknown outranks a
     /// definite failure.
     [[nodiscard]] const std::string& error() const noexcept { return _error; }
-    [[nodiscard]] const std::string& detail() const noexcept { return _detail; }
+    [[nodiscard]] const std::string& error_message() const noexcept { return _detail; }
 
     std::uint32_t client = 0;
 
@@ -205,12 +205,13 @@ class Call {
     }
 
     void fail_wrong_data(Row& row, std::string_view problem) {
-        fail(row, Outcome::failed, "wrong_data", _context->violations().add(row.key, problem));
+        fail(row, Outcome::failed, "wrong_data",
+             _context->integrity_violations().record_and_describe(row.key, problem));
     }
 
     template <class ValueOf>
     [[nodiscard]] std::string describe_value_mismatch(const Row& row, ValueOf& value_of) {
-        if (has_absent_key_flag(row.op->record)) {
+        if (targets_nonexistent_key(row.op->record)) {
             return std::string(engine::kNeverWrittenMessage);
         }
         const auto& names = _context->fields();
@@ -228,7 +229,7 @@ class Call {
         return {};
     }
 
-    Context* _context = nullptr;
+    CodecContext* _context = nullptr;
     std::vector<std::uint32_t> _by_key;
     std::uint32_t _finished_rows = 0;
     ConnectionAction _after = ConnectionAction::keep;

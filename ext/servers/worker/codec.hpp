@@ -46,7 +46,7 @@ class Session {
 
     /// Whether the connection is preparing an SQL statement in advance, outside any operation. The prepare request has
     /// its own timeout, and is cancelled on the server if the connection is closed.
-    [[nodiscard]] virtual bool is_preparing() const noexcept { return false; }
+    [[nodiscard]] virtual bool is_preparing_statement() const noexcept { return false; }
 
     /// Check the session's own timeouts. Called four times a second.
     virtual void tick(std::int64_t /*now_ns*/) {}
@@ -55,7 +55,7 @@ class Session {
     virtual void flush_to_output_buffer() {}
 
     /// Write the quit message, so that the server does not log an aborted connection.
-    virtual void leave() {}
+    virtual void write_disconnect_message() {}
 
     Output out;
     std::vector<Ended> ended;  ///< finished calls, which the worker collects after each method above
@@ -100,6 +100,6 @@ class Codec {
 };
 
 /// Create the codec with this name, as listed in `codecs.cpp`. Throws std::invalid_argument for an unknown name.
-[[nodiscard]] std::unique_ptr<Codec> make_codec(std::string_view name, Context& context);
+[[nodiscard]] std::unique_ptr<Codec> make_codec(std::string_view name, CodecContext& context);
 
 }  // namespace ycsbpy::servers

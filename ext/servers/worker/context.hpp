@@ -33,18 +33,19 @@ struct ErrorClass {
     ConnectionAction connection_action = ConnectionAction::keep;
 };
 
-class Context {
+class CodecContext {
   public:
-    Context(const OperationSource& source, engine::Violations& violations, QueryCallback query_python)
-        : _source(source), _violations(violations), _query_python(std::move(query_python)) {}
+    CodecContext(const OperationSource& source, engine::DataIntegrityViolations& violations,
+                 QueryCallback call_python_driver)
+        : _source(source), _violations(violations), _call_python_driver(std::move(call_python_driver)) {}
 
     [[nodiscard]] const OperationSource& source() const noexcept { return _source; }
     [[nodiscard]] const WorkloadSpec& spec() const noexcept { return _source.spec(); }
     [[nodiscard]] const std::vector<std::string>& fields() const noexcept { return spec().fieldnames; }
-    [[nodiscard]] engine::Violations& violations() noexcept { return _violations; }
+    [[nodiscard]] engine::DataIntegrityViolations& integrity_violations() noexcept { return _violations; }
 
     /// Send a query to the Python driver. This blocks on the GIL, so call it rarely and cache the result.
-    [[nodiscard]] CodecArgs query_python(const CodecArgs& query) const { return _query_python(query); }
+    [[nodiscard]] CodecArgs call_python_driver(const CodecArgs& query) const { return _call_python_driver(query); }
 
     /// Ask the Python driver what a server error means for the operation and its connection. The result is cached by
     /// `code`, so the classification must not depend on `message`. The reference is valid until this method is called
@@ -58,7 +59,7 @@ class Context {
             _error_classes.clear();
         }
         const CodecArgs response =
-            query_python({"error", std::string(code), std::string(message.substr(0, kMaxErrorTextBytes))});
+            call_python_driver({"error", std::string(code), std::string(message.substr(0, kMaxErrorTextBytes))});
         return _error_classes[std::string(code)] = {response.at(0), response.at(1),
                                                     static_cast<Outcome>(parse_uint(response.at(2))),
                                                     static_cast<ConnectionAction>(parse_uint(response.at(3)))};
@@ -76,8 +77,8 @@ class Context {
     static constexpr std::size_t kMaxCachedErrors = 1000;
 
     const OperationSource& _source;
-    engine::Violations& _violations;
-    QueryCallback _query_python;
+    engine::DataIntegrityViolations& _violations;
+    QueryCallback _call_python_driver;
     std::map<std::string, ErrorClass, std::less<>> _error_classes;
     std::string _expected;
 };

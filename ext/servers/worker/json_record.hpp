@@ -91,7 +91,7 @@ class JsonRecord {
             } else {
                 _plain.resize(member.plan->length);
                 call.write_value(row, *member.plan, _plain.data());
-                append_base64();
+                append_value_as_base64();
             }
             _text += '"';
         }
@@ -143,7 +143,7 @@ class JsonRecord {
         return size % 4 == 0;
     }
 
-    void append_base64() {
+    void append_value_as_base64() {
         const std::size_t size = _plain.size();
         const std::size_t groups = (size + 2) / 3;
         _plain.resize(3 * groups, '\0');

@@ -13,15 +13,16 @@ std::shared_ptr<loop::TlsContext> make_tls(const loop::TlsFiles& files, const lo
     return std::make_shared<loop::TlsContext>(files, rules);
 }
 
-Wire::Wire(int fd) : _wire(std::make_unique<loop::Wire>(loop::Fd(fd), nullptr, std::string())) {}
+NonBlockingSocket::NonBlockingSocket(int fd)
+    : _wire(std::make_unique<loop::NonBlockingSocket>(loop::Fd(fd), nullptr, std::string())) {}
 
-Wire::~Wire() = default;
+NonBlockingSocket::~NonBlockingSocket() = default;
 
-void Wire::start_tls(const loop::TlsContext& tls, const std::string& host) {
+void NonBlockingSocket::start_tls(const loop::TlsContext& tls, const std::string& host) {
     _wire->start_tls(tls, host);
 }
 
-bool Wire::handshake() {
+bool NonBlockingSocket::handshake() {
     const auto state = _wire->is_plain() ? loop::TlsSession::Handshake::failed : _wire->handshake();
     if (state == loop::TlsSession::Handshake::failed) {
         throw std::runtime_error("TLS failed: " + _wire->problem("it was not started"));
@@ -29,23 +30,23 @@ bool Wire::handshake() {
     return state == loop::TlsSession::Handshake::done;
 }
 
-std::string Wire::read(std::size_t count) {
+std::string NonBlockingSocket::read(std::size_t count) {
     const auto room = std::make_unique_for_overwrite<char[]>(count);  // most replies are far shorter
     return {room.get(), size_or_throw(read_into(room.get(), count))};
 }
 
-std::size_t Wire::write(const std::string& bytes) {
+std::size_t NonBlockingSocket::write(const std::string& bytes) {
     return size_or_throw(write_from(bytes));
 }
 
-std::size_t Wire::size_or_throw(std::ptrdiff_t result) const {
+std::size_t NonBlockingSocket::size_or_throw(std::ptrdiff_t result) const {
     if (result < 0) {
         throw std::runtime_error(_problem);
     }
     return static_cast<std::size_t>(result);
 }
 
-std::ptrdiff_t Wire::read_into(char* room, std::size_t size) {
+std::ptrdiff_t NonBlockingSocket::read_into(char* room, std::size_t size) {
     const std::ptrdiff_t arrived = _wire->read(std::as_writable_bytes(std::span(room, size)));
     if (arrived == 0 || arrived == loop::kConnectionLost) {
         _problem = describe_connection_loss(*_wire, arrived);
@@ -54,7 +55,7 @@ std::ptrdiff_t Wire::read_into(char* room, std::size_t size) {
     return arrived == loop::kWouldBlock ? 0 : arrived;
 }
 
-std::ptrdiff_t Wire::write_from(std::string_view bytes) {
+std::ptrdiff_t NonBlockingSocket::write_from(std::string_view bytes) {
     std::array<iovec, 1> place{{{const_cast<char*>(bytes.data()), bytes.size()}}};
     const std::ptrdiff_t taken = _wire->write(place);
     if (taken < 0) {
@@ -64,51 +65,53 @@ std::ptrdiff_t Wire::write_from(std::string_view bytes) {
     return taken;
 }
 
-bool Wire::has_unsent() const noexcept {
+bool NonBlockingSocket::has_unsent() const noexcept {
     return _wire->has_unsent();
 }
 
-std::string Wire::peer_certificate() const {
+std::string NonBlockingSocket::peer_certificate() const {
     return _wire->peer_certificate();
 }
 
-struct ServerEngine::Impl {
-    explicit Impl(const ServerPlan& plan) : shared(plan) {}
+struct DatabaseClientEngine::Impl {
+    explicit Impl(const DatabaseClientPlan& plan) : shared(plan) {}
 
-    ServerEngineSharedState shared;
-    std::vector<std::unique_ptr<ServerWorker>> workers;
+    ClientEngineSharedState shared;
+    std::vector<std::unique_ptr<DatabaseClientThread>> workers;
 };
 
-ServerEngine::ServerEngine(const ServerPlan& plan, const OperationSource& source, QueryCallback query_python)
+DatabaseClientEngine::DatabaseClientEngine(const DatabaseClientPlan& plan, const OperationSource& source,
+                                           QueryCallback call_python_driver)
     : PhaseEngine(plan, source), _impl(std::make_unique<Impl>(plan)) {
     if (plan.threads == 0 || plan.threads > plan.clients) {
         throw std::invalid_argument("threads: must be from 1 to the number of clients");
     }
     for (std::uint32_t i = 0; i < plan.threads; ++i) {
         const std::uint64_t clients = even_split_size(plan.clients, plan.threads, i);
-        _impl->workers.push_back(std::make_unique<ServerWorker>(_impl->shared, i, source, clients, query_python));
+        _impl->workers.push_back(
+            std::make_unique<DatabaseClientThread>(_impl->shared, i, source, clients, call_python_driver));
     }
 }
 
-ServerEngine::~ServerEngine() {
+DatabaseClientEngine::~DatabaseClientEngine() {
     stop(true);
     join();
 }
 
-void ServerEngine::add(std::uint32_t thread, std::uint32_t pool, std::uint64_t slot_id, Wire& wire,
-                       const CodecArgs& login) {
+void DatabaseClientEngine::add(std::uint32_t thread, std::uint32_t pool, std::uint64_t slot_id, NonBlockingSocket& wire,
+                               const CodecArgs& login) {
     _impl->shared.mailboxes.at(thread).put(NewConnection{std::exchange(*wire._wire, {}), pool, slot_id, login});
 }
 
-int ServerEngine::lost_connection_event_fd() const noexcept {
+int DatabaseClientEngine::lost_connection_event_fd() const noexcept {
     return _impl->shared.lost.fd();
 }
 
-std::vector<std::uint64_t> ServerEngine::take_lost_connections() {
+std::vector<std::uint64_t> DatabaseClientEngine::take_lost_connections() {
     return _impl->shared.lost.take();
 }
 
-std::vector<std::pair<std::uint64_t, int>> ServerEngine::take_interrupted_connections() {
+std::vector<std::pair<std::uint64_t, int>> DatabaseClientEngine::take_interrupted_connections() {
     std::vector<std::pair<std::uint64_t, int>> taken;
     for (const AbandonedConnection& connection : _impl->shared.unanswered.take()) {
         taken.emplace_back(connection.slot_id, duplicate_socket(connection.socket.get()));
@@ -116,17 +119,17 @@ std::vector<std::pair<std::uint64_t, int>> ServerEngine::take_interrupted_connec
     return taken;
 }
 
-void ServerEngine::set_connect_error(std::uint32_t pool, const std::string& problem) {
+void DatabaseClientEngine::set_connect_error(std::uint32_t pool, const std::string& problem) {
     _impl->shared.set_connect_error(pool, problem);
 }
 
-void ServerEngine::broadcast(const CodecArgs& update) {
+void DatabaseClientEngine::broadcast(const CodecArgs& update) {
     for (auto& mailbox : _impl->shared.mailboxes) {
         mailbox.put(update);
     }
 }
 
-std::vector<StatementCounts> ServerEngine::statement_counts() {
+std::vector<StatementCounts> DatabaseClientEngine::statement_counts() {
     std::vector<StatementCounts> all;
     for (const auto& worker : _impl->workers) {
         worker->with_counts_locked([&] { worker->codec().add_statement_counts(all); });
@@ -134,21 +137,21 @@ std::vector<StatementCounts> ServerEngine::statement_counts() {
     return all;
 }
 
-void ServerEngine::disconnect() {
+void DatabaseClientEngine::disconnect() {
     for (const auto& worker : _impl->workers) {
         worker->shut_down();
     }
 }
 
-engine::PhasePlan& ServerEngine::plan() noexcept {
+engine::PhasePlan& DatabaseClientEngine::plan() noexcept {
     return _impl->shared.plan;
 }
 
-engine::SharedPhase& ServerEngine::shared() const noexcept {
+engine::SharedPhaseState& DatabaseClientEngine::shared() const noexcept {
     return _impl->shared;
 }
 
-std::vector<engine::LoopThread*> ServerEngine::make_workers() {
+std::vector<engine::LoopThread*> DatabaseClientEngine::make_workers() {
     std::vector<engine::LoopThread*> all;
     for (const auto& worker : _impl->workers) {
         all.push_back(worker.get());

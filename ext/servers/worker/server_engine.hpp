@@ -1,7 +1,7 @@
 // Runs one phase on a database server that has a codec.
 //
-// Python makes each connection and logs in on a `Wire`, and hands it over. It does so again whenever a thread has lost
-// one. This header and those that it includes are all that the bindings see.
+// Python makes each connection and logs in on a `NonBlockingSocket`, and hands it over. It does so again whenever a
+// thread has lost one. This header and those that it includes are all that the bindings see.
 #pragma once
 
 #include <cstddef>
@@ -19,13 +19,13 @@
 #include "servers/worker/statement_counts.hpp"
 
 namespace ycsbpy::loop {
-class Wire;
+class NonBlockingSocket;
 class TlsContext;
 }  // namespace ycsbpy::loop
 
 namespace ycsbpy::servers {
 
-struct ServerPlan : engine::PhasePlan {
+struct DatabaseClientPlan : engine::PhasePlan {
     std::string codec;
     std::uint64_t max_message_bytes = std::uint64_t{1} << 30;  ///< the limit for buffering an incomplete reply
 };
@@ -36,11 +36,11 @@ struct ServerPlan : engine::PhasePlan {
 /// A non-blocking socket, optionally with TLS. Python uses it to log in, and to send a scenario's requests. If
 /// the connection is lost, the methods inherited from `ByteStream` return an error, and the others throw
 /// std::runtime_error.
-class Wire final : public ByteStream {
+class NonBlockingSocket final : public ByteStream {
   public:
     /// Take ownership of a connected, non-blocking socket.
-    explicit Wire(int fd);
-    ~Wire() override;
+    explicit NonBlockingSocket(int fd);
+    ~NonBlockingSocket() override;
 
     void start_tls(const loop::TlsContext& tls, const std::string& host);
     /// Continue the TLS handshake, and return whether it is complete.
@@ -58,23 +58,25 @@ class Wire final : public ByteStream {
     [[nodiscard]] const char* problem() const noexcept override { return _problem.c_str(); }
 
   private:
-    friend class ServerEngine;
+    friend class DatabaseClientEngine;
     [[nodiscard]] std::size_t size_or_throw(std::ptrdiff_t result) const;
 
-    std::unique_ptr<loop::Wire> _wire;
+    std::unique_ptr<loop::NonBlockingSocket> _wire;
     std::string _problem;
 };
 
-class ServerEngine final : public engine::PhaseEngine {
+class DatabaseClientEngine final : public engine::PhaseEngine {
   public:
     /// Create the engine for one benchmark phase. Throws std::invalid_argument if the plan is inconsistent or does not
     /// fit the workload.
-    ServerEngine(const ServerPlan& plan, const OperationSource& source, QueryCallback query_python);
-    ~ServerEngine() override;
+    DatabaseClientEngine(const DatabaseClientPlan& plan, const OperationSource& source,
+                         QueryCallback call_python_driver);
+    ~DatabaseClientEngine() override;
 
     /// Hand an authenticated connection to an engine thread. If the connection is lost later, `take_lost_connections`
     /// reports its `slot_id`, so that Python can reconnect.
-    void add(std::uint32_t thread, std::uint32_t pool, std::uint64_t slot_id, Wire& wire, const CodecArgs& login);
+    void add(std::uint32_t thread, std::uint32_t pool, std::uint64_t slot_id, NonBlockingSocket& wire,
+             const CodecArgs& login);
 
     /// A descriptor that becomes readable when a connection is lost.
     [[nodiscard]] int lost_connection_event_fd() const noexcept;
@@ -104,7 +106,7 @@ class ServerEngine final : public engine::PhaseEngine {
 
   private:
     [[nodiscard]] engine::PhasePlan& plan() noexcept override;
-    [[nodiscard]] engine::SharedPhase& shared() const noexcept override;
+    [[nodiscard]] engine::SharedPhaseState& shared() const noexcept override;
     [[nodiscard]] std::vector<engine::LoopThread*> make_workers() override;
 
     struct Impl;

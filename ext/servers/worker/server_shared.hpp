@@ -33,7 +33,7 @@ class Mailbox {
     void wake() const noexcept { _waker.notify(); }
 
     [[nodiscard]] std::vector<Message> take() {
-        _waker.take();
+        _waker.clear_notifications();
         const std::lock_guard lock(_mutex);
         _has_messages = false;
         return std::exchange(_messages, {});
@@ -67,10 +67,10 @@ struct AbandonedConnection {
     loop::Fd socket;
 };
 
-class ServerEngineSharedState final : public engine::SharedPhase {
+class ClientEngineSharedState final : public engine::SharedPhaseState {
   public:
-    explicit ServerEngineSharedState(const ServerPlan& given)
-        : SharedPhase(given), plan(given), mailboxes(plan.threads) {}
+    explicit ClientEngineSharedState(const DatabaseClientPlan& given)
+        : SharedPhaseState(given), plan(given), mailboxes(plan.threads) {}
 
     void set_connect_error(std::uint32_t pool, std::string connect_error) {
         const std::lock_guard lock(_mutex);
@@ -81,7 +81,7 @@ class ServerEngineSharedState final : public engine::SharedPhase {
         return _connect_errors[pool];
     }
 
-    ServerPlan plan;  ///< constant while threads run
+    DatabaseClientPlan plan;  ///< constant while threads run
     std::vector<Mailbox<std::variant<NewConnection, CodecArgs>>>
         mailboxes;                            ///< to each thread: connections and updates
     Mailbox<std::uint64_t> lost;              ///< to Python: the IDs of lost connections

@@ -26,12 +26,12 @@
 
 namespace ycsbpy::servers {
 
-class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, ServerEngineSharedState> {
+class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThread, Client, ClientEngineSharedState> {
   public:
-    ServerWorker(ServerEngineSharedState& shared, std::uint32_t number, const OperationSource& source,
-                 std::uint64_t clients, QueryCallback query_python)
+    DatabaseClientThread(ClientEngineSharedState& shared, std::uint32_t number, const OperationSource& source,
+                         std::uint64_t clients, QueryCallback call_python_driver)
         : ClientLoop(shared, number, source, clients),
-          _context(_source, _violations, std::move(query_python)),
+          _context(_source, _violations, std::move(call_python_driver)),
           _codec(make_codec(_plan.codec, _context)) {
         _reactor.add(_shared.mailboxes[_number].fd(), loop::kReadable, kMailboxEventId);
     }
@@ -64,7 +64,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
             try {
                 if (connection != nullptr && !connection->is_closed) {
                     cancel_requests_in_flight(*connection);
-                    connection->session().leave();
+                    connection->session().write_disconnect_message();
                     static_cast<void>(connection->send());
                 }
             } catch (const std::runtime_error&) {  // the connection is closed anyway
@@ -78,7 +78,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
     }
 
   private:
-    friend class engine::ClientLoop<ServerWorker, Client, ServerEngineSharedState>;
+    friend class engine::ClientLoop<DatabaseClientThread, Client, ClientEngineSharedState>;
 
     static constexpr std::uint64_t kMailboxEventId = ~std::uint64_t{0};
     static constexpr std::int64_t kTickNs = 250'000'000;
@@ -115,7 +115,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         return _clients.size() == 1 && _connections.size() == 1 && _connections[0] != nullptr;
     }
 
-    void serve(std::span<const loop::Event> events) {
+    void process_events_and_timers(std::span<const loop::Event> events) {
         handle_events(events);
         const std::int64_t now = loop::now_ns();
         run_timers(now);
@@ -133,7 +133,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
                 with_connection(connection, [&] {
                     if ((event.events & (loop::kReadable | loop::kFailed)) != 0) {
                         _received_ns = connection.receive(_read_buffer);
-                        if (connection.calls == 0 && connection.session().is_preparing()) {
+                        if (connection.calls == 0 && connection.session().is_preparing_statement()) {
                             connection.opening_ns = _received_ns;
                         }
                     }
@@ -268,7 +268,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
             --connection.calls;
             must_close = must_close || call->connection_action() == ConnectionAction::close;
             if (call->connection_action() == ConnectionAction::renew) {
-                failover_message = call->detail();
+                failover_message = call->error_message();
             }
             if (retry_pool != kNoPool) {
                 wait_for_connection(retry_pool, call->client);
@@ -291,7 +291,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
             return;
         }
         if (is_free) {
-            queue_pool_for_dispatch(connection.pool).free.push_back(&connection);
+            get_and_schedule_pool(connection.pool).free.push_back(&connection);
         } else {
             std::erase(_pools[connection.pool].free, &connection);
         }
@@ -330,7 +330,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
 
     /// Pass a closing connection to Python if it has requests in flight, so that Python cancels them on the server.
     void cancel_requests_in_flight(Connection& connection) {
-        if (connection.calls > connection.session().ended.size() || connection.session().is_preparing()) {
+        if (connection.calls > connection.session().ended.size() || connection.session().is_preparing_statement()) {
             _shared.unanswered.put({connection.slot_id, loop::Fd(duplicate_socket(connection.fd()))});
         }
     }
@@ -346,7 +346,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
             return;
         }
         pool.next_query_ns = now + kOutdatedQueryIntervalNs;
-        const CodecArgs response = _context.query_python({"outdated", std::to_string(origin.slot_id), message});
+        const CodecArgs response = _context.call_python_driver({"outdated", std::to_string(origin.slot_id), message});
         const std::set<std::string> slot_ids(response.begin(), response.end());
         for (const auto& connection : _connections) {
             if (connection != nullptr && slot_ids.contains(std::to_string(connection->slot_id))) {
@@ -367,7 +367,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
 
     /// Return the connection pool with this index, and queue it for `assign_connections`, which hands the pool's free
     /// connections to waiting operations.
-    [[nodiscard]] Pool& queue_pool_for_dispatch(std::uint32_t number) {
+    [[nodiscard]] Pool& get_and_schedule_pool(std::uint32_t number) {
         if (number >= _pools.size()) {
             _pools.resize(number + std::size_t{1});
         }
@@ -380,7 +380,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
     void wait_for_connection(std::uint32_t pool, std::uint32_t index) {
         _clients[index].wait = Wait::connection;
         _clients[index].pool = pool;
-        queue_pool_for_dispatch(pool).waiting.push_back(index);
+        get_and_schedule_pool(pool).waiting.push_back(index);
     }
 
     void reroute_waiting_calls() {
@@ -428,12 +428,12 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
     /// Retry an operation whose backoff has expired.
     void on_timer(Client& client, std::uint32_t index, std::int64_t now) {
         ++client.retries;
-        renew(client, index, now);
+        restart_operation_timeout(client, index, now);
         begin_attempt(client, index);
     }
 
     void begin_attempt(Client& client, std::uint32_t index) {
-        client.begin_operation_call(_context);
+        client.start_operation(_context);
         wait_for_connection(_codec->pool_index_for(client.call), index);
         assign_connections();
     }
@@ -447,12 +447,12 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
                 may_retry ? _codec->plan_retry(client.call, client.retries, now - client.start_ns) : std::nullopt) {
             set_timer(client, index, now + *backoff_ns, Wait::backoff);
         } else if (!client.begin_update_after_read(_context, now)) {
-            end_operation(client, index, client.outcome(), client.call.error(), client.call.detail(), now);
+            end_operation(client, index, client.outcome(), client.call.error(), client.call.error_message(), now);
         } else if (_is_force_stopping) {
             client.call.abort_call("interrupted", {});
             on_call_ended(index, now);
         } else {
-            renew(client, index, now);
+            restart_operation_timeout(client, index, now);
             wait_for_connection(_codec->pool_index_for(client.call), index);
         }
     }
@@ -460,7 +460,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
     void on_operation_timeout(std::uint32_t index, std::int64_t now) {
         Client& client = _clients[index];
         if (client.has_batch_progressed()) {
-            renew(client, index, now);
+            restart_operation_timeout(client, index, now);
         } else if (client.wait == Wait::response) {
             close(*client.connection, "connection_lost", "it was closed, because another call got no response");
         } else {
@@ -480,7 +480,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
 
     void fail_waiting_call(std::uint32_t index, std::string_view error, std::string_view detail, std::int64_t now) {
         if (Client& client = _clients[index]; client.wait == Wait::backoff) {  // its last attempt has failed
-            return end_operation(client, index, Outcome::failed, client.call.error(), client.call.detail(), now);
+            return end_operation(client, index, Outcome::failed, client.call.error(), client.call.error_message(), now);
         }
         auto& waiting = _pools[_clients[index].pool].waiting;
         waiting.erase(std::ranges::find(waiting, index));
@@ -494,7 +494,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         return text.data();
     }
 
-    Context _context;
+    CodecContext _context;
     std::unique_ptr<Codec> _codec;
     std::vector<std::unique_ptr<Connection>> _connections;  ///< indexed by ID
     std::vector<std::uint32_t> _unused_ids;

@@ -47,7 +47,7 @@ enum class Command : std::uint32_t {
 };
 
 /// A key in two parts: the common prefix of the table, and the rest.
-struct PrefixedKey {
+struct KeyWithTablePrefix {
     std::string_view prefix;
     std::string_view rest;
 
@@ -95,18 +95,19 @@ inline char* write_text_field(char* out, std::uint32_t field, std::string_view t
     return write_bytes_field_prefix(write_bytes_field_prefix(out, 1, request), number, body);
 }
 
-[[nodiscard]] inline std::size_t single_key_request_size(std::string_view context, const PrefixedKey& key) noexcept {
+[[nodiscard]] inline std::size_t single_key_request_size(std::string_view context,
+                                                         const KeyWithTablePrefix& key) noexcept {
     return bytes_field_size(1, context.size()) + bytes_field_size(2, key.size());
 }
 
-inline char* encode_single_key_request(char* out, std::string_view context, const PrefixedKey& key) noexcept {
+inline char* encode_single_key_request(char* out, std::string_view context, const KeyWithTablePrefix& key) noexcept {
     out = write_bytes_field(out, 1, context);
     return key.write(write_bytes_field_prefix(out, 2, key.size()));
 }
 
 /// Append a RawGet or RawDelete of one key.
 [[gnu::flatten]] inline void raw_get_or_delete(http2::Buffer& batch, Command command, std::string_view context,
-                                               const PrefixedKey& key, const RawOptions& options = {}) {
+                                               const KeyWithTablePrefix& key, const RawOptions& options = {}) {
     const std::size_t size = single_key_request_size(context, key) + text_field_size(3, options.cf) +
                              number_field_size(4, options.is_atomic);
     char* const out = encode_single_key_request(begin_command(batch, command, size), context, key);
@@ -115,8 +116,9 @@ inline char* encode_single_key_request(char* out, std::string_view context, cons
 
 /// Append a RawPut, and return where to write its value. The caller must write exactly `value_size` bytes before it
 /// changes the batch again.
-[[nodiscard, gnu::flatten]] inline char* raw_put(http2::Buffer& batch, std::string_view context, const PrefixedKey& key,
-                                                 std::size_t value_size, const RawOptions& options = {}) {
+[[nodiscard, gnu::flatten]] inline char* raw_put(http2::Buffer& batch, std::string_view context,
+                                                 const KeyWithTablePrefix& key, std::size_t value_size,
+                                                 const RawOptions& options = {}) {
     const std::size_t size = single_key_request_size(context, key) + text_field_size(4, options.cf) +
                              number_field_size(5, options.ttl) + number_field_size(6, options.is_atomic) +
                              bytes_field_size(3, value_size);
@@ -126,8 +128,8 @@ inline char* encode_single_key_request(char* out, std::string_view context, cons
 }
 
 /// Append a RawScan request for at most `limit` keys from `start` (inclusive) to `end` (exclusive).
-inline void raw_scan(http2::Buffer& batch, std::string_view context, const PrefixedKey& start, std::uint64_t limit,
-                     std::string_view end, const RawOptions& options = {}, ScanOptions scan = {}) {
+inline void raw_scan(http2::Buffer& batch, std::string_view context, const KeyWithTablePrefix& start,
+                     std::uint64_t limit, std::string_view end, const RawOptions& options = {}, ScanOptions scan = {}) {
     const std::size_t size = single_key_request_size(context, start) + number_field_size(3, limit) +
                              number_field_size(4, scan.is_keys_only) + text_field_size(5, options.cf) +
                              number_field_size(6, scan.is_reverse) + bytes_field_size(7, end.size());
@@ -148,7 +150,7 @@ void raw_batch_get_or_delete(http2::Buffer& batch, Command command, std::string_
     }
     char* out = write_bytes_field(begin_command(batch, command, size), 1, context);
     for (std::size_t i = 0; i < count; ++i) {
-        const PrefixedKey key = key_at(i);
+        const KeyWithTablePrefix key = key_at(i);
         out = key.write(write_bytes_field_prefix(out, 2, key.size()));
     }
     write_number_field(write_text_field(out, 3, options.cf), 4, options.is_atomic);
@@ -171,7 +173,7 @@ void raw_batch_put(http2::Buffer& batch, std::string_view context, std::size_t c
     }
     char* out = write_bytes_field(begin_command(batch, Command::raw_batch_put, size), 1, context);
     for (std::size_t i = 0; i < count; ++i) {
-        const PrefixedKey key = key_at(i);
+        const KeyWithTablePrefix key = key_at(i);
         out = write_bytes_field_prefix(out, 2, pair_size(i));
         out = key.write(write_bytes_field_prefix(out, 2, key.size()));
         out = write_value(i, write_bytes_field_prefix(out, 3, value_size(i)));
@@ -184,7 +186,7 @@ void raw_batch_put(http2::Buffer& batch, std::string_view context, std::size_t c
 }
 
 /// Finish a BatchCommandsRequest by appending the ids of its commands, in order.
-inline void close(http2::Buffer& batch, const std::vector<std::uint64_t>& ids) {
+inline void append_request_ids(http2::Buffer& batch, const std::vector<std::uint64_t>& ids) {
     std::size_t size = 0;
     for (const std::uint64_t id : ids) {
         size += varint_size(id);

@@ -14,7 +14,7 @@ namespace ycsbpy::kvproto {
 inline constexpr std::string_view kSwapPath = "/tikvpb.Tikv/RawCompareAndSwap";
 
 /// Append a RawCASRequest. `expected` is null if the key must be absent.
-inline void write_cas_request(http2::Buffer& message, std::string_view context, const PrefixedKey& key,
+inline void write_cas_request(http2::Buffer& message, std::string_view context, const KeyWithTablePrefix& key,
                               const std::string* expected, std::string_view value, const RawOptions& options) {
     const std::size_t size = commands::single_key_request_size(context, key) + bytes_field_size(3, value.size()) +
                              (expected == nullptr ? number_field_size(4, 1) : bytes_field_size(5, expected->size())) +

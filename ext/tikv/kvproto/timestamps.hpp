@@ -18,7 +18,7 @@ inline constexpr unsigned kLogicalBits = 18;
     return ms << kLogicalBits;
 }
 
-struct Timestamps {
+struct TsoResponse {
     std::uint64_t last = 0;
     std::uint64_t count = 0;
     bool has_error = false;
@@ -43,7 +43,7 @@ struct Timestamps {
 }
 
 /// Decode a pdpb.TsoResponse. Returns false if it is invalid.
-[[nodiscard]] inline bool read_tso_response(std::string_view message, Timestamps& reported) noexcept {
+[[nodiscard]] inline bool read_tso_response(std::string_view message, TsoResponse& reported) noexcept {
     Reader reader(message);
     bool good = true;
     for (Field field; reader.next(field);) {

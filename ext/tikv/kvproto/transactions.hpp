@@ -20,7 +20,7 @@ enum class MutationOp : std::uint8_t { put = 0, remove = 1, lock = 2 };
 
 /// The parameters that all prewrites of one transaction share, including the allowed commit protocols.
 struct PrewriteOptions {
-    PrefixedKey primary;
+    KeyWithTablePrefix primary;
     std::uint64_t start_ts = 0;
     std::uint64_t lock_ttl_ms = 0;
     std::uint64_t keys_in_region = 0;
@@ -34,7 +34,7 @@ struct PrewriteOptions {
 namespace commands {
 
 /// Append a KvGet request that reads a key at the timestamp `version`.
-[[gnu::flatten]] inline void kv_get(http2::Buffer& batch, std::string_view context, const PrefixedKey& key,
+[[gnu::flatten]] inline void kv_get(http2::Buffer& batch, std::string_view context, const KeyWithTablePrefix& key,
                                     std::uint64_t version) {
     const std::size_t size = single_key_request_size(context, key) + number_field_size(3, version);
     write_number_field(encode_single_key_request(begin_command(batch, Command::kv_get, size), context, key), 3,
@@ -42,8 +42,8 @@ namespace commands {
 }
 
 /// Append a KvScan request that reads at most `limit` keys in [start, end) at the timestamp `version`.
-inline void kv_scan(http2::Buffer& batch, std::string_view context, const PrefixedKey& start, std::uint64_t limit,
-                    std::string_view end, std::uint64_t version, ScanOptions scan = {}) {
+inline void kv_scan(http2::Buffer& batch, std::string_view context, const KeyWithTablePrefix& start,
+                    std::uint64_t limit, std::string_view end, std::uint64_t version, ScanOptions scan = {}) {
     const std::size_t size = single_key_request_size(context, start) + number_field_size(3, limit) +
                              number_field_size(4, version) + number_field_size(5, scan.is_keys_only) +
                              number_field_size(6, scan.is_reverse) + bytes_field_size(7, end.size());
@@ -64,7 +64,7 @@ void kv_batch_get(http2::Buffer& batch, std::string_view context, std::size_t co
     }
     char* out = write_bytes_field(begin_command(batch, Command::kv_batch_get, size), 1, context);
     for (std::size_t i = 0; i < count; ++i) {
-        const PrefixedKey key = key_at(i);
+        const KeyWithTablePrefix key = key_at(i);
         out = key.write(write_bytes_field_prefix(out, 2, key.size()));
     }
     write_number_field(out, 3, version);
@@ -116,11 +116,11 @@ void kv_prewrite(http2::Buffer& batch, std::string_view context, const PrewriteO
     out = write_number_field(out, 13, static_cast<std::uint64_t>(prewrite.try_one_pc));
     out = write_number_field(out, 14, prewrite.max_commit_ts);
     for (std::size_t i = 0; i < secondaries; ++i) {
-        const PrefixedKey key = secondary_at(i);
+        const KeyWithTablePrefix key = secondary_at(i);
         out = key.write(write_bytes_field_prefix(out, 12, key.size()));
     }
     for (std::size_t i = 0; i < count; ++i) {
-        const PrefixedKey key = key_at(i);
+        const KeyWithTablePrefix key = key_at(i);
         out = write_number_field(write_bytes_field_prefix(out, 2, mutation_size(i)), 1, op_number(i));
         out = key.write(write_bytes_field_prefix(out, 2, key.size()));
         if (is_put(i)) {
@@ -142,7 +142,7 @@ void kv_commit_or_rollback(http2::Buffer& batch, std::string_view context, std::
     char* out = write_bytes_field(begin_command(batch, command, size), 1, context);
     out = write_number_field(write_number_field(out, 2, start_ts), 4, commit_ts);
     for (std::size_t i = 0; i < count; ++i) {
-        const PrefixedKey key = key_at(i);
+        const KeyWithTablePrefix key = key_at(i);
         out = key.write(write_bytes_field_prefix(out, 3, key.size()));
     }
 }

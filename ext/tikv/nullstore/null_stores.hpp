@@ -20,10 +20,11 @@
 
 namespace ycsbpy::nullstore {
 
-class NullStores {
+class FakeTikvStores {
   public:
     /// Listens on one free port of 127.0.0.1 for each store. Throws std::system_error if that fails.
-    NullStores(std::size_t stores, std::string_view value, std::uint64_t drop_after = 0, const DelayConfig& delay = {})
+    FakeTikvStores(std::size_t stores, std::string_view value, std::uint64_t drop_after = 0,
+                   const DelayConfig& delay = {})
         : _responses(value), _drop_after(drop_after), _delays(delay), _read_buffer(kReadBufferBytes) {
         _reactor.add(_waker.fd(), loop::kReadable, kWakerId);
         for (std::size_t i = 0; i < stores; ++i) {
@@ -31,8 +32,8 @@ class NullStores {
             _reactor.add(_listeners.back().get(), loop::kReadable, i);
         }
     }
-    NullStores(const NullStores&) = delete;
-    NullStores& operator=(const NullStores&) = delete;
+    FakeTikvStores(const FakeTikvStores&) = delete;
+    FakeTikvStores& operator=(const FakeTikvStores&) = delete;
 
     [[nodiscard]] std::vector<std::uint16_t> ports() const {
         std::vector<std::uint16_t> found;
@@ -48,13 +49,13 @@ class NullStores {
     /// Serve until `stop` is called.
     void run() {
         while (!_stopped.load()) {
-            pass();
+            run_event_loop_once();
         }
     }
 
     /// Run one pass of the event loop.
-    void pass() {
-        const auto events = _reactor.wait(due_ns());
+    void run_event_loop_once() {
+        const auto events = _reactor.wait(response_due_ns());
         const std::lock_guard lock(_mutex);
         for (const loop::Event& event : events) {
             if (event.data.u64 < _listeners.size()) {
@@ -75,7 +76,7 @@ class NullStores {
     ///
     /// Latencies are measured only for batched commands with a simulated delay. Each is the time from reading the
     /// request to writing the response.
-    void merge_into(Recorder& recorder) {
+    void merge_latencies_into(Recorder& recorder) {
         Recorder taken(1, 1, false);
         {
             const std::lock_guard lock(_mutex);
@@ -84,7 +85,7 @@ class NullStores {
         recorder.add(taken);
     }
 
-    [[nodiscard]] TrafficCounters counts() {
+    [[nodiscard]] TrafficCounters traffic_counters() {
         const std::lock_guard lock(_mutex);
         return _counts;
     }
@@ -128,14 +129,14 @@ class NullStores {
 
     void serve(std::size_t index) {
         if (_sessions[index].session != nullptr) {
-            update_session_polling(index, _sessions[index].session->serve(_read_buffer));
+            update_watched_socket_events(index, _sessions[index].session->serve(_read_buffer));
         }
     }
 
-    [[nodiscard]] std::int64_t due_ns() const noexcept {
+    [[nodiscard]] std::int64_t response_due_ns() const noexcept {
         std::int64_t first = -1;
         for (std::size_t i = 0; !_delays.is_disabled() && i < _sessions.size(); ++i) {
-            const std::int64_t due = _sessions[i].session == nullptr ? -1 : _sessions[i].session->due_ns();
+            const std::int64_t due = _sessions[i].session == nullptr ? -1 : _sessions[i].session->response_due_ns();
             first = first < 0 || (due >= 0 && due < first) ? due : first;
         }
         return first;
@@ -144,12 +145,12 @@ class NullStores {
     void send_due_responses() {
         for (std::size_t i = 0; !_delays.is_disabled() && i < _sessions.size(); ++i) {
             if (_sessions[i].session != nullptr) {
-                update_session_polling(i, _sessions[i].session->send_due_responses());
+                update_watched_socket_events(i, _sessions[i].session->send_due_responses());
             }
         }
     }
 
-    void update_session_polling(std::size_t index, bool alive) {
+    void update_watched_socket_events(std::size_t index, bool alive) {
         auto& [session, watches_write] = _sessions[index];
         if (!alive) {
             _reactor.remove(session->fd());

@@ -80,7 +80,7 @@ class CannedResponses {
                 add_scan_result(request, body);
                 break;
             case kvproto::Command::kv_lock:
-                add_locked_values(request, body);
+                append_pessimistic_lock_result(request, body);
                 break;
             case kvproto::Command::raw_swap:
                 body += "\x18\x01";  // it has succeeded
@@ -143,7 +143,7 @@ class CannedResponses {
     }
 
     /// Append the value of each locked key, if the request asks for them.
-    void add_locked_values(std::string_view request, std::string& body) const {
+    void append_pessimistic_lock_result(std::string_view request, std::string& body) const {
         constexpr std::uint32_t kReturnValues = 10;
         constexpr std::string_view kExists("\x30\x00", 2);
         kvproto::Reader reader(read_number_field(request, kReturnValues) != 0 ? request : std::string_view());
@@ -201,7 +201,7 @@ class BatchResponder {
                 }
             }
         }
-        kvproto::commands::close(out, _ids);  // requests and responses use the same field number for ids
+        kvproto::commands::append_request_ids(out, _ids);  // requests and responses use the same field number for ids
         return reader.good();
     }
 

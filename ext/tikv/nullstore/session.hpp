@@ -54,19 +54,21 @@ class Session {
     [[nodiscard]] bool wants_write() const noexcept { return _wants_write; }
 
     /// When the first delayed response is due; -1 if there is none.
-    [[nodiscard]] std::int64_t due_ns() const noexcept { return _delayed.empty() ? -1 : _delayed.top().due_ns; }
+    [[nodiscard]] std::int64_t response_due_ns() const noexcept {
+        return _delayed.empty() ? -1 : _delayed.top().response_due_ns;
+    }
 
     /// Send all delayed responses that are due, and record their service times. Returns false if the connection has
     /// ended.
     [[nodiscard]] bool send_due_responses() {
         bool some = false;
-        for (std::int64_t now = 0; !_delayed.empty() && _delayed.top().due_ns <= (now = loop::now_ns());) {
+        for (std::int64_t now = 0; !_delayed.empty() && _delayed.top().response_due_ns <= (now = loop::now_ns());) {
             const DelayedResponse held = _delayed.top();
             _delayed.pop();
             for (std::uint64_t i = 0; i < held.commands; ++i) {
                 _times.record(0, 0, held.arrived_ns, held.arrived_ns, now);
             }
-            send(held.stream, held.tag);
+            send_buffered_response(held.stream, held.buffer_index);
             some = true;
         }
         return !some || flush_to_socket();
@@ -99,14 +101,15 @@ class Session {
     // ---- http2::Handler
 
     void on_settings(const http2::PeerSettings&) noexcept {}
-    void on_head(http2::StreamRef ref, http2::Fields fields, bool end) {
+    void on_headers(http2::StreamRef ref, http2::Fields fields, bool end) {
         const std::string_view path = grpc::request_path(fields);
         const bool is_batch = path == "/tikvpb.Tikv/BatchCommands";
         const bool is_health = path == "/grpc.health.v1.Health/Check";
         const bool is_tso = path == "/pdpb.PD/Tso";
         const std::uint32_t command = is_batch || is_health || is_tso ? 0 : command_for_grpc_path(path);
         if (end || (!is_batch && !is_health && !is_tso && command == 0)) {
-            _http2.send_head(ref.id, grpc::trailers_only(grpc::StatusCode::unimplemented, "a null store"), true);
+            _http2.send_response_headers(ref.id, grpc::trailers_only(grpc::StatusCode::unimplemented, "a null store"),
+                                         true);
             _http2.reset(ref.id, http2::ErrorCode::no_error);
             return;
         }
@@ -116,7 +119,7 @@ class Session {
         stream.is_health = is_health;
         stream.is_tso = is_tso;
         if (stream.is_streaming_rpc()) {
-            _http2.send_head(ref.id, _head);
+            _http2.send_response_headers(ref.id, _head);
         }
     }
     void on_data(http2::StreamRef ref, http2::Bytes data, bool end) {
@@ -139,11 +142,11 @@ class Session {
         }
     }
     void on_trailers(http2::StreamRef ref, http2::Fields) { on_data(ref, {}, true); }
-    void on_closed(http2::StreamRef ref, const http2::Closed&) { _streams.erase(ref.id); }
-    void on_released(std::uint64_t tag, http2::Sent) {
-        if (tag != kNoBuffer) {
-            _buffers[tag]->clear();
-            _free.push_back(tag);
+    void on_closed(http2::StreamRef ref, const http2::StreamCloseReason&) { _streams.erase(ref.id); }
+    void on_send_buffer_released(std::uint64_t buffer_index, http2::Sent) {
+        if (buffer_index != kNoBuffer) {
+            _buffers[buffer_index]->clear();
+            _free.push_back(buffer_index);
         }
     }
     void on_pong(std::uint64_t) noexcept {}
@@ -155,12 +158,12 @@ class Session {
 
     /// A response that is held back until its simulated service time has passed.
     struct DelayedResponse {
-        std::int64_t due_ns;
+        std::int64_t response_due_ns;
         std::int64_t arrived_ns;
         std::uint32_t stream;
-        std::uint64_t tag;
+        std::uint64_t buffer_index;
         std::uint64_t commands;
-        bool operator>(const DelayedResponse& other) const noexcept { return due_ns > other.due_ns; }
+        bool operator>(const DelayedResponse& other) const noexcept { return response_due_ns > other.response_due_ns; }
     };
 
     struct Stream {
@@ -189,8 +192,8 @@ class Session {
             _free.push_back(_buffers.size());
             _buffers.push_back(std::make_unique<http2::Buffer>());
         }
-        const std::uint64_t tag = _free.back();
-        http2::Buffer& out = *_buffers[tag];
+        const std::uint64_t buffer_index = _free.back();
+        http2::Buffer& out = *_buffers[buffer_index];
         const std::uint64_t before = _counts.commands;
         [[maybe_unused]] std::byte* const prefix = out.extend(grpc::kPrefixSize);
         if (stream.is_batch) {
@@ -214,14 +217,14 @@ class Session {
         grpc::write_prefix(out.data(), static_cast<std::uint32_t>(out.size() - grpc::kPrefixSize));
         if (stream.is_batch && !_delays.is_disabled()) {
             const std::uint64_t commands = _counts.commands - before;
-            _delayed.push({_delays.response_due_ns(_arrived_ns, commands), _arrived_ns, id, tag, commands});
+            _delayed.push({_delays.response_due_ns(_arrived_ns, commands), _arrived_ns, id, buffer_index, commands});
             return;
         }
         if (!stream.is_streaming_rpc()) {
-            _http2.send_head(id, _head);
+            _http2.send_response_headers(id, _head);
         }
-        if (!_http2.send(id, out.view(), tag)) {
-            on_released(tag, http2::Sent::nothing);
+        if (!_http2.send(id, out.view(), buffer_index)) {
+            on_send_buffer_released(buffer_index, http2::Sent::nothing);
         } else if (!stream.is_streaming_rpc()) {
             _http2.send_trailers(id, _trailers, kNoBuffer);
         }
@@ -235,9 +238,9 @@ class Session {
         out.append(http2::as_bytes(response));
     }
 
-    void send(std::uint32_t stream, std::uint64_t tag) {
-        if (!_http2.send(stream, _buffers[tag]->view(), tag)) {
-            on_released(tag, http2::Sent::nothing);
+    void send_buffered_response(std::uint32_t stream, std::uint64_t buffer_index) {
+        if (!_http2.send(stream, _buffers[buffer_index]->view(), buffer_index)) {
+            on_send_buffer_released(buffer_index, http2::Sent::nothing);
         }
     }
 
@@ -256,7 +259,7 @@ class Session {
             const auto written = loop::write_some(_fd.get(), std::span(iovecs).first(count));
             const std::size_t done = written > 0 ? static_cast<std::size_t>(written) : 0;
             _counts.bytes_out += done;
-            _http2.wrote(done);
+            _http2.on_bytes_written(done);
             if (written == loop::kConnectionLost) {
                 return false;
             }

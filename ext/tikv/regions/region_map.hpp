@@ -1,6 +1,6 @@
 // A cache of Regions, their leaders, and the addresses of stores. All threads share one map.
 //
-// Regions are sorted by start key, do not overlap, and are stored in leaves of up to `RegionLeaf::kMaxRegions`.
+// Regions are sorted by start key, do not overlap, and are stored in leaves of up to `RegionTreeLeaf::kMaxRegions`.
 // Published data is immutable: a writer copies the leaves that change and publishes a new snapshot, which shares the
 // other leaves with the previous one. Each thread reads its own reference to a snapshot without locks, and fetches the
 // latest snapshot when the version has changed (`RegionCacheReader`).
@@ -42,7 +42,7 @@ struct Replica {
 };
 
 /// A cached Region and its leader. The fields that route a request fit in the first cache line. The boundary keys are
-/// stored in the `RegionLeaf`.
+/// stored in the `RegionTreeLeaf`.
 struct alignas(64) CachedRegion {
     std::uint64_t store_id = 0;  ///< store of the leader
     std::uint64_t revision = 0;  ///< changes with each update of this entry
@@ -93,11 +93,11 @@ static_assert(offsetof(CachedRegion, text) == 64);
 
 /// A leaf of the Region cache's two-level search tree. It holds 1 to 64 sorted Regions, and owns their boundary keys
 /// and encoded request contexts.
-class RegionLeaf {
+class RegionTreeLeaf {
   public:
     static constexpr std::size_t kMaxRegions = 64;
 
-    explicit RegionLeaf(std::span<const CachedRegion> regions)
+    explicit RegionTreeLeaf(std::span<const CachedRegion> regions)
         : _common_prefix(regions[regions.size() > 1 ? 1 : 0].start(), regions.back().start()),
           _regions(regions.begin(), regions.end()) {
         std::size_t size = 0;
@@ -146,7 +146,7 @@ class RegionLeaf {
 /// An immutable snapshot of the Region cache.
 class RegionSnapshot {
   public:
-    using Leaves = std::vector<std::shared_ptr<const RegionLeaf>>;
+    using Leaves = std::vector<std::shared_ptr<const RegionTreeLeaf>>;
     using Addresses = std::map<std::uint64_t, std::string>;
 
     RegionSnapshot() : _addresses(std::make_shared<Addresses>()) {}
@@ -184,7 +184,7 @@ class RegionSnapshot {
             return gap;
         }
         const std::size_t position = leaf_index_for_key(key);
-        const RegionLeaf& leaf = *_leaves[position];
+        const RegionTreeLeaf& leaf = *_leaves[position];
         const std::size_t count = count_regions_up_to(position, key);
         if (count != 0) {
             gap.start = leaf.regions()[count - 1].end();
@@ -233,7 +233,7 @@ class RegionSnapshot {
     }
     [[nodiscard]] const Leaves& leaves() const noexcept { return _leaves; }
     /// The addresses of all stores that lead Regions; empty strings for unknown addresses.
-    [[nodiscard]] const std::shared_ptr<const Addresses>& addresses() const noexcept { return _addresses; }
+    [[nodiscard]] const std::shared_ptr<const Addresses>& store_addresses() const noexcept { return _addresses; }
 
     /// Separator key `i` for the binary search, as in a B-tree node: the start key of leaf `i + 1`.
     [[nodiscard]] std::string_view separator_key(std::size_t i) const noexcept { return _leaves[i + 1]->start(); }
@@ -303,7 +303,7 @@ class RegionMap {
         bool has_changed = false;
         for (std::span<const RegionWithLeader> rest = reported; !rest.empty();) {
             const std::lock_guard lock(_write_mutex);
-            const auto some = rest.first(region_count_for_next_update(rest));
+            const auto some = rest.first(choose_merge_batch_size(rest));
             has_changed = merge(some) || has_changed;
             rest = rest.subspan(some.size());
         }
@@ -346,7 +346,7 @@ class RegionMap {
         if (known == nullptr ? address.empty() : *known == address) {
             return;
         }
-        auto all = std::make_shared<RegionSnapshot::Addresses>(*_latest->addresses());
+        auto all = std::make_shared<RegionSnapshot::Addresses>(*_latest->store_addresses());
         if (address.empty()) {
             all->erase(store_id);
         } else {
@@ -451,7 +451,7 @@ class RegionMap {
     ///
     /// A step holds the write lock while it copies all cached Regions in the affected key range. To keep that short,
     /// both the number of new Regions and the width of the range are limited.
-    [[nodiscard]] std::size_t region_count_for_next_update(std::span<const RegionWithLeader> reported) const {
+    [[nodiscard]] std::size_t choose_merge_batch_size(std::span<const RegionWithLeader> reported) const {
         const auto some = reported.first(std::min(reported.size(), kMaxRegionsPerMerge));
         const std::size_t end_leaf = _latest->leaf_index_for_key(reported.front().region.start) + kMaxLeavesPerMerge;
         if (end_leaf >= _latest->leaves().size()) {
@@ -540,14 +540,14 @@ class RegionMap {
     /// Publish a new snapshot of the Region cache, with its tree leaves [first, end_leaf) rebuilt from `regions`.
     void replace_leaves(std::size_t first, std::size_t end_leaf, std::span<const CachedRegion> regions) {
         const auto& present = _latest->leaves();
-        const std::size_t pieces = (regions.size() + RegionLeaf::kMaxRegions - 1) / RegionLeaf::kMaxRegions;
+        const std::size_t pieces = (regions.size() + RegionTreeLeaf::kMaxRegions - 1) / RegionTreeLeaf::kMaxRegions;
         RegionSnapshot::Leaves leaves;
         leaves.reserve(present.size() + first - end_leaf + pieces);
         leaves.assign(present.begin(), present.begin() + static_cast<std::ptrdiff_t>(first));
         for (std::size_t i = 0; i != pieces; ++i) {
             const std::size_t from = regions.size() * i / pieces;
             const std::size_t to = regions.size() * (i + 1) / pieces;
-            leaves.push_back(std::make_shared<const RegionLeaf>(regions.subspan(from, to - from)));
+            leaves.push_back(std::make_shared<const RegionTreeLeaf>(regions.subspan(from, to - from)));
         }
         leaves.insert(leaves.end(), present.begin() + static_cast<std::ptrdiff_t>(end_leaf), present.end());
         publish_snapshot(std::make_shared<RegionSnapshot>(std::move(leaves), addresses_with_new_stores(regions)));
@@ -557,7 +557,7 @@ class RegionMap {
     /// address until PD supplies one.
     [[nodiscard]] std::shared_ptr<const RegionSnapshot::Addresses> addresses_with_new_stores(
         std::span<const CachedRegion> regions) const {
-        std::shared_ptr<const RegionSnapshot::Addresses> all = _latest->addresses();
+        std::shared_ptr<const RegionSnapshot::Addresses> all = _latest->store_addresses();
         const auto add = [&all](std::uint64_t store_id) {
             if (!all->contains(store_id)) {
                 auto more = std::make_shared<RegionSnapshot::Addresses>(*all);

@@ -20,7 +20,7 @@ namespace ycsbpy::engine {
 }
 
 /// The start key for the next request of a scan. The request ends at `call.bound`.
-[[nodiscard]] inline kvproto::PrefixedKey scan_start_key(const KeyValueCall& call) noexcept {
+[[nodiscard]] inline kvproto::KeyWithTablePrefix scan_start_key(const KeyValueCall& call) noexcept {
     return {call.is_reverse ? call.end : call.start, {}};
 }
 
@@ -31,10 +31,10 @@ inline void write_raw_call(const Client& client, http2::Buffer& out, std::string
     using kvproto::Command;
     const KeyValueCall& call = *client.call;
     const kvproto::RawOptions options{cf, call.ttl, call.is_atomic && client.is_write_request()};
-    const auto row = [&](std::size_t i) -> const CallKeyValue& {
+    const auto row = [&](std::size_t i) -> const KeyValueRow& {
         return call.row_buffer[client.is_sub_batch() ? client.rows[i] : 0];
     };
-    const auto key = [&](std::size_t i) { return kvproto::PrefixedKey{row(i).key, {}}; };
+    const auto key = [&](std::size_t i) { return kvproto::KeyWithTablePrefix{row(i).key, {}}; };
     const auto size = [&](std::size_t i) { return row(i).value.size(); };
     const auto value = [&](std::size_t i, char* destination) {
         return std::ranges::copy(row(i).value, destination).out;

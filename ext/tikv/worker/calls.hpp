@@ -29,7 +29,7 @@ enum class CallKind : std::uint8_t {
 /// The mutation of a row. The values match kvrpcpb.Op.
 enum class RowMutation : std::uint8_t { put = 0, remove = 1, none = 2 };
 
-struct CallKeyValue {
+struct KeyValueRow {
     std::string key;  ///< including the table's prefix
     std::string value;
     RowMutation change = RowMutation::none;
@@ -42,7 +42,7 @@ inline constexpr std::uint64_t kLatestTimestamp = ~std::uint64_t{0};
 
 /// The timestamps and lock information of a transaction that spans several calls from Python. Python passes this state
 /// with each get, lock or commit, because the C++ engine keeps nothing between calls.
-struct PythonTransactionState {
+struct InteractiveTxnState {
     std::uint64_t start_ts = 0;       ///< 0: fetch it from PD
     std::uint64_t for_update_ts = 0;  ///< timestamp of the latest pessimistic lock
     std::int64_t began_ns = 0;        ///< start time; 0: the transaction begins with this call
@@ -70,11 +70,11 @@ struct CallOptions {
 
 /// A key-value call from Python, and its result. The engine owns it while it is in flight.
 struct alignas(64) KeyValueCall : CallOptions {
-    std::size_t number = 0;                ///< index in its `CallQueue`
-    std::vector<CallKeyValue> row_buffer;  ///< rows with distinct keys; those after `count` keep their memory for reuse
+    std::size_t number = 0;               ///< index in its `CallQueue`
+    std::vector<KeyValueRow> row_buffer;  ///< rows with distinct keys; those after `count` keep their memory for reuse
     int outcome = 0;
     std::int64_t ended_ns = 0;
-    PythonTransactionState transaction;
+    InteractiveTxnState transaction;
 
     std::string start;  ///< the range that remains to be scanned
     std::string end;
@@ -83,13 +83,13 @@ struct alignas(64) KeyValueCall : CallOptions {
     std::string error;
     std::string detail;
 
-    [[nodiscard]] std::span<CallKeyValue> rows() noexcept { return std::span(row_buffer).first(count); }
+    [[nodiscard]] std::span<KeyValueRow> rows() noexcept { return std::span(row_buffer).first(count); }
 
-    CallKeyValue* add(std::string_view prefix, std::string_view key, std::string_view value, RowMutation change) {
+    KeyValueRow* add_row(std::string_view prefix, std::string_view key, std::string_view value, RowMutation change) {
         if (count == row_buffer.size()) {
             row_buffer.emplace_back();
         }
-        CallKeyValue& row = row_buffer[count++];
+        KeyValueRow& row = row_buffer[count++];
         row.key.assign(prefix).append(key);
         row.value = value;
         row.change = change;
@@ -122,7 +122,7 @@ class CallChannel {
     /// Move all queued calls into the vector, replacing its contents.
     void take(std::vector<KeyValueCall*>& calls) {
         calls.clear();
-        _waker.take();
+        _waker.clear_notifications();
         {
             const std::lock_guard lock(_mutex);
             _calls.swap(calls);
@@ -140,7 +140,7 @@ class CallChannel {
             __builtin_prefetch(&call->transaction.is_single_call);
         }
         for (KeyValueCall* const call : calls) {
-            for (const CallKeyValue& row : call->rows()) {
+            for (const KeyValueRow& row : call->rows()) {
                 __builtin_prefetch(row.key.data());
                 __builtin_prefetch(row.value.data());
             }
@@ -172,11 +172,11 @@ class CallQueue {
 
     void release(KeyValueCall* call) {
         std::size_t bytes = 0;
-        for (const CallKeyValue& row : call->row_buffer) {
+        for (const KeyValueRow& row : call->row_buffer) {
             bytes += sizeof row + row.value.capacity();
         }
         if (bytes > kMaxRetainedRowBytes) {
-            std::vector<CallKeyValue>().swap(call->row_buffer);
+            std::vector<KeyValueRow>().swap(call->row_buffer);
         }
         _free.push_back(call);
     }

@@ -45,7 +45,7 @@ struct KeyValueCall;
 struct Transaction;
 
 /// The state of one client's current TiKV operation. For a scan, `key` is the next start key, with the table's prefix.
-struct Client : PhaseClient {
+struct Client : ClientStateBase {
     std::string row;           ///< the row that an update has read and will change
     std::int64_t sent_ns = 0;  ///< when the current attempt was sent
     std::uint64_t scanned = 0;

@@ -25,7 +25,7 @@ class CommandWriter {
     /// Encode the current request of a single-row operation or a scan.
     void write(const Client& client, http2::Buffer& out, std::string_view context) const {
         namespace commands = kvproto::commands;
-        const kvproto::PrefixedKey key{_plan.key_prefix, client.key};
+        const kvproto::KeyWithTablePrefix key{_plan.key_prefix, client.key};
         switch (client.stage) {
             case RequestType::read:
             case RequestType::read_for_update:
@@ -51,16 +51,17 @@ class CommandWriter {
     }
 
     /// Encode a raw batch get, put or delete for the rows of a batch that are in one Region.
-    void write_sub_batch(const Client& part, const Batch& batch, http2::Buffer& out, std::string_view context) const {
-        const auto row = [&](std::size_t i) -> const BatchRow& { return batch.rows[part.rows[i]]; };
-        const auto key = [&](std::size_t i) { return kvproto::PrefixedKey{_plan.key_prefix, row(i).key}; };
-        const std::size_t count = part.rows.size();
-        if (part.stage != RequestType::write) {
-            const auto command = part.stage == RequestType::remove ? kvproto::Command::raw_batch_delete
-                                                                   : kvproto::Command::raw_batch_get;
+    void write_sub_batch(const Client& sub_batch, const Batch& batch, http2::Buffer& out,
+                         std::string_view context) const {
+        const auto row = [&](std::size_t i) -> const BatchRow& { return batch.rows[sub_batch.rows[i]]; };
+        const auto key = [&](std::size_t i) { return kvproto::KeyWithTablePrefix{_plan.key_prefix, row(i).key}; };
+        const std::size_t count = sub_batch.rows.size();
+        if (sub_batch.stage != RequestType::write) {
+            const auto command = sub_batch.stage == RequestType::remove ? kvproto::Command::raw_batch_delete
+                                                                        : kvproto::Command::raw_batch_get;
             kvproto::commands::raw_batch_get_or_delete(out, command, context, count, key, _options);
         } else {
-            write_values(part, batch, [&](auto&& size, auto&& value) {
+            write_values(sub_batch, batch, [&](auto&& size, auto&& value) {
                 kvproto::commands::raw_batch_put(out, context, count, key, size, value, _options);
             });
         }
@@ -84,16 +85,16 @@ class CommandWriter {
     /// - `value_size(i)` returns the size of row i.
     /// - `write_value(i, out)` writes row i, and returns a pointer past it.
     template <class Write>
-    void write_values(const Client& part, const Batch& batch, Write&& write) const {
-        const auto row = [&](std::size_t i) -> const BatchRow& { return batch.rows[part.rows[i]]; };
-        if (_source.spec().writes_without_reading(part.op.kind)) {
+    void write_values(const Client& sub_batch, const Batch& batch, Write&& write) const {
+        const auto row = [&](std::size_t i) -> const BatchRow& { return batch.rows[sub_batch.rows[i]]; };
+        if (_source.spec().writes_without_reading(sub_batch.op.kind)) {
             write([&](std::size_t i) { return OperationSource::row_size(row(i).op); },
                   [&](std::size_t i, char* destination) { return write_row(row(i).op, row(i).key, destination); });
             return;
         }
         std::vector<RowUpdate> updated_value;
-        updated_value.reserve(part.rows.size());
-        for (std::size_t i = 0; i < part.rows.size(); ++i) {
+        updated_value.reserve(sub_batch.rows.size());
+        for (std::size_t i = 0; i < sub_batch.rows.size(); ++i) {
             updated_value.emplace_back(row(i).value, _layout, row(i).op.values, row(i).op.external_bytes);
         }
         write([&](std::size_t i) { return updated_value[i].size(); },
@@ -111,8 +112,8 @@ class CommandWriter {
     }
 
     /// Estimate the bytes that a row's value adds to a batch request; 0 unless the request writes values.
-    [[nodiscard]] static std::size_t value_size(const Client& part, const BatchRow& row) noexcept {
-        if (part.stage != RequestType::write) {
+    [[nodiscard]] static std::size_t value_size(const Client& sub_batch, const BatchRow& row) noexcept {
+        if (sub_batch.stage != RequestType::write) {
             return 0;
         }
         return row.value.size() + OperationSource::row_size(row.op);
@@ -121,7 +122,7 @@ class CommandWriter {
   private:
     char* write_row(const Operation& op, std::string_view key, char* out) const {
         char* const end = _source.write_row(op, key, out);
-        stamp(op, out, end);
+        embed_write_id_and_checksum(op, out, end);
         return end;
     }
 
@@ -129,14 +130,14 @@ class CommandWriter {
         update.write(out, [&](const FieldValueSpec& plan, char* destination) {
             return _source.write_value(op, plan, key, destination);
         });
-        stamp(op, out, out + update.size());
+        embed_write_id_and_checksum(op, out, out + update.size());
         return out + update.size();
     }
 
-    void stamp(const Operation& op, char* row, const char* end) const {
+    void embed_write_id_and_checksum(const Operation& op, char* row, const char* end) const {
         if (_plan.strict != nullptr) {
-            _plan.strict->stamp(op.record, integrity::make_write_id(op.number, _plan.domain), row,
-                                static_cast<std::size_t>(end - row));
+            _plan.strict->embed_write_id_and_checksum(op.record, integrity::make_write_id(op.number, _plan.phase_kind),
+                                                      row, static_cast<std::size_t>(end - row));
         }
     }
 

@@ -228,7 +228,7 @@ class ConnectionPools {
 
     /// Connect to the hosts whose DNS lookup has finished.
     void connect_resolved_hosts() {
-        _dns_waker->take();
+        _dns_waker->clear_notifications();
         std::erase_if(_lookups, [this](const auto& one) {
             std::vector<loop::Endpoint> endpoints;
             const bool is_done = one.second->take(endpoints);

@@ -30,32 +30,32 @@ class DataVerifier {
     /// Verify the result of a read. `value` is null if the record does not exist.
     [[nodiscard]] DataError verify_read(const Operation& op, RequestType stage, std::string_view key,
                                         const std::string_view* value) {
-        if (has_absent_key_flag(op.record)) [[unlikely]] {
-            const bool is_checked = self()._plan.strict != nullptr || self()._source.spec().dataintegrity;
+        if (targets_nonexistent_key(op.record)) [[unlikely]] {
+            const bool is_checked = worker()._plan.strict != nullptr || worker()._source.spec().dataintegrity;
             return make_wrong_data_error(
-                record_violation(key, is_checked && value != nullptr ? kNeverWrittenMessage : ""));
+                report_integrity_violation(key, is_checked && value != nullptr ? kNeverWrittenMessage : ""));
         }
-        if (stage == RequestType::read && self()._plan.strict != nullptr) {
+        if (stage == RequestType::read && worker()._plan.strict != nullptr) {
             return make_wrong_data_error(verify_strictly(op, key, value));  // also finds values that cannot be decoded
         }
         if (value != nullptr) {
-            if (std::string problem = row_decode_error(*value, self()._row_layout); !problem.empty()) {
+            if (std::string problem = row_decode_error(*value, worker()._row_layout); !problem.empty()) {
                 return {"bad_row", std::move(problem)};
             }
         }
-        const WorkloadSpec& spec = self()._source.spec();
+        const WorkloadSpec& spec = worker()._source.spec();
         if (stage != RequestType::read || !spec.dataintegrity) {
             return {};
         }
         if (value != nullptr) {
-            return make_wrong_data_error(record_violation(key, difference(spec, key, op.read_field, *value)));
+            return make_wrong_data_error(report_integrity_violation(key, difference(spec, key, op.read_field, *value)));
         }
-        return make_wrong_data_error(record_violation(key, missing_record_message(spec)));
+        return make_wrong_data_error(report_integrity_violation(key, missing_record_message(spec)));
     }
 
     /// Add a finished operation's writes to the log that `dataintegrity=strict` verifies.
     void log_writes(const Client& client, Outcome outcome) const {
-        if (self()._plan.strict == nullptr || client.op.kind == OpKind::read || client.op.kind == OpKind::scan) {
+        if (worker()._plan.strict == nullptr || client.op.kind == OpKind::read || client.op.kind == OpKind::scan) {
             return;
         }
         const std::int64_t now = loop::now_ns();  // taken after the response, or overlapping writes could seem ordered
@@ -75,32 +75,32 @@ class DataVerifier {
 
     [[nodiscard]] std::string verify_strictly(const Operation& op, std::string_view key,
                                               const std::string_view* value) {
-        integrity::IntegrityChecker& strict = *self()._plan.strict;
+        integrity::IntegrityChecker& strict = *worker()._plan.strict;
         integrity::RowCheckResult difference = strict.check(op.record, value);
         if (difference.owner) {
-            std::string owner(self()._source.key_buffer_size(), '\0');
-            owner.resize(self()._source.write_key(*difference.owner, owner.data()));
+            std::string owner(worker()._source.key_buffer_size(), '\0');
+            owner.resize(worker()._source.write_key(*difference.owner, owner.data()));
             difference.found = "the value of " + owner + " (" + difference.found + ")";
         }
         if (strict.has_write_logs() && (difference.is_uncertain || !difference.found.empty())) {
-            const auto* const region = self()._regions.find(std::string(self()._plan.key_prefix).append(key));
+            const auto* const region = worker()._regions.find(std::string(worker()._plan.key_prefix).append(key));
             strict.add_finding({std::string(key), region == nullptr ? 0 : region->id,
                                 region == nullptr ? 0 : region->store_id, difference.expected, difference.found});
         }
         return difference.found.empty()
                    ? std::string()
-                   : record_violation(key, "expected " + difference.expected + ", found " + difference.found);
+                   : report_integrity_violation(key, "expected " + difference.expected + ", found " + difference.found);
     }
 
-    [[nodiscard]] std::string record_violation(std::string_view key, std::string_view problem) {
-        return problem.empty() ? std::string() : self()._violations.add(key, problem);
+    [[nodiscard]] std::string report_integrity_violation(std::string_view key, std::string_view problem) {
+        return problem.empty() ? std::string() : worker()._violations.record_and_describe(key, problem);
     }
 
     /// Add one write to the log for `dataintegrity=strict`. `uncertain` means that an earlier attempt has an unknown
     /// outcome, and could still take effect after a successful retry.
     void log_write(const Operation& op, Outcome outcome, bool uncertain, std::int64_t began, std::int64_t ended) const {
-        const std::uint64_t number = integrity::make_write_id(op.number, self()._plan.domain);
-        integrity::WriteLog& log = self()._plan.strict->log();
+        const std::uint64_t number = integrity::make_write_id(op.number, worker()._plan.phase_kind);
+        integrity::WriteLog& log = worker()._plan.strict->log();
         if (outcome == Outcome::unknown || (outcome == Outcome::ok && uncertain)) {
             log.add(op.record, number, began, ended, false);
         }
@@ -109,8 +109,8 @@ class DataVerifier {
         }
     }
 
-    [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
-    [[nodiscard]] const Worker& self() const noexcept { return static_cast<const Worker&>(*this); }
+    [[nodiscard]] Worker& worker() noexcept { return static_cast<Worker&>(*this); }
+    [[nodiscard]] const Worker& worker() const noexcept { return static_cast<const Worker&>(*this); }
 };
 
 }  // namespace ycsbpy::engine

@@ -32,7 +32,7 @@ OperationSource make_dummy_operation_source() {
 
 }  // namespace
 
-struct Engine::Impl {
+struct TikvClientEngine::Impl {
     Impl(TikvPhasePlan plan, const OperationSource& drawn)
         : source(drawn), shared(cap_threads_at_client_count(std::move(plan))) {}
 
@@ -45,7 +45,7 @@ struct Engine::Impl {
     void make_workers() {
         TikvPhasePlan& p = shared.plan;
         const std::uint64_t stores =
-            std::max<std::uint64_t>(1, shared.regions.latest_snapshot().first->addresses()->size());
+            std::max<std::uint64_t>(1, shared.regions.latest_snapshot().first->store_addresses()->size());
         const std::uint64_t enough = p.clients * p.batch_size / (p.clients_per_store * stores);
         p.threads = static_cast<std::uint32_t>(std::clamp<std::uint64_t>(enough, 1, p.threads));
         // Half of the files that may be open are left for other purposes, and for stores that are added.
@@ -73,27 +73,28 @@ struct Engine::Impl {
 
     OperationSource source;
     SharedEngineState shared;
-    PdQueries pending_queries;
+    PdQueryBatch pending_queries;
     std::vector<std::unique_ptr<Worker>> workers;
 };
 
-Engine::Engine(TikvPhasePlan plan, const OperationSource& source)
+TikvClientEngine::TikvClientEngine(TikvPhasePlan plan, const OperationSource& source)
     : PhaseEngine(plan, source), _impl(std::make_unique<Impl>(std::move(plan), source)) {}
 
-Engine::Engine(TikvPhasePlan plan) : Engine(std::move(plan), make_dummy_operation_source()) {}
+TikvClientEngine::TikvClientEngine(TikvPhasePlan plan)
+    : TikvClientEngine(std::move(plan), make_dummy_operation_source()) {}
 
-Engine::~Engine() {
+TikvClientEngine::~TikvClientEngine() {
     stop(true);
     join();
 }
 
-bool Engine::has_tls() noexcept {
+bool TikvClientEngine::has_tls() noexcept {
     return loop::kHasTls;
 }
 
 // ---- the control plane
 
-RegionScanSummary Engine::update_regions(std::string_view reply, std::uint32_t field) {
+RegionScanSummary TikvClientEngine::update_regions(std::string_view reply, std::uint32_t field) {
     std::vector<tikv::RegionWithLeader> regions;
     if (!kvproto::read_regions_with_leaders(reply, field, regions)) {
         throw std::invalid_argument("PD's response cannot be read");
@@ -103,21 +104,21 @@ RegionScanSummary Engine::update_regions(std::string_view reply, std::uint32_t f
     return summary;
 }
 
-void Engine::set_pd_leader(const std::string& address, std::uint64_t cluster_id) {
+void TikvClientEngine::set_pd_leader(const std::string& address, std::uint64_t cluster_id) {
     _impl->shared.set_pd_leader({address, cluster_id});
 }
 
-void Engine::set_store_address(std::uint64_t store_id, const std::string& address) {
+void TikvClientEngine::set_store_address(std::uint64_t store_id, const std::string& address) {
     _impl->shared.regions.set_store_address(store_id, address);
 }
 
-tikv::RegionMap& Engine::regions() noexcept {
+tikv::RegionMap& TikvClientEngine::regions() noexcept {
     return _impl->shared.regions;
 }
 
-std::vector<std::uint64_t> Engine::stores_without_address() const {
+std::vector<std::uint64_t> TikvClientEngine::stores_without_address() const {
     std::vector<std::uint64_t> missing;
-    for (const auto& [store_id, address] : addresses()) {
+    for (const auto& [store_id, address] : store_addresses()) {
         if (address.empty()) {
             missing.push_back(store_id);
         }
@@ -125,33 +126,33 @@ std::vector<std::uint64_t> Engine::stores_without_address() const {
     return missing;
 }
 
-PdQueries Engine::pd_queries(std::int64_t wait_ns) {
+PdQueryBatch TikvClientEngine::wait_for_pd_queries(std::int64_t wait_ns) {
     return _impl->pending_queries = _impl->shared.take_due_pd_queries(wait_ns);
 }
 
-void Engine::complete_pd_queries(std::string problem) {
-    _impl->shared.reply(std::exchange(_impl->pending_queries, {}), std::move(problem));
+void TikvClientEngine::complete_pd_queries(std::string problem) {
+    _impl->shared.broadcast_pd_query_result(std::exchange(_impl->pending_queries, {}), std::move(problem));
 }
 
-std::optional<LockResolveRequest> Engine::take_lock_query(std::int64_t wait_ns) {
+std::optional<LockResolveRequest> TikvClientEngine::take_lock_resolver_request(std::int64_t wait_ns) {
     return _impl->shared.lock_queries.take(wait_ns);
 }
 
-void Engine::complete_lock_query(LockResolution reply) {
+void TikvClientEngine::deliver_lock_resolution(LockResolution reply) {
     _impl->shared.inboxes.at(reply.lock_ticket.thread).put(std::move(reply));
 }
 
 // ---- the threads
 
-PhasePlan& Engine::plan() noexcept {
+PhasePlan& TikvClientEngine::plan() noexcept {
     return _impl->shared.plan;
 }
 
-SharedPhase& Engine::shared() const noexcept {
+SharedPhaseState& TikvClientEngine::shared() const noexcept {
     return _impl->shared;
 }
 
-std::vector<LoopThread*> Engine::make_workers() {
+std::vector<LoopThread*> TikvClientEngine::make_workers() {
     _impl->make_workers();
     std::vector<LoopThread*> all;
     for (const auto& worker : _impl->workers) {
@@ -160,37 +161,37 @@ std::vector<LoopThread*> Engine::make_workers() {
     return all;
 }
 
-void Engine::on_all_threads_ended() {
+void TikvClientEngine::on_all_threads_ended() {
     _impl->shared.pd_queries.close();
     _impl->shared.lock_queries.close();
 }
 
 // ---- results
 
-std::vector<LostStore> Engine::lost_stores() {
+std::vector<LostStore> TikvClientEngine::lost_stores() {
     StoreHealthTracker all;
-    _impl->for_each_worker([&](const Worker& one) { all.add(one.stores()); });
-    return all.lost(loop::now_ns());
+    _impl->for_each_worker([&](const Worker& one) { all.add(one.store_health()); });
+    return all.unresponsive_stores(loop::now_ns());
 }
 
-std::map<std::uint64_t, std::string> Engine::addresses() const {
+std::map<std::uint64_t, std::string> TikvClientEngine::store_addresses() const {
     const auto known = _impl->shared.regions.latest_snapshot().first;
-    return {known->addresses()->begin(), known->addresses()->end()};
+    return {known->store_addresses()->begin(), known->store_addresses()->end()};
 }
 
-std::vector<StoreStatsRow> Engine::take_store_counts() {
+std::vector<StoreStatsRow> TikvClientEngine::take_store_request_stats() {
     StoreRequestStats all;
     _impl->for_each_worker([&](Worker& one) { one.store_request_stats().drain_into(all); });
     return all.rows();
 }
 
-std::vector<TimeBreakdownRow> Engine::take_latency_breakdown() {
+std::vector<TimeBreakdownRow> TikvClientEngine::take_latency_breakdown() {
     std::vector<TimeBreakdownRow> rows;
-    _impl->for_each_worker([&](Worker& one) { one.times().drain_into(rows); });
+    _impl->for_each_worker([&](Worker& one) { one.latency_breakdown().drain_into(rows); });
     return rows;
 }
 
-std::vector<SampledRequest> Engine::take_key_sample() {
+std::vector<SampledRequest> TikvClientEngine::take_key_sample() {
     KeySampler all(static_cast<std::uint64_t>(loop::now_ns()));
     _impl->for_each_worker([&](Worker& one) { one.key_sample().drain_into(all); });
     return all.take();

@@ -22,14 +22,14 @@ class RegionMap;
 
 namespace ycsbpy::engine {
 
-class Engine final : public PhaseEngine {
+class TikvClientEngine final : public PhaseEngine {
   public:
     /// Create an engine that runs the operations from `source` on TiKV. Throws std::invalid_argument if the settings in
     /// `plan` are inconsistent or do not fit the workload.
-    Engine(TikvPhasePlan plan, const OperationSource& source);
+    TikvClientEngine(TikvPhasePlan plan, const OperationSource& source);
     /// Create an engine that only serves calls from Python, and generates no operations.
-    explicit Engine(TikvPhasePlan plan);
-    ~Engine() override;
+    explicit TikvClientEngine(TikvPhasePlan plan);
+    ~TikvClientEngine() override;
 
     /// Whether the engine was compiled with TLS.
     [[nodiscard]] static bool has_tls() noexcept;
@@ -53,7 +53,7 @@ class Engine final : public PhaseEngine {
 
     /// Take the routing lookups that the engine needs Python to send to PD. If there are none, wait up to `wait_ns`,
     /// unless the phase has ended.
-    [[nodiscard]] PdQueries pd_queries(std::int64_t wait_ns);
+    [[nodiscard]] PdQueryBatch wait_for_pd_queries(std::int64_t wait_ns);
 
     /// Notify the threads that the last PD queries are complete and the Region cache is up to date. `problem` is the
     /// error message if PD did not respond.
@@ -61,8 +61,8 @@ class Engine final : public PhaseEngine {
 
     /// Dequeue the next job for the lock resolver, which runs in Python. A job either resolves a lock that blocks a
     /// transaction, or finds out whether a commit succeeded. Waits up to `wait_ns` for one.
-    [[nodiscard]] std::optional<LockResolveRequest> take_lock_query(std::int64_t wait_ns);
-    void complete_lock_query(LockResolution reply);
+    [[nodiscard]] std::optional<LockResolveRequest> take_lock_resolver_request(std::int64_t wait_ns);
+    void deliver_lock_resolution(LockResolution reply);
 
     // ---- results, also during the phase
 
@@ -70,10 +70,10 @@ class Engine final : public PhaseEngine {
     [[nodiscard]] std::vector<LostStore> lost_stores();
 
     /// Addresses of the stores that lead Regions, by their id.
-    [[nodiscard]] std::map<std::uint64_t, std::string> addresses() const;
+    [[nodiscard]] std::map<std::uint64_t, std::string> store_addresses() const;
 
     /// Return and reset each store's service times and number of failed requests.
-    [[nodiscard]] std::vector<StoreStatsRow> take_store_counts();
+    [[nodiscard]] std::vector<StoreStatsRow> take_store_request_stats();
 
     /// Return and reset the time spent on timestamps, locks, retries and each TiKV command. The result has separate
     /// entries for each thread, which the caller must add up.
@@ -84,7 +84,7 @@ class Engine final : public PhaseEngine {
 
   private:
     [[nodiscard]] PhasePlan& plan() noexcept override;
-    [[nodiscard]] SharedPhase& shared() const noexcept override;
+    [[nodiscard]] SharedPhaseState& shared() const noexcept override;
     [[nodiscard]] std::vector<LoopThread*> make_workers() override;
     void on_all_threads_ended() override;
 

@@ -14,7 +14,7 @@ namespace ycsbpy::engine {
 // ---- queries and their results
 
 /// The routing information to fetch from PD: Regions of key ranges, store addresses, and PD's leader.
-struct PdQueries {
+struct PdQueryBatch {
     std::vector<tikv::KeyRange> ranges;
     std::vector<std::uint64_t> stores;
     bool pd_leader = false;

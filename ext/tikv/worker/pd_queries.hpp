@@ -64,14 +64,14 @@ class PdQueryQueue {
 
     /// Take all queued PD queries whose backoff has expired. If there are none, wait up to `wait_ns`, unless the queue
     /// is closed.
-    [[nodiscard]] PdQueries take(std::int64_t wait_ns) {
+    [[nodiscard]] PdQueryBatch take(std::int64_t wait_ns) {
         const std::int64_t until = loop::now_ns() + wait_ns;
         std::unique_lock lock(_mutex);
         for (;;) {
             const std::int64_t now = loop::now_ns();
-            PdQueries wanted = take_due_queries(now);
-            if (_is_closed || !wanted.empty() || now >= until) {
-                return wanted;
+            PdQueryBatch query_batch = take_due_queries(now);
+            if (_is_closed || !query_batch.empty() || now >= until) {
+                return query_batch;
             }
             const std::int64_t due = next_query_due_ns();
             _not_empty.wait_for(lock, std::chrono::nanoseconds((due < 0 ? until : std::min(due, until)) - now));
@@ -79,18 +79,18 @@ class PdQueryQueue {
     }
 
     /// Mark PD queries as completed, successfully or not. The same queries can be repeated only after a backoff.
-    void completed(const PdQueries& wanted) {
+    void mark_completed(const PdQueryBatch& query_batch) {
         const std::lock_guard lock(_mutex);
         const std::int64_t now = loop::now_ns();
-        if (wanted.pd_leader) {
+        if (query_batch.pd_leader) {
             _pd_leader.start_backoff(now, _rng.next());
         }
-        for (const tikv::KeyRange& range : wanted.ranges) {
+        for (const tikv::KeyRange& range : query_batch.ranges) {
             if (const auto found = _ranges.find(range.start); found != _ranges.end()) {
                 found->second.start_backoff(now, _rng.next());
             }
         }
-        for (const std::uint64_t store_id : wanted.stores) {
+        for (const std::uint64_t store_id : query_batch.stores) {
             if (const auto found = _stores.find(store_id); found != _stores.end()) {
                 found->second.start_backoff(now, _rng.next());
                 if (now < found->second.repeat_until_ns) {
@@ -101,7 +101,7 @@ class PdQueryQueue {
     }
 
     /// The earliest time at which a queued PD query may be sent; -1 if none is queued.
-    [[nodiscard]] std::int64_t due_ns() {
+    [[nodiscard]] std::int64_t earliest_send_time_ns() {
         const std::lock_guard lock(_mutex);
         return next_query_due_ns();
     }
@@ -159,22 +159,22 @@ class PdQueryQueue {
         return (query.is_queued || query.is_in_flight) && (query.end.empty() || key < query.end);
     }
 
-    [[nodiscard]] PdQueries take_due_queries(std::int64_t now) {
-        PdQueries wanted;
+    [[nodiscard]] PdQueryBatch take_due_queries(std::int64_t now) {
+        PdQueryBatch query_batch;
         std::erase_if(_ranges, [&](const auto& query) { return query.second.is_expired(now); });
         std::erase_if(_stores, [&](const auto& query) { return query.second.is_expired(now); });
         for (auto& [start, query] : _ranges) {
             if (query.take(now)) {
-                wanted.ranges.push_back({start, query.end});
+                query_batch.ranges.push_back({start, query.end});
             }
         }
         for (auto& [store_id, query] : _stores) {
             if (query.take(now)) {
-                wanted.stores.push_back(store_id);
+                query_batch.stores.push_back(store_id);
             }
         }
-        wanted.pd_leader = _pd_leader.take(now);
-        return wanted;
+        query_batch.pd_leader = _pd_leader.take(now);
+        return query_batch;
     }
 
     [[nodiscard]] std::int64_t next_query_due_ns() const noexcept {

@@ -59,7 +59,7 @@ class PessimisticLocks {
         const kvproto::LockOptions locking{call.transaction.primary,
                                            txn.start_ts,
                                            txn.for_update_ts,
-                                           lock_ttl_for_age_ms(client.sent_ns - client.start_ns),
+                                           compute_lock_ttl_ms(client.sent_ns - client.start_ns),
                                            call.transaction.last_locked.empty() && call.count == 1,
                                            call.kind == CallKind::lock};
         kvproto::commands::kv_lock(out, region.context(), locking, txn.locking, [&](std::size_t i) {
@@ -67,12 +67,12 @@ class PessimisticLocks {
         });
     }
 
-    void locked(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
+    void on_lock_response(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
         KeyValueCall& call = *client.call;
         const std::size_t count = client.transaction->locking;
-        const auto row = [&](std::size_t i) -> CallKeyValue& { return call.row_buffer[client.rows[i]]; };
+        const auto row = [&](std::size_t i) -> KeyValueRow& { return call.row_buffer[client.rows[i]]; };
         if (call.kind == CallKind::lock && !kvproto::read_locked_values(response.body, count, row)) {
-            return self().finish(client, index, Outcome::failed, "store_error", "the response cannot be read", now);
+            return worker().finish(client, index, Outcome::failed, "store_error", "the response cannot be read", now);
         }
         call.transaction.last_locked = std::max(call.transaction.last_locked, row(count - 1).key);
         client.rows.erase(client.rows.begin(), client.rows.begin() + static_cast<std::ptrdiff_t>(count));
@@ -89,44 +89,44 @@ class PessimisticLocks {
         end.start_ts = call.transaction.start_ts;
         end.for_update_ts = call.transaction.for_update_ts;
         std::vector<std::string> keys;
-        for (const CallKeyValue& row : call.rows()) {
+        for (const KeyValueRow& row : call.rows()) {
             keys.push_back(row.key);
         }
-        self().send_background_txn_request(end, std::move(keys));
+        worker().send_background_txn_request(end, std::move(keys));
     }
 
     /// Keep a transaction's locks from expiring, by sending a heartbeat in the background. Only the primary lock is
     /// renewed, because its TTL applies to all locks of the transaction.
-    void renew_locks(const PythonTransactionState& given, std::int64_t now) {
+    void renew_locks(const InteractiveTxnState& given, std::int64_t now) {
         Transaction beat;
         beat.start_ts = given.start_ts;
-        beat.heartbeat_ttl_ms = lock_ttl_for_age_ms(now - given.began_ns);
-        self().send_background_txn_request(beat, {given.primary});
+        beat.heartbeat_ttl_ms = compute_lock_ttl_ms(now - given.began_ns);
+        worker().send_background_txn_request(beat, {given.primary});
     }
 
   private:
     static constexpr std::int64_t kMaxLockTtlNs = 20'000'000'000;
     static constexpr std::int64_t kLockTtlMarginNs = 3'000'000'000;  ///< how long a lock outlasts a short timeout
 
-    [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
+    [[nodiscard]] Worker& worker() noexcept { return static_cast<Worker&>(*this); }
 
     /// The TTL for a lock of a transaction that is `age_ns` old. The age is included, because TiKV measures a TTL from
     /// the transaction's start.
-    [[nodiscard]] std::uint64_t lock_ttl_for_age_ms(std::int64_t age_ns) noexcept {
+    [[nodiscard]] std::uint64_t compute_lock_ttl_ms(std::int64_t age_ns) noexcept {
         return static_cast<std::uint64_t>(age_ns +
-                                          std::min(kMaxLockTtlNs, self()._plan.timeout_ns + kLockTtlMarginNs)) /
+                                          std::min(kMaxLockTtlNs, worker()._plan.timeout_ns + kLockTtlMarginNs)) /
                1'000'000;
     }
 
     void lock_remaining_keys(Client& client, std::uint32_t index, std::int64_t now) {
         if (!client.rows.empty()) {
             client.key = client.call->row_buffer[client.rows.front()].key;
-            self().queue_next_request(client, index, RequestType::lock);
+            worker().queue_next_request(client, index, RequestType::lock);
         } else if (client.call->kind == CallKind::lock) {
-            self().finish(client, index, Outcome::ok, {}, {}, now);
+            worker().finish(client, index, Outcome::ok, {}, {}, now);
         } else {
             client.stage = RequestType::write;
-            self().begin_sub_batch(client, index, RequestType::write, client.transaction->rows);
+            worker().begin_sub_batch(client, index, RequestType::write, client.transaction->rows);
         }
     }
 };

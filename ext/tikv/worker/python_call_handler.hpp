@@ -30,7 +30,7 @@ template <class Worker>
 class PythonCallHandler {
   protected:
     void start_incoming_calls() {
-        self()._plan.calls->sent.take(_taken);
+        worker()._plan.calls->sent.take(_taken);
         const std::int64_t now = loop::now_ns();
         for (KeyValueCall* const call : _taken) {
             begin_call(*call, now);
@@ -43,21 +43,21 @@ class PythonCallHandler {
             for (KeyValueCall* const call : _ended) {
                 call->ended_ns = now;
             }
-            self()._plan.calls->ended.put(_ended);
+            worker()._plan.calls->ended.put(_ended);
         }
     }
 
     /// Queue the first TiKV requests of a get, scan or raw write that Python has submitted.
-    void queue_python_call_requests(Client& client, std::uint32_t index) {
+    void queue_first_tikv_requests(Client& client, std::uint32_t index) {
         const KeyValueCall& call = *client.call;
         if (client.batch != nullptr) {
-            return self().begin_batch_requests(client, index);
+            return worker().begin_batch_requests(client, index);
         }
         if (call.kind == CallKind::scan) {
             return continue_scan(client, index);
         }
         client.key = call.row_buffer.front().key;
-        self().queue_request(index);
+        worker().queue_request(index);
     }
 
     /// Limit the key range of a scan's next request to `region`, and return true.
@@ -82,7 +82,7 @@ class PythonCallHandler {
     void on_call_response(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
         KeyValueCall& call = *client.call;
         if (client.is_write_request()) {
-            self()._connections.at(client.connection).record_write_success(now);
+            worker()._connections.at(client.connection).record_write_success(now);
             if (call.kind == CallKind::swap) {
                 const kvproto::CasResult swapped = kvproto::read_cas_result(response.body);
                 call.has_swapped = swapped.has_swapped;
@@ -99,7 +99,7 @@ class PythonCallHandler {
         } else {
             return fail_on_invalid_response(client, index, response, now);
         }
-        self().finish(client, index, Outcome::ok, {}, {}, now);
+        worker().finish(client, index, Outcome::ok, {}, {}, now);
     }
 
     void on_call_ended(Client& client, std::uint32_t index, Outcome outcome, std::string_view error,
@@ -113,8 +113,8 @@ class PythonCallHandler {
             call.transaction.start_ts = client.transaction->start_ts;
             call.transaction.for_update_ts = client.transaction->for_update_ts;
         }
-        self()._operations.remove(index);
-        --self()._running;
+        worker()._operations.remove(index);
+        --worker()._running;
         client.wait = Wait::nothing;
         ++client.turn;
         _free[client.batch != nullptr].push_back(index);
@@ -122,31 +122,31 @@ class PythonCallHandler {
     }
 
   private:
-    [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
+    [[nodiscard]] Worker& worker() noexcept { return static_cast<Worker&>(*this); }
 
     void begin_call(KeyValueCall& call, std::int64_t now) {
-        std::ranges::sort(call.rows(), {}, &CallKeyValue::key);
+        std::ranges::sort(call.rows(), {}, &KeyValueRow::key);
         if (call.kind == CallKind::roll_back) {
-            self().release_locks_in_background(call);
+            worker().release_locks_in_background(call);
             return queue_result_for_python(call, Outcome::ok);
         }
         if (call.kind == CallKind::renew) {
-            self().renew_locks(call.transaction, now);
+            worker().renew_locks(call.transaction, now);
             return queue_result_for_python(call, Outcome::ok);
         }
-        const bool is_transactional = self()._plan.transactions.enabled;
+        const bool is_transactional = worker()._plan.transactions.enabled;
         const bool is_read = call.kind == CallKind::get || call.kind == CallKind::scan;
         const std::uint32_t index = acquire_idle_client(call.count > 1 || (is_transactional && !is_read));
-        Client& client = self()._clients[index];
+        Client& client = worker()._clients[index];
         client.call = &call;
         client.op.kind = equivalent_ycsb_operation(call);
         client.times = {call.operation};
         client.start_ns = client.sent_ns = now;
-        client.deadline_ns = now + self()._plan.timeout_ns;
-        ++self()._running;
-        ++self()._begun;
-        self()._operations.add(index);
-        self().reset_client(client);
+        client.deadline_ns = now + worker()._plan.timeout_ns;
+        ++worker()._running;
+        ++worker()._begun;
+        worker()._operations.add(index);
+        worker().reset_client(client);
         if (client.batch != nullptr) {
             client.batch->begin(call.count);
             for (std::size_t i = 0; i < call.count; ++i) {
@@ -154,9 +154,9 @@ class PythonCallHandler {
             }
         }
         if (is_transactional) {
-            self().continue_python_transaction(client, index, now);
+            worker().continue_interactive_txn(client, index, now);
         } else {
-            queue_python_call_requests(client, index);
+            queue_first_tikv_requests(client, index);
         }
     }
 
@@ -175,11 +175,11 @@ class PythonCallHandler {
             free.pop_back();
             return index;
         }
-        const auto index = static_cast<std::uint32_t>(self()._clients.size());
-        self()._clients.add();
-        Client& client = self()._clients[index];
+        const auto index = static_cast<std::uint32_t>(worker()._clients.size());
+        worker()._clients.add();
+        Client& client = worker()._clients[index];
         client.batch = has_batch ? std::make_shared<Batch>() : nullptr;
-        client.transaction = self()._plan.transactions.enabled ? std::make_shared<Transaction>() : nullptr;
+        client.transaction = worker()._plan.transactions.enabled ? std::make_shared<Transaction>() : nullptr;
         return index;
     }
 
@@ -188,7 +188,7 @@ class PythonCallHandler {
         _ended.push_back(&call);
     }
 
-    static void set_row_value(CallKeyValue& row, const std::string_view* value) {
+    static void set_row_value(KeyValueRow& row, const std::string_view* value) {
         row.exists = value != nullptr;
         row.value = row.exists ? *value : std::string_view();
     }
@@ -202,8 +202,8 @@ class PythonCallHandler {
                    [&](const kvproto::KvPair& pair) { good = good && kvproto::read_key_error(pair.error, error); }) &&
                good;
         const bool has_text = good && error.kind == kvproto::KeyErrorKind::abort;
-        self().finish(client, index, Outcome::failed, "store_error",
-                      has_text ? error.body : "the response cannot be read", now);
+        worker().finish(client, index, Outcome::failed, "store_error",
+                        has_text ? error.body : "the response cannot be read", now);
     }
 
     // ---- scans
@@ -222,7 +222,7 @@ class PythonCallHandler {
             client.key.back() = static_cast<char>(client.key.back() - 1);
             client.key.append(8, '\xFF');
         }
-        self().queue_next_request(client, index, RequestType::scan);
+        worker().queue_next_request(client, index, RequestType::scan);
     }
 
     void on_scan_response(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
@@ -233,7 +233,7 @@ class PythonCallHandler {
                                       [&](const kvproto::KvPair& pair) {
                                           good =
                                               good && !pair.has_error && pair.key >= call.start && pair.key < call.end;
-                                          call.add({}, pair.key, pair.value, RowMutation::none)->exists = true;
+                                          call.add_row({}, pair.key, pair.value, RowMutation::none)->exists = true;
                                       }) &&
                good;
         if (!good) {
@@ -245,7 +245,7 @@ class PythonCallHandler {
         }
         (call.is_reverse ? call.end : call.start) = call.bound;
         if (call.count >= call.limit || call.start >= call.end) {
-            return self().finish(client, index, Outcome::ok, {}, {}, now);
+            return worker().finish(client, index, Outcome::ok, {}, {}, now);
         }
         continue_scan(client, index);
     }

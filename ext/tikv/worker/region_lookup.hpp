@@ -24,17 +24,17 @@ class RegionLookup {
   protected:
     /// Query PD for the Regions in the uncached key range around a key.
     void query_regions_around(std::string_view key) {
-        tikv::KeyRange gap = self()._regions.snapshot()->uncached_range_around(key);
+        tikv::KeyRange gap = worker()._regions.snapshot()->uncached_range_around(key);
         const tikv::KeyRange table = table_range_of(key);
         gap.start = std::max(gap.start, table.start);
         gap.end = gap.end.empty() ? table.end : std::min(gap.end, table.end);
-        self()._shared.pd_queries.query_range(std::move(gap));
+        worker()._shared.pd_queries.query_range(std::move(gap));
     }
 
     /// Query PD again for the Region that holds a key. The cached Region stays in use until PD responds.
     void refresh_region(std::string_view key) {
-        if (const tikv::CachedRegion* const region = self()._regions.find(key); region != nullptr) {
-            self()._shared.pd_queries.query_range({std::string(region->start()), std::string(region->end())});
+        if (const tikv::CachedRegion* const region = worker()._regions.find(key); region != nullptr) {
+            worker()._shared.pd_queries.query_range({std::string(region->start()), std::string(region->end())});
         } else {
             query_regions_around(key);
         }
@@ -42,49 +42,49 @@ class RegionLookup {
 
     void process_pd_results() {
         const std::int64_t now = loop::now_ns();
-        const auto responses = self()._shared.inboxes[self()._number].take();
-        for (std::uint32_t index = 0; !responses.empty() && index < self()._clients.size(); ++index) {
-            Client& client = self()._clients[index];
+        const auto responses = worker()._shared.inboxes[worker()._number].take();
+        for (std::uint32_t index = 0; !responses.empty() && index < worker()._clients.size(); ++index) {
+            Client& client = worker()._clients[index];
             if (client.wait != Wait::region) {
                 continue;
             }
-            const std::string_view key = self().prefixed_key(client);
+            const std::string_view key = worker().prefixed_key(client);
             const auto response =
                 std::ranges::find_if(responses, [&](const auto& one) { return one->has_no_leader_for(key); });
-            if (response == responses.end() || self()._regions.snapshot()->can_route(key)) {
+            if (response == responses.end() || worker()._regions.snapshot()->can_route(key)) {
                 client.sent_ns = now;
-                self().queue_request(index);
+                worker().queue_request(index);
                 continue;
             }
             ++client.attempts;  // makes the next pause longer
             const std::string_view problem = (*response)->problem;
-            self().on_attempt_failed(client, index, "no_region",
-                                     problem.empty() ? "PD knows no leader of the Region" : problem,
-                                     {tikv::NotAppliedGuarantee::not_applied, tikv::RetryAction::pause}, now);
+            worker().on_attempt_failed(client, index, "no_region",
+                                       problem.empty() ? "PD knows no leader of the Region" : problem,
+                                       {tikv::NotAppliedGuarantee::not_applied, tikv::RetryAction::pause}, now);
         }
     }
 
-    void region_error(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
+    void handle_region_error(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
         kvproto::RegionError error;
         if (!kvproto::read_region_error(response.region_error, error)) {
-            self().on_attempt_failed(client, index, "region_error", "it cannot be read",
-                                     {tikv::NotAppliedGuarantee::nothing, tikv::RetryAction::relocate}, now);
+            worker().on_attempt_failed(client, index, "region_error", "it cannot be read",
+                                       {tikv::NotAppliedGuarantee::nothing, tikv::RetryAction::relocate}, now);
             return;
         }
         if (error.kind == kvproto::RegionErrorKind::store_not_match) {  // another store has this address by now
-            self()._shared.pd_queries.query_unresponsive_store(client.store_id);
-            self()._connections.at(client.connection).close_when_idle();
+            worker()._shared.pd_queries.query_unresponsive_store(client.store_id);
+            worker()._connections.at(client.connection).close_when_idle();
         }
         auto [name, verdict] = tikv::region_error(error);
         if (verdict.next == tikv::RetryAction::at_once && !update_regions(client, error)) {
             verdict.next = tikv::RetryAction::relocate;
             if (error.kind == kvproto::RegionErrorKind::not_leader) {
                 // The Region exists, but its new leader is unknown. PD may learn of it before this store does.
-                refresh_region(self().prefixed_key(client));
+                refresh_region(worker().prefixed_key(client));
                 verdict.next = tikv::RetryAction::pause;
             }
         }
-        self().on_attempt_failed(client, index, name, error.message, verdict, now, error.backoff_ms);
+        worker().on_attempt_failed(client, index, name, error.message, verdict, now, error.backoff_ms);
     }
 
     /// Update the Region cache with the new leader or Regions that a Region error reports.
@@ -92,9 +92,9 @@ class RegionLookup {
     /// Returns true if the request can be retried without backoff, because the cache now has a new route for its key.
     /// After `kMaxImmediateAttempts` attempts, the result is always false.
     bool update_regions(const Client& client, kvproto::RegionError& error) {
-        const std::string_view key = self().prefixed_key(client);
+        const std::string_view key = worker().prefixed_key(client);
         if (error.kind == kvproto::RegionErrorKind::not_leader && error.leader.id != 0) {
-            self()._shared.regions.set_leader(key, client.revision, error.leader);
+            worker()._shared.regions.set_leader(key, client.revision, error.leader);
         }
         std::vector<tikv::RegionWithLeader> reported;
         for (kvproto::Region& region : error.current) {
@@ -103,8 +103,8 @@ class RegionLookup {
                 reported.push_back({std::move(region), leader});
             }
         }
-        self()._shared.regions.update_regions(std::move(reported));
-        const tikv::CachedRegion* const region = self()._regions.find(key);
+        worker()._shared.regions.update_regions(std::move(reported));
+        const tikv::CachedRegion* const region = worker()._regions.find(key);
         return client.attempts < kMaxImmediateAttempts && region != nullptr && region->revision != client.revision;
     }
 
@@ -116,7 +116,7 @@ class RegionLookup {
     /// A request from Python may access any table. The table's name is then read from the key, which has the form
     /// `<keyspace prefix><table>:<rest>`.
     [[nodiscard]] tikv::KeyRange table_range_of(std::string_view key) {
-        const TikvPhasePlan& plan = self()._plan;
+        const TikvPhasePlan& plan = worker()._plan;
         if (plan.calls == nullptr) {
             return {plan.key_prefix, plan.key_end};
         }
@@ -124,7 +124,7 @@ class RegionLookup {
         return {name + ':', name + ';'};
     }
 
-    [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
+    [[nodiscard]] Worker& worker() noexcept { return static_cast<Worker&>(*this); }
 };
 
 }  // namespace ycsbpy::engine

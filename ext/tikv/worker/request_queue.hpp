@@ -26,7 +26,7 @@ class RequestQueue {
   protected:
     /// Queue the current request of client `index`, to be sent at the end of this event loop iteration.
     void queue_request(std::uint32_t index) {
-        Client& client = self()._clients[index];
+        Client& client = worker()._clients[index];
         client.wait = Wait::sending;
         _queue.push_back({index, ++client.turn});
     }
@@ -40,15 +40,15 @@ class RequestQueue {
             for (; next != _queue.size() && count != kLookupBatchSize; ++next) {
                 if (should_still_send(_queue[next])) {
                     group[count] = _queue[next];
-                    keys[count] = self().prefixed_key(self()._clients[_queue[next].client], _key_buffers[count]);
+                    keys[count] = worker().prefixed_key(worker()._clients[_queue[next].client], _key_buffers[count]);
                     ++count;
                 }
             }
             std::array<const tikv::CachedRegion*, kLookupBatchSize> regions;
-            self()._regions.find(std::span(keys).first(count), std::span(regions).first(count));
+            worker()._regions.find(std::span(keys).first(count), std::span(regions).first(count));
             for (std::size_t i = 0; i != count; ++i) {
                 if (should_still_send(group[i])) {
-                    send(group[i].client, keys[i], regions[i]);
+                    route_and_send_request(group[i].client, keys[i], regions[i]);
                 }
             }
         }
@@ -65,7 +65,7 @@ class RequestQueue {
 
     /// Whether a queued request should still be sent. False if, for example, its operation has timed out meanwhile.
     [[nodiscard]] bool should_still_send(const QueuedRequest& queued) {
-        return self()._clients[queued.client].turn == queued.turn;
+        return worker()._clients[queued.client].turn == queued.turn;
     }
 
     /// Choose the replica for a request. Only the first attempt of a read may go to a follower.
@@ -73,75 +73,75 @@ class RequestQueue {
         if (client.attempts != 0 || (client.stage != RequestType::read && client.stage != RequestType::scan)) {
             return region;
         }
-        return self()._followers.choose(region, self()._rng.next(), [this](std::uint64_t store_id) {
-            const std::string* const address = self()._regions.address(store_id);
-            return address != nullptr && !self().stores().is_unreachable(store_id, *address);
+        return worker()._followers.choose(region, worker()._rng.next(), [this](std::uint64_t store_id) {
+            const std::string* const address = worker()._regions.address(store_id);
+            return address != nullptr && !worker().store_health().is_unreachable(store_id, *address);
         });
     }
 
     /// Send a request to the leader of its Region. If the leader is unknown, ask PD first.
-    void send(std::uint32_t index, std::string_view key, const tikv::CachedRegion* region) {
-        Client& client = self()._clients[index];
-        if (self()._plan.transactions.timestamps == 2 && self().wait_for_min_commit_ts(client, index)) {
+    void route_and_send_request(std::uint32_t index, std::string_view key, const tikv::CachedRegion* region) {
+        Client& client = worker()._clients[index];
+        if (worker()._plan.transactions.timestamps == 2 && worker().wait_for_min_commit_ts(client, index)) {
             return;
         }
         if (region != nullptr && region->replicas != 0) [[unlikely]] {
             region = &choose_replica(client, *region);
         }
-        const std::string* const address = region == nullptr ? nullptr : self()._regions.address(region->store_id);
+        const std::string* const address = region == nullptr ? nullptr : worker()._regions.address(region->store_id);
         if (address == nullptr) {
             client.wait = Wait::region;
             ++client.turn;
             if (region == nullptr) {
-                self().query_regions_around(key);
+                worker().query_regions_around(key);
             } else {
-                self()._shared.pd_queries.query_unresponsive_store(region->store_id);
+                worker()._shared.pd_queries.query_unresponsive_store(region->store_id);
             }
             return;
         }
         if (client.call != nullptr && client.stage == RequestType::scan &&
-            !self().clamp_scan_to_region(client, *region)) {
+            !worker().clamp_scan_to_region(client, *region)) {
             return queue_request(index);
         }
         client.revision = region->revision;
         client.store_id = region->store_id;
-        if (self().stores().is_unreachable(client.store_id, *address)) {
-            self().wait_for_store(client, index, *address);
+        if (worker().store_health().is_unreachable(client.store_id, *address)) {
+            worker().wait_for_store(client, index, *address);
             return;
         }
-        const bool is_transactional = self()._plan.transactions.enabled;
+        const bool is_transactional = worker()._plan.transactions.enabled;
         std::uint32_t rest = kNoClient;
         if (client.is_sub_batch()) {
-            rest = self().split_sub_batch(client, *region);
+            rest = worker().split_sub_batch(client, *region);
         } else if (is_transactional) {
-            self().split_commit_keys(client, *region);
+            worker().split_commit_keys(client, *region);
         }
-        client.connection = self()._connections.connection_to(client.store_id, *address);
+        client.connection = worker()._connections.connection_to(client.store_id, *address);
         ++client.attempts;
-        ++self()._requests;
-        self()._key_sample.record_request(key, *region);
+        ++worker()._requests;
+        worker()._key_sample.record_request(key, *region);
         client.wait = Wait::response;
         ++client.turn;
-        auto& connection = self()._connections.at(client.connection);
+        auto& connection = worker()._connections.at(client.connection);
         http2::Buffer& commands = client.call != nullptr && client.call->kind == CallKind::swap
                                       ? connection.reserve_cas_request(index, client.slot)
-                                      : connection.reserve_command(index, client.slot, self()._plan.batch_limit);
-        self()._connections.mark_dirty(client.connection);
+                                      : connection.reserve_command(index, client.slot, worker()._plan.batch_limit);
+        worker()._connections.mark_dirty(client.connection);
         if (is_transactional) {
-            self().encode_transactional_request(client, commands, *region);
+            worker().encode_transactional_request(client, commands, *region);
         } else if (client.call != nullptr) {
-            write_raw_call(client, commands, region->context(), self()._plan.column_family);
+            write_raw_call(client, commands, region->context(), worker()._plan.column_family);
         } else if (client.is_sub_batch()) {
-            self()._writer.write_sub_batch(client, self().parent_batch_of(client), commands, region->context());
+            worker()._writer.write_sub_batch(client, worker().parent_batch_of(client), commands, region->context());
         } else {
-            self()._writer.write(client, commands, region->context());
+            worker()._writer.write(client, commands, region->context());
         }
         if (rest != kNoClient) {
             queue_request(rest);  // the rows that did not fit in this request
         }
     }
 
-    [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
+    [[nodiscard]] Worker& worker() noexcept { return static_cast<Worker&>(*this); }
 
     std::vector<QueuedRequest> _queue;
     std::array<http2::Buffer, kLookupBatchSize> _key_buffers;  ///< buffers for the full keys of one group of requests

@@ -19,25 +19,25 @@ class ReadResponseHandler {
   protected:
     void on_read_response(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
         const auto problem =
-            self().verify_read(client.op, client.stage, client.key, response.not_found ? nullptr : &response.value);
+            worker().verify_read(client.op, client.stage, client.key, response.not_found ? nullptr : &response.value);
         if (!problem.error.empty()) {
-            return self().finish(client, index, Outcome::failed, problem.error, problem.detail, now);
+            return worker().finish(client, index, Outcome::failed, problem.error, problem.detail, now);
         }
-        if (response.not_found && !has_absent_key_flag(client.op.record)) {
-            return self().finish(client, index, Outcome::not_found, {}, {}, now);
+        if (response.not_found && !targets_nonexistent_key(client.op.record)) {
+            return worker().finish(client, index, Outcome::not_found, {}, {}, now);
         }
         if (client.stage == RequestType::read) {
             if (client.op.kind == OpKind::read) {
-                return self().finish(client, index, Outcome::ok, {}, {}, now);
+                return worker().finish(client, index, Outcome::ok, {}, {}, now);
             }
             client.read_ns = now;
-            if (!self()._plan.transactions.enabled) {  // a transaction would read the same value again
-                self().queue_next_request(client, index, RequestType::read_for_update);
+            if (!worker()._plan.transactions.enabled) {  // a transaction would read the same value again
+                worker().queue_next_request(client, index, RequestType::read_for_update);
                 return;
             }
         }
         client.row = response.value;
-        self().queue_next_request(client, index, RequestType::write);
+        worker().queue_next_request(client, index, RequestType::write);
     }
 
     void on_scan_page(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
@@ -50,40 +50,40 @@ class ReadResponseHandler {
             if (pair.has_error) {
                 problem = "the store could not read a row";
             } else if (problem.empty()) {
-                problem = row_decode_error(pair.value, self()._row_layout);
+                problem = row_decode_error(pair.value, worker()._row_layout);
             }
         });
         if (!good || !problem.empty()) {
-            return self().finish(client, index, Outcome::failed, "bad_row",
-                                 good ? problem : "the response cannot be read", now);
+            return worker().finish(client, index, Outcome::failed, "bad_row",
+                                   good ? problem : "the response cannot be read", now);
         }
         client.scanned += rows;
         if (client.scanned >= client.op.scan_length) {
-            return self().finish(client, index, Outcome::ok, {}, {}, now);
+            return worker().finish(client, index, Outcome::ok, {}, {}, now);
         }
         if (rows >= kMaxScanPageRows) {  // the Region may have more
             client.key.assign(last).push_back('\0');
-            return self().queue_next_request(client, index, RequestType::scan);
+            return worker().queue_next_request(client, index, RequestType::scan);
         }
-        const tikv::CachedRegion* const region = self()._regions.find(client.key);
+        const tikv::CachedRegion* const region = worker()._regions.find(client.key);
         if (region == nullptr || region->revision != client.revision) {
             // The cached Region has changed since the request was sent. Restart the scan, because rows could be missed
             // or counted twice.
             client.scanned = 0;
-            client.key.assign(self()._plan.key_prefix);
-            client.key.append(self()._source.key_of(client.op, self()._key_buffer.data()));
-            return self().queue_request(index);
+            client.key.assign(worker()._plan.key_prefix);
+            client.key.append(worker()._source.key_of(client.op, worker()._key_buffer.data()));
+            return worker().queue_request(index);
         }
         const std::string_view end = region->end();
-        if (end.empty() || end >= self()._plan.key_end) {  // a scan should find at least the record that it starts at
-            return self().finish(client, index, client.scanned == 0 ? Outcome::not_found : Outcome::ok, {}, {}, now);
+        if (end.empty() || end >= worker()._plan.key_end) {  // a scan should find at least the record that it starts at
+            return worker().finish(client, index, client.scanned == 0 ? Outcome::not_found : Outcome::ok, {}, {}, now);
         }
         client.key = end;
-        self().queue_next_request(client, index, RequestType::scan);
+        worker().queue_next_request(client, index, RequestType::scan);
     }
 
   private:
-    [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
+    [[nodiscard]] Worker& worker() noexcept { return static_cast<Worker&>(*this); }
 };
 
 }  // namespace ycsbpy::engine

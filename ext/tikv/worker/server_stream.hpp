@@ -55,8 +55,8 @@ class ServerStream {
     [[nodiscard]] bool is_usable() const noexcept { return _state != State::lost && !_is_draining; }
     [[nodiscard]] const std::string& address() const noexcept { return _address; }
     /// Why the connection was lost: the name of an error.
-    [[nodiscard]] std::string_view reason() const noexcept { return _reason; }
-    [[nodiscard]] const std::string& detail() const noexcept { return _detail; }
+    [[nodiscard]] std::string_view disconnect_error_name() const noexcept { return _reason; }
+    [[nodiscard]] const std::string& disconnect_message() const noexcept { return _detail; }
     [[nodiscard]] bool wants_write() const noexcept { return _wants_write; }
     /// When data was last received; 0 if never.
     [[nodiscard]] std::int64_t received_ns() const noexcept { return _received_ns; }
@@ -134,7 +134,7 @@ class ServerStream {
                 all += iovecs[i].iov_len;
             }
             const auto written = _wire.write(std::span(iovecs).first(count));
-            _http2.wrote(written > 0 ? static_cast<std::size_t>(written) : 0);
+            _http2.on_bytes_written(written > 0 ? static_cast<std::size_t>(written) : 0);
             if (written == loop::kConnectionLost) {
                 mark_lost("connection_lost", _wire.problem("the connection was reset"));
                 return;
@@ -166,8 +166,8 @@ class ServerStream {
             on_ready();
         }
     }
-    void on_head(http2::StreamRef stream, http2::Fields fields, bool end) {
-        on_call_progress(stream, grpc_call_for_stream(stream).on_head(fields, end));
+    void on_headers(http2::StreamRef stream, http2::Fields fields, bool end) {
+        on_call_progress(stream, grpc_call_for_stream(stream).on_headers(fields, end));
     }
     void on_data(http2::StreamRef stream, http2::Bytes data, bool end) {
         const auto on_message = [&](http2::Bytes message) {
@@ -182,10 +182,10 @@ class ServerStream {
     void on_trailers(http2::StreamRef stream, http2::Fields fields) {
         on_call_progress(stream, grpc_call_for_stream(stream).on_trailers(fields));
     }
-    void on_closed(http2::StreamRef stream, const http2::Closed& closed) {
+    void on_closed(http2::StreamRef stream, const http2::StreamCloseReason& closed) {
         on_call_progress(stream, grpc_call_for_stream(stream).on_closed(closed));
     }
-    void on_released(std::uint64_t tag, http2::Sent sent) { on_buffer_released(tag, sent); }
+    void on_send_buffer_released(std::uint64_t tag, http2::Sent sent) { on_buffer_released(tag, sent); }
     void on_pong(std::uint64_t) noexcept {}
     void on_goaway(std::uint32_t, http2::ErrorCode, std::string_view) noexcept { _is_draining = true; }
 

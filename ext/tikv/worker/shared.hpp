@@ -72,7 +72,7 @@ class WorkerInbox {
     void wake() const noexcept { _waker.notify(); }
 
     [[nodiscard]] std::vector<std::shared_ptr<const PdQueryResult>> take() {
-        _waker.take();
+        _waker.clear_notifications();
         const std::lock_guard lock(_mutex);
         return std::exchange(_pd_results, {});
     }
@@ -89,10 +89,10 @@ class WorkerInbox {
     std::vector<LockResolution> _lock_resolutions;
 };
 
-struct SharedEngineState final : SharedPhase {
+struct SharedEngineState final : SharedPhaseState {
     /// Create the state that the TiKV engine's threads share. Throws std::runtime_error if TLS cannot be set up.
     explicit SharedEngineState(TikvPhasePlan given)
-        : SharedPhase(given),
+        : SharedPhaseState(given),
           plan(std::move(given)),
           tls(plan.tls.ca.empty() ? nullptr : std::make_unique<const loop::TlsContext>(plan.tls)),
           regions(static_cast<std::uint64_t>(plan.timeout_ns / 1'000'000), plan.api_version, plan.keyspace_id,
@@ -109,24 +109,24 @@ struct SharedEngineState final : SharedPhase {
 
     /// Take the PD queries that are ready to be sent. For each store that may be down, also query the Regions that it
     /// leads, to find their new leaders.
-    [[nodiscard]] PdQueries take_due_pd_queries(std::int64_t wait_ns) {
-        PdQueries wanted = pd_queries.take(wait_ns);
+    [[nodiscard]] PdQueryBatch take_due_pd_queries(std::int64_t wait_ns) {
+        PdQueryBatch query_batch = pd_queries.take(wait_ns);
         regions.take_invalidated_ranges();  // PD's response will be newer
         const auto snapshot = regions.latest_snapshot().first;
-        for (const std::uint64_t store_id : wanted.stores) {
-            std::ranges::move(snapshot->ranges_led_by(store_id), std::back_inserter(wanted.ranges));
+        for (const std::uint64_t store_id : query_batch.stores) {
+            std::ranges::move(snapshot->ranges_led_by(store_id), std::back_inserter(query_batch.ranges));
         }
-        return wanted;
+        return query_batch;
     }
 
     /// Notify all threads that a batch of PD queries has finished. `problem` is the error message, or empty on success.
     /// The caller must already have updated the Region cache.
-    void reply(PdQueries wanted, std::string problem) {
-        pd_queries.completed(wanted);
+    void broadcast_pd_query_result(PdQueryBatch query_batch, std::string problem) {
+        pd_queries.mark_completed(query_batch);
         auto result =
             regions.latest_snapshot().first;  // read first, so that any Region removed from it is listed below
         const auto completed =
-            std::make_shared<PdQueryResult>(tikv::merge_ranges(std::move(wanted.ranges)), std::move(problem),
+            std::make_shared<PdQueryResult>(tikv::merge_ranges(std::move(query_batch.ranges)), std::move(problem),
                                             std::move(result), tikv::merge_ranges(regions.take_invalidated_ranges()));
         for (WorkerInbox& inbox : std::span(inboxes).first(plan.threads)) {  // there may be fewer threads than inboxes
             inbox.put(completed);

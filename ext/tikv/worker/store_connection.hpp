@@ -49,9 +49,9 @@ class StoreConnection final : public ServerStream {
 
     // ---- commands
 
-    /// Whether a BatchCommands message is being built and has fewer than `fill` commands.
-    [[nodiscard]] bool current_batch_has_space(std::size_t fill) const noexcept {
-        return _open_batch != nullptr && !_open_batch->is_swap && _open_batch->ids.size() < fill;
+    /// Whether a BatchCommands message is being built and has fewer than `max_commands` commands.
+    [[nodiscard]] bool current_batch_has_space(std::size_t max_commands) const noexcept {
+        return _open_batch != nullptr && !_open_batch->is_swap && _open_batch->ids.size() < max_commands;
     }
 
     /// Add a client's command to the BatchCommands message being built, and return the buffer to encode it into.
@@ -220,7 +220,7 @@ class StoreConnection final : public ServerStream {
     void close_batch() {
         Batch* const batch = std::exchange(_open_batch, nullptr);
         if (!batch->is_swap) {
-            kvproto::commands::close(batch->bytes, batch->ids);
+            kvproto::commands::append_request_ids(batch->bytes, batch->ids);
         }
         grpc::write_prefix(batch->bytes.data(), static_cast<std::uint32_t>(batch->bytes.size() - grpc::kPrefixSize));
         if (is_ready()) {

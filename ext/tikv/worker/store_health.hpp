@@ -34,14 +34,16 @@ class StoreHealthTracker {
     }
 
     /// Mark a store as stalled since `since`, and count the operations that wait for it.
-    void waiting(std::uint64_t store_id, const std::string& address, std::int64_t since, std::uint64_t operations) {
+    void record_stalled_operations(std::uint64_t store_id, const std::string& address, std::int64_t since,
+                                   std::uint64_t operations) {
         StoreHealth& health = mark_stalled(store_id, address, since);
         health.affected_operations += operations - subtract_up_to(health.previously_waiting, operations);
         health.waiting += operations;
     }
 
     /// Mark a store as stalled after a lost connection, and count the operations that were in flight on the connection.
-    void lost(std::uint64_t store_id, const std::string& address, std::int64_t at, std::uint64_t operations) {
+    void record_lost_connection(std::uint64_t store_id, const std::string& address, std::int64_t at,
+                                std::uint64_t operations) {
         StoreHealth& health = mark_stalled(store_id, address, at);
         health.affected_operations += operations - subtract_up_to(health.waiting, operations);
     }
@@ -90,7 +92,7 @@ class StoreHealthTracker {
     }
 
     /// Why a store is unreachable: the name of the error and its detail.
-    [[nodiscard]] std::pair<std::string_view, std::string> reason(std::uint64_t store_id) const {
+    [[nodiscard]] std::pair<std::string_view, std::string> last_connection_error(std::uint64_t store_id) const {
         const StoreHealth& health = _health.at(store_id);
         return {health.error, health.detail};
     }
@@ -100,7 +102,7 @@ class StoreHealthTracker {
 
     /// Reset each store's count of currently waiting operations, so that the next health check can count them again.
     /// The cumulative count of operations that each store has delayed is kept.
-    void reset_waiting_counts() {
+    void reset_waiting_operation_counts() {
         for (auto& [store_id, health] : _health) {
             health.previously_waiting = std::exchange(health.waiting, 0);
         }
@@ -118,7 +120,7 @@ class StoreHealthTracker {
     }
 
     /// Stores that have not responded for at least a second.
-    [[nodiscard]] std::vector<LostStore> lost(std::int64_t now) const {
+    [[nodiscard]] std::vector<LostStore> unresponsive_stores(std::int64_t now) const {
         std::vector<LostStore> all;
         for (const auto& [store_id, health] : _health) {
             if (health.is_lost(now)) {

@@ -22,7 +22,7 @@ class StoreRequestStats {
     }
     /// Count a failed request to a store. If no response arrived, pass the time spent waiting as `waited_ns`. That time
     /// is recorded as the request's latency, although it is only a lower bound.
-    void failed(std::uint64_t store_id, std::int64_t waited_ns = 0) {
+    void record_failed_request(std::uint64_t store_id, std::int64_t waited_ns = 0) {
         ++stats_for_store(store_id).failed;
         if (waited_ns > 0) {
             on_response(store_id, waited_ns);
@@ -32,7 +32,7 @@ class StoreRequestStats {
     /// Add this thread's per-store statistics to `all`, and reset them here.
     void drain_into(StoreRequestStats& all) {
         for (auto& [store_id, local] : _stores) {
-            if (local.service.total() != 0 || local.failed != 0) {
+            if (local.service.total_count() != 0 || local.failed != 0) {
                 StoreTimes& sum = all.stats_for_store(store_id);
                 sum.service.add(local.service);
                 local.service.clear();
@@ -51,7 +51,7 @@ class StoreRequestStats {
 
   private:
     struct StoreTimes {
-        CoarseCounts service;
+        CoarseHistogram service;
         std::uint64_t failed = 0;
     };
 

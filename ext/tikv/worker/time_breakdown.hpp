@@ -31,7 +31,7 @@ struct RetryDelayState {
 class TimeBreakdown {
   public:
     /// Record a failed attempt. Its duration and the backoff after it count as retry or lock time.
-    void failed(RetryDelayState& timing, std::int64_t sent_ns, bool is_locked = false) {
+    void record_failed_attempt(RetryDelayState& timing, std::int64_t sent_ns, bool is_locked = false) {
         record_retry_delay(timing, sent_ns);
         timing.delayed_ns = sent_ns;
         timing.is_locked = is_locked;
@@ -44,10 +44,11 @@ class TimeBreakdown {
         }
         const std::size_t type = kTypeByCommand[std::min<std::size_t>(response.command, kTypeByCommand.size() - 1)];
         if (response.has_region_error || !response.error.empty() || response.command == 0) [[unlikely]] {
-            return failed(timing, sent_ns, !response.has_region_error && kCommandTypes[type].name.starts_with("kv_"));
+            return record_failed_attempt(timing, sent_ns,
+                                         !response.has_region_error && kCommandTypes[type].name.starts_with("kv_"));
         }
         record_retry_delay(timing, sent_ns);
-        RequestSums& requests = sums_for_operation_type(timing).requests[type];
+        RequestSums& requests = latency_sums_for_operation(timing).requests[type];
         ++requests.count;
         requests.ns += elapsed_ns(sent_ns, now);
         // Sample one response in eight. Decoding all of them would cost a few per cent of a transaction.
@@ -59,7 +60,7 @@ class TimeBreakdown {
     void record_timestamp_wait(RetryDelayState& timing, std::int64_t requested_ns, std::int64_t now) {
         record_retry_delay(timing, requested_ns);
         if (timing.kind != RetryDelayState::kNone) {
-            sums_for_operation_type(timing).timestamps_ns += elapsed_ns(requested_ns, now);
+            latency_sums_for_operation(timing).timestamps_ns += elapsed_ns(requested_ns, now);
         }
     }
 
@@ -67,7 +68,7 @@ class TimeBreakdown {
     /// lock wait after a lock conflict, and otherwise as retry time.
     void record_retry_delay(RetryDelayState& timing, std::int64_t now) {
         if (timing.delayed_ns != 0 && timing.kind != RetryDelayState::kNone) [[unlikely]] {
-            Sums& sums = sums_for_operation_type(timing);
+            Sums& sums = latency_sums_for_operation(timing);
             (timing.is_locked ? sums.locks_ns : sums.retries_ns) +=
                 elapsed_ns(std::exchange(timing.delayed_ns, 0), now);
         }
@@ -174,7 +175,7 @@ class TimeBreakdown {
         return static_cast<std::uint64_t>(std::max<std::int64_t>(0, to - from));
     }
 
-    [[nodiscard]] Sums& sums_for_operation_type(const RetryDelayState& timing) {
+    [[nodiscard]] Sums& latency_sums_for_operation(const RetryDelayState& timing) {
         if (timing.kind >= _kinds.size()) [[unlikely]] {
             _kinds.resize(timing.kind + std::size_t{1});
         }

@@ -27,12 +27,12 @@ namespace ycsbpy::engine {
 /// Fetches transaction timestamps from PD, with one request for all waiting clients. Each timestamp is delivered
 /// through `Owner::on_timestamp`.
 template <class Owner>
-class Timestamps {
+class TimestampFetcher {
   public:
     /// The lowest id with which a socket to PD is registered for polling. Sockets to TiKV stores have lower ids.
     static constexpr std::uint64_t kFirstEventId = std::uint64_t{1} << 32;
 
-    Timestamps(Owner& owner, SharedEngineState& shared, loop::Reactor& reactor)
+    TimestampFetcher(Owner& owner, SharedEngineState& shared, loop::Reactor& reactor)
         : _owner(owner),
           _shared(shared),
           _connections(*this, reactor, shared.resolver, 1, 1, shared.tls.get(), kFirstEventId),
@@ -97,7 +97,7 @@ class Timestamps {
     // ---- called by connections
 
     [[nodiscard]] bool handle_message(std::string_view message, std::int64_t now) {
-        kvproto::Timestamps reported;
+        kvproto::TimestampFetcher reported;
         if (!kvproto::read_tso_response(message, reported) || reported.has_error ||
             reported.count != _in_flight.size() || reported.last < _last + reported.count) {
             return false;
@@ -151,7 +151,7 @@ class Timestamps {
                 _waiting.insert(_waiting.begin(), _in_flight.begin(), _in_flight.end());
                 _in_flight.clear();
             }
-            on_request_failed(connection->address() + ": " + connection->detail(), now);
+            on_request_failed(connection->address() + ": " + connection->disconnect_message(), now);
         }
     }
 
@@ -163,7 +163,7 @@ class Timestamps {
 
     Owner& _owner;
     SharedEngineState& _shared;
-    ConnectionPools<Timestamps, TimestampStream<Timestamps>> _connections;
+    ConnectionPools<TimestampFetcher, TimestampStream<TimestampFetcher>> _connections;
     SplitMix64 _rng;
     std::vector<WaitingClient> _waiting;
     std::vector<WaitingClient> _in_flight;  ///< the clients that the request in flight serves

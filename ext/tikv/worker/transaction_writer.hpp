@@ -52,7 +52,7 @@ class TransactionWriter {
     void write(const Client& client, Transaction& txn, http2::Buffer& out, const tikv::CachedRegion& region) {
         namespace commands = kvproto::commands;
         const std::string_view context = context_with_resolved_locks(region.context(), txn);
-        const kvproto::PrefixedKey key{_plan.key_prefix, client.key};
+        const kvproto::KeyWithTablePrefix key{_plan.key_prefix, client.key};
         switch (client.stage) {
             case RequestType::read:
             case RequestType::read_for_update:
@@ -83,37 +83,39 @@ class TransactionWriter {
 
     /// Encode a batch get or a prewrite for the rows of a batch that are in one Region. `start_ns` is when the batch
     /// began.
-    void write_sub_batch(const Client& part, const Batch& batch, Transaction& txn, std::int64_t start_ns,
+    void write_sub_batch(const Client& sub_batch, const Batch& batch, Transaction& txn, std::int64_t start_ns,
                          http2::Buffer& out, std::string_view region_context) {
         const std::string_view context = context_with_resolved_locks(region_context, txn);
         const auto key_of = [&](std::uint32_t row) {
-            return kvproto::PrefixedKey{_plan.key_prefix, batch.rows[row].key};
+            return kvproto::KeyWithTablePrefix{_plan.key_prefix, batch.rows[row].key};
         };
-        const auto key = [&](std::size_t i) { return key_of(part.rows[i]); };
-        const std::size_t count = part.rows.size();
-        if (!part.is_write_request()) {
+        const auto key = [&](std::size_t i) { return key_of(sub_batch.rows[i]); };
+        const std::size_t count = sub_batch.rows.size();
+        if (!sub_batch.is_write_request()) {
             kvproto::commands::kv_batch_get(out, context, count, key, txn.start_ts);
             return;
         }
         const bool has_all_keys = count == txn.rows.size();
         const kvproto::PrewriteOptions prewrite =
-            make_prewrite_options(txn, key_of(txn.rows[txn.primary]), part.sent_ns - start_ns, count, has_all_keys,
+            make_prewrite_options(txn, key_of(txn.rows[txn.primary]), sub_batch.sent_ns - start_ns, count, has_all_keys,
                                   txn.rows.size() <= kMaxAsyncCommitKeys);
-        const bool has_primary = std::ranges::binary_search(part.rows, txn.rows[txn.primary]);
+        const bool has_primary = std::ranges::binary_search(sub_batch.rows, txn.rows[txn.primary]);
         const std::size_t secondaries = prewrite.may_commit_async && has_primary ? txn.rows.size() - 1 : 0;
         const auto secondary = [&](std::size_t i) { return key_of(txn.rows[i < txn.primary ? i : i + 1]); };
         const auto write = [&](auto&& op, auto&& size, auto&& value) {
             kvproto::commands::kv_prewrite(out, context, prewrite, op, count, key, size, value, secondaries, secondary);
         };
-        if (part.call != nullptr) {
-            const auto row = [&](std::size_t i) -> const CallKeyValue& { return part.call->row_buffer[part.rows[i]]; };
+        if (sub_batch.call != nullptr) {
+            const auto row = [&](std::size_t i) -> const KeyValueRow& {
+                return sub_batch.call->row_buffer[sub_batch.rows[i]];
+            };
             write([&](std::size_t i) { return static_cast<kvproto::MutationOp>(row(i).change); },
                   [&](std::size_t i) { return row(i).value.size(); },
                   [&](std::size_t i, char* destination) { return std::ranges::copy(row(i).value, destination).out; });
-        } else if (part.stage == RequestType::remove) {
+        } else if (sub_batch.stage == RequestType::remove) {
             write(ConstantOp{kvproto::MutationOp::remove}, kNoSize, kNoValue);
         } else {
-            _rows.write_values(part, batch, [&](auto&& size, auto&& value) {
+            _rows.write_values(sub_batch, batch, [&](auto&& size, auto&& value) {
                 write(ConstantOp{kvproto::MutationOp::put}, size, value);
             });
         }
@@ -127,8 +129,9 @@ class TransactionWriter {
         if (txn.commit_ts == 0 && txn.for_update_ts != 0) {
             return kvproto::commands::kv_unlock(out, context, txn.start_ts, txn.for_update_ts, txn.keys);
         }
-        kvproto::commands::kv_commit_or_rollback(out, context, txn.start_ts, txn.commit_ts, txn.keys.size(),
-                                                 [&](std::size_t i) { return kvproto::PrefixedKey{txn.keys[i], {}}; });
+        kvproto::commands::kv_commit_or_rollback(
+            out, context, txn.start_ts, txn.commit_ts, txn.keys.size(),
+            [&](std::size_t i) { return kvproto::KeyWithTablePrefix{txn.keys[i], {}}; });
     }
 
   private:
@@ -151,7 +154,7 @@ class TransactionWriter {
     [[gnu::flatten]] char* encode_single_key_prewrite(const Client& client, Transaction& txn, http2::Buffer& out,
                                                       std::string_view context, kvproto::MutationOp op,
                                                       std::size_t size) const {
-        const kvproto::PrefixedKey key{_plan.key_prefix, client.key};
+        const kvproto::KeyWithTablePrefix key{_plan.key_prefix, client.key};
         const kvproto::PrewriteOptions prewrite =
             make_prewrite_options(txn, key, client.sent_ns - client.start_ns, 1, true, true);
         char* value = nullptr;
@@ -174,7 +177,8 @@ class TransactionWriter {
     ///
     /// Unlike other TiKV clients, ycsbpy needs no second timestamp here for linearizability. An operation only has to
     /// be ordered after the transactions that ended before it began, and its fresh `start_ts` already ensures that.
-    [[nodiscard]] kvproto::PrewriteOptions make_prewrite_options(Transaction& txn, const kvproto::PrefixedKey& primary,
+    [[nodiscard]] kvproto::PrewriteOptions make_prewrite_options(Transaction& txn,
+                                                                 const kvproto::KeyWithTablePrefix& primary,
                                                                  std::int64_t age_ns, std::size_t count,
                                                                  bool has_all_keys, bool is_small) const noexcept {
         const std::uint64_t age_ms = static_cast<std::uint64_t>(age_ns) / 1'000'000;

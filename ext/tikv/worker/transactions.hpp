@@ -49,8 +49,8 @@ class TransactionRunner {
 
     /// Execute the next read, lock or commit of a transaction that Python drives. If the transaction has no start
     /// timestamp yet, fetch one first.
-    void continue_python_transaction(Client& client, std::uint32_t index, std::int64_t now) {
-        PythonTransactionState& given = client.call->transaction;
+    void continue_interactive_txn(Client& client, std::uint32_t index, std::int64_t now) {
+        InteractiveTxnState& given = client.call->transaction;
         client.start_ns = given.began_ns = given.began_ns != 0 ? given.began_ns : now;
         if (given.start_ts == 0) {
             return begin_transaction(client, index);
@@ -66,24 +66,24 @@ class TransactionRunner {
         client.sent_ns = now;
         if (client.stage == RequestType::commit || client.stage == RequestType::lock) {
             (client.stage == RequestType::commit ? txn.commit_ts : txn.for_update_ts) = timestamp;
-            self().queue_request(index);
+            worker().queue_request(index);
             return;
         }
         if (txn.start_ts != 0) {
             txn.latest_ts = timestamp;
-            return self().queue_request(index);
+            return worker().queue_request(index);
         }
         txn.start_ts = timestamp;
         if (client.batch != nullptr && client.is_write_request()) {
             select_rows_to_write(*client.batch, txn);
             if (client.call != nullptr && client.call->transaction.is_pessimistic) {
-                return self().begin_locking_keys(client, index, now);
+                return worker().begin_locking_keys(client, index, now);
             }
-            self().begin_sub_batch(client, index, client.stage, txn.rows);
+            worker().begin_sub_batch(client, index, client.stage, txn.rows);
         } else if (client.call != nullptr) {
-            self().queue_python_call_requests(client, index);
+            worker().queue_first_tikv_requests(client, index);
         } else {
-            self().send_first_requests(client, index);
+            worker().send_first_requests(client, index);
         }
     }
 
@@ -108,12 +108,13 @@ class TransactionRunner {
         if (client.stage == RequestType::commit) {
             TransactionWriter::encode_txn_control_request(txn, out, region.context());
         } else if (client.stage == RequestType::lock) {
-            self().write_lock_request(client, out, region);
+            worker().write_lock_request(client, out, region);
         } else if (client.is_sub_batch()) {
-            self()._transaction_writer.write_sub_batch(client, self().parent_batch_of(client), txn,
-                                                       self()._clients[client.owner].start_ns, out, region.context());
+            worker()._transaction_writer.write_sub_batch(client, worker().parent_batch_of(client), txn,
+                                                         worker()._clients[client.owner].start_ns, out,
+                                                         region.context());
         } else {
-            self()._transaction_writer.write(client, txn, out, region);
+            worker()._transaction_writer.write(client, txn, out, region);
         }
     }
 
@@ -126,7 +127,7 @@ class TransactionRunner {
         }
         Transaction& txn = *client.transaction;
         const auto first =
-            std::partition_point(txn.keys.begin(), end_of_keys_fitting_request(txn.keys.begin(), txn.keys.end()),
+            std::partition_point(txn.keys.begin(), find_request_split_point(txn.keys.begin(), txn.keys.end()),
                                  [&](const auto& key) { return region.contains(key); });
         const auto position = std::ranges::lower_bound(txn.secondary_keys, txn.keys.front());
         txn.secondary_keys.insert(position, std::make_move_iterator(first), std::make_move_iterator(txn.keys.end()));
@@ -144,7 +145,7 @@ class TransactionRunner {
             const bool good = kvproto::for_each_pair(
                 response, [&](const kvproto::KvPair& pair) { error = error.empty() ? pair.error : error; });
             if (!good) {
-                return self().finish(client, index, Outcome::failed, "bad_row", "the response cannot be read", now);
+                return worker().finish(client, index, Outcome::failed, "bad_row", "the response cannot be read", now);
             }
         }
         if (!error.empty()) {
@@ -152,14 +153,14 @@ class TransactionRunner {
             return;
         }
         if (client.stage == RequestType::lock) {
-            self().locked(client, index, response, now);
+            worker().on_lock_response(client, index, response, now);
         } else if (!client.is_write_request()) {
-            self().on_request_succeeded(client, index, response, now);
+            worker().on_request_succeeded(client, index, response, now);
         } else if (client.stage != RequestType::commit) {
             on_prewritten(client, index, kvproto::read_prewrite_result(response.body), now);
         } else {
             resolve_secondaries_in_background(*client.transaction);
-            committed(client, index, now);
+            on_commit_succeeded(client, index, now);
         }
     }
 
@@ -186,7 +187,7 @@ class TransactionRunner {
             return false;
         }
         client.stage = RequestType::write;
-        self().begin_sub_batch(client, index, RequestType::write, txn.rows);
+        worker().begin_sub_batch(client, index, RequestType::write, txn.rows);
         return true;
     }
 
@@ -210,17 +211,17 @@ class TransactionRunner {
         if (outcome == Outcome::unknown && client.stage != RequestType::commit && !txn.prewrite_may_commit) {
             outcome = Outcome::failed;  // no commit was sent, and none will be
         }
-        if (outcome == Outcome::unknown && !txn.is_resolving_status && !self()._is_force_stopping) {
+        if (outcome == Outcome::unknown && !txn.is_resolving_status && !worker()._is_force_stopping) {
             resolve_commit_status(client, index, error, detail, now);
             return false;
         }
         const bool may_retry =
             client.call != nullptr ? client.call->transaction.is_single_call : txn.retry_count < options().retries;
         if (outcome == Outcome::failed && error == kWriteConflict && may_retry && client.deadline_ns > now &&
-            !self()._is_force_stopping) {
+            !worker()._is_force_stopping) {
             roll_back_locks(client);
             ++txn.retry_count;
-            self().reset_client(client);
+            worker().reset_client(client);
             if (client.batch != nullptr) {
                 client.batch->begin(client.batch->count);
             }
@@ -244,23 +245,23 @@ class TransactionRunner {
     /// - `txn.commit_ts` is set: a commit.
     /// - Neither is set: a rollback.
     void send_background_txn_request(const Transaction& txn, std::vector<std::string> keys) {
-        if (self()._is_force_stopping) {
+        if (worker()._is_force_stopping) {
             return;  // the next client that encounters the locks removes them
         }
-        std::uint32_t index = static_cast<std::uint32_t>(self()._clients.size());
+        std::uint32_t index = static_cast<std::uint32_t>(worker()._clients.size());
         if (_free_background_clients.empty()) {
-            self()._clients.add();
-            self()._clients[index].transaction = std::make_shared<Transaction>();
+            worker()._clients.add();
+            worker()._clients[index].transaction = std::make_shared<Transaction>();
         } else {
             index = _free_background_clients.back();
             _free_background_clients.pop_back();
         }
-        Client& client = self()._clients[index];
-        self().reset_client(client);
+        Client& client = worker()._clients[index];
+        worker().reset_client(client);
         client.stage = RequestType::commit;
-        client.key = keys.front().substr(self()._plan.key_prefix.size());
+        client.key = keys.front().substr(worker()._plan.key_prefix.size());
         client.sent_ns = loop::now_ns();
-        client.deadline_ns = client.sent_ns + self()._plan.timeout_ns;
+        client.deadline_ns = client.sent_ns + worker()._plan.timeout_ns;
         Transaction& helper = *client.transaction;
         helper.start_ts = txn.start_ts;
         helper.commit_ts = txn.commit_ts;
@@ -268,9 +269,9 @@ class TransactionRunner {
         helper.heartbeat_ttl_ms = txn.heartbeat_ttl_ms;
         helper.keys = std::move(keys);
         helper.is_background = true;
-        self()._operations.add(index);
+        worker()._operations.add(index);
         ++_background_count;
-        self().queue_request(index);
+        worker().queue_request(index);
     }
 
     [[nodiscard]] std::uint64_t background_task_count() const noexcept { return _background_count; }
@@ -279,9 +280,9 @@ class TransactionRunner {
 
     void take_lock_resolutions() {
         const std::int64_t now = loop::now_ns();
-        for (const LockResolution& response : self()._shared.inboxes[self()._number].take_lock_resolutions()) {
+        for (const LockResolution& response : worker()._shared.inboxes[worker()._number].take_lock_resolutions()) {
             const std::uint32_t index = response.lock_ticket.client;
-            Client& client = self()._clients[index];
+            Client& client = worker()._clients[index];
             if (client.turn != response.lock_ticket.turn) {
                 continue;  // the operation has timed out
             }
@@ -297,7 +298,7 @@ class TransactionRunner {
     /// mode.
     void set_timestamp_timeout_error(Client& client) {
         if (client.wait == Wait::timestamp) {
-            const std::string& problem = self()._timestamps.problem();
+            const std::string& problem = worker()._timestamps.problem();
             client.last_error = "pd_unreachable";
             client.last_detail = problem.empty() ? "PD gave no timestamp in time" : problem;
         }
@@ -307,12 +308,12 @@ class TransactionRunner {
     static constexpr std::uint32_t kLockRetriesBeforeResolve =
         4;  ///< backoffs before the control plane resolves a lock
 
-    [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
-    [[nodiscard]] const TransactionOptions& options() noexcept { return self()._plan.transactions; }
+    [[nodiscard]] Worker& worker() noexcept { return static_cast<Worker&>(*this); }
+    [[nodiscard]] const TransactionOptions& options() noexcept { return worker()._plan.transactions; }
 
     /// The transaction that the client's request belongs to.
     [[nodiscard]] Transaction& transaction_of(const Client& client) {
-        return *(client.is_sub_batch() ? self()._clients[client.owner] : client).transaction;
+        return *(client.is_sub_batch() ? worker()._clients[client.owner] : client).transaction;
     }
 
     static void reset_transaction(Transaction& txn) noexcept {
@@ -331,7 +332,7 @@ class TransactionRunner {
 
     void request_timestamp(Client& client, std::uint32_t index) {
         client.wait = Wait::timestamp;
-        self()._timestamps.enqueue(index, ++client.turn);
+        worker()._timestamps.enqueue(index, ++client.turn);
     }
 
     /// Select the rows of a batch to prewrite, one per key. If a key is updated several times, its last value is used,
@@ -362,7 +363,7 @@ class TransactionRunner {
         txn.may_be_committed = txn.may_be_committed || (client.uncertain && txn.prewrite_may_commit);
         client.uncertain = false;
         if (client.is_sub_batch() || !commit(client, index)) {
-            self().finish(client, index, Outcome::ok, {}, {}, now);
+            worker().finish(client, index, Outcome::ok, {}, {}, now);
         }
     }
 
@@ -382,7 +383,7 @@ class TransactionRunner {
         const auto primary = txn.keys.begin() + static_cast<std::ptrdiff_t>(txn.primary);
         txn.secondary_keys.assign(txn.keys.begin(), primary);
         txn.keys.erase(txn.keys.begin(), primary);
-        client.key = txn.keys.front().substr(self()._plan.key_prefix.size());
+        client.key = txn.keys.front().substr(worker()._plan.key_prefix.size());
         request_timestamp(client, index);
         return true;
     }
@@ -393,7 +394,7 @@ class TransactionRunner {
     ///
     /// The request size is limited to keep the resulting Raft entry small. TiKV writes each key into that entry several
     /// times, and also copies values of up to 255 bytes into it.
-    [[nodiscard]] static KeyIterator end_of_keys_fitting_request(KeyIterator first, KeyIterator last) noexcept {
+    [[nodiscard]] static KeyIterator find_request_split_point(KeyIterator first, KeyIterator last) noexcept {
         std::size_t bytes = 0;
         for (std::size_t count = 0; first != last && count < kMaxRequestRows && bytes < kMaxRequestBytes; ++count) {
             bytes += (first++)->size();
@@ -403,7 +404,7 @@ class TransactionRunner {
 
     void resolve_secondaries_in_background(Transaction& txn) {
         for (KeyIterator first = txn.secondary_keys.begin(); first != txn.secondary_keys.end();) {
-            const KeyIterator last = end_of_keys_fitting_request(first, txn.secondary_keys.end());
+            const KeyIterator last = find_request_split_point(first, txn.secondary_keys.end());
             send_background_txn_request(txn, {std::make_move_iterator(first), std::make_move_iterator(last)});
             first = last;
         }
@@ -412,7 +413,7 @@ class TransactionRunner {
 
     /// Report the client's operation as finished after a successful commit. In a batch, rows that did not exist keep
     /// the outcome "not found".
-    void committed(Client& client, std::uint32_t index, std::int64_t now) {
+    void on_commit_succeeded(Client& client, std::uint32_t index, std::int64_t now) {
         Outcome outcome = Outcome::ok;
         client.uncertain = false;  // no earlier attempt can change the data any more
         if (client.batch != nullptr) {
@@ -420,18 +421,18 @@ class TransactionRunner {
             client.batch->set_all_outcomes(Outcome::ok);
             outcome = client.batch->outcome(true);
         }
-        self().finish(client, index, outcome, {}, {}, now);
+        worker().finish(client, index, outcome, {}, {}, now);
     }
 
     /// All keys that the transaction writes, sorted, with the table's prefix.
     [[nodiscard]] std::vector<std::string> written_keys(const Client& client) {
         if (client.batch == nullptr) {
-            return {self()._plan.key_prefix + client.key};
+            return {worker()._plan.key_prefix + client.key};
         }
         std::vector<std::string> keys;
         keys.reserve(client.transaction->rows.size());
         for (const std::uint32_t row : client.transaction->rows) {
-            keys.push_back(self()._plan.key_prefix + client.batch->rows[row].key);
+            keys.push_back(worker()._plan.key_prefix + client.batch->rows[row].key);
         }
         return keys;
     }
@@ -452,7 +453,7 @@ class TransactionRunner {
     // ---- background clients
 
     void release_background_client(Client& client, std::uint32_t index) {
-        self()._operations.remove(index);
+        worker()._operations.remove(index);
         client.wait = Wait::nothing;
         ++client.turn;
         --_background_count;
@@ -468,7 +469,7 @@ class TransactionRunner {
         }
         const Transaction& txn = transaction_of(client);
         if (txn.is_background) {  // others have already removed the lock
-            return self().finish(client, index, Outcome::failed, "txn_aborted", {}, now);
+            return worker().finish(client, index, Outcome::failed, "txn_aborted", {}, now);
         }
         const bool is_prewrite = client.stage == RequestType::write || client.stage == RequestType::remove;
         const bool is_newer = is_prewrite && error.lock_ts > txn.start_ts;  // its commit will conflict with this one
@@ -505,17 +506,17 @@ class TransactionRunner {
                 detail = "a store has lost a lock of the transaction, and another one has used the key";
             }
         }
-        self()._attempts.add(name);
+        worker()._attempts.add(name);
         if (client.stage == RequestType::commit) {
             client.uncertain = true;  // others have probably rolled it back; the control plane finds out
         }
-        self().finish(client, index, client.uncertain ? Outcome::unknown : Outcome::failed, name, detail, now);
+        worker().finish(client, index, client.uncertain ? Outcome::unknown : Outcome::failed, name, detail, now);
     }
 
     void record_lock_conflict(Client& client) {
         client.last_error = "locked";
         client.last_detail = "another transaction has locked the key";
-        self()._attempts.add(client.last_error);
+        worker()._attempts.add(client.last_error);
     }
 
     /// Handle a key that another transaction has locked. Most locks last only milliseconds, so retry a few times before
@@ -538,17 +539,17 @@ class TransactionRunner {
     }
 
     [[nodiscard]] std::int64_t lock_backoff_ns(const Client& client) {
-        return tikv::pause_ns(tikv::BackoffKind::region, client.attempts, self()._rng.next());
+        return tikv::pause_ns(tikv::BackoffKind::region, client.attempts, worker()._rng.next());
     }
     void pause(Client& client, std::uint32_t index, std::int64_t pause_ns, std::int64_t now) {
-        self().set_timer(client, index, std::min(now + pause_ns, client.deadline_ns), Wait::pause);
+        worker().set_timer(client, index, std::min(now + pause_ns, client.deadline_ns), Wait::pause);
     }
 
     void submit_to_lock_resolver(Client& client, std::uint32_t index, LockResolveRequest query, std::uint64_t lock_ts) {
         client.wait = Wait::lock;
-        query.lock_ticket = {self()._number, index, ++client.turn, lock_ts};
+        query.lock_ticket = {worker()._number, index, ++client.turn, lock_ts};
         query.deadline_ns = client.deadline_ns;
-        self()._shared.lock_queries.submit(std::move(query));
+        worker()._shared.lock_queries.submit(std::move(query));
     }
 
     void on_lock_resolved(Client& client, std::uint32_t index, const LockResolution& response, std::int64_t now) {
@@ -560,9 +561,9 @@ class TransactionRunner {
             const std::size_t size = locks.size();
             locks.resize(size + kvproto::number_field_size(field, response.lock_ticket.lock_ts));
             kvproto::write_number_field(locks.data() + size, field, response.lock_ticket.lock_ts);
-        } else if (response.state == LockState::alive && self().is_locking_out_of_key_order(client)) {
-            return self().finish(client, index, Outcome::failed, "deadlock",
-                                 "it waited long for a lock while it held that of a later key", now);
+        } else if (response.state == LockState::alive && worker().is_locking_out_of_key_order(client)) {
+            return worker().finish(client, index, Outcome::failed, "deadlock",
+                                   "it waited long for a lock while it held that of a later key", now);
         } else if (response.state == LockState::alive) {
             return pause(client, index, std::min(response.pause_ns, lock_backoff_ns(client)), now);
         } else if (response.state == LockState::unresolved) {
@@ -572,7 +573,7 @@ class TransactionRunner {
         client.sent_ns = now;
         client.attempts =
             kLockRetriesBeforeResolve;  // a further lock would be a new one, probably from the same client
-        self().queue_request(index);
+        worker().queue_request(index);
     }
 
     /// Ask the Python lock resolver whether a transaction with an unknown outcome was committed.
@@ -586,9 +587,9 @@ class TransactionRunner {
         client.uncertain = true;
         client.last_error = error;
         client.last_detail = std::string(detail);
-        self()._operations.remove(index);
-        client.deadline_ns = now + self()._plan.timeout_ns;
-        self()._operations.add(index);
+        worker()._operations.remove(index);
+        client.deadline_ns = now + worker()._plan.timeout_ns;
+        worker()._operations.add(index);
         LockResolveRequest query;
         query.start_ts = txn.start_ts;
         query.keys = written_keys(client);
@@ -601,12 +602,12 @@ class TransactionRunner {
         const std::string_view error = client.last_error;
         const std::string detail = client.last_detail;
         if (response.state == LockState::unresolved) {
-            self().finish(client, index, Outcome::unknown, error, detail + "; " + response.problem, now);
+            worker().finish(client, index, Outcome::unknown, error, detail + "; " + response.problem, now);
         } else if (response.commit_ts != 0) {
-            committed(client, index, now);
+            on_commit_succeeded(client, index, now);
         } else {
             client.uncertain = false;
-            self().finish(client, index, Outcome::failed, error, detail, now);
+            worker().finish(client, index, Outcome::failed, error, detail, now);
         }
     }
 

@@ -22,7 +22,7 @@ namespace ycsbpy::engine {
 template <class Worker>
 class UnresponsiveStores {
   protected:
-    [[nodiscard]] const StoreHealthTracker& stores() const noexcept { return _stores; }
+    [[nodiscard]] const StoreHealthTracker& store_health() const noexcept { return _stores; }
 
     /// Called when a new connection to a store completes its HTTP/2 handshake. Marks the store as reachable.
     void on_store_ready(std::uint64_t store_id, std::int64_t now) { on_data_received(store_id, now); }
@@ -40,17 +40,17 @@ class UnresponsiveStores {
         if (was_delayed) {
             return;  // this thread was delayed: read waiting responses before judging the stores
         }
-        self()._timestamps.check_for_stalls(now);
-        _stores.reset_waiting_counts();
-        const std::uint32_t oldest = self()._operations.oldest();
-        bool some_are_late =
-            oldest != kNoClient && self()._clients[oldest].deadline_ns - self()._plan.timeout_ns <= now - kOverdueNs;
-        self()._connections.check_for_stalls(now, [&](const auto& connection) {
+        worker()._timestamps.check_for_stalls(now);
+        _stores.reset_waiting_operation_counts();
+        const std::uint32_t oldest = worker()._operations.oldest();
+        bool some_are_late = oldest != kNoClient &&
+                             worker()._clients[oldest].deadline_ns - worker()._plan.timeout_ns <= now - kOverdueNs;
+        worker()._connections.check_for_stalls(now, [&](const auto& connection) {
             some_are_late = some_are_late || connection.has_stalled(now);
             on_data_received(connection.store_id(), connection.received_ns());
             if (connection.has_stalled(now) && !connection.is_lost()) {
-                _stores.waiting(connection.store_id(), connection.address(), connection.stalled_since_ns(),
-                                connection.in_flight());
+                _stores.record_stalled_operations(connection.store_id(), connection.address(),
+                                                  connection.stalled_since_ns(), connection.in_flight());
             }
         });
         if (some_are_late) {
@@ -58,8 +58,9 @@ class UnresponsiveStores {
         }
         for (const std::uint64_t store_id :
              _stores.stores_to_reconnect(now)) {  // also if no operation waits for the store
-            if (const std::string* const address = self()._regions.snapshot()->address(store_id); address != nullptr) {
-                self()._connections.try_reconnect(store_id, *address);
+            if (const std::string* const address = worker()._regions.snapshot()->address(store_id);
+                address != nullptr) {
+                worker()._connections.try_reconnect(store_id, *address);
             } else {
                 _stores.remove_store(store_id);  // it was removed from the cluster
             }
@@ -68,26 +69,27 @@ class UnresponsiveStores {
 
     /// Remove lost connections, and retry or fail the requests that were in flight on them.
     void handle_lost_connections(std::int64_t now) {
-        while (const auto connection = self()._connections.take_lost_connection()) {
+        while (const auto connection = worker()._connections.take_lost_connection()) {
             std::vector<std::pair<std::uint32_t, bool>> waiting;
             connection->drain_in_flight_commands(
                 [&](std::uint32_t client, bool unsent) { waiting.emplace_back(client, unsent); });
             _stores.on_data_received(connection->store_id(), connection->received_ns());
-            const std::string_view name = connection->is_ready() ? "connection_lost" : connection->reason();
+            const std::string_view name =
+                connection->is_ready() ? "connection_lost" : connection->disconnect_error_name();
             if (!waiting.empty() || connection->is_unresponsive()) {
                 const auto first_attempts = std::ranges::count_if(  // an operation is affected only once
-                    waiting, [&](const auto& each) { return self()._clients[each.first].last_error.empty(); });
-                _stores.lost(connection->store_id(), connection->address(), now,
-                             static_cast<std::uint64_t>(first_attempts));
+                    waiting, [&](const auto& each) { return worker()._clients[each.first].last_error.empty(); });
+                _stores.record_lost_connection(connection->store_id(), connection->address(), now,
+                                               static_cast<std::uint64_t>(first_attempts));
             }
             if (connection->is_unresponsive()) {  // otherwise, the next connection shows whether the store is reachable
-                self()._shared.pd_queries.query_unresponsive_store(connection->store_id());
-                _stores.record_connection_failure(connection->store_id(), now, name, connection->detail());
+                worker()._shared.pd_queries.query_unresponsive_store(connection->store_id());
+                _stores.record_connection_failure(connection->store_id(), now, name, connection->disconnect_message());
             }
             for (const auto& [index, unsent] : waiting) {
                 const bool is_unapplied = unsent || !connection->is_ready();
-                self().on_attempt_failed(
-                    self()._clients[index], index, name, connection->detail(),
+                worker().on_attempt_failed(
+                    worker()._clients[index], index, name, connection->disconnect_message(),
                     {is_unapplied ? tikv::NotAppliedGuarantee::not_applied : tikv::NotAppliedGuarantee::nothing,
                      tikv::RetryAction::pause},
                     now);
@@ -102,13 +104,13 @@ class UnresponsiveStores {
             _stores.count_waiting_operation(client.store_id);
         }
         if (_stores.may_reconnect(client.store_id, now)) {
-            self()._connections.try_reconnect(client.store_id, address);
+            worker()._connections.try_reconnect(client.store_id, address);
         }
-        self()._shared.pd_queries.query_unresponsive_store(client.store_id);
+        worker()._shared.pd_queries.query_unresponsive_store(client.store_id);
         ++client.attempts;
-        const auto [name, detail] = _stores.reason(client.store_id);
-        self().on_attempt_failed(client, index, name, detail,
-                                 {tikv::NotAppliedGuarantee::not_applied, tikv::RetryAction::pause}, now);
+        const auto [name, detail] = _stores.last_connection_error(client.store_id);
+        worker().on_attempt_failed(client, index, name, detail,
+                                   {tikv::NotAppliedGuarantee::not_applied, tikv::RetryAction::pause}, now);
     }
 
   private:
@@ -117,7 +119,7 @@ class UnresponsiveStores {
 
     void on_data_received(std::uint64_t store_id, std::int64_t at) {
         _stores.on_data_received(store_id, at);
-        self()._shared.pd_queries.on_store_responded(store_id, at);
+        worker()._shared.pd_queries.on_store_responded(store_id, at);
     }
 
     /// Redirect overdue requests whose Region has a new leader, and query PD for further leader changes.
@@ -125,33 +127,33 @@ class UnresponsiveStores {
     /// Requests on healthy connections are checked too. A store with a hung disk, for example, still responds to PINGs
     /// while some of its requests never finish.
     void redirect_to_new_leaders(std::int64_t now) {
-        for (std::uint32_t index = 0; index < self()._clients.size(); ++index) {
-            Client& client = self()._clients[index];
+        for (std::uint32_t index = 0; index < worker()._clients.size(); ++index) {
+            Client& client = worker()._clients[index];
             if (client.wait != Wait::response) {
                 continue;
             }
-            auto& connection = self()._connections.at(client.connection);
+            auto& connection = worker()._connections.at(client.connection);
             const bool is_stalled = connection.has_stalled(now);
             if (connection.is_lost() || (!is_stalled && now - client.sent_ns < kOverdueNs)) {
                 continue;  // `handle_lost_connections` handles the requests of lost connections
             }
-            const std::string_view key = self().prefixed_key(client);
-            const tikv::CachedRegion* const region = self()._regions.find(key);
+            const std::string_view key = worker().prefixed_key(client);
+            const tikv::CachedRegion* const region = worker()._regions.find(key);
             const bool has_moved = region != nullptr && region->store_id != client.store_id;
-            if (has_moved && !is_stalled && !self().is_safe_to_resend(client) &&
-                self()._connections.has_recent_successful_write(client.store_id, now)) {
+            if (has_moved && !is_stalled && !worker().is_safe_to_resend(client) &&
+                worker()._connections.has_recent_successful_write(client.store_id, now)) {
                 continue;  // a store still responds to the writes that it proposed before it lost the leadership
             }
             if (is_stalled || has_moved) {  // all Regions of the store may have new leaders
-                self()._shared.pd_queries.query_unresponsive_store(client.store_id);
+                worker()._shared.pd_queries.query_unresponsive_store(client.store_id);
             } else {
-                self().refresh_region(key);
+                worker().refresh_region(key);
             }
             if (!has_moved) {
                 continue;
             }
             const bool may_be_sent = connection.abandon_command(client.slot);
-            self().on_attempt_failed(
+            worker().on_attempt_failed(
                 client, index, "store_silent", "the store did not respond, and another one is now the leader",
                 {may_be_sent ? tikv::NotAppliedGuarantee::nothing : tikv::NotAppliedGuarantee::not_applied,
                  tikv::RetryAction::at_once},
@@ -159,7 +161,7 @@ class UnresponsiveStores {
         }
     }
 
-    [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
+    [[nodiscard]] Worker& worker() noexcept { return static_cast<Worker&>(*this); }
 
     StoreHealthTracker _stores;
     std::int64_t _next_check_ns = 0;

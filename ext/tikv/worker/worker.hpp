@@ -84,7 +84,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
             flush_all(loop::now_ns());
         }
         const auto known = _regions.snapshot();
-        for (const auto& [store_id, address] : *known->addresses()) {
+        for (const auto& [store_id, address] : *known->store_addresses()) {
             if (!address.empty()) {
                 _connections.preconnect(store_id, address);
             }
@@ -103,9 +103,9 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
     // ---- results; other threads may call these only inside `with_counts_locked`
 
     [[nodiscard]] StoreRequestStats& store_request_stats() noexcept { return _store_counts; }
-    [[nodiscard]] TimeBreakdown& times() noexcept { return _times; }
+    [[nodiscard]] TimeBreakdown& latency_breakdown() noexcept { return _times; }
     [[nodiscard]] KeySampler& key_sample() noexcept { return _key_sample; }
-    using UnresponsiveStores<Worker>::stores;
+    using UnresponsiveStores<Worker>::store_health;
 
     // ---- called by connections
 
@@ -133,7 +133,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
             on_attempt_failed(client, index, "not_supported", "the store does not know this command",
                               {tikv::NotAppliedGuarantee::not_applied, tikv::RetryAction::give_up}, now);
         } else if (response.has_region_error) {
-            region_error(client, index, response, now);
+            handle_region_error(client, index, response, now);
         } else if (_plan.transactions.enabled) {
             _store_counts.on_response(client.store_id, now - sent_ns);
             on_transaction_response(client, index, response, now);
@@ -180,7 +180,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
 
     [[nodiscard]] bool has_work() const noexcept { return _running != 0 || (_plan.calls != nullptr && !_is_stopping); }
 
-    void serve(std::span<const loop::Event> events) {
+    void process_events_and_timers(std::span<const loop::Event> events) {
         handle_events(events);
         const std::int64_t now = loop::now_ns();
         handle_lost_connections(now);
@@ -201,7 +201,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
         for (std::int64_t until = loop::now_ns() + kBackgroundCommitWaitNs;
              background_task_count() != 0 && loop::now_ns() < until;) {
             const std::uint64_t before = background_task_count();
-            pass();
+            run_one_iteration();
             if (background_task_count() < before) {
                 until = loop::now_ns() + kBackgroundCommitWaitNs;
             }
@@ -229,7 +229,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
                 start_incoming_calls();
             } else if (event.data.u64 == kQueueEventId) {
                 drain_queue_waker();
-            } else if (event.data.u64 >= Timestamps<Worker>::kFirstEventId) {
+            } else if (event.data.u64 >= TimestampFetcher<Worker>::kFirstEventId) {
                 _timestamps.dispatch_socket_event(event.data.u64, event.events);
             } else {
                 _connections.dispatch_socket_event(static_cast<std::uint32_t>(event.data.u64), event.events);
@@ -275,13 +275,13 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
         set_timestamp_timeout_error(client);
         const bool in_flight = client.wait == Wait::response;
         if (in_flight) {
-            _store_counts.failed(client.store_id, now - client.sent_ns);
+            _store_counts.record_failed_request(client.store_id, now - client.sent_ns);
             refresh_region(prefixed_key(client));  // the Region may have a new leader
         }
         if (client.wait == Wait::timestamp) {
             _times.record_timestamp_wait(client.times, client.sent_ns, now);
         } else if (client.times.delayed_ns == 0) {
-            _times.failed(client.times, client.sent_ns);
+            _times.record_failed_attempt(client.times, client.sent_ns);
         }
         abandon_attempt(client);
         const std::string_view name = in_flight || client.last_error.empty() ? "timeout" : client.last_error;
@@ -354,7 +354,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
         if (client.stage == RequestType::scan || _plan.key_prefix.empty()) {
             return client.key;
         }
-        const kvproto::PrefixedKey key{_plan.key_prefix, client.key};
+        const kvproto::KeyWithTablePrefix key{_plan.key_prefix, client.key};
         buffer.clear();
         key.write(reinterpret_cast<char*>(buffer.extend(key.size())));
         return http2::as_text(buffer.view());
@@ -374,9 +374,10 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
                            tikv::RetryVerdict verdict, std::int64_t now, std::uint64_t suggested_ms = 0) {
         _attempts.add(name);
         if (client.wait != Wait::region) {  // otherwise PD does not know the store
-            _store_counts.failed(client.store_id, client.wait == Wait::response ? now - client.sent_ns : 0);
+            _store_counts.record_failed_request(client.store_id,
+                                                client.wait == Wait::response ? now - client.sent_ns : 0);
         }
-        _times.failed(client.times, client.sent_ns);
+        _times.record_failed_attempt(client.times, client.sent_ns);
         client.last_error = name;
         client.last_detail = detail;
         if (client.is_write_request() && verdict.not_applied_guarantee == tikv::NotAppliedGuarantee::nothing) {
@@ -452,7 +453,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
     tikv::RegionCacheReader _regions;
     SplitMix64 _rng;
     ConnectionPools<Worker> _connections;
-    Timestamps<Worker> _timestamps;  ///< only used by transactions, like `_transaction_writer`
+    TimestampFetcher<Worker> _timestamps;  ///< only used by transactions, like `_transaction_writer`
     http2::Buffer _full_key;
     StoreRequestStats _store_counts;
     TimeBreakdown _times;

@@ -17,7 +17,7 @@ from click.testing import CliRunner
 from processes import until
 
 import ycsbpy
-from ycsbpy._native.workload import DOMAIN_LOAD, OperationSource, encode_row
+from ycsbpy._native.workload import PHASE_LOAD, OperationSource, encode_row
 from ycsbpy.cli.app import app
 from ycsbpy.config import WorkloadSettings, load_config
 from ycsbpy.minicluster import MiniCluster
@@ -83,7 +83,7 @@ def test_each_record_is_there_and_holds_what_was_drawn(loaded: MiniCluster) -> N
     columns = {name: number for number, name in enumerate(settings.fieldnames)}
     expected = {}
     for number in range(2000):
-        operation = source.draw(DOMAIN_LOAD, number)
+        operation = source.draw(PHASE_LOAD, number)
         assert operation.values is not None
         expected[b"usertable:" + operation.key] = encode_row(operation.values, columns)
     with tikv.RawClient([loaded.pd_address]) as client:

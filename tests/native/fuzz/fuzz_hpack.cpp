@@ -34,13 +34,13 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     while (!input.empty()) {
         const std::size_t length = input.byte();
         if (length == 255) {
-            decoder.acknowledged();
+            decoder.on_settings_ack();
             continue;
         }
         const fuzz::Exactly block(input.bytes(length));
         const hpack::Decoded decoded = decoder.decode(block.view());
         CHECK(decoder.table().size() <= decoder.table().size_limit());
-        CHECK((decoder.reason() != nullptr) == (decoded == hpack::Decoded::malformed));
+        CHECK((decoder.error_message() != nullptr) == (decoded == hpack::Decoded::malformed));
         if (decoded == hpack::Decoded::malformed) {
             break;
         }

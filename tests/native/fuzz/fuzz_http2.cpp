@@ -23,11 +23,11 @@ class Peer {
         CHECK(settings.max_frame_size >= kMinMaxFrameSize && settings.initial_window <= kMaxWindow);
         say("settings", 0);
     }
-    void on_head(StreamRef stream, Fields fields, bool end) {
+    void on_headers(StreamRef stream, Fields fields, bool end) {
         say("head", stream.id);
         say_fields(fields, end);
         call.start(grpc::CallKind::streaming);
-        static_cast<void>(call.on_head(fields, end));
+        static_cast<void>(call.on_headers(fields, end));
         if (fields.size() == 3) {
             connection.reset(stream.id, ErrorCode::cancel);  // a handler that calls back
         }
@@ -45,13 +45,13 @@ class Peer {
         say_fields(fields, true);
         static_cast<void>(call.on_trailers(fields));
     }
-    void on_closed(StreamRef stream, const Closed& closed) {
+    void on_closed(StreamRef stream, const StreamCloseReason& closed) {
         CHECK(closed.reason != nullptr);
         say("closed", stream.id);
         seen += std::to_string(static_cast<unsigned>(closed.by)) + std::to_string(static_cast<unsigned>(closed.code));
         static_cast<void>(call.on_closed(closed));
     }
-    void on_released(std::uint64_t tag, Sent sent) {
+    void on_send_buffer_released(std::uint64_t tag, Sent sent) {
         say("released", tag);
         seen += std::to_string(static_cast<unsigned>(sent));
         CHECK(payloads.erase(tag) == 1);
@@ -81,7 +81,7 @@ class Peer {
             written.append(static_cast<const char*>(out[i].iov_base), taken);
             size += taken;
         }
-        connection.wrote(size);
+        connection.on_bytes_written(size);
         CHECK(connection.send_window() <= static_cast<std::int64_t>(kMaxWindow));
     }
 
@@ -129,7 +129,7 @@ void act(Peer& peer, unsigned verb, unsigned amount, const hpack::Block& head) {
             peer.connection.ping(amount);
             break;
         case 5:
-            static_cast<void>(peer.connection.send_head(stream, head, amount >= 128));
+            static_cast<void>(peer.connection.send_response_headers(stream, head, amount >= 128));
             break;
         case 6:
             amount == 0 ? peer.connection.shutdown() : peer.write(64, 1U << 30);

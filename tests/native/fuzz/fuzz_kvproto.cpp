@@ -61,7 +61,7 @@ void led_regions(std::string_view message, tikv::RegionMap& map) {
     std::vector<tikv::RegionWithLeader> regions;
     static_cast<void>(kvproto::read_regions_with_leaders(message, 4, regions));
     map.update_regions(std::move(regions));
-    kvproto::Timestamps timestamps;
+    kvproto::TsoResponse timestamps;
     static_cast<void>(kvproto::read_tso_response(message, timestamps));
     static_cast<void>(map.latest_snapshot().first->ranges_led_by(1));
     static_cast<void>(map.latest_snapshot().first->uncached_range_around("k"));

@@ -19,7 +19,7 @@ from ycsbpy.processes.shared_limits import max_concurrent_logins
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-    from ycsbpy._native.engine import ServerEngine
+    from ycsbpy._native.engine import DatabaseClientEngine
     from ycsbpy.databases.common.reconnects import ReconnectTracker
 
     CodecArgs = Sequence[bytes | str | int]
@@ -69,9 +69,9 @@ class EngineConnections(NativeEngine):
     """Opens database connections for the C++ load generator, and replaces lost ones. Create it on the driver's event
     loop, where its tasks run."""
 
-    engine: ServerEngine
+    engine: DatabaseClientEngine
 
-    def __init__(self, engine: ServerEngine, server: _LoginProvider, clients: int, threads: int) -> None:
+    def __init__(self, engine: DatabaseClientEngine, server: _LoginProvider, clients: int, threads: int) -> None:
         self.engine = engine
         self.clients, self.threads = clients, threads
         self._log = connection_log()
@@ -188,7 +188,7 @@ class EngineConnections(NativeEngine):
                 False,
             )
             slot.cancel_call = login_socket.cancel_call
-            self.engine.add(slot.thread_index, slot.pool_id, slot.slot_id, login_socket.native_socket, login)
+            self.engine.add_connection(slot.thread_index, slot.pool_id, slot.slot_id, login_socket.native_socket, login)
         slot.is_open = True
 
     def _handle_lost_connections(self) -> None:

@@ -107,7 +107,7 @@ class SqlChannelConnector(Connector[SqlChannel]):
             if self.on_connect is not None:
                 await self.on_connect(channel)
         except BaseException:
-            channel.leave()
+            channel.close_gracefully()
             raise
         return channel
 
@@ -140,7 +140,7 @@ class SqlChannelConnector(Connector[SqlChannel]):
         )
 
     def abort(self, connection: SqlChannel) -> None:
-        connection.leave()
+        connection.close_gracefully()
 
     def is_open(self, connection: SqlChannel) -> bool:
         return connection.is_open

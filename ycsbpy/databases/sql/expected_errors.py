@@ -30,7 +30,7 @@ class RecoverableTransaction(SqlTransaction):
     def __init__(self, outer: SqlSession, isolation: str, is_expected: Callable[[StatementError], object]) -> None:
         super().__init__(outer, isolation)
         self._is_expected = is_expected
-        self._needs_savepoints = self.sessions.dialect.syntax is POSTGRES_SYNTAX
+        self._needs_savepoints = self.session_factory.dialect.syntax is POSTGRES_SYNTAX
         self._send_lock = asyncio.Lock()
         self._must_recover = False
         self._last_expected_error: StatementError | None = None
@@ -40,8 +40,8 @@ class RecoverableTransaction(SqlTransaction):
         if self._last_expected_error is not None and self._last_expected_error.ends_transaction:
             raise aborted_transaction_error(self._last_expected_error)
         self._ensure_begun()
-        if text not in self.sessions.known:  # now, while the user's line is on the stack
-            self.sessions.statement(text)
+        if text not in self.session_factory.known:  # now, while the user's line is on the stack
+            self.session_factory.statement(text)
         return self._send_one_at_a_time(text, values)
 
     async def _send_one_at_a_time(self, text: str, values: Sequence[object]) -> Any:

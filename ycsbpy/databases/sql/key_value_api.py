@@ -49,11 +49,11 @@ class SqlKeyValueApi(AutoCommitKeyValueApi):
     """
 
     def __init__(self, session: SqlSession, table: KeyValueTable, *, atomic: bool) -> None:
-        super().__init__(session.sessions.call_timeout_s)
+        super().__init__(session.session_factory.call_timeout_s)
         self._session, self._table, self._atomic = session, table, atomic
 
     def begin(self, *, pessimistic: bool = False) -> Transaction:
-        if pessimistic and not self._session.sessions.only_reads:
+        if pessimistic and not self._session.session_factory.only_reads:
             return _PessimisticTransaction(self._session, self._table)
         return _OptimisticTransaction(self._session, self._table, pessimistic=False)
 

@@ -92,7 +92,7 @@ class KeyValueTable:
         share one attempt."""
         if not self._quoted_name and (layout := self._catalog.cached_layout(self._name)).exists:
             self._validate_table(layout)
-        if self._quoted_name or session.sessions.only_reads:
+        if self._quoted_name or session.session_factory.only_reads:
             return bool(self._quoted_name)
         if self._create_task is None or self._create_task.done():
             self._create_task = asyncio.create_task(self.create())
@@ -110,10 +110,10 @@ class KeyValueTable:
         Statements that differ only in their number of placeholders share one entry in the report.
         """
         if not self._quoted_name and not await self._ensure_exists(session):
-            session.sessions.statement(_fill_template(text, "missing", placeholders))  # raises for a write
+            session.session_factory.statement(_fill_template(text, "missing", placeholders))  # raises for a write
             return Rows()
         whole = _fill_template(text, self._quoted_name, placeholders)
-        statement = session.sessions.known.get(whole)
+        statement = session.session_factory.known.get(whole)
         if statement is None:
             statement = session.build_statement_for_kv_api(
                 whole, report_label=_fill_template(text, self._quoted_name, "(…)")

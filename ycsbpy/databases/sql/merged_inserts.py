@@ -51,7 +51,7 @@ class LoadBatchTransaction(SqlTransaction):
 
     def __init__(self, outer: SqlSession, *arguments: Any) -> None:
         super().__init__(outer, *arguments)
-        self._waiting_rows = InsertBuffer(self.sessions.mergeable_inserts, _MAX_BUFFERED_BYTES)
+        self._waiting_rows = InsertBuffer(self.session_factory.mergeable_inserts, _MAX_BUFFERED_BYTES)
         self.end_record = self._waiting_rows.end_record
         self.try_merge = self._waiting_rows.try_add  # the native fast path, which db.sql tries first
         self._sent: dict[SqlStatement, MergeableInsert] = {}
@@ -70,8 +70,8 @@ class LoadBatchTransaction(SqlTransaction):
     def attach_source_line(self, error: BaseException) -> None:
         """Attach the scenario's source line to an error that a buffered insert has caused."""
         guard = self.guard
-        if isinstance(error, StatementError) and guard is not None and guard.statement in self._sent:
-            error.line = self._sent[guard.statement].caller
+        if isinstance(error, StatementError) and guard is not None and guard.failed_statement in self._sent:
+            error.line = self._sent[guard.failed_statement].caller
 
     def release(self) -> None:
         """Release the connection, and free the buffered rows of a failed batch without waiting for the garbage
@@ -94,7 +94,7 @@ class LoadBatchTransaction(SqlTransaction):
         This is the slow path: native code buffers most rows directly. An INSERT reaches this method only if its SQL
         text is new, a value has an uncommon type, or the row fills the buffer.
         """
-        sessions = self.sessions
+        sessions = self.session_factory
         insert = sessions.mergeable_inserts.get(text)
         if insert is None and isinstance(text, str) and (parts := parse_mergeable_insert(text)) is not None:
             sessions.statement(text)  # rejects invalid placeholders
@@ -113,7 +113,7 @@ class LoadBatchTransaction(SqlTransaction):
 
     def _estimate_value_bytes(self, value: object) -> int:
         """Estimate a parameter's size in bytes. Raises ``TypeError`` for an unsupported type."""
-        plain = None if value is None else self.sessions.dialect.syntax.encode_parameter(value)
+        plain = None if value is None else self.session_factory.dialect.syntax.encode_parameter(value)
         data = plain.text if isinstance(plain, TextEncodedValue) else plain
         return len(data) if isinstance(data, str | bytes) else _BYTES_PER_NUMERIC_VALUE
 
@@ -121,7 +121,7 @@ class LoadBatchTransaction(SqlTransaction):
         if not insert.has_table_info:
             await self._look_up_table(insert, values)
         if self._waiting_rows.is_full:
-            of_record = self._waiting_rows.current_record_rows
+            of_record = self._waiting_rows.unbatched_rows
             last_of_record = of_record[-1:]
             del of_record[-1:]
             await self.flush_inserts()
@@ -131,9 +131,13 @@ class LoadBatchTransaction(SqlTransaction):
     async def _look_up_table(self, insert: MergeableInsert, values: Sequence[object]) -> None:
         """Fetch the target table's triggers, foreign keys and columns, which determine how its inserts can be merged.
         The result is cached, but concurrent clients may each run the query."""
-        table, targets, shapes = insert.parts.table, self.sessions.insert_targets, insert.single_row_statement.rewriter
+        table, targets, shapes = (
+            insert.parts.table,
+            self.session_factory.insert_targets,
+            insert.single_row_statement.rewriter,
+        )
         if table not in targets:
-            find = inspect_mysql_table if self.sessions.dialect.syntax.is_mysql else inspect_postgres_table
+            find = inspect_mysql_table if self.session_factory.dialect.syntax.is_mysql else inspect_postgres_table
             targets[table] = await find(self._run_internal_query, table)
         if shapes is not None and any(value is None or isinstance(value, datetime) for value in values):
             lookup = shapes.fetch_column_types()  # the literal of a time with a zone depends on its column
@@ -143,13 +147,15 @@ class LoadBatchTransaction(SqlTransaction):
 
     def _run_internal_query(self, text: str, *values: object) -> Awaitable[Rows]:
         """Run an internal query, which the report does not count."""
-        return self.submit(StatementBuilder(self.sessions.dialect.syntax, StatementCounter()).statement(text), values)
+        return self.submit(
+            StatementBuilder(self.session_factory.dialect.syntax, StatementCounter()).statement(text), values
+        )
 
     def _send_all_buffered_rows(self) -> None:
         self._send_merged_inserts()
-        for insert, values in self._waiting_rows.current_record_rows:
+        for insert, values in self._waiting_rows.unbatched_rows:
             self._submit_insert(insert, insert.single_row_statement, values)
-        self._waiting_rows.current_record_rows.clear()
+        self._waiting_rows.unbatched_rows.clear()
 
     def _send_merged_inserts(self) -> None:
         for batch in self._waiting_rows.take_batches():

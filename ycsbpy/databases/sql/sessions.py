@@ -63,10 +63,10 @@ class OnConnectHook:
     """Runs the scenario's ``on_connect`` function on each new connection."""
 
     function: Callable[[Session], Awaitable[None]]
-    sessions: SqlSessionFactory = field(compare=False)
+    session_factory: SqlSessionFactory = field(compare=False)
 
     async def __call__(self, channel: SqlChannel) -> None:
-        session = self.sessions.session()
+        session = self.session_factory.session()
         session._channel = channel
         await self.function(session)
         channel.has_committed = False
@@ -119,7 +119,7 @@ class SqlSessionFactory(SessionFactory):
     def session(self) -> SqlSession:
         return self.script_session_class(self) if self.takes_scripts else SqlSession(self)
 
-    def for_operation_kind(self, kind: int) -> Self:
+    def copy_for_operation_type(self, kind: int) -> Self:
         other = copy.copy(self)
         other.statement_counters, other.known, other.mergeable_inserts, other.insert_targets = (
             StatementCountersByText(),
@@ -131,7 +131,7 @@ class SqlSessionFactory(SessionFactory):
         return other
 
     def copy_for_setup_and_checks(self, *, only_reads: bool) -> Self:
-        other = self.for_operation_kind(0)
+        other = self.copy_for_operation_type(0)
         other.call_timeout_s, other.only_reads = max(self.call_timeout_s, UNMEASURED_S), only_reads
         other.takes_scripts = not only_reads
         other.parameter_types = {}
@@ -150,7 +150,7 @@ class SqlSessionFactory(SessionFactory):
         return cast("SqlChannelConnector", self.pool.connector)
 
     def set_on_connect(self, function: Callable[[Session], Awaitable[None]] | None) -> None:
-        set_up = None if function is None else OnConnectHook(function, self.for_operation_kind(0))
+        set_up = None if function is None else OnConnectHook(function, self.copy_for_operation_type(0))
         if set_up != self._channel_connector.on_connect:
             self._channel_connector.on_connect = set_up
             self.parameter_types.clear()
@@ -165,7 +165,7 @@ class SqlSessionFactory(SessionFactory):
         await self.pool.fill(self.dialect.connection_count_for(clients))
         self.pool.size = max(self.pool.size, 2 * clients)  # an operation may use a transaction beside its own calls
         if self._inlines_parameters:
-            with self.for_operation_kind(0)._idle_sessions() as sessions, suppress(StatementError):
+            with self.copy_for_operation_type(0)._idle_sessions() as sessions, suppress(StatementError):
                 for session in sessions[:1]:
                     check_character_sets(*(await session.sql(CHARACTER_SETS_QUERY))[0])
 
@@ -234,7 +234,7 @@ class SqlSessionFactory(SessionFactory):
             if not self.first_session_change and changes_session(text, syntax):
                 self.first_session_change = text
             self.known[text] = StatementBuilder(syntax, counts, self.parameter_types).statement(text)
-            self.known[text].only_counts_rows = self.only_counts_rows
+            self.known[text].skips_row_decoding = self.skips_row_decoding
             self.known[text].restarts_transaction = restarts_transaction(text, syntax)
             return self.known[text]
         if parsed.effect is StatementEffect.READS:
@@ -248,7 +248,7 @@ class SqlSessionFactory(SessionFactory):
 class SqlSession(SqlSender, Session):
     """The SQL session of one operation, in autocommit mode."""
 
-    sessions: SqlSessionFactory
+    session_factory: SqlSessionFactory
     _waiting: list[SqlRequest]
     """The requests that are waiting for a connection to open."""
     _transaction_class: type[SqlTransaction]
@@ -256,13 +256,13 @@ class SqlSession(SqlSender, Session):
     def build_statement_for_kv_api(self, text: str, *, report_label: str) -> SqlStatement:
         """Build and cache the executable ``SqlStatement`` for the SQL text that implements a key-value call, such as
         ``db.get``."""
-        return self.sessions.statement(text, report_label=report_label, is_key_value=True)
+        return self.session_factory.statement(text, report_label=report_label, is_key_value=True)
 
     def _key_value_api(self) -> KeyValueApi:
-        if self.sessions.has_scenario_tables:
+        if self.session_factory.has_scenario_tables:
             raise NotSupportedError(NO_KEY_VALUE_API_MESSAGE)
         self.has_used_key_value_api = True
-        return self.sessions.make_key_value_api(self)
+        return self.session_factory.make_key_value_api(self)
 
     @property
     def has_committed(self) -> bool:
@@ -294,7 +294,7 @@ class SqlSession(SqlSender, Session):
 
     async def _connect(self) -> None:
         try:
-            self._channel = await take_connection(self.sessions.pool, self.sessions.connect_seconds)
+            self._channel = await take_connection(self.session_factory.pool, self.session_factory.connect_seconds)
         except ClusterError as error:
             self._fail_waiting_requests(str(error))
         else:
@@ -317,7 +317,7 @@ class SqlTransaction(TransactionSender, SqlSession):
     If its first call uses the key-value API, it delegates all calls to a transaction from ``key_value_api.py``.
     """
 
-    _outer_session: SqlSession
+    _owning_session: SqlSession
     _must_read_rollback_warnings = False
     _incomplete_rollback_reason = ""
 
@@ -330,7 +330,7 @@ class SqlTransaction(TransactionSender, SqlSession):
         if self.has_ended:
             raise unsupported_call_error("ended")
         if self._key_value_transaction is None:
-            single_calls = self._outer_session._key_value_api()
+            single_calls = self._owning_session._key_value_api()
             if self._has_begun:
                 raise NotSupportedError(_MIXED_APIS_MESSAGE)
             if self.isolation in ISOLATION_LEVELS:
@@ -351,7 +351,7 @@ class SqlTransaction(TransactionSender, SqlSession):
                 f'transaction="{self.isolation}" is for the key-value API; with db.sql, write True or a level such as '
                 '"repeatable read"'
             )
-        return self.sessions.dialect.sql_to_begin_transaction(self.isolation.upper())
+        return self.session_factory.dialect.sql_to_begin_transaction(self.isolation.upper())
 
     async def _commit_without_statements(self) -> None:
         if self.has_ended:
@@ -371,7 +371,7 @@ class SqlTransaction(TransactionSender, SqlSession):
             elif channel is not None and channel.is_open and not channel.is_busy and channel.is_in_transaction:
                 with suppress(DatabaseCallError):
                     await self._send_transaction_control("ROLLBACK")
-                    if self._must_read_rollback_warnings and self.sessions.dialect.syntax.is_mysql:
+                    if self._must_read_rollback_warnings and self.session_factory.dialect.syntax.is_mysql:
                         await self._read_warnings_of_rollback()
         finally:
             self.release()
@@ -387,7 +387,7 @@ class SqlTransaction(TransactionSender, SqlSession):
         )
 
     async def _read_warnings_of_rollback(self) -> None:
-        sessions, syntax = self.sessions, self.sessions.dialect.syntax
+        sessions, syntax = self.session_factory, self.session_factory.dialect.syntax
         if _SHOW_WARNINGS_SQL not in sessions.known:
             parsed = parse(_SHOW_WARNINGS_SQL, syntax)._replace(id=0)  # MySQL cannot prepare it
             counts = sessions.statement_counters.counter_for_statement(_SHOW_WARNINGS_SQL)

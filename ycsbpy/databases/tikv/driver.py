@@ -122,7 +122,7 @@ class TikvDriver(Driver):
             fields, found=_OK_RESULT, missing=_NOT_FOUND_RESULT, bad_row=_bad_row_result
         ).to_result
         self._is_txn = settings.type == "txn"
-        self._access = lru_cache(maxsize=256)(lambda table, kind: self.access(table).for_operation_kind(kind))
+        self._access = lru_cache(maxsize=256)(lambda table, kind: self.access(table).copy_for_operation_type(kind))
         self._clock = SystemClock() if clock is None else clock
         self.codec = KeyCodec(is_txn=self._is_txn)
         self._notify: Callable[[str], None] = lambda _: None

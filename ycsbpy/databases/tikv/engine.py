@@ -14,15 +14,15 @@ from ycsbpy.drivers.engine_adapter import NativeEngine
 from ycsbpy.drivers.rowcodec import table_range
 
 if TYPE_CHECKING:
-    from ycsbpy._native.calls import EngineCallSender
-    from ycsbpy._native.engine import Engine
+    from ycsbpy._native.calls import TikvCallSender
+    from ycsbpy._native.engine import TikvClientEngine
     from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 
 __all__ = ["BackgroundEngineRunner", "TikvEngine"]
 
 
 class TikvEngine(NativeEngine):
-    def __init__(self, engine: Engine, driver: TikvPythonDriver, table: str) -> None:
+    def __init__(self, engine: TikvClientEngine, driver: TikvPythonDriver, table: str) -> None:
         is_txn = driver.codec.is_txn
         self.engine = engine
         self._start, self._end = map(driver.codec.add_prefix, table_range(table, b""))
@@ -52,7 +52,7 @@ class TikvEngine(NativeEngine):
 class BackgroundEngineRunner:
     """Runs a native engine that serves key-value calls from Python, until ``close``."""
 
-    def __init__(self, native: NativeEngine, caller: EngineCallSender) -> None:
+    def __init__(self, native: NativeEngine, caller: TikvCallSender) -> None:
         self._native = native
         self._engine = native.engine
         self._caller = caller

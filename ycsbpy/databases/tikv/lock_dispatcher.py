@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from concurrent.futures import Future
 
-    from ycsbpy._native.engine import Engine
+    from ycsbpy._native.engine import TikvClientEngine
     from ycsbpy.databases.tikv.lock_resolver import LockResolution, LockResolver
 
 __all__ = ["LockRequestDispatcher"]
@@ -27,7 +27,7 @@ LockRequestId = tuple[int, int, int, int]
 class LockRequestDispatcher:
     """A thread that serves one engine's lock resolution requests until the phase ends. Owns the resolver."""
 
-    def __init__(self, engine: Engine, resolver: LockResolver, seconds: float) -> None:
+    def __init__(self, engine: TikvClientEngine, resolver: LockResolver, seconds: float) -> None:
         """Prepare a background thread that resolves transaction locks for ``engine``. Call ``start`` to run it.
 
         ``seconds`` is the timeout for determining whether a transaction was committed.
@@ -48,8 +48,8 @@ class LockRequestDispatcher:
             self._thread.join()
 
     def _dispatch_loop(self) -> None:
-        while self._engine.running:
-            request = self._engine.take_lock_query(_POLL_TIMEOUT_NS)
+        while self._engine.is_running:
+            request = self._engine.take_lock_resolver_request(_POLL_TIMEOUT_NS)
             if request is not None:
                 self._dispatch(*request)
 
@@ -75,13 +75,13 @@ class LockRequestDispatcher:
     def _report_lock_state(self, request_id: LockRequestId, future: Future[LockResolution]) -> None:
         with self._forward_errors_to_engine(request_id):
             resolution = future.result()
-            self._engine.complete_lock_query(
+            self._engine.deliver_lock_resolution(
                 request_id, resolution.state, pause_ns=resolution.retry_delay_ms * 1_000_000
             )
 
     def _report_commit_ts(self, request_id: LockRequestId, future: Future[int]) -> None:
         with self._forward_errors_to_engine(request_id):
-            self._engine.complete_lock_query(request_id, 0, commit_ts=future.result())
+            self._engine.deliver_lock_resolution(request_id, 0, commit_ts=future.result())
 
     @contextmanager
     def _forward_errors_to_engine(self, request_id: LockRequestId) -> Iterator[None]:
@@ -89,4 +89,4 @@ class LockRequestDispatcher:
         try:
             yield
         except Exception as error:  # noqa: BLE001
-            self._engine.complete_lock_query(request_id, None, problem=str(error) or repr(error))
+            self._engine.deliver_lock_resolution(request_id, None, problem=str(error) or repr(error))

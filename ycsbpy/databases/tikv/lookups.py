@@ -1,6 +1,6 @@
 """Queries PD on behalf of the native engine for Regions, their leaders, store addresses and PD's own leader.
 
-The engine lists the lookups that it needs (``Engine.pd_queries``), and parses PD's Region responses itself.
+The engine lists the lookups that it needs (``TikvClientEngine.wait_for_pd_queries``), and parses PD's Region responses itself.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from ycsbpy.errors import ClusterError
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from ycsbpy._native.engine import Engine
+    from ycsbpy._native.engine import TikvClientEngine
     from ycsbpy.databases.tikv.pd_directory import PdDirectory
 
 __all__ = ["PdLookupThread"]
@@ -25,7 +25,7 @@ class PdLookupThread:
     """A thread that looks up Regions and store addresses in PD for one native engine. Closing it also closes its
     ``PdDirectory``."""
 
-    def __init__(self, engine: Engine, directory: PdDirectory, *, needs_timestamps: bool = False) -> None:
+    def __init__(self, engine: TikvClientEngine, directory: PdDirectory, *, needs_timestamps: bool = False) -> None:
         self._needs_timestamps = needs_timestamps
         self._engine = engine
         self._directory = directory
@@ -51,8 +51,8 @@ class PdLookupThread:
             self._thread.join()
 
     def _serve_lookups(self) -> None:
-        while self._engine.running:
-            ranges, stores, needs_pd_leader = self._engine.pd_queries(_POLL_TIMEOUT_NS)
+        while self._engine.is_running:
+            ranges, stores, needs_pd_leader = self._engine.wait_for_pd_queries(_POLL_TIMEOUT_NS)
             if ranges or stores or needs_pd_leader:
                 self._engine.complete_pd_queries(self._update_routes(ranges, stores, needs_pd_leader=needs_pd_leader))
 

@@ -27,8 +27,8 @@ from ycsbpy.version import __version__
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ycsbpy._native.calls import EngineCallSender
-    from ycsbpy._native.engine import Engine, OperationQueue
+    from ycsbpy._native.calls import TikvCallSender
+    from ycsbpy._native.engine import OperationQueue, TikvClientEngine
     from ycsbpy._native.workload import OperationSource
     from ycsbpy.config import TikvSettings
 
@@ -84,7 +84,7 @@ class TikvNativeDriver(TikvPythonDriver):
     _ycsbpy_capabilities = replace(TikvPythonDriver._ycsbpy_capabilities, create_engine_adapter=_TikvEngineAdapter)
     reads_from_followers: ClassVar[bool] = True
 
-    _request_sender: EngineCallSender | None = None
+    _request_sender: TikvCallSender | None = None
     _background_engine: BackgroundEngineRunner | None = None
 
     @classmethod
@@ -122,13 +122,13 @@ class TikvNativeDriver(TikvPythonDriver):
 
     # -- engines
 
-    def new_engine(self, source: OperationSource | OperationQueue | EngineCallSender, **plan: Any) -> Engine:
-        """Create a native engine for this cluster. Extra keyword arguments are passed to ``Engine``."""
-        from ycsbpy._native.engine import Engine
+    def new_engine(self, source: OperationSource | OperationQueue | TikvCallSender, **plan: Any) -> TikvClientEngine:
+        """Create a native engine for this cluster. Extra keyword arguments are passed to ``TikvClientEngine``."""
+        from ycsbpy._native.engine import TikvClientEngine
 
         settings = self.settings
         try:
-            return Engine(
+            return TikvClientEngine(
                 source,
                 connections=0 if settings.chooses_connections else settings.conncount,
                 batch_limit=settings.batchsize,
@@ -149,16 +149,16 @@ class TikvNativeDriver(TikvPythonDriver):
     # -- calls from Python
 
     @property
-    def caller(self) -> EngineCallSender:
+    def caller(self) -> TikvCallSender:
         """The queue through which Python sends calls to the engine. Raises ``DriverError`` if the driver is not
         open."""
         if self._request_sender is None:
-            from ycsbpy._native.calls import EngineCallSender
+            from ycsbpy._native.calls import TikvCallSender
 
             if self._pd is None:
                 raise self._not_open_error()
             timeout_ns = round(self.settings.timeout_seconds * NS_PER_SECOND)
-            self._request_sender = EngineCallSender(asyncio.get_running_loop(), contract, timeout_ns)
+            self._request_sender = TikvCallSender(asyncio.get_running_loop(), contract, timeout_ns)
         return self._request_sender
 
     async def serve_with(self, engine: NativeEngine) -> None:

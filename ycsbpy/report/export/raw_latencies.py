@@ -52,12 +52,12 @@ class RawLatencyWriter:
         else:
             sys.stdout.flush()
         lines = iter(partial(self.queue.take, _QUEUE_POLL_NS), None)
-        self._thread = WritingThread(chain([self.queue.header.encode()], lines), self._file)
+        self._thread = WritingThread(chain([self.queue.csv_header.encode()], lines), self._file)
 
     @property
     def blocked_ns(self) -> int:
         """The total time that clients were blocked because the output was too slow."""
-        return self.queue.blocked_ns
+        return self.queue.producer_wait_ns
 
     def stop_waiting(self) -> None:
         """Make ``close`` stop waiting for a blocked pipe."""

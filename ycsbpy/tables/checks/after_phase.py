@@ -94,7 +94,7 @@ def _count_misses_of_failed_inserts(workload: CoreWorkload) -> int:
     results = insert_tracker(workload)
     results.fetch_insert_results()
     passed_gaps = results.unacked_ranges_of_this_job().clip_to_range(range(next_record_to_delete(workload)))
-    return workload.source.failed_insert_hits + sum(gap.max_missing for gap in passed_gaps)
+    return workload.source.unwritten_record_accesses + sum(gap.max_missing for gap in passed_gaps)
 
 
 async def _unexplained_not_found_problem(

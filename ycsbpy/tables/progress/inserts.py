@@ -179,7 +179,7 @@ def _pending_insert_ranges(pending: _FirstPendingInsert, workload: CoreWorkload,
         source = OperationSource(**(workload.settings.source_arguments() | no_records | pending.numbering._asdict()))
     except (OverflowError, TypeError, ValueError):  # the entry is corrupt
         return []
-    return source.records_of_inserts(min(pending.insert, end), min(pending.insert, end) + end - pending.record)
+    return source.records_written_by_inserts(min(pending.insert, end), min(pending.insert, end) + end - pending.record)
 
 
 async def find_end_of_inserted_range(driver: Driver | SyncDriver, table: Table, workload: Workload, loaded: int) -> int:

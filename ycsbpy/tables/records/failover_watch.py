@@ -87,7 +87,11 @@ class FailoverWatch:
     def _first_unfinished_record(self) -> int:
         """Return the number of the first record whose insert has not finished."""
         workload = self._workload
-        ended = workload.source.finished_load_inserts if _tracks_each_insert(workload) else workload.loaded_operations()
+        ended = (
+            workload.source.first_unfinished_load_insert
+            if _tracks_each_insert(workload)
+            else workload.loaded_operations()
+        )
         return min(self._part.end, self._part.record_at_offset(ended))
 
     def acknowledged_ranges(self) -> list[range]:
@@ -95,7 +99,7 @@ class FailoverWatch:
         part, workload = self._part, self._workload
         edges = [0, workload.loaded_operations()]
         if _tracks_each_insert(workload):
-            ended = workload.source.finished_load_inserts
+            ended = workload.source.first_unfinished_load_insert
             failed = workload.source.failed_load_inserts(0, ended)
             edges = [0, *(edge for run in failed for edge in (run.start, run.stop)), ended]
         records = [min(part.end, part.record_at_offset(edge)) for edge in edges]

@@ -143,7 +143,7 @@ def test_pessimistic_transactions_wait_for_each_other_also_for_an_absent_key(wit
 def test_a_read_whose_connection_is_lost_has_failed_and_is_not_unknown(with_access, table):
     async def test(access):
         assert await access.get(b"a") is None
-        other = access.sessions.session()
+        other = access.session_factory.session()
         await other.sql("BEGIN")
         await other.sql(f"LOCK TABLE {table}")
         read = asyncio.ensure_future(access.get(b"a"))

@@ -13,7 +13,7 @@ from enginekit import run_engine, source_of
 from scripted_cluster import ScriptedCluster, run
 
 from ycsbpy._native.engine import HAS_TLS
-from ycsbpy._native.workload import DOMAIN_LOAD, DOMAIN_RUN, encode_row
+from ycsbpy._native.workload import PHASE_LOAD, PHASE_RUN, encode_row
 from ycsbpy.clock import SystemClock
 from ycsbpy.config import make_config
 from ycsbpy.databases.tikv import driver as tikv_driver
@@ -251,11 +251,11 @@ def test_large_rows_and_many_clients_over_tls(certificates: Path) -> None:
             checked = source_of(readproportion=1, dataintegrity=True, **values)
             rows = {}
             for number in range(200):
-                operation = checked.draw(DOMAIN_LOAD, number)
+                operation = checked.draw(PHASE_LOAD, number)
                 assert operation.values is not None
                 rows[b"usertable:" + operation.key] = encode_row(operation.values, {"field0": 0, "field1": 1})
             cluster.data = rows
-            arguments |= {"domain": DOMAIN_RUN, "count": 400}
+            arguments |= {"domain": PHASE_RUN, "count": 400}
             ended = await asyncio.to_thread(run_engine, cluster.pd, checked, asking, **arguments)
             assert ended.counts == {(OpKind.READ, Outcome.OK): 400}
 

@@ -11,7 +11,7 @@ import pytest
 from enginekit import Ended, run_engine, source_of
 from scripted_cluster import ScriptedCluster
 
-from ycsbpy._native.workload import DOMAIN_LOAD, DOMAIN_RUN, decode_row, encode_row
+from ycsbpy._native.workload import PHASE_LOAD, PHASE_RUN, decode_row, encode_row
 from ycsbpy.ops import OpKind, Outcome
 
 if TYPE_CHECKING:
@@ -27,7 +27,7 @@ def loaded(**properties: Any) -> dict[bytes, bytes]:
     source = source_of(insertproportion=1, **properties)
     rows = {}
     for number in range(RECORDS):
-        operation = source.draw(DOMAIN_LOAD, number)
+        operation = source.draw(PHASE_LOAD, number)
         assert operation.values is not None
         rows[b"usertable:" + operation.key] = encode_row(operation.values, {"field0": 0, "field1": 1})
     return rows
@@ -91,7 +91,7 @@ def test_runs_do_whole_batches_of_each_kind(mix: str) -> None:
     ended, cluster = run(
         {f"{mix}proportion": 1},
         lambda cluster: cluster.data.update(loaded()),
-        domain=DOMAIN_RUN,
+        domain=PHASE_RUN,
         count=40,
         batch_size=8,
         recorded_as=(6, 7, 8, 3, 4, 5),
@@ -108,7 +108,7 @@ def test_an_update_changes_its_fields_and_keeps_the_others() -> None:
     _, cluster = run(
         {"updateproportion": 1},
         lambda cluster: cluster.data.update(before),
-        domain=DOMAIN_RUN,
+        domain=PHASE_RUN,
         count=count,
         batch_size=600,
         clients=1,
@@ -116,12 +116,12 @@ def test_an_update_changes_its_fields_and_keeps_the_others() -> None:
     source = source_of(updateproportion=1)
     expected = {key: decode_row(row, ["field0", "field1"]) for key, row in before.items()}
     for number in range(count):
-        operation = source.draw(DOMAIN_RUN, number)
+        operation = source.draw(PHASE_RUN, number)
         assert operation.values is not None
         expected[b"usertable:" + operation.key].update(operation.values)
     found = {key: decode_row(row, ["field0", "field1"]) for key, row in cluster.data.items()}
     assert found == expected
-    drawn = [source.draw(DOMAIN_RUN, number).key for number in range(count)]
+    drawn = [source.draw(PHASE_RUN, number).key for number in range(count)]
     assert max(Counter(drawn).values()) > 2  # some records are changed several times in one batch
 
 
@@ -133,7 +133,7 @@ def test_a_row_that_is_missing_stays_missing_and_the_others_are_changed() -> Non
         for key in gone:
             del cluster.data[key]
 
-    ended, cluster = run({"updateproportion": 1}, prepare, domain=DOMAIN_RUN, count=50, batch_size=50)
+    ended, cluster = run({"updateproportion": 1}, prepare, domain=PHASE_RUN, count=50, batch_size=50)
     assert ended.counts == {(OpKind.UPDATE, Outcome.NOT_FOUND): 1}
     assert not set(gone) & set(cluster.data)
     assert any(cluster.data[key] != row for key, row in loaded().items() if key in cluster.data)
@@ -177,7 +177,7 @@ def test_leaders_elsewhere_are_found() -> None:
         {"readproportion": 1, "dataintegrity": True},
         prepare,
         stores=2,
-        domain=DOMAIN_RUN,
+        domain=PHASE_RUN,
         count=300,
         batch_size=30,
     )
@@ -223,7 +223,7 @@ def test_inserts_of_a_run_are_read_only_when_they_are_there() -> None:
     ended, _ = run(
         {"insertproportion": 0.5, "readproportion": 0.5, "requestdistribution": "latest"},
         prepare,
-        domain=DOMAIN_RUN,
+        domain=PHASE_RUN,
         count=3000,
         batch_size=10,
         clients=8,
@@ -241,7 +241,7 @@ def test_wrong_data_are_reported() -> None:
         cluster.data[key] = encode_row({**row, "field1": b"wrong..."}, {"field0": 0, "field1": 1})
         del cluster.data[sorted(cluster.data)[9]]
 
-    ended, _ = run({"readproportion": 1, "dataintegrity": True}, prepare, domain=DOMAIN_RUN, count=600, batch_size=600)
+    ended, _ = run({"readproportion": 1, "dataintegrity": True}, prepare, domain=PHASE_RUN, count=600, batch_size=600)
     assert ended.counts == {(OpKind.READ, Outcome.FAILED): 1}
     assert ended.totals["violations"] >= 2
     assert [name for _, _, name, _, _ in ended.errors] == ["wrong_data"]
@@ -264,7 +264,7 @@ def test_time_to_live_and_column_family_are_sent_with_everything() -> None:
             _, cluster = run(
                 {f"{mix}proportion": 1},
                 lambda cluster: cluster.data.update(loaded()),
-                domain=DOMAIN_RUN,
+                domain=PHASE_RUN,
                 count=20,
                 batch_size=batch_size,
                 **options,

@@ -11,7 +11,7 @@ import pytest
 from enginekit import run_engine, source_of
 from scripted_cluster import Relay, ScriptedCluster, run
 
-from ycsbpy._native.workload import DOMAIN_LOAD, DOMAIN_RUN
+from ycsbpy._native.workload import PHASE_LOAD, PHASE_RUN
 from ycsbpy.config import TikvSettings, make_config
 from ycsbpy.databases.tikv.pd_client import CancellablePdCalls, PdClient
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
@@ -35,7 +35,7 @@ async def load(cluster: ScriptedCluster, at: dict[int, Callable[[], None]], **ar
             change()
 
     cluster.on_request = look
-    given: dict[str, Any] = {"domain": DOMAIN_LOAD, "retries_inserts": True, "timeout_ns": 30_000_000_000}
+    given: dict[str, Any] = {"domain": PHASE_LOAD, "retries_inserts": True, "timeout_ns": 30_000_000_000}
     source = source_of(insertproportion=1, recordcount=COUNT)
     return await asyncio.to_thread(run_engine, cluster.pd, source, count=COUNT, **{**given, **arguments})
 
@@ -156,7 +156,7 @@ def test_a_region_that_cannot_be_found_does_not_stop_others() -> None:
             cluster.move_leader(1, 2)
             cluster.tombstones.add(2)
             ended = await load(
-                cluster, {}, domain=DOMAIN_RUN, retries_inserts=False, clients=COUNT, timeout_ns=2_000_000_000
+                cluster, {}, domain=PHASE_RUN, retries_inserts=False, clients=COUNT, timeout_ns=2_000_000_000
             )
             below = sum(key < b"usertable:user5" for key in cluster.data)
             assert 0 < below == len(cluster.data) == inserted(ended)

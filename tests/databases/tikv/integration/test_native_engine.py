@@ -14,7 +14,7 @@ import grpc
 import pytest
 from scripted_cluster import ScriptedCluster, run
 
-from ycsbpy._native.workload import DOMAIN_LOAD, OperationSource, encode_row
+from ycsbpy._native.workload import PHASE_LOAD, OperationSource, encode_row
 from ycsbpy.clock import SystemClock
 from ycsbpy.config import WorkloadSettings, make_config
 from ycsbpy.config.shard import Shard
@@ -91,7 +91,7 @@ def loaded(**properties: Any) -> dict[bytes, bytes]:
     source = OperationSource(seed=SEED, **settings.source_arguments())
     rows = {}
     for number in range(RECORDS):
-        operation = source.draw(DOMAIN_LOAD, number)
+        operation = source.draw(PHASE_LOAD, number)
         assert operation.values is not None
         rows[b"usertable:" + operation.key] = encode_row(operation.values, {"field0": 0, "field1": 1})
     return rows
@@ -441,7 +441,7 @@ def test_the_engine_has_the_schedule_of_the_python_runners_and_drops_late_operat
     load: dict[str, Any] = {"stages": parse_stages(["1s:2000"]), "arrival_seed": SEED, "catch_up": "none"}
     times = make_relative_schedule(PhasePlan(Phase.RUN, None, **load))
     assert times is not None
-    count = times.due_before(times.end_ns)
+    count = times.count_operations_due_before(times.end_ns)
 
     async def test() -> Summary:
         raw = RawLatencyWriter(f"{tmp_path}/raw.csv", as_go_ycsb=False)

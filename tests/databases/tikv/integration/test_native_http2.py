@@ -10,7 +10,7 @@ from enginekit import run_engine, source_of
 from h2store import FAULTS, H2Store
 from scripted_cluster import ScriptedCluster
 
-from ycsbpy._native.workload import DOMAIN_LOAD, DOMAIN_RUN, Schedule
+from ycsbpy._native.workload import PHASE_LOAD, PHASE_RUN, Schedule
 from ycsbpy.clock import SystemClock
 from ycsbpy.config import make_config
 from ycsbpy.databases.tikv.native_driver import TikvNativeDriver
@@ -43,7 +43,7 @@ def inserts(fault: str, **arguments: Any) -> tuple[Ended, H2Store]:
 
 @pytest.mark.parametrize("fault", FAULTS)
 def test_a_load_writes_again_what_was_lost(fault: str) -> None:
-    ended, store = inserts(fault, domain=DOMAIN_LOAD, retries_inserts=True)
+    ended, store = inserts(fault, domain=PHASE_LOAD, retries_inserts=True)
     assert ended.counts == {OK: COUNT}
     assert ended.errors == []
     assert store.connections == 2
@@ -54,7 +54,7 @@ def test_a_load_writes_again_what_was_lost(fault: str) -> None:
 def test_a_run_does_not_and_says_what_is_unknown(fault: str) -> None:
     """The number of unknown writes is at most the number of operations in flight. Answered operations are not
     unknown."""
-    ended, store = inserts(fault, domain=DOMAIN_RUN)
+    ended, store = inserts(fault, domain=PHASE_RUN)
     assert sum(ended.counts.values()) == COUNT
     assert set(ended.counts) <= {OK, UNKNOWN}
     assert ended.counts[UNKNOWN] <= CLIENTS
@@ -70,7 +70,7 @@ def test_a_run_does_not_and_says_what_is_unknown(fault: str) -> None:
 def test_a_connection_that_the_store_asks_to_leave_is_closed() -> None:
     """The run continues with another connection."""
     ended, store = inserts(
-        "GOAWAY, answered and left open", domain=DOMAIN_RUN, schedule=Schedule(period=(10_000_000, 1))
+        "GOAWAY, answered and left open", domain=PHASE_RUN, schedule=Schedule(period=(10_000_000, 1))
     )
     assert ended.counts == {OK: COUNT}
     assert len(store.ends) == 2

@@ -10,7 +10,7 @@ from scripted_cluster import ScriptedCluster, run
 from scripted_transactions import ROW, ScriptedTransactions, Settled, locked
 
 from ycsbpy._native.recording import CoarseCounts
-from ycsbpy._native.workload import DOMAIN_RUN, encode_row
+from ycsbpy._native.workload import PHASE_RUN, encode_row
 from ycsbpy.minicluster import NullCluster
 from ycsbpy.ops import OpKind, Outcome
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
@@ -21,7 +21,7 @@ MS = 1_000_000
 def one_operation(cluster, kind, **arguments):
     """Return how it ended, and the sums of its times."""
     source = source_of(recordcount=1, insertorder="ordered", **{f"{kind.name.lower()}proportion": 1})
-    arguments |= {"domain": DOMAIN_RUN, "count": 1, "connects_first": True}
+    arguments |= {"domain": PHASE_RUN, "count": 1, "connects_first": True}
     ended, sums = [], Counter()
 
     async def test():
@@ -81,7 +81,7 @@ def test_an_abandoned_attempt_counts_in_the_times_of_its_store():
     cluster = ScriptedCluster()
     cluster.inject("RawGet", silence=True)
     ended, sums = one_operation(cluster, OpKind.READ, timeout_ns=200 * MS)
-    ((_, service, failed),) = ended.engine.take_store_counts()
+    ((_, service, failed),) = ended.engine.take_store_request_stats()
     assert failed == 1
     assert CoarseCounts.unpack(service).max_ns == sums.pop("retries_ns") >= 200 * MS
     assert not sums

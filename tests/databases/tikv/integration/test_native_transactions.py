@@ -10,7 +10,7 @@ from enginekit import run_engine, source_of
 from scripted_cluster import run
 from scripted_transactions import ScriptedTransactions, Settled, locked
 
-from ycsbpy._native.workload import DOMAIN_RUN
+from ycsbpy._native.workload import PHASE_RUN
 from ycsbpy.databases.tikv.lock_resolver import LockResolution, LockState
 from ycsbpy.ops import OpKind, Outcome
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
@@ -36,7 +36,7 @@ def ran(
     """Run one operation by default, an insert."""
     cluster = ScriptedTransactions(splits=splits, pds=pds)
     prepare(cluster)
-    given: dict[str, Any] = {"domain": DOMAIN_RUN, "count": 1, "clients": 1, "resolver": resolver or Settled()}
+    given: dict[str, Any] = {"domain": PHASE_RUN, "count": 1, "clients": 1, "resolver": resolver or Settled()}
     ended: list[Ended] = []
 
     async def test() -> None:

@@ -7,7 +7,7 @@ from enginekit import run_engine, source_of
 from scripted_cluster import run
 from scripted_transactions import ScriptedTransactions, Settled
 
-from ycsbpy._native.workload import DOMAIN_RUN
+from ycsbpy._native.workload import PHASE_RUN
 from ycsbpy.config import make_config
 from ycsbpy.drivers.registry import driver_class
 from ycsbpy.ops import Outcome
@@ -21,7 +21,7 @@ def test_a_phase_takes_two_in_all_for_any_number_of_regions(kind, rows, is_fast)
     async def test():
         async with ScriptedTransactions(splits=(b"usertable:user5",)) as cluster:
             source = source_of(**{f"{kind}proportion": 1})
-            plan = {"domain": DOMAIN_RUN, "count": rows, "batch_size": rows, "transactions": (is_fast, is_fast, 0)}
+            plan = {"domain": PHASE_RUN, "count": rows, "batch_size": rows, "transactions": (is_fast, is_fast, 0)}
             ended = await asyncio.to_thread(run_engine, cluster.pd, source, None, Settled(), txn_timestamps=2, **plan)
             assert (ended.errors, cluster.timestamp) == ([], 102)
             sent = {(one.start_version, one.min_commit_ts) for one in cluster.sent(kvrpcpb.PrewriteRequest)}

@@ -61,7 +61,7 @@ class ScriptSession(SqlSession):
     _transaction_class = _SqlValidatingTransaction
 
     def sql(self, text: str, values: Sequence[object] = ()) -> Awaitable[Rows]:
-        syntax = self.sessions.dialect.syntax
+        syntax = self.session_factory.dialect.syntax
         statements = split_script(text, syntax) if isinstance(text, str) else None
         if statements is None:
             return _validate_and_send_statement(self, text, values)
@@ -76,21 +76,21 @@ class ScriptSession(SqlSession):
         if statements and all(
             changes_session(step.text, syntax) for step in statements
         ):  # they are meant for other statements
-            self.sessions.first_session_change = self.sessions.first_session_change or statements[0].text
+            self.session_factory.first_session_change = self.session_factory.first_session_change or statements[0].text
         return self._run_script(statements, _current_script_guard())
 
     async def _run_script(self, statements: Sequence[ScriptStatement], guard: DestructiveSqlGuard) -> Rows:
         """Validate and run a script, and return the rows of its last statement."""
-        session, rows = SqlSession(self.sessions), Rows()
+        session, rows = SqlSession(self.session_factory), Rows()
         try:
-            async with guard.send_locks[self.sessions]:
+            async with guard.send_locks[self.session_factory]:
                 for statement in await guard.validate(self._wrap_for_pooler(statements), is_script=True):
                     rows = await self._send_script_statement(session, statement, guard)
             if session._channel is not None and session._channel.is_in_transaction:
                 raise UsageError("db.sql: the script has left a transaction open; end it with COMMIT")
         finally:
             if (channel := session._detach_channel()) is not None:
-                self.sessions.pool.discard(channel, is_lost=False)
+                self.session_factory.pool.discard(channel, is_lost=False)
             session.release()
             self._has_committed |= session.has_committed
         return rows
@@ -106,8 +106,8 @@ class ScriptSession(SqlSession):
             effect=StatementEffect.UNKNOWN,
             order=(),
             returns_changed=False,
-            plain_value=self.sessions.dialect.syntax.encode_parameter,
-            counts=self.sessions.statement_counters.counter_for_statement("a script"),
+            plain_value=self.session_factory.dialect.syntax.encode_parameter,
+            counts=self.session_factory.statement_counters.counter_for_statement("a script"),
         )
         try:
             return await _send_and_record_outcome(
@@ -125,7 +125,7 @@ class ScriptSession(SqlSession):
         ``RESET`` statements are added before the ``COMMIT``, so that the settings do not leak to the pooler's other
         clients.
         """
-        if not self.sessions.dialect.has_pooler or not any(
+        if not self.session_factory.dialect.has_pooler or not any(
             _SET_STATEMENT_PATTERN.match(step.text) for step in statements
         ):
             return statements
@@ -162,7 +162,7 @@ async def _validate_and_send_statement(session: SqlSession, text: str, values: S
     if not isinstance(text, str):
         return cast("Rows", await send())  # raises the TypeError
     guard = _current_script_guard()
-    async with guard.send_locks[session.sessions]:
+    async with guard.send_locks[session.session_factory]:
         statements = await guard.validate([ScriptStatement(text, 1)], is_script=False)
         return (
             await _send_and_record_outcome(session, statements[0], send, guard, is_script=False)
@@ -205,7 +205,9 @@ async def _send_and_record_outcome(
     await guard.before_send(statement)
     guard.are_statements_retryable &= _is_idempotent(statement)
     try:
-        rows = await (_send_after_index_build(send, session.sessions.call_timeout_s) if may_be_repeated else send())
+        rows = await (
+            _send_after_index_build(send, session.session_factory.call_timeout_s) if may_be_repeated else send()
+        )
     except StatementError as error:
         result, channel = error.result, session._channel
         exists = result.error in _ALREADY_EXISTS_ERRORS or any(
