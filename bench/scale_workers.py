@@ -149,7 +149,7 @@ def _simulate(folder: str, workers: int, seconds: int, stores: int) -> Cost:
             job.recovery_journal._pending_save.result()
     for member in crew._workers:
         summary = _plan_for_shard(plan, member.shard).build_summary(_counts_of_worker(seconds))
-        member.result_document = job.build_report([summary], cluster={"pd": "simulated"})
+        member.result_report = job.build_report([summary], cluster={"pd": "simulated"})
 
     began_s, began_cpu_s = time.monotonic(), time.process_time()
     running.phase_summaries += crew._merge_results(plan).phases

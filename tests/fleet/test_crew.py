@@ -38,7 +38,7 @@ seen = Counter()
 
 
 class TaskLink(WorkerLink):
-    start_delay_ns = 0
+    phase_start_lead_time_ns = 0
 
     def __init__(self):
         super().__init__("a worker", "host")

@@ -236,7 +236,7 @@ def merged(crew, plan):
 def test_a_worker_that_began_late_does_not_increase_the_rate():
     crew, members, plan = crew_of(2)
     for member in members:
-        member.result_document = reportkit.document(10)
+        member.result_report = reportkit.document(10)
     members[1].metrics.start_lag_ns = 4 * SECOND
     phase = merged(crew, plan).phases[0]
     assert (phase.seconds, phase.windows[-1].end_ns) == (14, 14 * SECOND)
@@ -244,7 +244,7 @@ def test_a_worker_that_began_late_does_not_increase_the_rate():
 
 def test_the_report_is_complete_without_the_first_worker():
     crew, members, plan = crew_of(2, stages="10s:1000")
-    members[0].lost_reason, members[1].result_document = "the worker ended", reportkit.document(10)
+    members[0].lost_reason, members[1].result_report = "the worker ended", reportkit.document(10)
     document = merged(crew, plan)
     assert (document.cluster["pd"], document.driver["name"]) == ("10.0.1.5:2379", "native")
     assert document.phases[0].target == 13_000 + 250

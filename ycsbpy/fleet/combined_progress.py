@@ -63,7 +63,7 @@ class CombinedProgress:
     def add_worker_measurements(self, worker: WorkerState, tick: ProgressUpdate) -> None:
         """Add one second of measurements from a worker."""
         if tick.histograms is None:
-            self._add_unmeasured_progress(worker, tick.progress)
+            self._add_warmup_or_preload_progress(worker, tick.progress)
             return
         worker.metrics.add(tick.progress, tick.histograms)
         self._window.add(tick.histograms.series)
@@ -71,7 +71,7 @@ class CombinedProgress:
         if tick.progress.window is not None:
             self._store_windows.append(dict(tick.progress.window.stores))
 
-    def _add_unmeasured_progress(self, worker: WorkerState, progress: Progress) -> None:
+    def _add_warmup_or_preload_progress(self, worker: WorkerState, progress: Progress) -> None:
         """Collect a worker's progress in a warm-up or unmeasured load, and show the total once all workers have
         reported."""
         is_ahead = worker in self._unmeasured_progress  # another worker lags, or has no such phase
@@ -138,10 +138,14 @@ class CombinedProgress:
             replace(progress, elapsed_ns=end_ns, window=window, objectives=verdicts, batch=self._request.plan.batch)
         )
         if self._request.plan.interval:
-            self._add_window_to_report_interval(end_ns, with_sum, inner, records_by_kind)
+            self._accumulate_for_periodic_report(end_ns, with_sum, inner, records_by_kind)
 
-    def _add_window_to_report_interval(
-        self, end_ns: int, series: dict[str, Series], inner: dict[str, Series], records_by_kind: Mapping[str, int]
+    def _accumulate_for_periodic_report(
+        self,
+        end_ns: int,
+        series: dict[str, Series],
+        read_modify_write_series: dict[str, Series],
+        records_by_kind: Mapping[str, int],
     ) -> None:
         plan, last = self._request.plan, self._interval
         self._interval = interval = Interval(
@@ -149,8 +153,8 @@ class CombinedProgress:
             end_ns,
             window=added((last.window, series)),
             total=added((last.total, series)),
-            total_inner=added((last.total_inner, inner)),
-            window_inner=added((last.window_inner, inner)),
+            total_inner=added((last.total_inner, read_modify_write_series)),
+            window_inner=added((last.window_inner, read_modify_write_series)),
             target=mean_target_rate(plan.target_rate_curve, last.start_ns, end_ns),
         )
         if interval.seconds >= plan.interval * 0.95:

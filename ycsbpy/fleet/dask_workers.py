@@ -33,7 +33,7 @@ _CONNECT_TIMEOUT_S = 10
 _POLL_INTERVAL_S = 0.25
 _MIN_CLOCK_PROBES = 20
 _FAST_ROUND_TRIP_NS = 5_000_000
-_MAX_CLOCK_SYNC_NS = NS_PER_SECOND // 2
+_CLOCK_SYNC_TIMEOUT_NS = NS_PER_SECOND // 2
 """How long to keep probing a worker's clock for an accurate offset from the parent's clock.
 
 A probe can be wrong by half its round-trip time, so the fastest probe is used. If the first ``_MIN_CLOCK_PROBES``
@@ -113,7 +113,7 @@ async def _measure_clock_offset_ns(client: Any, address: str, clock: Callable[[]
     trips: list[tuple[int, int]] = []
     began = clock()
     while len(trips) < _MIN_CLOCK_PROBES or (
-        min(trips)[0] > _FAST_ROUND_TRIP_NS and clock() - began < _MAX_CLOCK_SYNC_NS
+        min(trips)[0] > _FAST_ROUND_TRIP_NS and clock() - began < _CLOCK_SYNC_TIMEOUT_NS
     ):
         sent = clock()
         remote_ns = await _run_on_worker(client, address, time.monotonic_ns)
@@ -136,7 +136,7 @@ def _on_scheduler_event(links: dict[str, _DaskLink], event: tuple[float, dict[st
 class _DaskLink(WorkerLink):
     """The message channel to the task on one Dask worker."""
 
-    start_delay_ns = 300_000_000
+    phase_start_lead_time_ns = 300_000_000
 
     def __init__(self, client: Any, address: str, host: str) -> None:
         super().__init__(f"worker {address}", host)

@@ -55,7 +55,7 @@ def make_worker_executor(workers_spec: str | None) -> JobExecutor:
             return await run_job_async(job, notify=notify_and_record, workers=workers, **options)
         except ClusterError as error:  # such as a server that has no connections to spare for further processes
             if (
-                workers.workers_spec != AUTO_WORKERS
+                workers.worker_count_or_address != AUTO_WORKERS
                 or job.command != "run"
                 or workers.pool is None
                 or workers.pool.has_started
@@ -73,7 +73,7 @@ def make_launcher(job: Job, workers_spec: str | None) -> _WorkerLauncher:
     """Parse the ``--workers`` value and return a launcher. Raises ``UsageError`` if the job cannot run on those
     workers."""
     workers = _WorkerLauncher((workers_setting(job.config) or "1") if workers_spec is None else workers_spec)
-    workers_spec = workers.workers_spec
+    workers_spec = workers.worker_count_or_address
     if workers_spec != AUTO_WORKERS and not workers.are_remote:
         if not (workers_spec.isascii() and workers_spec.isdecimal()):
             raise UsageError(
@@ -99,26 +99,26 @@ async def check_dask_workers_usable(workers_spec: str | None) -> None:
 class _WorkerLauncher:
     """Starts the local processes or Dask tasks that ``--workers`` specifies. Implements ``WorkerLauncher``."""
 
-    workers_spec: str
+    worker_count_or_address: str
     shown_status_lines: set[str] = field(default_factory=set)
     """The status lines already shown, so that the workers' duplicates can be suppressed."""
     pool: WorkerPool | None = None
 
     @property
     def are_remote(self) -> bool:
-        return "://" in self.workers_spec
+        return "://" in self.worker_count_or_address
 
     async def start(self, running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack) -> WorkerPool | None:
         if self.are_remote:
             from ycsbpy.fleet.dask_workers import dask_workers
 
-            links = await stack.enter_async_context(dask_workers(self.workers_spec))
+            links = await stack.enter_async_context(dask_workers(self.worker_count_or_address))
             count = self._limit_worker_count(running, len(links))
-        elif self.workers_spec == AUTO_WORKERS:
+        elif self.worker_count_or_address == AUTO_WORKERS:
             count = _auto_worker_count(running, database)
         else:
-            count = self._limit_worker_count(running, int(self.workers_spec))
-        job = running.job = _adjust_job_for_workers(running.job, count, self.workers_spec)
+            count = self._limit_worker_count(running, int(self.worker_count_or_address))
+        job = running.job = _adjust_job_for_workers(running.job, count, self.worker_count_or_address)
         if count == 1 and not self.are_remote:
             return None
 
@@ -136,7 +136,7 @@ class _WorkerLauncher:
             links = await stack.enter_async_context(local_workers(count))
         pool = self.pool = WorkerPool(links[:count], running, partial(self._notify_once, running))
         stack.push_async_callback(pool.close)
-        await pool.begin(packed)
+        await pool.send_job_to_workers(packed)
         return pool
 
     def _notify_once(self, running: RunningJob, line: str) -> None:
@@ -154,7 +154,7 @@ class _WorkerLauncher:
         what, max_workers = min(limits.items(), key=lambda limit: limit[1])
         if max_workers < count:
             running.warn(
-                f"--workers {self.workers_spec}: uses {max_workers} of {count}, "
+                f"--workers {self.worker_count_or_address}: uses {max_workers} of {count}, "
                 f"because of only {format_count(max_workers, what)}"
             )
         return min(max_workers, count)
@@ -211,7 +211,7 @@ def _config_for_workers(job: Job) -> Config:
 
 def _pack_job(job: Job) -> bytes:
     """Pickle a job for the workers. Raises ``UsageError`` if the workload cannot be pickled."""
-    from ycsbpy.fleet.messages import JobSpec, pack_with_code
+    from ycsbpy.fleet.messages import JobSpec, pack_with_cloudpickle
 
     config, main = _config_for_workers(job), vars(sys.modules["__main__"])
     named = (job.database, config.text("workload"), str(config.value("tikv.driver")))
@@ -223,7 +223,7 @@ def _pack_job(job: Job) -> bytes:
     workload = job.workload if job.has_workload_object else None
     is_search = job.capacity_search is not None
     try:
-        return pack_with_code(
+        return pack_with_cloudpickle(
             JobSpec(
                 job.command,
                 job.database,

@@ -101,7 +101,7 @@ async def _stop_workers(first: subprocess.Popen[bytes], links: Sequence[_SocketL
 class _SocketLink(WorkerLink, asyncio.Protocol):
     """The parent's end of the socket to a local worker process."""
 
-    start_delay_ns = 100_000_000
+    phase_start_lead_time_ns = 100_000_000
 
     def __init__(self, name: str) -> None:
         super().__init__(name, platform.node())

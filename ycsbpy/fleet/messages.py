@@ -13,8 +13,8 @@
     Stop (Ctrl-C) ---------------------------->  ends its operations in flight
                                      <---------  WorkerResult, or WorkerFailed
 
-Each phase repeats this from the second ``AtBarrier`` on. A capacity search sends a ``RunSearchStep`` for each step, and
-then ``FinishSearch``.
+Each phase repeats this from the second ``AtBarrier`` on. A capacity search sends a ``RunCapacitySearchStep`` for each step, and
+then ``FinishCapacitySearch``.
 """
 
 from __future__ import annotations
@@ -45,14 +45,14 @@ def pack(message: MessageToWorker | MessageToParent) -> bytes:
     return pickle.dumps(message)
 
 
-def pack_with_code(value: object) -> bytes:
+def pack_with_cloudpickle(value: object) -> bytes:
     """Pickle a value, including the code of functions and classes that a worker cannot import, such as a notebook's."""
     data: bytes = cloudpickle.dumps(value)
     return data
 
 
 def unpack(data: bytes) -> Any:
-    """Unpickle the output of ``pack`` or ``pack_with_code``."""
+    """Unpickle the output of ``pack`` or ``pack_with_cloudpickle``."""
     return pickle.loads(data)  # noqa: S301  a parent and its workers trust each other
 
 
@@ -103,7 +103,7 @@ class StartAt:
 
 
 @dataclass(frozen=True, slots=True)
-class RunSearchStep:
+class RunCapacitySearchStep:
     """Requests one step of a capacity search. ``plan`` covers only the worker's shard."""
 
     plan: PhasePlan
@@ -116,11 +116,11 @@ class Stop:
 
     reason: str
     is_forced: bool
-    is_for_search_step: bool = False
+    is_for_capacity_search_step: bool = False
 
 
 @dataclass(frozen=True, slots=True)
-class FinishSearch:
+class FinishCapacitySearch:
     """Signals that the capacity search has no more steps."""
 
 
@@ -191,8 +191,8 @@ class WorkerResult:
     The per-second windows of the measured phase are omitted, because ``ProgressUpdate`` messages already carried them.
     """
 
-    document: Document
-    is_for_search_step: bool = False
+    report: Document
+    is_for_capacity_search_step: bool = False
     stop_reason: str = ""
     """Why a capacity search must end instead of testing another rate, for example because the table was dropped. Empty
     if it can continue."""
@@ -203,10 +203,12 @@ class WorkerFailed:
     """Signals that a worker's job failed, or that a step of a capacity search could not start."""
 
     error: YcsbpyError
-    is_for_search_step: bool = False
+    is_for_capacity_search_step: bool = False
 
 
-MessageToWorker: TypeAlias = AssignShard | ReleaseBarrier | StartAt | RunSearchStep | Stop | FinishSearch
+MessageToWorker: TypeAlias = (
+    AssignShard | ReleaseBarrier | StartAt | RunCapacitySearchStep | Stop | FinishCapacitySearch
+)
 MessageToParent: TypeAlias = (
     WorkerHeartbeat
     | StatusLine

@@ -62,7 +62,7 @@ class Worker:
         self.stop = StopSignal()
         self._send = send
         self._assignment: asyncio.Queue[messages.AssignShard | None] = asyncio.Queue()
-        self._steps: asyncio.Queue[tuple[messages.RunSearchStep, StopSignal] | None] = asyncio.Queue()
+        self._steps: asyncio.Queue[tuple[messages.RunCapacitySearchStep, StopSignal] | None] = asyncio.Queue()
         self._step_stop = StopSignal()
         self._barrier = _CrossWorkerBarrier(self._send_message)
         self._reporter = _ProgressSender(self._send_message, self._barrier)
@@ -72,10 +72,10 @@ class Worker:
         match message := messages.unpack(data):
             case messages.AssignShard():
                 self._assignment.put_nowait(message)
-            case messages.RunSearchStep():
+            case messages.RunCapacitySearchStep():
                 self._step_stop = StopSignal()
                 self._steps.put_nowait((message, self._step_stop))
-            case messages.FinishSearch():
+            case messages.FinishCapacitySearch():
                 self._steps.put_nowait(None)
                 self._assignment.put_nowait(None)
             case messages.Stop(reason, is_forced, is_for_step):
@@ -86,7 +86,7 @@ class Worker:
     def stop_orphaned_job(self) -> None:
         """Stop the job as soon as possible, because the parent process is gone."""
         _request_stop(self.stop, INTERRUPT, is_forced=True)
-        self.receive(messages.pack(messages.FinishSearch()))
+        self.receive(messages.pack(messages.FinishCapacitySearch()))
 
     async def serve(self) -> None:
         """Wait for a shard assignment, run it, and send the result to the parent."""
@@ -147,18 +147,18 @@ class Worker:
                     self._barrier.first_start_ns = None
                     summary = await run(replace(request, plan=step.plan, workload=workload, stop=stop))
             except YcsbpyError as error:
-                self._send_message(messages.WorkerFailed(_to_picklable_error(error), is_for_search_step=True))
+                self._send_message(messages.WorkerFailed(_to_picklable_error(error), is_for_capacity_search_step=True))
             else:
                 document = _without_measured_time_series(job.build_report((summary,)))
                 self._send_message(
-                    messages.WorkerResult(document, is_for_search_step=True, stop_reason=self.stop.reason)
+                    messages.WorkerResult(document, is_for_capacity_search_step=True, stop_reason=self.stop.reason)
                 )
         if summary is None:
             raise errors.Interrupted("the search has ended before its first step")
         return summary
 
     async def _workload_for_search_step(
-        self, request: PhaseRequest, last: Workload, step: messages.RunSearchStep
+        self, request: PhaseRequest, last: Workload, step: messages.RunCapacitySearchStep
     ) -> Workload:
         """Return the workload for the next step of a capacity search.
 
@@ -247,7 +247,7 @@ class _CrossWorkerBarrier(CommonStart):
 
     async def broadcast_from_first(self, value: Any) -> Any:
         try:
-            packed = messages.pack_with_code(value)
+            packed = messages.pack_with_cloudpickle(value)
         except Exception as error:  # pickling a user's object can raise anything
             raise RunError(f"a result of before_run cannot be sent to the other workers: {error}") from error
         first = (await self.all_gather(packed))[0]

@@ -73,12 +73,12 @@ class WorkerPool:
             worker.link.on_message = partial(self._handle_message, worker)
             worker.link.on_lost = partial(self._mark_lost, worker)
 
-    async def begin(self, job: bytes) -> None:
+    async def send_job_to_workers(self, job: bytes) -> None:
         """Send the pickled ``JobSpec`` to the workers and wait until all have validated the job. Re-raises a worker's
         error."""
         for worker in self._workers:
             await worker.link.open()  # one at a time, for more accurate clock offsets
-            worker.last_message_s = self._now_s()
+            worker.last_message_timestamp_s = self._now_s()
             on_host = sum(other.link.host == worker.link.host for other in self._workers)
             _send(worker, messages.AssignShard(job, worker.shard, on_host))
         await self._wait_until(
@@ -116,7 +116,7 @@ class WorkerPool:
             return self._result
         for worker in self._workers:
             worker.metrics.has_final_window = True
-            _send(worker, messages.FinishSearch())
+            _send(worker, messages.FinishCapacitySearch())
         with self._forward_stop_requests(self._running.stop):
             await self._wait_until(lambda: all(worker.has_ended for worker in self._workers))
         for worker in self._workers:
@@ -124,7 +124,7 @@ class WorkerPool:
                 self._running.problems.append(worker.lost_worker_problem())
         empty = self._running.job.build_report(())
         return merge_shards(
-            {one.shard: replace_document_fields(one.result_document or empty, phases=()) for one in self._workers}
+            {one.shard: replace_document_fields(one.result_report or empty, phases=()) for one in self._workers}
         )
 
     async def close(self) -> None:
@@ -132,7 +132,7 @@ class WorkerPool:
         self._forced_stop_at_s = self._forced_stop_at_s or self._now_s()
         for worker in self._workers:
             _send(worker, messages.Stop(INTERRUPT, is_forced=True))
-            _send(worker, messages.FinishSearch())
+            _send(worker, messages.FinishCapacitySearch())
         await self._wait_until(lambda: all(worker.has_ended for worker in self._workers))
 
     # ---- running a phase
@@ -141,11 +141,12 @@ class WorkerPool:
         for worker in self._workers:
             worker.metrics, worker.queued_barrier_release = WorkerMetrics(), None
             if worker.lost_reason:
-                worker.result_document = None
+                worker.result_report = None
             elif not worker.has_ended:
-                worker.result_document = worker.error = None
+                worker.result_report = worker.error = None
                 _send(
-                    worker, messages.RunSearchStep(_plan_for_shard(request.plan, worker.shard), request.workload.seed)
+                    worker,
+                    messages.RunCapacitySearchStep(_plan_for_shard(request.plan, worker.shard), request.workload.seed),
                 )
 
     async def _wait_for_results(self, request: PhaseRequest, progress: CombinedProgress) -> None:
@@ -171,7 +172,7 @@ class WorkerPool:
             if failure := self._startup_error():
                 if any(worker.error is not None and not worker.has_ended for worker in self._workers):
                     for worker in self._workers:  # the search may go on with fewer clients
-                        _send(worker, messages.Stop(INTERRUPT, is_forced=True, is_for_search_step=True))
+                        _send(worker, messages.Stop(INTERRUPT, is_forced=True, is_for_capacity_search_step=True))
                     await self._wait_until(have_results)
                 raise failure
         progress.publish_final_window()
@@ -223,7 +224,7 @@ class WorkerPool:
         if not waiting:
             self._send_start_time(busy, self._progress)
 
-    def _send_queued_barrier_releases(self) -> None:
+    def _resume_workers_at_barrier(self) -> None:
         """Release the workers that wait at a barrier, by sending their queued ``ReleaseBarrier`` messages.
 
         During setup, a released worker logs in to the database. To limit concurrent logins, only ``MAX_LOGINS`` workers
@@ -240,7 +241,7 @@ class WorkerPool:
 
     def _send_start_time(self, workers: Sequence[WorkerState], progress: CombinedProgress) -> None:
         """Send a common start time to the workers that are ready."""
-        lead_ns = workers[0].link.start_delay_ns + _START_DELAY_PER_WORKER_NS * len(workers)
+        lead_ns = workers[0].link.phase_start_lead_time_ns + _START_DELAY_PER_WORKER_NS * len(workers)
         if (start_at_ns := self._running.job.settings.start_at_ns) is not None:
             lead_ns = max(lead_ns, start_at_ns - time.time_ns())
         start_ns, self.has_started = time.monotonic_ns() + lead_ns, True
@@ -264,9 +265,9 @@ class WorkerPool:
             now_s = self._now_s()
             suspended_s = max(0.0, now_s - began - 1.0)  # this process was stopped, for example by Ctrl-Z
             for worker in self._workers:
-                worker.last_message_s += suspended_s
+                worker.last_message_timestamp_s += suspended_s
                 limit_s = worker.heartbeat_timeout_s(has_started=self.has_started, is_forced=self._running.stop.forced)
-                if now_s - worker.last_message_s > limit_s:
+                if now_s - worker.last_message_timestamp_s > limit_s:
                     hint = "" if worker.has_validated_job else "; perhaps it runs another task"
                     self._mark_lost(worker, f"nothing heard for {limit_s:.0f} s{hint}")
                 elif (
@@ -281,7 +282,7 @@ class WorkerPool:
     def _handle_message(self, worker: WorkerState, data: bytes) -> None:
         if worker.has_ended:
             return
-        worker.last_message_s = self._now_s()
+        worker.last_message_timestamp_s = self._now_s()
         running = self._running
         match message := messages.unpack(data):
             case messages.StatusLine(text):
@@ -294,7 +295,7 @@ class WorkerPool:
                 worker.pending_barrier_request, worker.has_validated_job = message, True
                 self._on_state_change()
             case messages.WorkerResult(document, is_for_step, stop_reason):
-                worker.result_document, worker.has_ended, worker.pending_barrier_request = (
+                worker.result_report, worker.has_ended, worker.pending_barrier_request = (
                     document,
                     not is_for_step,
                     None,
@@ -304,7 +305,7 @@ class WorkerPool:
                 self._on_state_change()
             case messages.WorkerFailed(error, is_for_step):
                 worker.error, worker.has_ended, worker.pending_barrier_request = error, not is_for_step, None
-                worker.lost_at_s = worker.last_message_s
+                worker.lost_at_s = worker.last_message_timestamp_s
                 self._on_state_change()
 
     def _mark_lost(self, worker: WorkerState, reason: str) -> None:
@@ -320,7 +321,7 @@ class WorkerPool:
 
     def _on_state_change(self) -> None:
         self._release_barrier()
-        self._send_queued_barrier_releases()
+        self._resume_workers_at_barrier()
         self._state_changed.set()
 
     # ---- the result
@@ -340,7 +341,7 @@ class WorkerPool:
         plus the delay that the worker reported.
         """
         started_wall_ns = self._started_wall_ns + worker.metrics.start_lag_ns
-        document = worker.result_document
+        document = worker.result_report
         if document is None:
             return replace(
                 self._running.job.build_report(self._summaries_for_lost_worker(worker, plan)), everything=all_settings
@@ -353,7 +354,7 @@ class WorkerPool:
     def _summaries_for_lost_worker(self, worker: WorkerState, plan: PhasePlan) -> list[Summary]:
         if not self._is_measuring:  # the job was stopped before the measured phase
             return []
-        phases = (phase for one in self._workers if one.result_document for phase in one.result_document.phases)
+        phases = (phase for one in self._workers if one.result_report for phase in one.result_report.phases)
         others_elapsed_ns = max((phase.elapsed_ns for phase in phases), default=worker.metrics.last_window_end_ns)
         share, wall_ns = _plan_for_shard(plan, worker.shard), self._started_wall_ns
         return [

@@ -41,7 +41,7 @@ class WorkerLink(ABC):
     """The message channel to one worker. Calls ``on_message`` for each message, and ``on_lost`` with a reason if the
     worker is gone."""
 
-    start_delay_ns: int
+    phase_start_lead_time_ns: int
     """How long in advance the start time of a phase must be sent to the worker."""
 
     def __init__(self, name: str, host: str) -> None:
@@ -89,13 +89,13 @@ class WorkerMetrics:
 class WorkerState:
     """The state that the parent process keeps for one worker.
 
-    - ``last_message_s``: when the worker's latest message arrived.
+    - ``last_message_timestamp_s``: when the worker's latest message arrived.
     - ``lost_reason``: why the worker ended without a result, if it did.
     """
 
     shard: Shard
     link: WorkerLink
-    last_message_s: float
+    last_message_timestamp_s: float
     has_validated_job: bool = False
     """Whether the worker has built and validated its job."""
     pending_barrier_request: AtBarrier | ClientsReady | None = None
@@ -106,7 +106,7 @@ class WorkerState:
     Workers log in to the database after the barrier, so these messages are staggered to limit concurrent logins.
     """
     metrics: WorkerMetrics = field(default_factory=WorkerMetrics)
-    result_document: Document | None = None
+    result_report: Document | None = None
     """The worker's report for its job, or for the current step of a capacity search."""
     error: YcsbpyError | None = None
     lost_reason: str = ""
@@ -117,7 +117,7 @@ class WorkerState:
     @property
     def is_result_pending(self) -> bool:
         """Whether the worker has yet to send a result or an error."""
-        return not self.has_ended and self.result_document is None and self.error is None
+        return not self.has_ended and self.result_report is None and self.error is None
 
     def heartbeat_timeout_s(self, *, has_started: bool, is_forced: bool) -> float:
         """Return how long the worker may send nothing before it is considered lost. ``is_forced`` means that the user
@@ -153,7 +153,7 @@ class WorkerState:
         )
         lost_ns = round((self.lost_at_s - started_s) * NS_PER_SECOND)
         if not metrics.has_final_window and lost_ns > 0:
-            counts = replace(counts, begun=max(counts.begun, _max_started_operations(plan, counts, lost_ns)))
+            counts = replace(counts, begun=max(counts.begun, _estimate_ops_sent_before_crash(plan, counts, lost_ns)))
         reported, counts = (
             counts.accounting,
             counts.finalize_aborted(
@@ -181,7 +181,7 @@ def _count_due_operations(plan: PhasePlan, until_ns: int) -> int:
     return 0 if times is None else plan.shard.operations_in_shard(times.count_operations_due_before(until_ns))
 
 
-def _max_started_operations(plan: PhasePlan, reported: PhaseCounts, lost_ns: int) -> int:
+def _estimate_ops_sent_before_crash(plan: PhasePlan, reported: PhaseCounts, lost_ns: int) -> int:
     """Estimate the most operations that a worker can have started before it died or became unreachable.
 
     - With a target rate: all operations that were due by ``lost_ns``.
