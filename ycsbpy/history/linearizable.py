@@ -63,19 +63,19 @@ class _WriteWithReads(NamedTuple):
     """
 
     write: HistoryCall
-    first_call_to_end: HistoryCall
-    last_call_to_begin: HistoryCall
+    earliest_finishing_call: HistoryCall
+    latest_starting_call: HistoryCall
 
     @property
     def earliest_end_ns(self) -> float:
-        return self.first_call_to_end.ended_ns
+        return self.earliest_finishing_call.ended_ns
 
     @property
     def latest_begin_ns(self) -> float:
-        return self.last_call_to_begin.began_ns
+        return self.latest_starting_call.began_ns
 
     @property
-    def must_hold_over_interval(self) -> bool:
+    def has_non_overlapping_calls(self) -> bool:
         """Whether the record must have held this value for an interval, rather than for a single moment.
 
         For example, if the write ended at time 1 and a read of its value began at time 5, the record held the value
@@ -120,7 +120,7 @@ def _find_record_violation(key: str, calls: list[HistoryCall]) -> Violation | No
             max(write, *seen, key=lambda call: call.began_ns) if seen else write,
         )
         if group.earliest_end_ns < write.began_ns:
-            return Violation(key, "a value was read before it was written", (group.first_call_to_end, write))
+            return Violation(key, "a value was read before it was written", (group.earliest_finishing_call, write))
         groups.append(group)
     return _find_overlap_violation(key, groups)
 
@@ -129,14 +129,14 @@ def _find_overlap_violation(key: str, groups: list[_WriteWithReads]) -> Violatio
     """Return a linearizability violation if the calls could only be explained by the record having two values at the
     same time."""
     required = sorted(
-        (group for group in groups if group.must_hold_over_interval), key=lambda group: group.earliest_end_ns
+        (group for group in groups if group.has_non_overlapping_calls), key=lambda group: group.earliest_end_ns
     )
     for earlier, later in pairwise(required):
         if later.earliest_end_ns < earlier.latest_begin_ns:  # in sorted order, any overlap shows between neighbours
             reason = "an old value was read after a newer one"
             return Violation(key, reason, earlier.merge_and_sort_calls(later))
     moments = sorted(
-        (group for group in groups if not group.must_hold_over_interval), key=lambda group: group.latest_begin_ns
+        (group for group in groups if not group.has_non_overlapping_calls), key=lambda group: group.latest_begin_ns
     )
     index = 0
     for group in moments:
