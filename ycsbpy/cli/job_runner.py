@@ -175,10 +175,10 @@ def run_and_report(
         for warning in complete.warnings:
             printer.notify(f"warning: {warning}")
 
-    if job.deferred_config is None:
+    if job.config_awaiting_metadata is None:
         begin(job)
     else:
-        job = replace(job, deferred_config=replace(job.deferred_config, on_job_rebuilt=begin))
+        job = replace(job, config_awaiting_metadata=replace(job.config_awaiting_metadata, on_job_rebuilt=begin))
     stop = StopSignal(last_resort=exit_immediately)
     output_errors: list[OSError] = []
 

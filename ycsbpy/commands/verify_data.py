@@ -13,7 +13,7 @@ from ycsbpy.jobs.connection import connect_driver
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.jobs.job import Job, Notify
 from ycsbpy.jobs.strict_checks import RecordMismatch, collect_verification_result, workload_from_write_logs
-from ycsbpy.jobs.table_queries import fetch_expected_records, fetch_table_config
+from ycsbpy.jobs.table_queries import fetch_record_ranges_to_verify, fetch_table_config
 from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.report.storage.overwrite_checks import files_with_role
 from ycsbpy.tables.actions.record_range import ExpectedRecords
@@ -100,7 +100,7 @@ def verify_data(
             raise UsageError(f"the {config.text('workload')} has no checks; add one with its decorator check")
     expected_records = ExpectedRecords([config])
     with suppress(ClusterError, DriverError):  # perhaps only workers reach the database; else the job reports it
-        expected_records = fetch_expected_records(database, config, notify, driver=driver)
+        expected_records = fetch_record_ranges_to_verify(database, config, notify, driver=driver)
     if logs:  # the logs determine which records must exist
         expected_records = ExpectedRecords([config], unacknowledged_inserts=expected_records.unacknowledged_inserts)
     for warning in expected_records.record_range_configs[0].warnings:
@@ -177,7 +177,7 @@ def _verify_record_range(
         f", from record {first:,} on" if first else "",
     )
     text = "" if error else f"no acknowledged write is lost; {format_count(count, 'record')} checked{part}"
-    return Verification(text, count, error, result.wrong_records, result.uncertain_keys)
+    return Verification(text, count, error, result.wrong_records, result.keys_with_ambiguous_last_write)
 
 
 def check_table(

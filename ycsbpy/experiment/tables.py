@@ -206,7 +206,7 @@ class SweepDatabaseTables:
     async def _start_or_resume_load(self, case: SweepCase, config: Config) -> None:
         database, key = case.database, self.table_key[case]
         can_resume = (
-            key in self._state.tables and case.job.config_describes_records and not config.boolean("ignoremanifest")
+            key in self._state.tables and case.job.config_matches_workload and not config.boolean("ignoremanifest")
         )
         if key not in self._state.tables:
             self._state.loads += 1

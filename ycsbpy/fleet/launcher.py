@@ -220,7 +220,7 @@ def _pack_job(job: Job) -> bytes:
         for text in named
         if text.startswith(_MAIN_MODULE_PREFIX) and (name := text[len(_MAIN_MODULE_PREFIX) :]) in main
     }
-    workload = job.workload if job.has_workload_object else None
+    workload = job.workload if job.is_workload_user_supplied else None
     is_search = job.capacity_search is not None
     try:
         return pack_with_cloudpickle(
@@ -236,7 +236,9 @@ def _pack_job(job: Job) -> bytes:
             )
         )
     except Exception as error:  # pickling a user's object can raise anything
-        advice = "name it as workload=MODULE:CLASS" if job.has_workload_object else "pass the scenario's file instead"
+        advice = (
+            "name it as workload=MODULE:CLASS" if job.is_workload_user_supplied else "pass the scenario's file instead"
+        )
         raise UsageError(f"workers: the workload cannot be sent to them ({error}); {advice}") from error
 
 
@@ -249,7 +251,9 @@ async def _load_data_into_new_cluster(job: Job, running: RunningJob) -> None:
         return
     running.notify("loading the records first, unmeasured")
     config = _config_for_workers(job).without("target", "stages", "maxexecutiontime", "warmuptime", "allowerrors")
-    load = Job.from_config("load", job.database, config, workload=job.workload if job.has_workload_object else None)
+    load = Job.from_config(
+        "load", job.database, config, workload=job.workload if job.is_workload_user_supplied else None
+    )
     load = replace(load, settings=replace(load.settings, interval_seconds=0.0))
     if (error := error_for_exit_code(await run_job_async(load, observer=running.observer))) is not None:
         raise ClusterError(f"the load has failed: {error}")

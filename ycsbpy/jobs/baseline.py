@@ -70,10 +70,10 @@ class Baseline:
                 evaluate_fail_on_conditions(comparison, self.fail_conditions),
                 format_comparison_text(comparison),
             )
-            document = self._without_more_clients_advice(document, comparison)
+            document = self._remove_advice_to_add_clients(document, comparison)
         return replace(document, problems=(*document.problems, *problems)), lines
 
-    def redirect_failed_report(self, document: Document, json_file: str) -> tuple[Document, str]:
+    def keep_failed_run_out_of_baseline(self, document: Document, json_file: str) -> tuple[Document, str]:
         """Keep a failed run's report from being saved as part of the baseline. Return the report and its path.
 
         A failed run in the baseline would let the next, equally bad run pass. So if ``json_file`` belongs to the
@@ -87,7 +87,7 @@ class Baseline:
         )
         return replace(document, problems=(*document.problems, kept)), beside
 
-    def _without_more_clients_advice(self, document: Document, comparison: Comparison) -> Document:
+    def _remove_advice_to_add_clients(self, document: Document, comparison: Comparison) -> Document:
         """Remove the advice "use more clients" from a run's report if the baseline contradicts it.
 
         That is the case if the baseline was faster with the same number of clients or fewer.

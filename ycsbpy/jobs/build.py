@@ -13,8 +13,8 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ClusterError, DriverError, NotSupportedError, UsageError
-from ycsbpy.jobs.job import DeferredConfig, Job
-from ycsbpy.jobs.table_queries import needs_settings_from_table, query_table, uses_table_metadata
+from ycsbpy.jobs.job import ConfigAwaitingTableMetadata, Job
+from ycsbpy.jobs.table_queries import must_fetch_table_metadata, query_table, uses_table_metadata
 from ycsbpy.tables.actions.resume import resume_config
 from ycsbpy.tables.actions.table_config import with_interrupted_load_properties, with_table_properties
 from ycsbpy.tables.metadata.manifest import manifest_may_fix_error
@@ -30,8 +30,8 @@ if TYPE_CHECKING:
 
 __all__ = ["LoadAlreadyComplete", "build_job", "build_resume_job", "build_run_job"]
 
-_RUN_PLACEHOLDER_PROPERTIES = {"recordcount": "1000"}
-_LOAD_PLACEHOLDER_PROPERTIES = {**_RUN_PLACEHOLDER_PROPERTIES, "seed": "0"}
+_DUMMY_SETTINGS_TO_VALIDATE_RUN = {"recordcount": "1000"}
+_DUMMY_SETTINGS_TO_VALIDATE_LOAD = {**_DUMMY_SETTINGS_TO_VALIDATE_RUN, "seed": "0"}
 """Dummy values for required properties, so that a resumed load can be validated before it has read the real values from
 the database."""
 
@@ -57,10 +57,13 @@ def build_job(
 def build_run_job(make_job: Callable[[Config], Job], database: str, config: Config, driver: DriverBase | None) -> Job:
     """Build a run job with ``make_job``. Unset properties, such as ``recordcount``, default to the values that the load
     stored in the database."""
-    if not needs_settings_from_table(database, config, driver):
+    if not must_fetch_table_metadata(database, config, driver):
         return make_job(config)
     return _build_provisional_job(
-        DeferredConfig(config, with_table_properties, make_job), _RUN_PLACEHOLDER_PROPERTIES, database, driver
+        ConfigAwaitingTableMetadata(config, with_table_properties, make_job),
+        _DUMMY_SETTINGS_TO_VALIDATE_RUN,
+        database,
+        driver,
     )
 
 
@@ -80,13 +83,13 @@ def build_resume_job(database: str, config: Config, *, driver: DriverBase | None
 
     def make(rest: Config) -> Job:
         job = Job.from_config("load", database, rest, driver=driver)
-        if not job.config_describes_records:
+        if not job.config_matches_workload:
             raise NotSupportedError(f"--resume: {type(job.workload).__name__} stores no checkpoints (describes_table)")
         return job
 
     return _build_provisional_job(
-        DeferredConfig(config.without("dropdata"), _read_resume_config, make),
-        _LOAD_PLACEHOLDER_PROPERTIES,
+        ConfigAwaitingTableMetadata(config.without("dropdata"), _read_resume_config, make),
+        _DUMMY_SETTINGS_TO_VALIDATE_LOAD,
         database,
         driver,
     )
@@ -101,7 +104,7 @@ async def _read_resume_config(driver: Driver | SyncDriver, table: Table, config:
 
 
 def _build_provisional_job(
-    deferred: DeferredConfig, placeholders: Mapping[str, str], database: str, driver: DriverBase | None
+    deferred: ConfigAwaitingTableMetadata, placeholders: Mapping[str, str], database: str, driver: DriverBase | None
 ) -> Job:
     """Build a preliminary job, so that the user's settings can be validated before connecting.
 
@@ -114,7 +117,7 @@ def _build_provisional_job(
     """
     config = deferred.config
     try:
-        return replace(deferred.build_job(config), deferred_config=deferred)
+        return replace(deferred.build_job(config), config_awaiting_metadata=deferred)
     except UsageError as error:
         if not manifest_may_fix_error(config, error, *placeholders):
             raise
@@ -125,7 +128,8 @@ def _build_provisional_job(
             filled = filled.with_value(name, text, "the table")
     with suppress(UsageError):
         return replace(
-            deferred.build_job(filled), deferred_config=replace(deferred, missing_properties_error=original_error)
+            deferred.build_job(filled),
+            config_awaiting_metadata=replace(deferred, missing_properties_error=original_error),
         )
     # The job cannot be built without the manifest, so read it on a separate connection.
     if driver is not None and not driver.needs_tikv:  # it may belong to another event loop

@@ -46,6 +46,6 @@ async def connect_driver(
         driver = database.driver()
         async with open_driver(driver, notify) if database.user_driver is None else nullcontext():
             if check_access:
-                await database.check_reads_are_safe(notify)
+                await database.check_access_mode_matches_data(notify)
             on_open(database)
             yield driver

@@ -66,7 +66,7 @@ class DatabaseUnderTest:
         self.is_fresh = False
         """Whether the database was started for this command."""
         self._driver: Driver | SyncDriver | None = None
-        self._driver_settings = _ReadTrackingSettings(config.settings)
+        self._driver_settings = _SettingsAccessTracker(config.settings)
 
     # -- without a server
 
@@ -78,11 +78,11 @@ class DatabaseUnderTest:
         if self.user_driver is not None:
             return self.user_driver
         if self._driver is None:
-            self._driver_settings = _ReadTrackingSettings(self.config.settings)
+            self._driver_settings = _SettingsAccessTracker(self.config.settings)
             self._driver = self._new_driver(replace(self.config, settings=self._driver_settings))
         return self._driver
 
-    def create_extra_driver(self) -> Driver | SyncDriver:
+    def create_unshared_driver(self) -> Driver | SyncDriver:
         """Create another driver with the job's settings and separate connections."""
         return self._new_driver(self.config)
 
@@ -95,7 +95,7 @@ class DatabaseUnderTest:
         """Switch to a new configuration. Return True if the driver must be recreated because a setting that it uses has
         changed."""
         self.config = self.with_discovered_address(config)
-        if self._driver_settings.try_replace(self.config.settings):
+        if self._driver_settings.replace_settings_if_compatible(self.config.settings):
             return False
         self._driver = None
         return True
@@ -107,7 +107,7 @@ class DatabaseUnderTest:
 
     def check_job(self, job: Job, warn: Notify) -> None:
         """Raise ``UsageError`` if this kind of database does not support the job."""
-        if job.requests_pre_split:
+        if job.should_pre_split_table:
             raise NotSupportedError(f"presplit: needs TiKV or TiDB, not {self.choice.name}")
 
     @property
@@ -146,7 +146,7 @@ class DatabaseUnderTest:
         example when a disk fills up. By default, do nothing."""
         yield
 
-    async def check_reads_are_safe(self, notify: Notify) -> None:
+    async def check_access_mode_matches_data(self, notify: Notify) -> None:
         """Raise ``UsageError`` if the configured access mode is unsafe for this database, even for reads.
 
         For example, TiKV's raw API must not be used on a cluster that holds transactional data.
@@ -184,7 +184,7 @@ class DatabaseUnderTest:
         """Prepare the newly created table for a load, for example by pre-splitting it."""
 
     @asynccontextmanager
-    async def recording_cluster_events(self, running: RunningJob) -> AsyncIterator[None]:
+    async def record_cluster_events(self, running: RunningJob) -> AsyncIterator[None]:
         """Record cluster events, such as leader changes, for the duration of the context."""
         cluster, job = self._tikv_cluster_settings(), running.job
         polls_pd = not job.settings.shard.index and job.config.boolean("events")  # only one shard polls PD
@@ -204,12 +204,12 @@ class DatabaseUnderTest:
         return watcher
 
     @contextmanager
-    def publishing_to_dashboard(self, observer: Observer) -> Iterator[Observer]:
+    def attach_dashboard_observer(self, observer: Observer) -> Iterator[Observer]:
         """Yield an observer that also sends live metrics to the database's dashboard, if it has one."""
         yield observer
 
 
-class _ReadTrackingSettings(Mapping[str, Setting]):
+class _SettingsAccessTracker(Mapping[str, Setting]):
     """A mapping of settings that tracks which of them the driver has read."""
 
     def __init__(self, settings: Mapping[str, Setting]) -> None:
@@ -226,7 +226,7 @@ class _ReadTrackingSettings(Mapping[str, Setting]):
     def __len__(self) -> int:
         return len(self._settings)
 
-    def try_replace(self, settings: Mapping[str, Setting]) -> bool:
+    def replace_settings_if_compatible(self, settings: Mapping[str, Setting]) -> bool:
         """Switch to new ``settings``, unless that would change a value that the driver has already read. Return whether
         the switch was made."""
         if any(self._settings[name].value != settings[name].value for name in self._accessed & self._settings.keys()):

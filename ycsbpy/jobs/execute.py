@@ -19,9 +19,9 @@ from ycsbpy.jobs.event_loop import JobEventLoop, run_and_close_loop, stop_on_sig
 from ycsbpy.jobs.job_phases import run_phases
 from ycsbpy.jobs.memory_check import check_records_fit_in_memory
 from ycsbpy.jobs.offline_checks import check_job
-from ycsbpy.jobs.prepare_table import prepared_table
+from ycsbpy.jobs.prepare_table import table_setup_context
 from ycsbpy.jobs.running_job import RunningJob
-from ycsbpy.jobs.server_checks import JobResources, check_server, connect, find_or_start_database
+from ycsbpy.jobs.server_checks import ConnectedJobContext, check_server, connect, find_or_start_database
 from ycsbpy.jobs.watchers import with_metrics_endpoint, with_server_monitoring
 from ycsbpy.jobs.worker_parent import WorkerLauncher, connect_if_possible, prepare_for_workers, run_on_workers
 from ycsbpy.measure.progress import NullObserver, Observer, ObserverGroup
@@ -108,7 +108,7 @@ async def _validate_and_run_job(running: RunningJob, workers: WorkerLauncher | N
     resources = await stop.unless_requested(connecting(running, database, connection))
     if stop.reason:
         return
-    if job.deferred_config is not None and not is_remote:
+    if job.config_awaiting_metadata is not None and not is_remote:
         check_records_fit_in_memory(running.job, None)  # the table may have larger records
     started = None if workers is None else await stop.unless_requested(workers.start(running, database, stack))
     if resources is not None and not stop.reason:
@@ -126,11 +126,11 @@ async def _validate_and_run_job(running: RunningJob, workers: WorkerLauncher | N
         await _prepare_and_run(running, database, resources)
 
 
-async def _prepare_and_run(running: RunningJob, database: DatabaseUnderTest, resources: JobResources) -> None:
+async def _prepare_and_run(running: RunningJob, database: DatabaseUnderTest, resources: ConnectedJobContext) -> None:
     """Prepare the table and run the benchmark. Nothing is written to the database before this call."""
     running.job = with_server_monitoring(running.job, database, resources.driver)
     with _open_output_files(running, database) as files:
-        async with database.recording_cluster_events(running), prepared_table(running, database, resources):
+        async with database.record_cluster_events(running), table_setup_context(running, database, resources):
             await run_phases(
                 running, resources.workload, resources.driver, resources.table, files, is_new=resources.is_new_database
             )
@@ -144,7 +144,7 @@ def _open_output_files(running: RunningJob, database: DatabaseUnderTest) -> Iter
         open_measurement_writers(job.outputs, job.settings.shown_latency, job.workload.kind_names) as files,
         nullcontext(running.observer)
         if running.is_worker
-        else database.publishing_to_dashboard(running.observer) as running.observer,
+        else database.attach_dashboard_observer(running.observer) as running.observer,
     ):
         yield files
 

@@ -94,11 +94,11 @@ def finalize_report(
     comparison: list[str] = []
     if job.baseline is not None:
         document, comparison = job.baseline.compare(document)
-        document, json_file = job.baseline.redirect_failed_report(document, job.json_file)
+        document, json_file = job.baseline.keep_failed_run_out_of_baseline(document, job.json_file)
         job = replace(job, json_file=json_file)
     if before_saving is not None:
         before_saving(document, comparison)
-    document = _save_reports(job, document, is_delivered=not (is_printed_later or job.json_file or job.html_file))
+    document = _save_reports(job, document, user_has_result=not (is_printed_later or job.json_file or job.html_file))
     if job.junit_file:
         from ycsbpy.report.export.junit import write_junit
 
@@ -110,7 +110,7 @@ def with_resume_advice(job: Job, document: Document) -> Document:
     """Add advice on ``--resume`` to the report of an incomplete load, if the load can be resumed."""
     is_complete = all(phase.accounting.ok == phase.accounting.planned for phase in document.phases)
     is_gone = document.cluster.get("kind") == "embedded"  # it was started for this load
-    if job.command != "load" or is_complete or is_gone or not job.config_describes_records:
+    if job.command != "load" or is_complete or is_gone or not job.config_matches_workload:
         return document
     is_lost = has_problem(document.problems, ProblemKind.TABLE_LOST)
     if is_lost or not uses_table_metadata(job.database, job.config, job.driver):
@@ -121,17 +121,17 @@ def with_resume_advice(job: Job, document: Document) -> Document:
     return replace(document, warnings=(*document.warnings, advice))
 
 
-def _save_reports(job: Job, document: Document, *, is_delivered: bool) -> Document:
+def _save_reports(job: Job, document: Document, *, user_has_result: bool) -> Document:
     """Save the JSON and HTML reports, and delete the crash recovery journal if either was written.
 
-    With ``is_delivered``, the journal is always deleted, because the user gets the result in another way, such as a
+    With ``user_has_result``, the journal is always deleted, because the user gets the result in another way, such as a
     return value.
     """
     for file, write in ((job.json_file, write_document), (job.html_file, _write_html)):
         if file:
             document, is_written = _save_with_fallback(document, file, write)
-            is_delivered |= is_written
-    if is_delivered:
+            user_has_result |= is_written
+    if user_has_result:
         job.recovery_journal.remove()
     return document
 

@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["DeferredConfig", "Job", "JobExecutor", "Notify"]
+__all__ = ["ConfigAwaitingTableMetadata", "Job", "JobExecutor", "Notify"]
 
 Notify = Callable[[str], None]
 """A callback that shows a status message to the user."""
@@ -64,7 +64,7 @@ _SEED_BITS = 53
 
 
 @dataclass(frozen=True, slots=True)
-class DeferredConfig:
+class ConfigAwaitingTableMetadata:
     """A job's incomplete configuration, with the callbacks that complete it once the database is connected.
 
     - ``config``: the properties that the user has set.
@@ -113,7 +113,7 @@ class Job:
     junit_file: str = ""
     recovery_journal: RecoveryJournal = field(default_factory=RecoveryJournal)
     baseline: Baseline | None = None
-    has_workload_object: bool = False
+    is_workload_user_supplied: bool = False
     """Whether the user passed a ready-made ``Workload`` object. Its settings may then differ from ``config``."""
     preload_record_count: int | None = None
     """The number of records to insert before a run is measured.
@@ -122,7 +122,7 @@ class Job:
     """
     extra_input_files: tuple[FileWithRole, ...] = ()
     """Input files that the configuration does not name, such as a trace."""
-    deferred_config: DeferredConfig | None = None
+    config_awaiting_metadata: ConfigAwaitingTableMetadata | None = None
     skipped_records: RecordGaps = field(default_factory=RecordGaps)
     """The records that a verification skips, because their inserts were never acknowledged."""
 
@@ -151,7 +151,7 @@ class Job:
             config = config.with_value("allowerrors", "100%", "the SLO for errors")  # the SLO is the limit
         settings = RunSettings.from_config(config, command, paced=paced)
         if settings.threadcount < settings.shard.count:
-            config = _with_client_for_each_shard(config, settings.shard.count)
+            config = _raise_threads_to_shard_count(config, settings.shard.count)
             settings = replace(settings, threadcount=settings.shard.count)
         seed = secrets.randbits(_SEED_BITS) if settings.seed is None else settings.seed
         is_object = workload is not None
@@ -178,7 +178,7 @@ class Job:
             outputs=outputs,
             warnings=tuple(warnings),
             slos=slos,
-            has_workload_object=is_object,
+            is_workload_user_supplied=is_object,
         )
 
     async def run_measured_phase(self, request: PhaseRequest) -> Summary:
@@ -192,7 +192,7 @@ class Job:
 
         Raises ``UsageError`` if the completed settings are invalid.
         """
-        deferred, job = self.deferred_config, replace(self, deferred_config=None)
+        deferred, job = self.config_awaiting_metadata, replace(self, config_awaiting_metadata=None)
         assert deferred is not None
         if config != deferred.config or deferred.missing_properties_error is not None:
             new = deferred.build_job(config)
@@ -214,12 +214,12 @@ class Job:
         return self.command == "load" and config.boolean("dropdata") and not config.properties["dropdata"].ignored
 
     @property
-    def requests_pre_split(self) -> bool:
+    def should_pre_split_table(self) -> bool:
         """Whether this is a load that pre-splits its table."""
         return self.command == "load" and self.settings.pre_split != 1
 
     @property
-    def expects_all_records(self) -> bool:
+    def expects_all_records_to_exist(self) -> bool:
         """Whether every record that a run reads must exist: no operation deletes records, and they do not expire."""
         return self.command == "run" and self.workload.finds_all and not self.config.integer("tikv.ttl")
 
@@ -232,13 +232,13 @@ class Job:
         return any(name not in reads for name in self.workload.operation_names(Phase.RUN))
 
     @property
-    def config_describes_records(self) -> bool:
+    def config_matches_workload(self) -> bool:
         """Whether ``config`` matches the table name, record count and record format that the workload really uses.
 
         A custom ``Workload`` may use settings of its own instead. A load then does not save the values from ``config``
         in the database, because they would mislead later commands.
         """
-        if self.has_workload_object and (own := settings_of(self.workload)):
+        if self.is_workload_user_supplied and (own := settings_of(self.workload)):
             named = WorkloadSettings.from_config(self.config)
             return self.workload.describes_table and _get_record_format_settings(own) == _get_record_format_settings(
                 named
@@ -278,7 +278,7 @@ class Job:
     ) -> Document:
         """Build the job's report from the summaries of its phases."""
         context = environment(self.config.secret_names())
-        if self.has_workload_object:  # then the properties do not say what was measured
+        if self.is_workload_user_supplied:  # then the properties do not say what was measured
             context["workload_class"] = type(self.workload).__name__
         if isinstance(self.config, ConfigWithWorkload):
             context |= self.config.parameters_by_usage()
@@ -307,7 +307,7 @@ class Job:
         )
 
 
-def _with_client_for_each_shard(config: Config, shards: int) -> Config:
+def _raise_threads_to_shard_count(config: Config, shards: int) -> Config:
     """Increase ``threadcount`` to the number of shards. A shard without a client would never run its operations."""
     if config.was_set("threadcount"):
         reason = f"each of the {shards} shards needs a client, so there are {shards}"

@@ -49,13 +49,13 @@ def input_files(config: Config) -> list[FileWithRole]:
         ):
             files += files_with_role(f"the file of {name}", config.text(name))
         elif entry.section is Section.DRIVER and isinstance(text := config.value(name), str):
-            files += _possible_files_in_property(name, text)
+            files += _guess_file_paths_in_setting(name, text)
     for name, text in config.unknown.items():  # such as those of another database
-        files += _possible_files_in_property(name, text)
+        files += _guess_file_paths_in_setting(name, text)
     return files
 
 
-def _possible_files_in_property(name: str, text: str) -> list[FileWithRole]:
+def _guess_file_paths_in_setting(name: str, text: str) -> list[FileWithRole]:
     """Return the possible file paths in a free-text property, including those in the options of a URL."""
     values = [(name, text), *((option, unquote(value)) for option, value in _URL_OPTION_PATTERN.findall(text))]
     paths = [value for key, value in values if _FILE_OPTION_PATTERN.search(key) or "." in value or "/" in value]

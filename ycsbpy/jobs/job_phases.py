@@ -180,7 +180,7 @@ async def _start_checkpointing(running: RunningJob, workload: Workload, table: T
     settings cannot be stored.
     """
     job = running.job
-    if job.command != "load" or not job.config_describes_records or table is None:
+    if job.command != "load" or not job.config_matches_workload or table is None:
         return None
     checkpointer = running.checkpointer = lifecycle_for(workload).make_checkpointer(job, table)
     connection_log().listeners.append(checkpointer.failover_watch.on_server_lost)

@@ -14,7 +14,7 @@ from ycsbpy.history.recorder import require_async_driver
 from ycsbpy.jobs.database import make_database
 from ycsbpy.jobs.memory_check import check_records_fit_in_memory
 from ycsbpy.jobs.plans import phase_plans
-from ycsbpy.jobs.workload_checks import validate_check_option
+from ycsbpy.jobs.workload_checks import ensure_consistency_checks_can_run
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.batches import check_batch_support
 from ycsbpy.runner.engine_choice import check_python_fallback_allowed, engine_unsupported_reason, phase_operation_names
@@ -53,7 +53,7 @@ def check_job(
     if settings.batch > 1:
         check_batch_support(job.driver or database.choice.driver_class, job.workload)
     if settings.start_at_ns is None and not is_worker:
-        _require_start_at_for_inserts(job)
+        _require_synced_start_if_inserting(job)
     _check_data_limits(job, capabilities.data_limits)
     if (driver := database.driver_for_validation()) is not None:
         check_driver_supports_job(
@@ -61,7 +61,7 @@ def check_job(
         )
     database.check_job(job, warn)
     _check_dropdata_option(job, warn)
-    validate_check_option(job, is_worker=is_worker)
+    ensure_consistency_checks_can_run(job, is_worker=is_worker)
     for warning in lifecycle_for(job.workload).compatibility_warnings(job.database, capabilities):
         warn(warning)
     if capabilities.has_server and not capabilities.needs_tikv and job.config.rank("tikv.pd") >= Rank.OPTION:
@@ -129,7 +129,7 @@ def _check_dropdata_option(job: Job, warn: Notify) -> None:
         warn(no_effect_warning("dropdata", "a table is dropped only before a load"))
 
 
-def _require_start_at_for_inserts(job: Job) -> None:
+def _require_synced_start_if_inserting(job: Job) -> None:
     """Require a common start time (``--start-at``) if several load generators (shards) insert records in one run.
 
     Each shard must find the first unused record number before any other shard starts to insert. Raises ``UsageError``.

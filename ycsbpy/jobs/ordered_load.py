@@ -69,7 +69,10 @@ async def _start_load_steps_in_order(running: RunningJob, load: ScenarioLoad, or
             if kind == load.step_operation_kinds[-1]:
                 return
             is_in_doubt = running.checkpointer is not None and running.checkpointer.may_have_lost_records
-            if not await running.all_workers_ok(is_complete and not is_in_doubt) and not running.stop.reason:
+            if (
+                not await running.exchange_status_with_workers(is_complete and not is_in_doubt)
+                and not running.stop.reason
+            ):
                 running.stop.request(INCOMPLETE_STEP)
             if running.stop.reason:
                 return
@@ -89,7 +92,7 @@ async def finish_load(running: RunningJob, driver: DriverBase, table: Table | No
     has_failed = any(problem.exit_code for problem in running.problems)
     is_written = summary.accounting.ok == summary.accounting.planned and not has_failed
     is_first = job.settings.shard.index == 0
-    if running.stop.reason or not await running.all_workers_ok(is_written):
+    if running.stop.reason or not await running.exchange_status_with_workers(is_written):
         is_reported = has_failed or any(problem.exit_code for problem in summary.problems)
         if is_first and not is_reported and load.config.has_after_load_hooks:
             running.problems.append(
@@ -99,7 +102,9 @@ async def finish_load(running: RunningJob, driver: DriverBase, table: Table | No
     problem = await _run_after_load_hooks(running, driver, table) if is_first else None
     if problem is not None:
         running.problems.append(problem)
-    if await running.all_workers_ok(problem is None) and isinstance(checkpointer, MultiStepLoadCheckpointer):
+    if await running.exchange_status_with_workers(problem is None) and isinstance(
+        checkpointer, MultiStepLoadCheckpointer
+    ):
         await checkpointer.mark_load_complete()
         await running.stop.unless_requested(checkpointer.ensure_checkpoint_stored(running.notify, running.warn))
 

@@ -38,7 +38,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         insert_retries=InsertRetryPolicy(settings.insert_retries, settings.insert_retry_seconds),
         give_up_after=settings.give_up_seconds,
         allowed_errors=settings.allowed_errors,
-        expects_all_records=job.expects_all_records,
+        expects_all_records=job.expects_all_records_to_exist,
         allowed_misses=job.config.allowed_errors("allowmisses"),
         stops_if_empty=not (job.needs_existing_data or job.config.as_go_ycsb or allows_eviction(job.config)),
         slos=tuple(one for one in job.slos if shard.is_unsharded or one.of_target or one.figure != "rate"),
@@ -61,7 +61,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         planned = times.count_operations_due_before(times.end_ns) * settings.batch
         measured = replace(measured, count=planned, seconds=min(length, settings.max_seconds or length))
     plans = []
-    if records := _preload_record_count(job, is_needed=load_first):
+    if records := _count_records_to_preload(job, is_needed=load_first):
         load = PhasePlan(
             phase=Phase.LOAD,
             count=records,
@@ -95,7 +95,7 @@ def with_load_steps(plan: PhasePlan, workload: Workload) -> PhasePlan:
     return replace(plan, steps=steps, count=sum(step.records for step in steps))
 
 
-def _preload_record_count(job: Job, *, is_needed: bool) -> int | None:
+def _count_records_to_preload(job: Job, *, is_needed: bool) -> int | None:
     if job.preload_record_count is not None:
         return job.preload_record_count
     if is_needed and job.workload.operation_names(Phase.LOAD):

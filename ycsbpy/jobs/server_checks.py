@@ -40,12 +40,12 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["JobResources", "check_server", "connect", "find_or_start_database", "make_heartbeat_info"]
+__all__ = ["ConnectedJobContext", "check_server", "connect", "find_or_start_database", "make_heartbeat_info"]
 
 _TABLE_READ_TIMEOUT_S = 5.0
 
 
-class JobResources(NamedTuple):
+class ConnectedJobContext(NamedTuple):
     """The open driver, table and workload of a connected job.
 
     - ``table``: ``None`` if the database is temporary, or the driver cannot manage tables.
@@ -62,7 +62,9 @@ class JobResources(NamedTuple):
 @asynccontextmanager
 async def find_or_start_database(job: Job, database: DatabaseUnderTest, notify: Notify) -> AsyncIterator[None]:
     """Discover the job's database, or start one for the duration of the context."""
-    deferred_error = None if job.deferred_config is None else job.deferred_config.missing_properties_error
+    deferred_error = (
+        None if job.config_awaiting_metadata is None else job.config_awaiting_metadata.missing_properties_error
+    )
     may_start = job.settings.shard.is_unsharded and not job.needs_existing_data and deferred_error is None
     async with AsyncExitStack() as stack:
         try:
@@ -72,7 +74,7 @@ async def find_or_start_database(job: Job, database: DatabaseUnderTest, notify: 
         yield
 
 
-async def connect(running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack) -> JobResources:
+async def connect(running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack) -> ConnectedJobContext:
     """Open the driver, read the table's metadata, and fill in the job's properties from it.
 
     Call ``find_or_start_database`` first, so that the server's address is known. The driver stays open until ``stack``
@@ -80,7 +82,7 @@ async def connect(running: RunningJob, database: DatabaseUnderTest, stack: Async
     """
     connection = await stack.enter_async_context(AsyncExitStack())
     await _open_job_driver(running, database, connection)
-    resources, deferred = await _open_job_resources(running.job, database), running.job.deferred_config
+    resources, deferred = await _open_job_resources(running.job, database), running.job.config_awaiting_metadata
     if deferred is None:
         return resources
     config = deferred.config
@@ -119,18 +121,18 @@ async def _open_job_driver(running: RunningJob, database: DatabaseUnderTest, sta
     running.driver_info = {"name": driver.name} | {name: str(fact) for name, fact in driver.describe().items()}
 
 
-async def _open_job_resources(job: Job, database: DatabaseUnderTest) -> JobResources:
+async def _open_job_resources(job: Job, database: DatabaseUnderTest) -> ConnectedJobContext:
     driver = database.driver()
     is_new = database.user_driver is None and (database.is_fresh or not driver.keeps_data)
     table = None if is_new else open_table(driver, job.config, job.workload.table)
     if table is not None:
-        await _read_metadata(table, is_needed=job.command == "load" or job.deferred_config is not None)
-    return JobResources(driver, table, job.workload, is_new)
+        await _read_metadata(table, is_needed=job.command == "load" or job.config_awaiting_metadata is not None)
+    return ConnectedJobContext(driver, table, job.workload, is_new)
 
 
 async def check_server(
-    running: RunningJob, database: DatabaseUnderTest, resources: JobResources, stack: AsyncExitStack
-) -> JobResources:
+    running: RunningJob, database: DatabaseUnderTest, resources: ConnectedJobContext, stack: AsyncExitStack
+) -> ConnectedJobContext:
     """Validate the job against the live server, and start the safety monitoring.
 
     The monitoring stops the job if it endangers the server, for example by filling a disk. It lasts until ``stack``
@@ -151,7 +153,7 @@ async def check_server(
     workload = job.workload
     if job.command == "run" and not resources.is_new_database:
         workload = await _adapt_to_existing_records(running, driver, table)
-        workload = await _with_inserts_after_existing(running, driver, workload)
+        workload = await _start_inserts_after_last_record(running, driver, workload)
     if table is not None and job.may_write:
         await check_no_conflicting_writer(
             table, WriterProcessInfo("drop") if job.drops_table else make_heartbeat_info(job)
@@ -200,7 +202,7 @@ async def _adapt_to_existing_records(running: RunningJob, driver: Driver | SyncD
             running.notify(line)
     elif job.skipped_records and isinstance(workload, CoreWorkload):
         workload = with_record_range(workload, initial_record_range(workload), job.skipped_records)
-    if job.config_describes_records and job.config.integer("recordcount") and job.config.value("insertcount") != 0:
+    if job.config_matches_workload and job.config.integer("recordcount") and job.config.value("insertcount") != 0:
         wanted = ShardLoadRange.from_config(job.config)
         records = (
             initial_record_range(workload) if isinstance(workload, CoreWorkload) else range(wanted.first, wanted.end)
@@ -211,7 +213,7 @@ async def _adapt_to_existing_records(running: RunningJob, driver: Driver | SyncD
     return workload
 
 
-async def _with_inserts_after_existing(
+async def _start_inserts_after_last_record(
     running: RunningJob, driver: Driver | SyncDriver, workload: Workload
 ) -> Workload:
     """Return the workload with its inserts starting after the records that earlier runs have inserted."""
@@ -242,7 +244,7 @@ def make_heartbeat_info(job: Job) -> WriterProcessInfo:
     The description is stored in the database while the job runs, so that other commands can detect conflicting writes.
     """
     records = {}
-    if job.config_describes_records:
+    if job.config_matches_workload:
         manifest = Manifest.from_config(job.config)
         records = {**manifest.record_format, "workload": manifest.workload}
         if (

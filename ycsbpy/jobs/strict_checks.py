@@ -109,11 +109,11 @@ class StrictVerificationResult(NamedTuple):
     """The result of comparing a table with the logs of acknowledged writes.
 
     - ``wrong_records``: the records that differ from their last acknowledged write.
-    - ``uncertain_keys``: the keys whose value is valid, but for which the logs do not show which write was the last.
+    - ``keys_with_ambiguous_last_write``: the keys whose value is valid, but for which the logs do not show which write was the last.
     """
 
     wrong_records: Sequence[RecordMismatch]
-    uncertain_keys: Sequence[str]
+    keys_with_ambiguous_last_write: Sequence[str]
 
     def raise_if_failed(self, document: Document, count: int) -> None:
         """Raise ``DataIntegrityError`` if a record is wrong, ``Interrupted`` if the command was interrupted, and

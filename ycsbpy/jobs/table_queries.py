@@ -25,14 +25,14 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
 
 __all__ = [
-    "fetch_expected_records",
+    "add_unreadable_manifest_warning",
     "fetch_manifest",
+    "fetch_record_ranges_to_verify",
     "fetch_table_config",
     "is_table_empty",
-    "needs_settings_from_table",
+    "must_fetch_table_metadata",
     "query_table",
     "uses_table_metadata",
-    "with_manifest_warning",
 ]
 
 T = TypeVar("T")
@@ -50,7 +50,7 @@ def fetch_table_config(
     An unreachable database raises ``ClusterError`` or ``DriverError``. Set ``on_workers`` to get only a warning: remote
     workers may reach a database that this machine cannot.
     """
-    if not needs_settings_from_table(database, config, driver):
+    if not must_fetch_table_metadata(database, config, driver):
         return config
     try:
         return query_table(
@@ -59,17 +59,17 @@ def fetch_table_config(
     except (ClusterError, DriverError) as error:
         if not on_workers:
             raise
-        return with_manifest_warning(config, error)
+        return add_unreadable_manifest_warning(config, error)
 
 
-def with_manifest_warning(config: Config, error: Exception) -> Config:
+def add_unreadable_manifest_warning(config: Config, error: Exception) -> Config:
     """Return a copy of ``config`` with a warning that the table's record count and format could not be read from the
     database."""
     reason = f"this machine cannot read the manifest of the table ({error})"
     return config.with_warning(f"{reason}, so set recordcount as for the load")
 
 
-def fetch_expected_records(
+def fetch_record_ranges_to_verify(
     database: str, config: Config, notify: Notify, *, driver: DriverBase | None = None
 ) -> ExpectedRecords:
     """Connect to the database, and return the records that a verification must find in the table.
@@ -112,7 +112,7 @@ def uses_table_metadata(database: str, config: Config, driver: DriverBase | None
     return capabilities_of(driver_class(database) if driver is None else driver).has_catalog
 
 
-def needs_settings_from_table(database: str, config: Config, driver: DriverBase | None) -> bool:
+def must_fetch_table_metadata(database: str, config: Config, driver: DriverBase | None) -> bool:
     """Return whether a run must query the database for settings such as ``recordcount``.
 
     These settings come from metadata that the load stored, or from measuring the existing tables.

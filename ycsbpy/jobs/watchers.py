@@ -56,7 +56,7 @@ def with_server_monitoring(job: Job, database: DatabaseUnderTest, driver: Driver
 
     async def run_watched(request: PhaseRequest) -> Summary:
         watcher = database.add_storage_monitoring(new_watcher(driver), job)
-        prober = LivenessProber(watcher, database.create_extra_driver if database.user_driver is None else None)
+        prober = LivenessProber(watcher, database.create_unshared_driver if database.user_driver is None else None)
         if job.config.boolean("diagnosis"):
             request = request.with_observer(
                 ObserverGroup(prober, watcher) if isinstance(watcher, NullObserver) else prober

@@ -16,7 +16,7 @@ from ycsbpy.jobs.job_phases import finish_output_files
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.prepare_table import drop_data
 from ycsbpy.jobs.server_checks import check_server, connect
-from ycsbpy.jobs.table_queries import with_manifest_warning
+from ycsbpy.jobs.table_queries import add_unreadable_manifest_warning
 from ycsbpy.report.document import non_problem_warnings
 from ycsbpy.runner.phase_runner import PhaseRequest
 from ycsbpy.runner.phases import check_clients_connect
@@ -26,12 +26,12 @@ if TYPE_CHECKING:
 
     from ycsbpy.jobs.database import DatabaseUnderTest
     from ycsbpy.jobs.running_job import RunningJob
-    from ycsbpy.jobs.server_checks import JobResources
+    from ycsbpy.jobs.server_checks import ConnectedJobContext
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
     from ycsbpy.report.export.measurement_writers import MeasurementWriters
 
-__all__ = ["StartedWorkers", "WorkerLauncher", "connect_if_possible", "prepare_for_workers", "run_on_workers"]
+__all__ = ["WorkerLauncher", "WorkerPoolProtocol", "connect_if_possible", "prepare_for_workers", "run_on_workers"]
 
 
 class WorkerLauncher(Protocol):
@@ -43,14 +43,14 @@ class WorkerLauncher(Protocol):
 
     async def start(
         self, running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack
-    ) -> StartedWorkers | None:
+    ) -> WorkerPoolProtocol | None:
         """Start the workers and let them validate the job. They run until ``stack`` closes.
 
         Return ``None`` if this process should run the job alone.
         """
 
 
-class StartedWorkers(Protocol):
+class WorkerPoolProtocol(Protocol):
     """The interface through which the parent process controls its running worker processes."""
 
     async def run_phase(self, order: PhaseRequest) -> Summary:
@@ -62,7 +62,7 @@ class StartedWorkers(Protocol):
 
 async def connect_if_possible(
     running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack
-) -> JobResources | None:
+) -> ConnectedJobContext | None:
     """Connect the parent of remote workers to the database, to read the table's manifest or to drop the table.
 
     Return ``None`` without connecting if the job needs neither.
@@ -73,20 +73,22 @@ async def connect_if_possible(
     - for a load, raise the error.
     """
     job = running.job
-    if job.deferred_config is None and not job.drops_table:
+    if job.config_awaiting_metadata is None and not job.drops_table:
         return None
     try:
         await stack.enter_async_context(database.find_or_start(running.notify, may_start=False))
         return await connect(running, database, stack)
     except (ClusterError, DriverError) as error:
-        if job.command == "load" or job.deferred_config is None:
+        if job.command == "load" or job.config_awaiting_metadata is None:
             raise
-        running.job = job.with_resolved_config(with_manifest_warning(job.deferred_config.config, error))
+        running.job = job.with_resolved_config(
+            add_unreadable_manifest_warning(job.config_awaiting_metadata.config, error)
+        )
         return None
 
 
 async def prepare_for_workers(
-    running: RunningJob, database: DatabaseUnderTest, resources: JobResources, stack: AsyncExitStack
+    running: RunningJob, database: DatabaseUnderTest, resources: ConnectedJobContext, stack: AsyncExitStack
 ) -> None:
     """Do the setup that must happen in the parent process, before the workers load any records.
 
@@ -103,7 +105,7 @@ async def prepare_for_workers(
         )
 
 
-async def run_on_workers(running: RunningJob, workers: StartedWorkers, files: MeasurementWriters) -> None:
+async def run_on_workers(running: RunningJob, workers: WorkerPoolProtocol, files: MeasurementWriters) -> None:
     """Run the job's phases on the workers, and collect their results in ``running``."""
     job = replace(running.job, phase_runner=workers.run_phase)
     plan = phase_plans(job, load_first=False)[-1]

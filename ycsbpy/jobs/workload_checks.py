@@ -24,13 +24,13 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.report.document import Document
 
-__all__ = ["run_workload_checks", "validate_check_option", "with_consistency_check_hint"]
+__all__ = ["ensure_consistency_checks_can_run", "run_workload_checks", "with_consistency_check_hint"]
 
 _POST_RUN_CHECK_PROPERTY = "check.after"
 _RUN_ONLY_PROPERTY_SECTIONS = (Section.RUN, Section.MEASUREMENT, Section.OPERATIONS)
 
 
-def validate_check_option(job: Job, *, is_worker: bool) -> None:
+def ensure_consistency_checks_can_run(job: Job, *, is_worker: bool) -> None:
     """Raise ``UsageError`` if ``--check`` is set, but the workload has no checks or other shards may still write."""
     if not job.config.boolean(_POST_RUN_CHECK_PROPERTY):
         return
@@ -52,7 +52,7 @@ async def run_workload_checks(running: RunningJob, driver: DriverBase) -> None:
     job = running.job
     if not job.config.boolean(_POST_RUN_CHECK_PROPERTY):
         return
-    have_all_ended = await running.all_workers_ok(is_ok=True)
+    have_all_ended = await running.exchange_status_with_workers(is_ok=True)
     if job.settings.shard.index != 0:
         return
     if not have_all_ended or running.stop.reason:
@@ -96,7 +96,11 @@ def _build_verify_command(job: Job, document: Document) -> str:
     Return an empty string if the data do not outlive the job, or if the workload is not defined in a file.
     """
     config = job.config
-    if job.driver is not None or job.has_workload_object or not any(file.endswith(".py") for file in config.files):
+    if (
+        job.driver is not None
+        or job.is_workload_user_supplied
+        or not any(file.endswith(".py") for file in config.files)
+    ):
         return ""
     keeps_data = job.database == DATABASE_TIKV or capabilities_of(driver_class(job.database)).keeps_data
     if not keeps_data or document.cluster.get("kind") == "embedded":

@@ -171,7 +171,7 @@ def _pre_split_keys(jobs: dict[Command, Job | UsageError], workload: Workload) -
     The cluster is not contacted, so ``--pre-split auto`` assumes a typical number of stores.
     """
     load = jobs.get("load")
-    if not isinstance(load, Job) or not load.requests_pre_split or not (_targets_tikv(load) or _may_be_tidb(load)):
+    if not isinstance(load, Job) or not load.should_pre_split_table or not (_targets_tikv(load) or _may_be_tidb(load)):
         return []
     return region_boundaries(
         workload, load.settings.pre_split or suggested_region_count(workload, stores=DEFAULT_STORE_COUNT)

@@ -30,14 +30,14 @@ class TidbDatabase(DatabaseUnderTest):
 
     def check_job(self, job: Job, warn: Notify) -> None:
         _tikv_settings_from_command_line(job)
-        if job.requests_pre_split:
+        if job.should_pre_split_table:
             check_pre_split(job)
 
     @asynccontextmanager
     async def enforce_safety_checks(
         self, running: RunningJob, driver: Driver | SyncDriver, intent: PlannedJob
     ) -> AsyncIterator[None]:
-        if running.job.requests_pre_split:
+        if running.job.should_pre_split_table:
             check_server_can_split(_as_mysql_driver(driver))
         if (cluster := _tikv_settings_from_command_line(running.job)) is not None:
             if _as_mysql_driver(driver).is_tidb:
@@ -52,7 +52,7 @@ class TidbDatabase(DatabaseUnderTest):
         yield
 
     async def check_pre_split(self, notify: Notify) -> None:
-        driver = self.create_extra_driver()
+        driver = self.create_unshared_driver()
         async with open_driver(driver, notify):
             check_server_can_split(_as_mysql_driver(driver))
 

@@ -91,7 +91,7 @@ class TikvDatabase(DatabaseUnderTest):
         return None
 
     def check_job(self, job: Job, warn: Notify) -> None:
-        if job.requests_pre_split:
+        if job.should_pre_split_table:
             check_pre_split(job.workload, self.choice.driver_class)
         if (settings := settings_of(job.workload)) and settings.largest_record > _DEFAULT_MAX_ENTRY_BYTES:
             mib = format_value(round(settings.largest_record / 2**20, 1))
@@ -135,7 +135,7 @@ class TikvDatabase(DatabaseUnderTest):
         job, guard = running.job, ClusterSafetyChecker(self._cluster(), running.report_problem, driver, running.notify)
         if job.may_write:
             guard.check_writes_are_safe(intent.table)
-        await guard.check_raw_access_is_safe(intent.table, splits=job.requests_pre_split)
+        await guard.check_raw_access_is_safe(intent.table, splits=job.should_pre_split_table)
         if intent.writes_data:
             sets_ttl = job.workload.sets_ttl(Phase.LOAD if job.command == "load" else Phase.RUN)
             await guard.check_ttl_supported(intent.table, by_workload=sets_ttl)
@@ -147,7 +147,7 @@ class TikvDatabase(DatabaseUnderTest):
             await check_free_space(guard, self.tikv)
         yield
 
-    async def check_reads_are_safe(self, notify: Notify) -> None:
+    async def check_access_mode_matches_data(self, notify: Notify) -> None:
         await self._new_safety_checker(notify).check_raw_access_is_safe(self.config.text("table"))
 
     def check_writes_are_safe(self, notify: Notify, table: str = "") -> None:
@@ -199,7 +199,7 @@ class TikvDatabase(DatabaseUnderTest):
             running.notify(await pre_split(running.job.workload, driver, running.job.settings.pre_split))
 
     @asynccontextmanager
-    async def recording_cluster_events(self, running: RunningJob) -> AsyncIterator[None]:
+    async def record_cluster_events(self, running: RunningJob) -> AsyncIterator[None]:
         """Record the TiKV cluster's events while the job runs.
 
         If the ``diagnosis`` property is set, also collect the stores' metrics to find each phase's bottlenecks. With
@@ -210,7 +210,7 @@ class TikvDatabase(DatabaseUnderTest):
             from ycsbpy.diagnosis.phases import run_phase_with_diagnosis
 
             running.job = replace(job, phase_runner=partial(run_phase_with_diagnosis, job.phase_runner, pd, tls))
-        async with super().recording_cluster_events(running):
+        async with super().record_cluster_events(running):
             if job.outputs.write_log or job.settings.start_at_ns is not None:
                 running.warnings += await asyncio.to_thread(clock_skew_warnings, pd, tls)
             yield
@@ -219,7 +219,7 @@ class TikvDatabase(DatabaseUnderTest):
         return self.tikv
 
     @contextmanager
-    def publishing_to_dashboard(self, observer: Observer) -> Iterator[Observer]:
+    def attach_dashboard_observer(self, observer: Observer) -> Iterator[Observer]:
         """Yield an observer that also sends live results to the cluster's web dashboard.
 
         Only local clusters that this user started with ``ycsbpy playground`` have a dashboard. For other clusters,

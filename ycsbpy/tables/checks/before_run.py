@@ -60,7 +60,7 @@ async def check_expected_records_exist(
                             ProblemKind.NO_DESCRIPTION, f"{text} (now recordcount={job.config.integer('recordcount')})"
                         )
                     )
-            scans = job.expects_all_records and OpKind.SCAN.name in job.workload.operation_names(Phase.RUN)
+            scans = job.expects_all_records_to_exist and OpKind.SCAN.name in job.workload.operation_names(Phase.RUN)
             if scans or has_deletes(job.workload):
                 await _check_record_sample(job, report, driver, records)
 
@@ -71,7 +71,7 @@ async def lacks_all_records(job: JobView, driver: Driver | SyncDriver, records: 
     Such a run could read its own new records and never notice the missing load. So a few of the expected ``records``
     are read, and the result is true if none exists. Always false for runs without inserts.
     """
-    if job.expects_all_records and job.workload.appends_from:
+    if job.expects_all_records_to_exist and job.workload.appends_from:
         with suppress(ClusterError, TimeoutError):
             async with asyncio.timeout(_CHECK_TIMEOUT_S):
                 return await sample_missing_fraction(driver, job.workload, records, _SMALL_SAMPLE_SIZE) == 1
@@ -133,7 +133,7 @@ async def _check_incomplete_load(
         job,
         report,
         make_problem(ProblemKind.LOAD_UNFINISHED, state.reason),
-        is_fatal=matters and (job.expects_all_records or fraction is None),
+        is_fatal=matters and (job.expects_all_records_to_exist or fraction is None),
     )
 
 
@@ -197,13 +197,15 @@ async def _check_key_hashing_matches(
     each kind are read.
     """
     first = records[:3]
-    if job.has_workload_object or await sample_missing_fraction(driver, job.workload, first[1:] or first) != 1:
+    if job.is_workload_user_supplied or await sample_missing_fraction(driver, job.workload, first[1:] or first) != 1:
         return  # record 0 has the same key in both
     profile, tool = ("ycsb", "YCSB") if job.config.text("profile") == "go-ycsb" else ("go-ycsb", "go-ycsb")
     other = make_workload(job.config.with_value("profile", profile, ""), job.seed)
     if await sample_missing_fraction(driver, other, first) == 0:
         text = f"the table {printable(other.table)} was loaded with the keys of {tool}; write -p profile={profile}"
-        _report_or_raise(job, report, make_problem(ProblemKind.OTHER_KEYS, text), is_fatal=job.expects_all_records)
+        _report_or_raise(
+            job, report, make_problem(ProblemKind.OTHER_KEYS, text), is_fatal=job.expects_all_records_to_exist
+        )
 
 
 def _report_or_raise(job: JobView, report: ReportProblem, problem: Problem, *, is_fatal: bool) -> None:
