@@ -30,7 +30,7 @@ from ycsbpy.diagnosis.phases import run_phase_with_diagnosis
 from ycsbpy.diagnosis.scraper import Scraper, scrape_interval_s
 from ycsbpy.jobs.execute import run_job
 from ycsbpy.jobs.job import Job
-from ycsbpy.measure.store_info import StorePoint
+from ycsbpy.measure.store_info import StoreMetricsSample
 from ycsbpy.minicluster import NullCluster
 from ycsbpy.report.document import write_document
 from ycsbpy.report.page.run_report import write_html_report
@@ -76,7 +76,9 @@ def _sizes() -> None:
     draw, keys = random.Random(1), KeySamples()
     for second in range(3600):
         keys.add(second + 1, 50_000, [(b"usertable:user%d" % draw.getrandbits(63), 1, 1) for _ in range(128)])
-    points = tuple(StorePoint(15 * n, draw.randrange(999) / 100, draw.randrange(10**7), 1e9) for n in range(240))
+    points = tuple(
+        StoreMetricsSample(15 * n, draw.randrange(999) / 100, draw.randrange(10**7), 1e9) for n in range(240)
+    )
     diagnosis, plain = recorded("slow-sync").phases[0].diagnosis, reportkit.document(3600)
     stores = tuple(replace(store, points=points) for store in diagnosis.stores)
     diagnosis = replace(diagnosis, rate=plain.phases[0].throughput, stores=stores, keys=keys.build_heatmap())

@@ -37,8 +37,8 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.running_job import RunningJob
 from ycsbpy.measure.collector import make_window
 from ycsbpy.measure.phase_counts import PhaseCounts
-from ycsbpy.measure.progress import NullObserver, Progress
-from ycsbpy.measure.sinks import Sinks
+from ycsbpy.measure.progress import NullObserver, PhaseProgress
+from ycsbpy.measure.sinks import MeasurementSinks
 from ycsbpy.measure.summary import Accounting, ErrorCount, Series
 from ycsbpy.measure.window_index import index_windows
 from ycsbpy.measure.windows import StoreWindow, Window
@@ -102,7 +102,7 @@ def _merged_window(crew: WorkerPool, order: PhaseRequest, stores: int, *, is_out
             store + 1: StoreWindow(_series(2e6, 2 * RATE // stores).service.to_low_resolution())
             for store in range(stores)
         }
-        progress = Progress(Phase.RUN, window=make_window(0, NS_PER_SECOND, series, {} if is_outage else served))
+        progress = PhaseProgress(Phase.RUN, window=make_window(0, NS_PER_SECOND, series, {} if is_outage else served))
         live.add_worker_measurements(
             member,
             ProgressUpdate(progress, WindowHistograms(pack_series(series), {}, NS_PER_SECOND, 0, is_final_window=True)),
@@ -137,14 +137,14 @@ def _simulate(folder: str, workers: int, seconds: int, stores: int) -> Cost:
     order = PhaseRequest(plan, job.workload, None, SystemClock())
     usual, failing = (_merged_window(crew, order, stores, is_outage=is_outage) for is_outage in (False, True))
     live = crew._progress = CombinedProgress(order, crew._workers)
-    job.recovery_journal.attach_to_phase(Sinks(), plan, running.build_report(), print)
+    job.recovery_journal.attach_to_phase(MeasurementSinks(), plan, running.build_report(), print)
     job.recovery_journal.begin(time.time_ns())
     for second in range(seconds):
         window = failing if 0 <= second - seconds * 0.9 < OUTAGE_S else usual
         window = replace(window, start_ns=second * NS_PER_SECOND, end_ns=(second + 1) * NS_PER_SECOND)
         live.windows.append(window)
         index_windows(live.windows)
-        job.recovery_journal.progress(Progress(Phase.RUN, elapsed_ns=window.end_ns, window=window))
+        job.recovery_journal.progress(PhaseProgress(Phase.RUN, elapsed_ns=window.end_ns, window=window))
         if second % 1000 == 0 and job.recovery_journal._pending_save is not None:  # in a real run, its thread has time
             job.recovery_journal._pending_save.result()
     for member in crew._workers:

@@ -111,7 +111,7 @@ _NAMES_BY_MODULE = {
 _MODULE_BY_NAME = {name: home for home, names in _NAMES_BY_MODULE.items() for name in names}
 
 sys.meta_path.append(MovedModuleFinder())
-_notebook.html = lambda summary: import_module("ycsbpy.report.notebook").html(summary)
+_notebook.render_summary_html = lambda summary: import_module("ycsbpy.report.notebook").html(summary)
 
 
 if not TYPE_CHECKING:  # otherwise, type checkers would accept every name

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from unit_pictures import GOOD, WRONG
 
 from ycsbpy.cli.terminal.progress import MESSAGE_INTERVAL_S, LogProgressObserver, MessageThrottle, ProgressLine
-from ycsbpy.measure.progress import Progress
+from ycsbpy.measure.progress import PhaseProgress
 from ycsbpy.observe.health import replication
 from ycsbpy.ops import Phase
 
@@ -44,7 +44,7 @@ def test_a_load_says_how_far_it_is_now_and_then(capsys: pytest.CaptureFixture[st
     lines = LogProgressObserver(clock.seldom())
     for second in range(1, int(2.5 * MESSAGE_INTERVAL_S)):
         clock.now_s = 100.0 + second
-        lines.progress(Progress(Phase.LOAD, 100 * second, 10_000, second * 10**9, None, 1, None))
+        lines.progress(PhaseProgress(Phase.LOAD, 100 * second, 10_000, second * 10**9, None, 1, None))
     out, err = capsys.readouterr()
     assert out == ""
     assert err.splitlines() == [

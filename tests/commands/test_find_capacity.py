@@ -15,7 +15,7 @@ from ycsbpy.commands.find_capacity import RateSearch, build_search_job, capacity
 from ycsbpy.config import make_config
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.job import Job
-from ycsbpy.measure.capacity import Capacity, CapacityPoint, Limit
+from ycsbpy.measure.capacity import Capacity, CapacityLimitReason, CapacityPoint
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.summary import ClientLoad
 from ycsbpy.ops import Outcome, Phase, Result
@@ -100,7 +100,7 @@ def test_finds_the_highest_rate_of_a_database() -> None:
     found, summary = search("READ.p99 < 100ms")
     capacity = found.capacity
     assert capacity is not None
-    assert (capacity.limit, capacity.held) == (Limit.CLUSTER, True)
+    assert (capacity.limit, capacity.held) == (CapacityLimitReason.CLUSTER, True)
     assert [problem.title for problem in found.problems] == ["Wide interval"]  # 50 a second are few for three minutes
     assert capacity.rate == pytest.approx(HIGHEST, rel=0.03)
     assert summary.target == capacity.rate
@@ -122,7 +122,9 @@ def test_finds_the_highest_rate_of_a_database() -> None:
 def test_says_why_a_higher_rate_that_was_met_is_not_the_answer(missed: int, reason: str) -> None:
     rates = ((77, True), (88, True), (missed, False))
     points = tuple(CapacityPoint(rate, 10, met, 0.0, {50.0: 1000, 99.0: 2000}) for rate, met in rates)
-    capacity = Capacity(77, 70, 90, Limit.CLUSTER, ("p99 < 5ms",), "p99 < 5ms", "TOTAL", points, held=True)
+    capacity = Capacity(
+        77, 70, 90, CapacityLimitReason.CLUSTER, ("p99 < 5ms",), "p99 < 5ms", "TOTAL", points, held=True
+    )
     assert reason in " ".join(line.strip() for line in format_capacity_result(capacity))
     assert "met the SLOs for" not in " ".join(format_capacity_result(replace(capacity, rate=88)))
 
@@ -153,14 +155,14 @@ def test_the_run_of_the_result_has_the_figures_that_were_judged() -> None:
 def test_says_if_no_rate_is_low_enough() -> None:
     found, _ = search("p99 < 10ms")
     assert found.capacity is not None
-    assert (found.capacity.limit, found.capacity.rate) == (Limit.TOO_STRICT, 0)
+    assert (found.capacity.limit, found.capacity.rate) == (CapacityLimitReason.TOO_STRICT, 0)
     assert found.problems[0].exit_code == 5
 
 
 def test_an_interrupt_keeps_the_best_result() -> None:
     found, _ = search("p99 < 100ms", interrupt_after=60)
     assert found.capacity is not None
-    assert found.capacity.limit is Limit.INTERRUPT
+    assert found.capacity.limit is CapacityLimitReason.INTERRUPT
     assert 5 <= found.capacity.rate <= HIGHEST
     assert found.problems[0].exit_code == 130
 
@@ -182,7 +184,7 @@ def test_a_rate_that_the_client_cannot_reach_is_no_limit_of_the_cluster() -> Non
     plan, driver = PhasePlan(Phase.RUN, None), Scripted(one_at_a_time(clock, highest))
     clock.run(found(run, PhaseRequest(plan, Numbered(), driver, clock)))
     assert len(too_fast) == 2
-    assert (found.capacity.limit, found.capacity.high) == (Limit.CLIENT, None)
+    assert (found.capacity.limit, found.capacity.high) == (CapacityLimitReason.CLIENT, None)
     assert all(point.met for point in found.capacity.points)
     assert describe_capacity(found.capacity)[0] == "At least 40.0 operations per second meet p99 < 100ms."
     assert [problem.title for problem in found.problems] == ["This client is the limit"]
@@ -243,15 +245,15 @@ def test_the_latencies_are_those_of_the_objective_that_limits_the_rate() -> None
     found, _ = search("READ.p50 < 900ms", "TOTAL.p99 < 10ms")
     capacity = found.capacity
     assert capacity is not None
-    assert (capacity.kind, str(capacity.shown_objective)) == ("TOTAL", "p99 < 10ms")
+    assert (capacity.kind, str(capacity.charted_latency_slo)) == ("TOTAL", "p99 < 10ms")
     errors = replace(capacity, objective="errors < 1%")
-    assert str(errors.shown_objective) == "READ.p50 < 900ms"
+    assert str(errors.charted_latency_slo) == "READ.p50 < 900ms"
 
 
 def test_an_interruption_before_the_limit_was_narrowed_down() -> None:
     found, _ = search("p99 < 100ms")
     assert found.capacity is not None
-    capacity = replace(found.capacity, limit=Limit.INTERRUPT, held=False)
+    capacity = replace(found.capacity, limit=CapacityLimitReason.INTERRUPT, held=False)
     assert describe_capacity(replace(capacity, rate=0, low=0, high=100)) == ["No tested rate met p99 < 100ms."]
     sentence, interval = describe_capacity(replace(capacity, rate=10, low=10, high=100))
     assert sentence == "10.0 operations per second meet p99 < 100ms."
@@ -266,8 +268,8 @@ def test_objectives_that_do_not_suit_a_search(texts: list[str]) -> None:
         validate_slos([Objective.parse(text) for text in texts])
 
 
-@pytest.mark.parametrize(("most", "limit"), [(30, Limit.MAX_RATE), (55, Limit.CLUSTER)])
-def test_no_step_is_above_the_highest_allowed_rate(most: float, limit: Limit) -> None:
+@pytest.mark.parametrize(("most", "limit"), [(30, CapacityLimitReason.MAX_RATE), (55, CapacityLimitReason.CLUSTER)])
+def test_no_step_is_above_the_highest_allowed_rate(most: float, limit: CapacityLimitReason) -> None:
     capacity = search("p99 < 100ms", max_rate=most)[0].capacity
     assert (capacity.limit, capacity.points[-1].rate) == (limit, most)
     assert capacity.rate <= min(most, HIGHEST) <= (capacity.high or capacity.rate)

@@ -61,7 +61,7 @@ def test_scans_of_all_tables_add_up():
     calls = replace(calls, statements={f"SELECT id FROM {table} WHERE k = $1": part for table in tables})
     names = ("full_scans", "scanned_rows")
     growth = {
-        f"{name}:{table}": sum(counters.increase_by_table_or_command(name).values()) / 8
+        f"{name}:{table}": sum(counters.deltas_by_table_or_command(name).values()) / 8
         for name in names
         for table in tables
     }

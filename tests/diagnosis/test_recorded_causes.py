@@ -9,8 +9,8 @@ from recordings import recorded
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.diagnosis.conclusion import diagnose
 from ycsbpy.diagnosis.key_heatmap import KeySamples
-from ycsbpy.measure.diagnosis import CLIENT_WAIT_COMPONENTS, IN_STORES
-from ycsbpy.measure.server_info import Setup
+from ycsbpy.measure.diagnosis import CLIENT_LATENCY_COMPONENTS, IN_STORES
+from ycsbpy.measure.server_info import DatabaseSetup
 from ycsbpy.measure.store_info import diff_stores
 from ycsbpy.measure.summary import Series
 from ycsbpy.report.compare_documents import compare_documents
@@ -97,8 +97,8 @@ def with_answers(name, operation, kind, **ms):
     times |= {f"{kind}.count": count, f"{kind}.detailed": count, "timestamps_ns": 10**6 * count}
     summary = replace(phase(name), times={operation: times})
     (found,) = (each for each in diagnose(summary, summary.diagnosis.stores).breakdowns if each.operation == operation)
-    parts = {part: ns for part, ns in found.parts_ns.items() if part not in CLIENT_WAIT_COMPONENTS}
-    parts["rest"] = found.of("rest", *CLIENT_WAIT_COMPONENTS)
+    parts = {part: ns for part, ns in found.parts_ns.items() if part not in CLIENT_LATENCY_COMPONENTS}
+    parts["rest"] = found.of("rest", *CLIENT_LATENCY_COMPONENTS)
     return {part: round(ns / 1e6) for part, ns in parts.items() if ns > 5e5}
 
 
@@ -140,7 +140,7 @@ def test_the_document_and_the_page_have_all_of_it():
 def test_a_page_has_no_bar_of_one_part_and_has_the_settings_at_its_end():
     summary = phase("slow-sync")
     whole = replace(summary.diagnosis.breakdowns[0], parts_ns={"server": 1000})
-    diagnosis = replace(summary.diagnosis, breakdowns=(whole,), setup=Setup(settings={"cache": "1 GiB"}))
+    diagnosis = replace(summary.diagnosis, breakdowns=(whole,), setup=DatabaseSetup(settings={"cache": "1 GiB"}))
     page = run_report(replace(recorded("slow-sync"), phases=(replace(summary, diagnosis=diagnosis),)))
     results, setup = page.split("<h2>What was run</h2>")
     assert '<figure class="parts">' not in results

@@ -11,7 +11,7 @@ from ycsbpy.diagnosis.store_metrics import THREAD_POOLS
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.diagnosis import Breakdown, KeyMap
 from ycsbpy.measure.objectives import Objective, Verdict
-from ycsbpy.measure.store_info import Store, StorePoint
+from ycsbpy.measure.store_info import Store, StoreMetricsSample
 from ycsbpy.measure.summary import Accounting, Attempts, ClientLoad, Series, Summary
 from ycsbpy.measure.windows import StoreWindow, Window
 
@@ -36,7 +36,7 @@ def rules(parts=None, every=None, first=None, *, shares=(1, 1, 1), slower=1, deb
         rates = {"cpu": 2, "requests": rate, **(every or {}), **(first or {} if number == 1 else {})}
         store = Store(number, f"tikv{number}.invalid:1", cores=16, leaders=leaders[number - 1], seconds=SECONDS)
         config = {pool.size_setting: "4" for pool in THREAD_POOLS.values()}
-        points = tuple(StorePoint(0, None, None, gib << 30) for gib in debts)
+        points = tuple(StoreMetricsSample(0, None, None, gib << 30) for gib in debts)
         stores.append(replace(store, config=config, points=points, figures={k: v * SECONDS for k, v in rates.items()}))
         served[number] = StoreWindow(
             counts((service * (slower if number == 1 else 1), rate * SECONDS)).to_low_resolution()

@@ -11,7 +11,7 @@ from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler, Ses
 from ycsbpy.databases.common.watcher import CounterSample, ServerStatsSnapshot, ServerWatcher
 from ycsbpy.measure.dataclass_json import to_json_value
 from ycsbpy.measure.diagnosis import get_server_counters
-from ycsbpy.measure.waits import Activity, Wait
+from ycsbpy.measure.waits import SessionActivity, SessionActivityTime
 
 TELLERS = "UPDATE tpcb_tellers SET tbalance = tbalance + $1 WHERE tid = $2"
 
@@ -40,17 +40,17 @@ def result_of(summary, *looks, apart_s=0.1):
 )
 def test_a_statement_is_recognised_although_it_is_cut_or_rewritten(summary, shown):
     look = ActivitySample(
-        [SessionsInSameState(Activity.ROW_LOCK, shown, 3), SessionsInSameState(Activity.IDLE, "", 5)],
-        blocker_activity=Activity.SYNC,
+        [SessionsInSameState(SessionActivity.ROW_LOCK, shown, 3), SessionsInSameState(SessionActivity.IDLE, "", 5)],
+        blocker_activity=SessionActivity.LOG_FSYNC,
     )
     waits = result_of(summary, look, look)
-    assert waits.waits == (Wait("row_lock", TELLERS, hits=6, seconds=0.6),)
+    assert waits.waits == (SessionActivityTime("row_lock", TELLERS, hits=6, seconds=0.6),)
     assert (waits.samples, waits.sessions, waits.holders) == (2, 8, {"sync": 2})
 
 
 def test_no_text_is_kept_that_is_not_the_scenarios(summary):
     looks = (
-        ActivitySample([SessionsInSameState(Activity.RUNNING, f"SELECT 'secret {number}'", 1)])
+        ActivitySample([SessionsInSameState(SessionActivity.RUNNING, f"SELECT 'secret {number}'", 1)])
         for number in range(3000)
     )
     waits = result_of(summary, *looks)
@@ -60,7 +60,7 @@ def test_no_text_is_kept_that_is_not_the_scenarios(summary):
 
 def test_the_time_line_of_a_long_run_stays_small(summary):
     an_hour = replace(summary, elapsed_ns=3600 * 10**9)
-    waits = result_of(an_hour, *[ActivitySample([SessionsInSameState(Activity.LOG, "", 4)])] * 36_000)
+    waits = result_of(an_hour, *[ActivitySample([SessionsInSameState(SessionActivity.LOG_WRITE_WAIT, "", 4)])] * 36_000)
     assert 120 <= len(waits.times_s) <= 240
     assert set(waits.over_time["log"]) == {4.0}
 
@@ -110,8 +110,8 @@ def test_only_large_tables_that_our_statements_can_have_scanned_are_named(summar
         return get_server_counters((await watcher.add_stats_to_summary(summary)).diagnosis)
 
     counters = asyncio.run(watch())
-    assert counters.increase_by_table_or_command("scanned_rows") == {"tpcb_accounts": 20_000, "": 5000, "child": 10**6}
-    assert counters.increase_by_table_or_command("command_s") == {"KEYS": 0.5}
+    assert counters.deltas_by_table_or_command("scanned_rows") == {"tpcb_accounts": 20_000, "": 5000, "child": 10**6}
+    assert counters.deltas_by_table_or_command("command_s") == {"KEYS": 0.5}
 
 
 @pytest.mark.parametrize(("min_pause_s", "shortest_s"), [(0, 0.05), (0.105, 0.105), (0.5, 0.5)])

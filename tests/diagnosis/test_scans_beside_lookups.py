@@ -17,6 +17,6 @@ def test_only_our_own_scans_are_found(run, kind, counter, monkeypatch):
     summary = recorded(f"{run}-{kind}")
     counters = get_server_counters(summary.diagnosis)
     for name, rate in {counter: 3_000_000, "full_scans:": 60}.items():
-        monkeypatch.setitem(counters.growth, name, counters.of(name) + rate * summary.seconds)
+        monkeypatch.setitem(counters.growth, name, counters.counter_delta(name) + rate * summary.seconds)
     rules = {finding.rule for finding in diagnose_from_recorded_metrics(summary, summary.diagnosis).findings}
     assert rules & {"full_scan", "wide_reads"} == ({"full_scan"} if run in SCANS else set())

@@ -11,7 +11,7 @@ from phasekit import MS, Numbered, go, taking
 from ycsbpy.databases.common.watcher import CounterSample, ServerStatsSnapshot, ServerWatcher
 from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics, diagnose_merged_shards
 from ycsbpy.measure.diagnosis import Diagnosis, get_server_counters
-from ycsbpy.measure.server_info import ServerCounters, Setup
+from ycsbpy.measure.server_info import DatabaseSetup, ServerCounters
 from ycsbpy.measure.summary import Accounting, ErrorCount
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.formatting.diagnosis import describe_missing_diagnosis_data
@@ -40,7 +40,9 @@ def watched(*readings):
 
 
 def reading(identity="", **counters):
-    return ServerStatsSnapshot({"db:1": CounterSample(counters, identity)}, Setup(True, 1, settings={"cache": "1 GiB"}))
+    return ServerStatsSnapshot(
+        {"db:1": CounterSample(counters, identity)}, DatabaseSetup(True, 1, settings={"cache": "1 GiB"})
+    )
 
 
 def grown(**growth):
@@ -92,14 +94,14 @@ def test_counters_that_cannot_be_compared_cost_one_note(last, reason):
 @pytest.mark.parametrize(
     ("first", "last", "text"),
     [
-        (Setup(True, 2), Setup(True, 2), "after a sync, on 2 replicas"),
-        (Setup(True, 2), Setup(True, 1), "after a sync, on an unknown number of replicas"),
-        (Setup(False, 1), Setup(True, 1), "before or after a sync, on one server"),
-        (Setup(None, 1), Setup(True, 1), "after a sync, on one server"),
-        (None, Setup(True, 2, only_leader_syncs=True), "after a sync of only the leader, on 2 replicas"),
+        (DatabaseSetup(True, 2), DatabaseSetup(True, 2), "after a sync, on 2 replicas"),
+        (DatabaseSetup(True, 2), DatabaseSetup(True, 1), "after a sync, on an unknown number of replicas"),
+        (DatabaseSetup(False, 1), DatabaseSetup(True, 1), "before or after a sync, on one server"),
+        (DatabaseSetup(None, 1), DatabaseSetup(True, 1), "after a sync, on one server"),
+        (None, DatabaseSetup(True, 2, only_leader_syncs=True), "after a sync of only the leader, on 2 replicas"),
         (
-            Setup(True, 1, write_settings={"fsync": "on"}),
-            Setup(False, 1, write_settings={"fsync": "off"}),
+            DatabaseSetup(True, 1, write_settings={"fsync": "on"}),
+            DatabaseSetup(False, 1, write_settings={"fsync": "off"}),
             "before or after a sync, on one server (fsync=on, then off)",
         ),
     ],
@@ -139,14 +141,14 @@ def all_rules(summary, setup=None, **facts):
 @pytest.mark.parametrize(
     ("read_ms", "write_ms", "setup", "facts", "expected"),
     [
-        (0.2, 4.5, Setup(True, 1), {}, set()),
-        (0, 4.5, Setup(True, 1), {}, set()),
-        (0.2, 4.5, Setup(None, 0), {}, set()),
-        (0.2, 4.5, Setup(True, 2), {"syncs": 100, "sync_s": 0.01}, set()),  # nobody times the replica
-        (0.2, 4.5, Setup(True, 1), {"syncs": 100, "sync_s": 0.01}, {"few_clients"}),
-        (0, 4.5, Setup(False, 1), {}, {"few_clients"}),
-        (20, 21, Setup(True, 1), {"round_trip_s": 0.019}, {"slow_network", "few_clients"}),
-        (1, 20, Setup(False, 1), {}, {"unexplained_time"}),
+        (0.2, 4.5, DatabaseSetup(True, 1), {}, set()),
+        (0, 4.5, DatabaseSetup(True, 1), {}, set()),
+        (0.2, 4.5, DatabaseSetup(None, 0), {}, set()),
+        (0.2, 4.5, DatabaseSetup(True, 2), {"syncs": 100, "sync_s": 0.01}, set()),  # nobody times the replica
+        (0.2, 4.5, DatabaseSetup(True, 1), {"syncs": 100, "sync_s": 0.01}, {"few_clients"}),
+        (0, 4.5, DatabaseSetup(False, 1), {}, {"few_clients"}),
+        (20, 21, DatabaseSetup(True, 1), {"round_trip_s": 0.019}, {"slow_network", "few_clients"}),
+        (1, 20, DatabaseSetup(False, 1), {}, {"unexplained_time"}),
     ],
 )
 def test_slow_writes_get_the_advice_of_more_clients_only_if_their_waits_were_measured(

@@ -26,7 +26,7 @@ from ycsbpy.measure.collector import make_window
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import ProblemKind
-from ycsbpy.measure.progress import Progress
+from ycsbpy.measure.progress import PhaseProgress
 from ycsbpy.measure.summary import TOTAL, Accounting, Series
 from ycsbpy.ops import Phase
 from ycsbpy.report.export.go_ycsb_output import format_interval_metrics
@@ -60,7 +60,9 @@ def tick(end_ns, ended=1, begun=1, *, last=False, phase=Phase.RUN, records=(), *
     failed = sum(part.count for name, part in parts.items() if name.endswith("FAILED"))
     accounting = Accounting(ended, ended - failed, failed=failed)
     counts = PhaseCounts(begun=begun, accounting=accounting, records_by_kind=dict(records))
-    progress = Progress(phase, ended, 100, end_ns, None, 0, make_window(end_ns - SECOND, end_ns, parts), counts, 9.0)
+    progress = PhaseProgress(
+        phase, ended, 100, end_ns, None, 0, make_window(end_ns - SECOND, end_ns, parts), counts, 9.0
+    )
     exact = WindowHistograms(pack_series({**parts, **series(TOTAL=[1])}), {}, end_ns, 0, last)
     return ProgressUpdate(progress, exact if phase is Phase.RUN else None)
 

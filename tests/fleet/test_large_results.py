@@ -8,7 +8,7 @@ import reportkit
 from ycsbpy.config.shard import Shard
 from ycsbpy.diagnosis.conclusion import diagnose
 from ycsbpy.fleet.merge import merge_shards
-from ycsbpy.measure.collector import Collector
+from ycsbpy.measure.collector import LatencyCollector
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.summary import ClientLoad, LoadGenerator
 from ycsbpy.measure.window_index import index_windows
@@ -46,7 +46,7 @@ def test_warnings_that_differ_only_in_counts_become_one():
 
 
 def test_a_worker_keeps_a_constant_number_of_windows():
-    collector = Collector([], 0, paced=False, keeps_all_windows=False)
+    collector = LatencyCollector([], 0, paced=False, keeps_all_windows=False)
     for now_ns in range(1, 201):
         collector.close_window(now_ns)
     assert [window.end_ns for window in collector.windows] == [*range(1, 61), 199, 200]

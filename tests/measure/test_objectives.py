@@ -10,7 +10,7 @@ from ycsbpy.errors import PropertyError, UsageError
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.load_steps import LoadStepSize
 from ycsbpy.measure.objectives import Objective, parse_slos, resolve_slo_operations
-from ycsbpy.measure.progress import NullObserver, Progress
+from ycsbpy.measure.progress import NullObserver, PhaseProgress
 from ycsbpy.ops import OpKind, Outcome, Phase, Result
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.slo_monitor import SloMonitor
@@ -145,10 +145,10 @@ def test_a_run_ends_if_it_misses_an_objective_for_too_long() -> None:
         await clock.sleep_ns(20 * MS if second in (2, 3) or second >= 6 else 2 * MS)
         return OK
 
-    seen: list[Progress] = []
+    seen: list[PhaseProgress] = []
 
     class Watching(NullObserver):
-        def progress(self, progress: Progress) -> None:
+        def progress(self, progress: PhaseProgress) -> None:
             seen.append(progress)
 
     objectives = (Objective.parse("READ.p99<10ms"), Objective.parse("SCAN.p99<10ms"))
@@ -191,13 +191,13 @@ def test_late_and_failed_operations_are_counted() -> None:
         return Result(Outcome.UNKNOWN, error="timeout") if number == 0 else OK
 
     summary = go(clock, PhasePlan(Phase.RUN, 10, clients=10), answer, Numbered(lambda _: OpKind.UPDATE))
-    assert Objective.parse("p90<7ms").late(summary.series) == (4, 10)
-    assert Objective.parse("UPDATE.p90<7ms").late(summary.series) == (4, 10)
-    assert Objective.parse("READ.p90<7ms").late(summary.series) == (0, 0)
-    assert Objective.parse("errors<1%").late(summary.series) == (1, 10)
-    assert Objective.parse("p99.9<7ms").allowed == 0.001
+    assert Objective.parse("p90<7ms").count_violations(summary.series) == (4, 10)
+    assert Objective.parse("UPDATE.p90<7ms").count_violations(summary.series) == (4, 10)
+    assert Objective.parse("READ.p90<7ms").count_violations(summary.series) == (0, 0)
+    assert Objective.parse("errors<1%").count_violations(summary.series) == (1, 10)
+    assert Objective.parse("p99.9<7ms").allowed_violation_fraction == 0.001
     with pytest.raises(ValueError, match="cannot be evaluated"):
-        Objective.parse("mean<7ms").late(summary.series)
+        Objective.parse("mean<7ms").count_violations(summary.series)
 
 
 def test_records_that_are_not_found_count_for_the_rate() -> None:

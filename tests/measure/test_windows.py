@@ -10,7 +10,7 @@ from hypothesis import given
 from strategies import windows
 
 from ycsbpy._native.recording import LatencyCounts
-from ycsbpy.measure.collector import Collector
+from ycsbpy.measure.collector import LatencyCollector
 from ycsbpy.measure.windows import StoreWindow, Window, WindowLog, WindowSeries, merged_windows
 
 if TYPE_CHECKING:
@@ -74,7 +74,7 @@ def test_no_window_is_lost_while_the_disk_is_full(monkeypatch):
 
 
 def test_a_disk_that_stays_full_ends_the_time_line_and_not_the_run(monkeypatch: pytest.MonkeyPatch) -> None:
-    collector = Collector([], 0, paced=False)
+    collector = LatencyCollector([], 0, paced=False)
     monkeypatch.setattr("ycsbpy.measure.windows._FLUSH_THRESHOLD_BYTES", 1)
     monkeypatch.setattr("ycsbpy.measure.windows._MAX_BUFFER_BYTES", 1)
     monkeypatch.setattr(os, "pwrite", full)

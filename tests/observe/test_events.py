@@ -10,7 +10,7 @@ import pytest
 
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.events import ClusterEvent
-from ycsbpy.measure.progress import NullObserver, Progress
+from ycsbpy.measure.progress import NullObserver, PhaseProgress
 from ycsbpy.measure.summary import LostStore
 from ycsbpy.observe.events import MAX_TRACKED_REGIONS, ClusterChangeDetector, EventLog, record_cluster_events
 from ycsbpy.observe.pd_http import PdHttp
@@ -110,13 +110,13 @@ class Watching(NullObserver):
     def __init__(self) -> None:
         self.events: list[tuple[ClusterEvent, ...]] = []
 
-    def progress(self, progress: Progress) -> None:
+    def progress(self, progress: PhaseProgress) -> None:
         self.events.append(progress.events)
 
 
 def test_a_store_that_does_not_answer_the_clients_is_an_event_at_once() -> None:
     watching = Watching()
-    progress = Progress(Phase.RUN, 0, None, 0, None, 0, None)
+    progress = PhaseProgress(Phase.RUN, 0, None, 0, None, 0, None)
     silent = LostStore(4, "10.0.0.4:20160", time.monotonic_ns() - 10**9, 16)
     with record_cluster_events(watching) as log:
         for lost in ((), (silent,), (silent,), ()):

@@ -10,8 +10,8 @@ from phasekit import MS, SECOND, go, taking
 from ycsbpy.jobs.journal import RecoveryJournal
 from ycsbpy.measure.collector import make_window
 from ycsbpy.measure.phase_counts import PhaseCounts
-from ycsbpy.measure.progress import Progress
-from ycsbpy.measure.sinks import Sinks
+from ycsbpy.measure.progress import PhaseProgress
+from ycsbpy.measure.sinks import MeasurementSinks
 from ycsbpy.measure.summary import Accounting
 from ycsbpy.ops import Phase
 from ycsbpy.report.storage.journal_folder import JournalFolder, _read_saved_run
@@ -28,12 +28,12 @@ def test_a_killed_load_counts_the_records_that_it_has_written(tmp_path, monkeypa
     plan = PhasePlan(Phase.LOAD, 2043, batch=200)
 
     journal = RecoveryJournal(str(tmp_path / "load.json"))
-    journal.attach_to_phase(Sinks(), plan, reportkit.document(3), print)
+    journal.attach_to_phase(MeasurementSinks(), plan, reportkit.document(3), print)
     journal.begin(0)
     journal.window(0, 2 * SECOND, series, {})
     written, window = {"small": 43, "large": 600}, make_window(0, 2 * SECOND, series)
     counts = PhaseCounts(accounting=Accounting(10, 10), records_by_kind=written)
-    journal.progress(Progress(Phase.LOAD, 10, 15, 2 * SECOND, None, 0, window, counts))
+    journal.progress(PhaseProgress(Phase.LOAD, 10, 15, 2 * SECOND, None, 0, window, counts))
     [load] = saved.get(timeout=60).phases
     journal.remove()
     assert (load.records_by_kind, load.records) == (written, 643)
@@ -42,7 +42,7 @@ def test_a_killed_load_counts_the_records_that_it_has_written(tmp_path, monkeypa
 def test_the_time_line_moves_to_the_spare_folder(tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
     journal, windows = RecoveryJournal(str(tmp_path / "first/run.json")), reportkit.summary(4).windows
-    journal.attach_to_phase(Sinks(), PhasePlan(Phase.RUN, 5), reportkit.document(3), print)
+    journal.attach_to_phase(MeasurementSinks(), PhasePlan(Phase.RUN, 5), reportkit.document(3), print)
     counts = PhaseCounts(elapsed_ns=4 * SECOND)
     assert not journal._save_partial_results(replace(counts, windows=windows[:2]), ())
     shutil.rmtree(tmp_path / "first")

@@ -11,7 +11,7 @@ from ycsbpy.cli.terminal.progress import progress_observer
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.objectives import Objective, PeriodMetrics
 from ycsbpy.measure.problems import Problem
-from ycsbpy.measure.progress import Progress
+from ycsbpy.measure.progress import PhaseProgress
 from ycsbpy.measure.summary import LostStore
 from ycsbpy.measure.windows import StoreWindow, Window, WindowSeries
 from ycsbpy.ops import Phase
@@ -28,11 +28,11 @@ class Terminal(io.StringIO):
         return True
 
 
-def progress(ended: int = 500, planned: int | None = 2000, seconds: float | None = None) -> Progress:
+def progress(ended: int = 500, planned: int | None = 2000, seconds: float | None = None) -> PhaseProgress:
     reads = LatencyCounts()
     reads.record(1_200_000, 400)
     window = Window(SECOND, 2 * SECOND, {"READ": WindowSeries(reads.to_low_resolution())})
-    return Progress(Phase.RUN, ended, planned, 2 * SECOND, seconds, 1, window)
+    return PhaseProgress(Phase.RUN, ended, planned, 2 * SECOND, seconds, 1, window)
 
 
 def test_facts_are_complete() -> None:

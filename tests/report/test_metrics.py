@@ -21,7 +21,7 @@ from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.load_steps import LoadStepSize
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.phase_counts import PhaseCounts
-from ycsbpy.measure.progress import Progress
+from ycsbpy.measure.progress import PhaseProgress
 from ycsbpy.measure.windows import StoreWindow, Window, WindowSeries
 from ycsbpy.ops import Phase
 from ycsbpy.report.export.prometheus import PrometheusMetrics, serve_metrics
@@ -40,14 +40,14 @@ def coarse(*latencies_ms: float) -> CoarseCounts:
     return counts.to_low_resolution()
 
 
-def progress(second: int, phase: Phase = Phase.RUN) -> Progress:
+def progress(second: int, phase: Phase = Phase.RUN) -> PhaseProgress:
     """One second with two reads and a failed update."""
     series = {
         "READ": WindowSeries(coarse(2, 40), coarse(3, 60)),
         "UPDATE-FAILED": WindowSeries(coarse(1000), coarse(1000)),
     }
     window = Window(0, 10**9, series, {4: StoreWindow(coarse(2, 40), 1)})
-    return Progress(phase, 3, None, second * 10**9, None, 1, window, target=100.0)
+    return PhaseProgress(phase, 3, None, second * 10**9, None, 1, window, target=100.0)
 
 
 def samples(metrics: PrometheusMetrics) -> dict[tuple[str, str], float]:

@@ -10,7 +10,7 @@ import reportkit
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
 from ycsbpy.measure.diagnosis import Diagnosis, Finding
 from ycsbpy.measure.problems import Problem
-from ycsbpy.measure.server_info import Setup
+from ycsbpy.measure.server_info import DatabaseSetup
 from ycsbpy.measure.summary import ClientLoad, LoadGenerator
 from ycsbpy.report.compare_documents import compare_documents
 from ycsbpy.report.document import Document
@@ -266,8 +266,8 @@ def on_server(rate, database, server, setup):
 
 def test_a_sweep_says_what_a_write_costs_on_each_server() -> None:
     found = swept(
-        on_server(1, "pg", "PostgreSQL 15", Setup(True, 2, 3, {"fsync": "on"}, {"cache": "1 GiB"})),
-        on_server(3, "redis", "Redis <8>", Setup(False, 1, settings={"cache": "2 GiB"})),
+        on_server(1, "pg", "PostgreSQL 15", DatabaseSetup(True, 2, 3, {"fsync": "on"}, {"cache": "1 GiB"})),
+        on_server(3, "redis", "Redis <8>", DatabaseSetup(False, 1, settings={"cache": "2 GiB"})),
         on_server(2, "mysql", "TiDB 8", None),
     )
     assert [str(problem) for problem in found.problems] == [
@@ -299,7 +299,11 @@ def test_the_terminal_names_servers_as_the_page_does() -> None:
 
 
 def test_servers_that_are_alike_are_not_named() -> None:
-    setups = Setup(True, 1, 1, {"fsync": "on"}), Setup(True, 1, 0, {"appendfsync": "always"}), Setup(None, 1)
+    setups = (
+        DatabaseSetup(True, 1, 1, {"fsync": "on"}),
+        DatabaseSetup(True, 1, 0, {"appendfsync": "always"}),
+        DatabaseSetup(None, 1),
+    )
     assert not swept(*(on_server(1, f"db{at}", "any", setup) for at, setup in enumerate(setups))).problems
 
 

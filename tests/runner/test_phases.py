@@ -23,15 +23,15 @@ from ycsbpy.runner.stop import StopSignal
 from ycsbpy.testing import VirtualClock
 
 if TYPE_CHECKING:
-    from ycsbpy.measure.progress import Progress
+    from ycsbpy.measure.progress import PhaseProgress
 
 
 class Watching(NullObserver):
     def __init__(self) -> None:
-        self.seen: list[Progress] = []
+        self.seen: list[PhaseProgress] = []
         self.intervals: list[Interval] = []
 
-    def progress(self, progress: Progress) -> None:
+    def progress(self, progress: PhaseProgress) -> None:
         self.seen.append(progress)
 
     def interval(self, interval: Interval) -> None:
@@ -408,7 +408,7 @@ def test_an_interval_that_ends_while_progress_is_shown_is_printed() -> None:
     clock = VirtualClock()
 
     class Slow(Watching):
-        def progress(self, progress: Progress) -> None:
+        def progress(self, progress: PhaseProgress) -> None:
             if progress.elapsed_ns == 9 * SECOND:
                 clock.advance(2 * SECOND)
 

@@ -24,7 +24,7 @@ from ycsbpy.runner.stop import StopSignal
 from ycsbpy.testing import VirtualClock
 
 if TYPE_CHECKING:
-    from ycsbpy.measure.progress import Progress
+    from ycsbpy.measure.progress import PhaseProgress
 
 
 class Told:
@@ -33,7 +33,7 @@ class Told:
     def __init__(self) -> None:
         self.lines: list[str] = []
 
-    def progress(self, progress: Progress) -> None: ...
+    def progress(self, progress: PhaseProgress) -> None: ...
 
     def interval(self, interval: object) -> None: ...
 

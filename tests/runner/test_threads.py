@@ -14,7 +14,7 @@ from ycsbpy.config import make_config
 from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.drivers.memory import MemoryTables
 from ycsbpy.errors import RunError
-from ycsbpy.measure.sinks import Sinks
+from ycsbpy.measure.sinks import MeasurementSinks
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.plan import InsertRetryPolicy, PhasePlan
@@ -197,7 +197,7 @@ def test_threads_put_down_every_operation() -> None:
     answer = Result(Outcome.FAILED, error="no")
     plan = PhasePlan(Phase.RUN, 5000, 8)
     driver = Blocking(lambda number: OK if number % 3 else answer)
-    summary = asyncio.run(run_phase(plan, Numbered(), driver, SystemClock(), sinks=Sinks(samples)))
+    summary = asyncio.run(run_phase(plan, Numbered(), driver, SystemClock(), sinks=MeasurementSinks(samples)))
     samples.close()
     lines = (samples.take(0) or b"").decode().splitlines()
     assert sum(line.startswith("READ/OK,") for line in lines) == summary.accounting.ok == 3333

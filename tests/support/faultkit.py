@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 
     from realcluster import RealCluster
 
-    from ycsbpy.measure.progress import Progress
+    from ycsbpy.measure.progress import PhaseProgress
     from ycsbpy.measure.summary import Accounting, Summary
     from ycsbpy.minicluster import MiniCluster
 
@@ -100,7 +100,7 @@ class Load(NullObserver):
             await driver.close()
             clock.close()
 
-    def progress(self, progress: Progress) -> None:
+    def progress(self, progress: PhaseProgress) -> None:
         self._seen.append((time.monotonic(), progress.ended - progress.errors))
 
     def succeeded(self, since: float) -> int:

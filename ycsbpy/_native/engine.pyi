@@ -117,7 +117,7 @@ class PhaseEngine:
     - ``recorded_as``: for each operation type, the index of its histograms in the ``Recorder``.
     - ``absent_as``: the histogram index for unbatched reads that deliberately request a nonexistent key.
     - ``samples``: a queue that receives each operation's timing. Threads wait while it is full.
-    - ``samples_inner``: whether ``samples`` also receives the read and the update inside a read-modify-write.
+    - ``logs_read_modify_write_steps``: whether ``samples`` also receives the read and the update inside a read-modify-write.
     """
 
     def connect(self, until_ns: int) -> None:

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from typing import Self
 
     from ycsbpy.cluster.statedir import PlaygroundDir
-    from ycsbpy.measure.progress import Progress
+    from ycsbpy.measure.progress import PhaseProgress
 
 __all__ = ["DashboardMetricsSender", "find_playground_by_pd"]
 
@@ -56,7 +56,7 @@ class DashboardMetricsSender(NullObserver):
     ) -> None:
         self._reports.put(None)  # the thread is a daemon: do not wait for it
 
-    def progress(self, progress: Progress) -> None:
+    def progress(self, progress: PhaseProgress) -> None:
         """Queue the throughput and latency of the latest measurement window for sending."""
         if progress.window is None or not self._thread.is_alive():
             return

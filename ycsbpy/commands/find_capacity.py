@@ -23,14 +23,14 @@ from ycsbpy.errors import ClusterError, Interrupted, ObjectiveMissed, RunError, 
 from ycsbpy.jobs.build import build_run_job
 from ycsbpy.jobs.execute import run_job_async
 from ycsbpy.jobs.job import Job
-from ycsbpy.measure.capacity import Capacity, CapacityPoint, Limit
+from ycsbpy.measure.capacity import Capacity, CapacityLimitReason, CapacityPoint
 from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.histogram import percentiles
 from ycsbpy.measure.objectives import SloMissCount
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem, worst_first
 from ycsbpy.measure.progress import NullObserver
-from ycsbpy.measure.sinks import Sinks
+from ycsbpy.measure.sinks import MeasurementSinks
 from ycsbpy.measure.summary import TOTAL, counts_from_summary, summary_from_counts
 from ycsbpy.measure.windows import added
 from ycsbpy.runner.client_estimate import clients_needed
@@ -57,7 +57,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import JobExecutor, Notify
     from ycsbpy.measure.diagnosis import Diagnosis
     from ycsbpy.measure.objectives import Objective
-    from ycsbpy.measure.progress import Observer, Progress
+    from ycsbpy.measure.progress import Observer, PhaseProgress
     from ycsbpy.measure.summary import Series, Summary
     from ycsbpy.report.document import Document
     from ycsbpy.runner.phase_runner import PhaseRequest, PhaseRunner
@@ -175,7 +175,7 @@ def validate_slos(slos: Sequence[Objective]) -> tuple[Objective, ...]:
     """
     limits = tuple(slo for slo in slos if slo.figure != "rate")
     for slo in limits:
-        if not slo.allowed:
+        if not slo.allowed_violation_fraction:
             reason = "a search needs a percentile of the latency, or errors above 0%"
             raise UsageError(f"{slo}: {reason}; write for example --slo 'p99.9 < 20ms'")
         if slo.figure != "errors" and slo.limit > _MAX_SLO_LATENCY_NS:
@@ -204,7 +204,8 @@ class _RateTrialMeasurements:
 
     def add(self, violations: Sequence[SloMissCount], seconds: int, series: Mapping[str, Series]) -> None:
         self.violations = [
-            SloMissCount(a.late + b.late, a.total + b.total) for a, b in zip(self.violations, violations, strict=True)
+            SloMissCount(a.violation_count + b.violation_count, a.operation_count + b.operation_count)
+            for a, b in zip(self.violations, violations, strict=True)
         ]
         self.duration_s += seconds
         self.series = added((self.series, series))
@@ -224,7 +225,11 @@ class _RateTrialMeasurements:
     def missed_slos(self, slos: Sequence[Objective]) -> dict[Objective, SloMissCount]:
         """Return the SLOs that were missed at this target rate, with their violation counts."""
         pairs = zip(slos, self.violations, strict=True)
-        return {slo: late for slo, late in pairs if late.late > (slo.allowed or 0) * late.total}
+        return {
+            slo: late
+            for slo, late in pairs
+            if late.violation_count > (slo.allowed_violation_fraction or 0) * late.operation_count
+        }
 
     def describe_missed_slo(self, slos: Sequence[Objective], displayed_slo: Objective) -> str:
         """Explain why this trial run missed an SLO, such as "12 of 900 operations failed"; return "" if it missed none.
@@ -254,7 +259,7 @@ def _count_slo_violations(slos: Sequence[Objective], series: Mapping[str, Series
     the same operations, failures count only against that SLO.
     """
     limited = {slo.kind for slo in slos if slo.figure == "errors"}
-    return [slo.late(series, with_failed=limited.isdisjoint((TOTAL, slo.kind))) for slo in slos]
+    return [slo.count_violations(series, with_failed=limited.isdisjoint((TOTAL, slo.kind))) for slo in slos]
 
 
 class _SloViolationCounter(NullObserver):
@@ -288,13 +293,13 @@ class _SloViolationCounter(NullObserver):
         late = _count_slo_violations(self._slos, series)
         self.measurements.add(late, int(counts_as_full_second), series)
         self.measurements.read_modify_write_series = added((self.measurements.read_modify_write_series, inner))
-        if not counts_as_full_second and not any(part.late for part in late):
+        if not counts_as_full_second and not any(part.violation_count for part in late):
             return
-        is_over = self._search.add_second([(part.total, part.late) for part in late])
+        is_over = self._search.add_second([(part.operation_count, part.violation_count) for part in late])
         if is_over and not self.stop.reason:  # a second request would interrupt the operations in flight
             self.stop.request("the search")
 
-    def progress(self, progress: Progress) -> None:
+    def progress(self, progress: PhaseProgress) -> None:
         """Save the operation counts while a trial run is warming up. Called once a second.
 
         The saved counts are later subtracted from the trial's totals, so that its result excludes the warm-up.
@@ -311,7 +316,7 @@ class _ProgressOnlyObserver(NullObserver):
     def __init__(self, observer: Observer) -> None:
         self._observer = observer
 
-    def progress(self, progress: Progress) -> None:
+    def progress(self, progress: PhaseProgress) -> None:
         self._observer.progress(progress)
 
 
@@ -337,7 +342,9 @@ class _RateTrialRunner:
         )
         self._workload = self._previous_workload = request.workload
         self._driver = driver
-        self._order = replace(request, observer=_ProgressOnlyObserver(request.observer), sinks=Sinks(), start=None)
+        self._order = replace(
+            request, observer=_ProgressOnlyObserver(request.observer), sinks=MeasurementSinks(), start=None
+        )
         self._max_clients = max(plan.clients, _MAX_THREADS if isinstance(driver, SyncDriver) else _MAX_CLIENTS)
         self._min_service_ns = 0.0
         """The lowest mean service time of any phase so far, used as the service time at low load."""
@@ -370,7 +377,7 @@ class _RateTrialRunner:
         workload = await self._reseeded_workload()
         with self.stop.listening(lambda: counter.stop.request(self.stop.reason)):
             order = replace(
-                self._order, plan=plan, workload=workload, stop=counter.stop, sinks=Sinks(windows=(counter,))
+                self._order, plan=plan, workload=workload, stop=counter.stop, sinks=MeasurementSinks(windows=(counter,))
             )
             summary = await self._run_phase(order.with_observer(counter))
         return summary if self.stop.reason else replace(summary, stopped_by="")  # stopping early is normal
@@ -452,29 +459,29 @@ class RateSearch:
             self.problems = (_all_operations_failed_problem(summary),)
             return summary
         for slo in self._slos:
-            if not slo.late(summary.series).total:
+            if not slo.count_violations(summary.series).operation_count:
                 raise UsageError(slo.judge(summary).text)
-        fractions = [slo.allowed or 0.0 for slo in self._slos]
+        fractions = [slo.allowed_violation_fraction or 0.0 for slo in self._slos]
         first_rate = float(f"{summary.throughput / 10:.2g}")
         search = CapacitySearch(fractions, first_rate, seconds=self._seconds, max_rate=self._max_rate or math.inf)
-        limit, client_rate = Limit.CLUSTER, 0.0
-        while limit is Limit.CLUSTER and (step := search.next_step()) is not None:
+        limit, client_rate = CapacityLimitReason.CLUSTER, 0.0
+        while limit is CapacityLimitReason.CLUSTER and (step := search.next_step()) is not None:
             counter = _SloViolationCounter(step, search, self._slos)
             summary = await steps.run(step, counter)
             if stop.reason:
-                limit = Limit.INTERRUPT
+                limit = CapacityLimitReason.INTERRUPT
             elif _has_fatal_problem(summary):
                 return summary
             elif not self._meets_slos(counter.measurements) and (
                 is_client_bound(summary) or steps.is_limited_by_client_count(summary)
             ):
-                limit, client_rate = Limit.CLIENT, summary.throughput
+                limit, client_rate = CapacityLimitReason.CLIENT, summary.throughput
             else:
                 self._completed_steps.append((counter.measurements, summary))
                 self._notify(self._format_trial_line(counter.measurements))
-        if limit is not Limit.CLUSTER:
+        if limit is not CapacityLimitReason.CLUSTER:
             search.restart_current_step()  # discard the last step's counts, which did not measure the cluster
-        if limit is Limit.CLIENT:  # also discard earlier steps that were too fast for the client
+        if limit is CapacityLimitReason.CLIENT:  # also discard earlier steps that were too fast for the client
             search.discard_failed_steps_above(client_rate)
             self._completed_steps = [
                 done for done in self._completed_steps if done[0].rate <= client_rate or self._meets_slos(done[0])
@@ -486,7 +493,7 @@ class RateSearch:
         nearest, whole_step = min(reversed(self._completed_steps), key=lambda done: abs(done[0].rate - estimate.rate))
         self.capacity = self._build_result(estimate, limit, client_rate, steps.clients, nearest)
         self.problems = tuple(_search_result_problems(self.capacity, estimate, self._seconds / 60, summary))
-        limiting = summary if limit is Limit.CLIENT else self._nearest_failed_trial_above(estimate.rate)
+        limiting = summary if limit is CapacityLimitReason.CLIENT else self._nearest_failed_trial_above(estimate.rate)
         result = self._summarize_rate_trial(nearest, whole_step, plan)
         return result if limiting is None else replace(result, diagnosis=self._diagnose_with_slos(limiting))
 
@@ -525,12 +532,17 @@ class RateSearch:
         )
 
     def _build_result(
-        self, estimate: SearchResult, limit: Limit, client_rate: float, clients: int, nearest: _RateTrialMeasurements
+        self,
+        estimate: SearchResult,
+        limit: CapacityLimitReason,
+        client_rate: float,
+        clients: int,
+        nearest: _RateTrialMeasurements,
     ) -> Capacity:
         if estimate.end_reason is SearchEndReason.MISSED_AT_LOWEST_RATE:
-            limit = Limit.TOO_STRICT
+            limit = CapacityLimitReason.TOO_STRICT
         elif estimate.end_reason is SearchEndReason.MAX_RATE_REACHED:
-            limit = Limit.MAX_RATE
+            limit = CapacityLimitReason.MAX_RATE
         slo = self._slos[estimate.limiting_slo_index]
         return Capacity(
             rate=estimate.rate,
@@ -571,7 +583,7 @@ class RateSearch:
                 each.rate,
                 each.duration_s,
                 self._meets_slos(each),
-                each.violations[slo_index].late / max(1, each.violations[slo_index].total),
+                each.violations[slo_index].violation_count / max(1, each.violations[slo_index].operation_count),
                 each.percentiles(displayed_slo.kind, ranks),
                 each.describe_missed_slo(self._slos, displayed_slo),
             )
@@ -606,7 +618,7 @@ def _choose_slo_to_display(slos: Sequence[Objective], limiting_index: int = 0) -
     """Choose the latency SLO whose percentile, such as p99, is shown in the output of a capacity search.
 
     This is normally the SLO that limits the capacity, ``slos[limiting_index]``. If that SLO is about errors rather than
-    latency, the first latency SLO is chosen. Keep this rule in sync with ``Capacity.shown_objective``.
+    latency, the first latency SLO is chosen. Keep this rule in sync with ``Capacity.charted_latency_slo``.
     """
     return next(each for each in (slos[limiting_index], *slos) if each.figure != "errors")
 
@@ -632,9 +644,9 @@ def _all_operations_failed_problem(summary: Summary) -> Problem:
     return make_problem(ProblemKind.OPERATIONS_FAILED, text, RunError.exit_code)
 
 
-def _no_capacity_estimate_problem(limit: Limit, last: Summary) -> Problem:
+def _no_capacity_estimate_problem(limit: CapacityLimitReason, last: Summary) -> Problem:
     """Return the error for a capacity search that ended before it had fully tested any rate."""
-    if limit is Limit.CLIENT:
+    if limit is CapacityLimitReason.CLIENT:
         return replace(_client_bottleneck_problem(last), exit_code=RunError.exit_code)
     return _NO_RATE_TESTED_PROBLEM
 
@@ -657,12 +669,12 @@ def _search_result_problems(
     ``last`` is the summary of the last trial run.
     """
     longer = f"--minutes {3 * minutes:g}"
-    if capacity.limit is Limit.INTERRUPT:
+    if capacity.limit is CapacityLimitReason.INTERRUPT:
         found = "the result is the best rate found before the interruption"
         yield make_problem(
             ProblemKind.INTERRUPTED, found if capacity.rate else "no rate was low enough yet", Interrupted.exit_code
         )
-    elif capacity.limit is Limit.TOO_STRICT:
+    elif capacity.limit is CapacityLimitReason.TOO_STRICT:
         lowest = capacity.points[0]
         text = f"{capacity.objective} is missed at {lowest.rate:,.0f} operations per second already"
         p99 = format_latency(lowest.percentiles_ns[99.0])
@@ -671,9 +683,9 @@ def _search_result_problems(
             f"{text}: {lowest.late:.0%} of them are late or failed, and p99 is {p99}",
             ObjectiveMissed.exit_code,
         )
-    elif capacity.limit is Limit.CLIENT:
+    elif capacity.limit is CapacityLimitReason.CLIENT:
         yield _client_bottleneck_problem(last)
-    elif capacity.limit is Limit.CLUSTER:
+    elif capacity.limit is CapacityLimitReason.CLUSTER:
         if estimate.end_reason is SearchEndReason.NOT_CONFIRMED:
             text = "the last target rate that was tested at length missed the SLOs"
             yield make_problem(ProblemKind.NOT_HELD, f"{text}; {longer} gives more time")

@@ -10,7 +10,7 @@ from ycsbpy.measure.call_counts import BEGINNINGS, OTHER_STATEMENTS, StatementCo
 from ycsbpy.measure.diagnosis import MostTimeConsumingCall
 from ycsbpy.measure.series_names import operation_name_of
 from ycsbpy.measure.statement_groups import group_statements, sum_statement_groups
-from ycsbpy.measure.waits import Activity
+from ycsbpy.measure.waits import SessionActivity
 from ycsbpy.ops import TOTAL
 
 if TYPE_CHECKING:
@@ -22,8 +22,10 @@ if TYPE_CHECKING:
 __all__ = ["BottleneckCause", "CallProfile", "choose_dominant_call", "profile_calls"]
 
 _STATEMENT_PATTERN_BY_LOCK_TYPE = {
-    Activity.TABLE_LOCK: re.compile(r"^(LOCK|ALTER|TRUNCATE|OPTIMIZE|REFRESH|createIndexes|collMod)\b", re.IGNORECASE),
-    Activity.GLOBAL_LOCK: re.compile(r"^(FLUSH|BACKUP|fsync)\b", re.IGNORECASE),
+    SessionActivity.TABLE_LOCK: re.compile(
+        r"^(LOCK|ALTER|TRUNCATE|OPTIMIZE|REFRESH|createIndexes|collMod)\b", re.IGNORECASE
+    ),
+    SessionActivity.GLOBAL_LOCK: re.compile(r"^(FLUSH|BACKUP|fsync)\b", re.IGNORECASE),
 }
 _MONGODB_COMMAND_PATTERN = re.compile(
     r"(find|aggregate|count|distinct|findAndModify|insert|update|delete) ([^\s:]+)($|:| by )"
@@ -72,7 +74,7 @@ class CallProfile(NamedTuple):
         """Whether the call is a MongoDB command."""
         return _MONGODB_COMMAND_PATTERN.match(self.statement) is not None
 
-    def takes_lock(self, kind: Activity) -> bool:
+    def takes_lock(self, kind: SessionActivity) -> bool:
         """Return whether the statement explicitly takes the given type of lock, as ``LOCK TABLES`` takes a table lock.
 
         Only table locks and global locks are recognised.

@@ -16,8 +16,8 @@ from ycsbpy.diagnosis.server_metrics import ServerMetrics
 from ycsbpy.diagnosis.server_rules import find_server_bottlenecks, server_event_findings
 from ycsbpy.diagnosis.server_time import attribute_server_time
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, THREAD_POOLS, WRITE_REQUEST_TYPES
-from ycsbpy.measure.diagnosis import CLIENT_WAIT_COMPONENTS, MIN_DIAGNOSED_DURATION_S, Diagnosis, get_server_counters
-from ycsbpy.measure.server_info import Setup
+from ycsbpy.measure.diagnosis import CLIENT_LATENCY_COMPONENTS, MIN_DIAGNOSED_DURATION_S, Diagnosis, get_server_counters
+from ycsbpy.measure.server_info import DatabaseSetup
 from ycsbpy.measure.store_info import shift_timestamps
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import format_count
@@ -100,7 +100,7 @@ def diagnose_from_recorded_metrics(
         return replace(
             recorded, rate=summary.throughput, findings=server_event_findings(counters), is_short=True, _subject=None
         )
-    server = ServerMetrics(undivided, counters, recorded.setup or Setup())
+    server = ServerMetrics(undivided, counters, recorded.setup or DatabaseSetup())
     server = replace(server, execution_and_wait_times=attribute_server_time(server))
     parts, late = compute_server_latency_breakdowns(server), _operations_violating_slo(summary)
     missed = tuple(each for each in parts if each.operation in late)
@@ -141,7 +141,7 @@ def _find_dominant_call(run: PhaseMetrics, causes: Sequence[BottleneckCause]) ->
     blame = next((cause for cause in causes if cause.call), None)
     explained = [cause.operation for cause in causes[:1] if cause.operation] or run.operations_to_diagnose
     operation = max(run.latency_breakdowns, key=lambda each: (each.operation in explained, each.count * each.mean_ns))
-    is_outside = operation.of(*CLIENT_WAIT_COMPONENTS, "network", "scenario") >= operation.service_ns / 2
+    is_outside = operation.of(*CLIENT_LATENCY_COMPONENTS, "network", "scenario") >= operation.service_ns / 2
     if blame is None and is_outside and not any(cause.finding.rule == "conflicts" for cause in causes):
         return None
     return choose_dominant_call(run.call_profiles, blame, explained or [operation.operation])

@@ -15,7 +15,7 @@ from ycsbpy.diagnosis.common_findings import (
 )
 from ycsbpy.diagnosis.server_metrics import MIN_SAMPLE_SIZE
 from ycsbpy.measure.diagnosis import Finding
-from ycsbpy.measure.waits import LATENCY_COMPONENT_BY_ACTIVITY, LOCK_ACTIVITIES, Activity
+from ycsbpy.measure.waits import LATENCY_COMPONENT_BY_ACTIVITY, LOCK_ACTIVITIES, SessionActivity
 from ycsbpy.runner.contention import conflict_costs, count_conflict_failures
 from ycsbpy.wording import format_count, format_latency
 
@@ -32,27 +32,27 @@ needlessly."""
 _MAX_NORMAL_LOCKED_ROWS = 100
 """The row count per operation above which the diagnosis advises the user to lock fewer rows."""
 _LOCK_LABELS = {
-    Activity.ROW_LOCK: "locks on rows",
-    Activity.TABLE_LOCK: "a table's lock",
-    Activity.GLOBAL_LOCK: "the global lock of the server",
-    Activity.ADVISORY_LOCK: "an advisory lock",
+    SessionActivity.ROW_LOCK: "locks on rows",
+    SessionActivity.TABLE_LOCK: "a table's lock",
+    SessionActivity.GLOBAL_LOCK: "the global lock of the server",
+    SessionActivity.ADVISORY_LOCK: "an advisory lock",
 }
 _ADVICE_IF_BENCHMARK_HOLDS_LOCK = {
-    Activity.ROW_LOCK: "Spread the writes over more rows, or use fewer clients",
-    Activity.TABLE_LOCK: "Lock single rows instead of the table",
-    Activity.GLOBAL_LOCK: "Leave that statement out of the run",
-    Activity.ADVISORY_LOCK: "Use more different locks, or fewer clients",
+    SessionActivity.ROW_LOCK: "Spread the writes over more rows, or use fewer clients",
+    SessionActivity.TABLE_LOCK: "Lock single rows instead of the table",
+    SessionActivity.GLOBAL_LOCK: "Leave that statement out of the run",
+    SessionActivity.ADVISORY_LOCK: "Use more different locks, or fewer clients",
 }
 _FIND_SESSION_ADVICE = "Look for it among the server's other sessions"
 _ADVICE_IF_LOCK_HOLDER_UNKNOWN = {
-    Activity.ROW_LOCK: CONTENTION_ADVICE,
-    Activity.TABLE_LOCK: format_possible_causes(
+    SessionActivity.ROW_LOCK: CONTENTION_ADVICE,
+    SessionActivity.TABLE_LOCK: format_possible_causes(
         "a backup", "LOCK TABLES", "a change of the schema", test=_FIND_SESSION_ADVICE
     ),
-    Activity.GLOBAL_LOCK: format_possible_causes(
+    SessionActivity.GLOBAL_LOCK: format_possible_causes(
         "a backup", "FLUSH TABLES WITH READ LOCK", "fsyncLock", test=_FIND_SESSION_ADVICE
     ),
-    Activity.ADVISORY_LOCK: format_possible_causes(
+    SessionActivity.ADVISORY_LOCK: format_possible_causes(
         "the clients take the same lock", "another program holds it", test="With --threads 1, only the second remains"
     ),
 }
@@ -77,7 +77,7 @@ def detect_conflicts(server: ServerMetrics, operation: Breakdown) -> BottleneckC
         kind, facts, advice = kind or _ConflictType.LOCKS, [*facts, fact], advice or for_locks
     if kind is None:
         return None
-    if (deadlocks := round(server.counters.of("deadlocks"))) and kind in (
+    if (deadlocks := round(server.counters.counter_delta("deadlocks"))) and kind in (
         _ConflictType.LOCKS,
         _ConflictType.OTHER_CONFLICTS,
     ):
@@ -112,16 +112,22 @@ def may_have_slow_lock_holders(server: ServerMetrics, operation: Breakdown) -> b
     another program.
     """
     kind = _most_awaited_lock_type(server, operation)
-    return server.lock_holder_activity != Activity.FOREIGN and kind in (Activity.ROW_LOCK, Activity.ADVISORY_LOCK)
+    return server.lock_holder_activity != SessionActivity.EXTERNAL_LOCK_HOLDER and kind in (
+        SessionActivity.ROW_LOCK,
+        SessionActivity.ADVISORY_LOCK,
+    )
 
 
 def _is_lock_held_by_other_program(server: ServerMetrics, operation: Breakdown) -> bool:
     """Return whether the evidence shows that another program holds the lock that blocks the benchmark's clients."""
     kind = _most_awaited_lock_type(server, operation)
-    is_foreign_kind = kind in (Activity.TABLE_LOCK, Activity.GLOBAL_LOCK) and not _find_statement_taking_lock(
-        server, kind
+    is_foreign_kind = kind in (
+        SessionActivity.TABLE_LOCK,
+        SessionActivity.GLOBAL_LOCK,
+    ) and not _find_statement_taking_lock(server, kind)
+    return server.lock_holder_activity == SessionActivity.EXTERNAL_LOCK_HOLDER or (
+        not server.lock_holder_activity and is_foreign_kind
     )
-    return server.lock_holder_activity == Activity.FOREIGN or (not server.lock_holder_activity and is_foreign_kind)
 
 
 def _describe_aborts(server: ServerMetrics) -> tuple[_ConflictType | None, list[str], str]:
@@ -136,8 +142,10 @@ def _describe_aborts(server: ServerMetrics) -> tuple[_ConflictType | None, list[
     facts, failed = [each.text for each in lost[:1]], count_conflict_failures(run.summary)
     of_statements = [counts for counts in run.summary.calls.values() if not counts.key_calls]
     ended = failed + sum(counts.repeated_transactions for counts in of_statements)
-    deadlocks = round(min(ended, counters.of("deadlocks")))
-    others = ended - deadlocks if "deadlocks" in counters.growth else round(counters.of("serialization_failures"))
+    deadlocks = round(min(ended, counters.counter_delta("deadlocks")))
+    others = (
+        ended - deadlocks if "deadlocks" in counters.growth else round(counters.counter_delta("serialization_failures"))
+    )
     if "serialization_failures" in counters.growth:
         deadlocks = ended - others
     is_frequent = bool(lost) or failed >= max(MIN_SAMPLE_SIZE, run.operation_count / 10)
@@ -157,7 +165,7 @@ def _describe_aborts(server: ServerMetrics) -> tuple[_ConflictType | None, list[
         return _ConflictType.SERIALIZATION_FAILURES, [f"the server reported {evidence}", *facts], advice
     if is_frequent and not lost:
         facts.append(f"{failed:,} of {format_count(run.operation_count, 'operation')} failed with a conflict")
-    repeated = counters.of("conflicts") * server.benchmark_traffic_fraction
+    repeated = counters.counter_delta("conflicts") * server.benchmark_traffic_fraction
     if server.write_operation_count and repeated >= max(
         MIN_SAMPLE_SIZE,
         MIN_BOTTLENECK_TIME_FRACTION
@@ -180,14 +188,14 @@ def _max_deadlock_wait_ns(server: ServerMetrics, deadlocks: int) -> float:
     return deadlocks * summary.clients * NS_PER_SECOND if longest_ns >= NS_PER_SECOND else 0.0
 
 
-def _most_awaited_lock_type(server: ServerMetrics, operation: Breakdown) -> Activity:
+def _most_awaited_lock_type(server: ServerMetrics, operation: Breakdown) -> SessionActivity:
     return max(
         LOCK_ACTIVITIES,
         key=lambda kind: sum(server.activity_time_ns(call, kind) for call in server.call_profiles_of(operation)),
     )
 
 
-def _find_statement_taking_lock(server: ServerMetrics, kind: Activity) -> CallProfile | None:
+def _find_statement_taking_lock(server: ServerMetrics, kind: SessionActivity) -> CallProfile | None:
     """Return a benchmark statement that explicitly takes the given type of lock, such as ``LOCK TABLES``, or
     ``None``."""
     return next((call for call in server.phase_metrics.call_profiles if call.takes_lock(kind)), None)
@@ -201,7 +209,7 @@ def _describe_lock_waits(server: ServerMetrics, operation: Breakdown) -> tuple[s
     evidence = f"{format_time_fraction(time)} is spent waiting for {_LOCK_LABELS[kind]}"
     if waiting >= max(2, MIN_BOTTLENECK_TIME_FRACTION * clients):
         evidence = f"{min(waiting, clients):,} of {clients:,} clients wait for {_LOCK_LABELS[kind]}"
-    if holder == Activity.FOREIGN:
+    if holder == SessionActivity.EXTERNAL_LOCK_HOLDER:
         session = server.sampled_waits.foreign_session
         return f"{evidence}, held by another program" + f" ({session})" * bool(session), "End its transaction"
     if call := _find_statement_taking_lock(server, kind):
@@ -213,13 +221,13 @@ def _describe_lock_waits(server: ServerMetrics, operation: Breakdown) -> tuple[s
     if LATENCY_COMPONENT_BY_ACTIVITY.get(holder) in ("log", "replicas", "store_writes"):
         evidence += " while they commit"
     counts = run.summary.calls.get(operation.operation)
-    rows = server.counters.of("changed_rows") / run.operation_count + (
+    rows = server.counters.counter_delta("changed_rows") / run.operation_count + (
         counts.keys_found / operation.count if counts else 0
     )
-    scanned = sum(server.counters.increase_by_table_or_command("scanned_rows").values()) / run.operation_count
-    if kind is Activity.ROW_LOCK and max(rows, scanned / MIN_SAMPLE_SIZE) > _MAX_NORMAL_LOCKED_ROWS:
+    scanned = sum(server.counters.deltas_by_table_or_command("scanned_rows").values()) / run.operation_count
+    if kind is SessionActivity.ROW_LOCK and max(rows, scanned / MIN_SAMPLE_SIZE) > _MAX_NORMAL_LOCKED_ROWS:
         return evidence, "Let a transaction read and lock fewer rows"
-    if kind is Activity.TABLE_LOCK:
+    if kind is SessionActivity.TABLE_LOCK:
         return evidence, format_possible_causes(
             "an engine such as MyISAM", "a procedure that locks it", test="See the schema"
         )

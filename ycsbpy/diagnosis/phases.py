@@ -27,8 +27,8 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ycsbpy.config.tls import TlsFiles
-    from ycsbpy.measure.progress import Progress
-    from ycsbpy.measure.server_info import Setup
+    from ycsbpy.measure.progress import PhaseProgress
+    from ycsbpy.measure.server_info import DatabaseSetup
     from ycsbpy.measure.store_info import Store
     from ycsbpy.measure.summary import Summary
     from ycsbpy.runner.phase_runner import PhaseRequest, PhaseRunner
@@ -61,7 +61,7 @@ class ScrapeResult(NamedTuple):
     read."""
 
     stores: Sequence[Store] = ()
-    server_config: Setup | None = None
+    server_config: DatabaseSetup | None = None
     error_message: str = ""
 
 
@@ -78,7 +78,7 @@ class StoreWatcher(NullObserver):
         self._thread = threading.Thread(target=self._scrape, name="scraper", daemon=True)
         self._thread.start()
 
-    def progress(self, progress: Progress) -> None:
+    def progress(self, progress: PhaseProgress) -> None:
         if progress.elapsed_ns >= NS_PER_SECOND:
             self._begun.set()
         if (window := progress.window) is not None:

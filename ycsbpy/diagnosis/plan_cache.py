@@ -35,11 +35,11 @@ def find_poorly_cached_statements(summary: Summary, counters: ServerCounters) ->
     groups = group_statements(statements, keep_slow=False)
     names = {frozenset(map(normalize_statement, texts)): name for name, texts in groups.items()}
     if not names:  # the statements of a built-in workload are known only by their verbs
-        names = {frozenset([verb]): verb.upper() for verb in counters.increase_by_table_or_command("executions")}
+        names = {frozenset([verb]): verb.upper() for verb in counters.deltas_by_table_or_command("executions")}
     found = []
     for subjects, name in names.items():
         executions, misses, uncacheable, plans = (
-            sum(counters.of(f"{counter}:{words}") for words in subjects)
+            sum(counters.counter_delta(f"{counter}:{words}") for words in subjects)
             for counter in ("executions", "plan_misses", "uncacheable", "plans")
         )
         needless = max(uncacheable, misses - _UNAVOIDABLE_PLAN_CACHE_MISSES * plans * summary.clients)

@@ -30,7 +30,7 @@ from ycsbpy.diagnosis.common_findings import (
 )
 from ycsbpy.diagnosis.phase_metrics import thread_pool_size
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, SLOW_SYNC_S, THREAD_POOLS
-from ycsbpy.measure.diagnosis import CLIENT_WAIT_COMPONENTS, FEW_CLIENTS, SLOW_NETWORK_RULE, Finding
+from ycsbpy.measure.diagnosis import CLIENT_LATENCY_COMPONENTS, FEW_CLIENTS, SLOW_NETWORK_RULE, Finding
 from ycsbpy.measure.problems import BUSY_MACHINE_TITLE, ProblemKind, has_problem
 from ycsbpy.measure.stalls import has_outage
 from ycsbpy.runner.client_estimate import diagnose_too_few_clients
@@ -190,7 +190,7 @@ def detect_client_cpu_bottleneck(run: PhaseMetrics) -> Finding | None:
         title, advice = "Client lacks a core", "Stop other programs, or give the client a machine of its own"
     elif has_problem(summary.problems, ProblemKind.DELAYED_BY_PYTHON):
         evidence = f"its Python code keeps {'clients' if summary.engine == 'native' else 'responses'} waiting"
-    return Finding("client_cpu", title, evidence, advice, run.time_spent_on(*CLIENT_WAIT_COMPONENTS).mean_ns)
+    return Finding("client_cpu", title, evidence, advice, run.time_spent_on(*CLIENT_LATENCY_COMPONENTS).mean_ns)
 
 
 def detect_slow_timestamps(run: PhaseMetrics) -> Finding | None:

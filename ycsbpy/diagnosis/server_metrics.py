@@ -14,14 +14,14 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis.phase_metrics import round_trip_ns
 from ycsbpy.diagnosis.store_metrics import SLOW_SYNC_S
-from ycsbpy.measure.waits import Activity, Waits
+from ycsbpy.measure.waits import SessionActivity, SessionWaitStats
 from ycsbpy.ops import READING_KINDS
 
 if TYPE_CHECKING:
     from ycsbpy.diagnosis.call_profiles import CallProfile
     from ycsbpy.diagnosis.phase_metrics import PhaseMetrics
     from ycsbpy.measure.diagnosis import Breakdown
-    from ycsbpy.measure.server_info import ServerCounters, Setup
+    from ycsbpy.measure.server_info import DatabaseSetup, ServerCounters
 
     ActivityTimesByCall = dict[CallProfile, dict[str, float]]
 
@@ -58,7 +58,7 @@ class ServerMetrics:
 
     phase_metrics: PhaseMetrics
     counters: ServerCounters
-    server_config: Setup
+    server_config: DatabaseSetup
     execution_and_wait_times: ActivityTimesByCall = field(default_factory=dict)
 
     @property
@@ -89,7 +89,7 @@ class ServerMetrics:
     def benchmark_traffic_fraction(self) -> float:
         """The fraction of the server's requests that came from the measured clients rather than from other programs or
         workers. 0 if unknown."""
-        requests = self.counters.of("requests")
+        requests = self.counters.counter_delta("requests")
         if self.phase_metrics.covers_all_shards:
             return 1 - self.request_count_of_other_programs("requests") / (requests or 1)
         return min(1.0, self.phase_metrics.operation_count / requests) if requests else 0.0
@@ -116,7 +116,7 @@ class ServerMetrics:
         ours += (_METADATA_REQUESTS_PER_PROCESS + _METADATA_REQUESTS_PER_S * counters.seconds) * max(
             1, len(summary.load_generators)
         )
-        return max(0.0, counters.of(counter) - ours)
+        return max(0.0, counters.counter_delta(counter) - ours)
 
     @property
     def round_trip_ns(self) -> float:
@@ -137,22 +137,22 @@ class ServerMetrics:
         ``EXEC`` is excluded, because its time would count the commands of the transaction twice.
         """
         counts, seconds = (
-            self.counters.increase_by_table_or_command("commands"),
-            self.counters.increase_by_table_or_command("command_s"),
+            self.counters.deltas_by_table_or_command("commands"),
+            self.counters.deltas_by_table_or_command("command_s"),
         )
         return {name: (counts[name], seconds[name]) for name in seconds if counts.get(name) and name != "EXEC"}
 
     # ---- samples
 
     @cached_property
-    def sampled_waits(self) -> Waits:
+    def sampled_waits(self) -> SessionWaitStats:
         """The wait events that were sampled from the benchmark's sessions on the server.
 
         If sessions of other workers or programs were sampled too, the samples are discarded and the result is empty.
         """
         waits, run = self.counters.waits, self.phase_metrics
         if waits is None or not run.covers_all_shards or self.has_session_name_collision:
-            return Waits()
+            return SessionWaitStats()
         return waits
 
     @property
@@ -172,7 +172,10 @@ class ServerMetrics:
             or waits.sessions <= run.summary.clients + len(run.summary.load_generators)
         ):
             return False
-        return waits.seconds_in_activities(*Activity) * NS_PER_SECOND > 2 * run.mean_service_ns * run.operation_count
+        return (
+            waits.seconds_in_activities(*SessionActivity) * NS_PER_SECOND
+            > 2 * run.mean_service_ns * run.operation_count
+        )
 
     @property
     def lock_holder_activity(self) -> str:
@@ -187,14 +190,16 @@ class ServerMetrics:
         only as an upper bound, because it includes other programs."""
         calls = self.phase_metrics.summary.calls.values()
         transactions = sum(each.transactions or each.calls for each in calls if each.bytes_written)
-        return max(1.0, min(self.counters.of("writes") or math.inf, transactions or self.write_operation_count))
+        return max(
+            1.0, min(self.counters.counter_delta("writes") or math.inf, transactions or self.write_operation_count)
+        )
 
     # ---- the machine
 
     @property
     def machine_cpu_fraction(self) -> float:
         """The machine's CPU utilisation, or 0 if the server is not on the client's machine."""
-        return self.counters.of("machine_busy_ticks") / (self.counters.of("machine_ticks") or 1)
+        return self.counters.counter_delta("machine_busy_ticks") / (self.counters.counter_delta("machine_ticks") or 1)
 
     @property
     def is_machine_saturated(self) -> bool:

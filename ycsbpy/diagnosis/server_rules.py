@@ -16,9 +16,9 @@ from ycsbpy.diagnosis.client_waits import busiest_thread_load
 from ycsbpy.diagnosis.common_findings import MIN_BOTTLENECK_TIME_FRACTION, other_traffic_finding
 from ycsbpy.diagnosis.rules import detect_client_cpu_bottleneck, detect_too_few_clients
 from ycsbpy.measure.diagnosis import (
-    CLIENT_WAIT_COMPONENTS,
-    EVICTIONS_RULE,
-    RESTART_RULE,
+    CLIENT_LATENCY_COMPONENTS,
+    KEYS_EVICTED_RULE,
+    SERVER_RESTARTED_RULE,
     SLOW_NETWORK_RULE,
     UNEXPLAINED_LATENCY_COMPONENTS,
     Finding,
@@ -70,7 +70,7 @@ _EXPENSIVE_STATEMENT_RULES = (
     _detect_large_results,
 )
 _RULES_BY_LATENCY_COMPONENTS: dict[tuple[str, ...], tuple[Rule, ...]] = {
-    CLIENT_WAIT_COMPONENTS: (
+    CLIENT_LATENCY_COMPONENTS: (
         work_rules.detect_slow_command,
         *_RESULT_SIZE_AND_ROUND_TRIP_RULES,
         _detect_client_cpu_bottleneck,
@@ -138,12 +138,12 @@ def server_event_findings(counters: ServerCounters) -> tuple[Finding, ...]:
         if counters.is_tidb:
             evidence = f"a node of TiDB at {evidence}"
             advice = "That has ended its sessions, but the records are in the stores; see its log, and repeat the run"
-        found.append(Finding(RESTART_RULE, "Server restarted", evidence, advice))
-    if evicted := round(counters.of("evictions")):
+        found.append(Finding(SERVER_RESTARTED_RULE, "Server restarted", evidence, advice))
+    if evicted := round(counters.counter_delta("evictions")):
         evidence = f"the server evicted {format_count(evicted, 'key')} to stay below its memory limit"
         found.append(
             Finding(
-                EVICTIONS_RULE, "Keys evicted", evidence, "Unless eviction is intended, give the server more memory"
+                KEYS_EVICTED_RULE, "Keys evicted", evidence, "Unless eviction is intended, give the server more memory"
             )
         )
     if counters.ddl_jobs:
@@ -220,7 +220,7 @@ def _diagnose_latency_components(
                 else [cause]
             )
             is_largest_part = component.breakdown.of(*component.component_names) >= component.breakdown.of(
-                *CLIENT_WAIT_COMPONENTS
+                *CLIENT_LATENCY_COMPONENTS
             )
             return [*found, *causes] if is_largest_part else [*causes, *found]
         causes = causes or [*filter(None, [cause])]
@@ -258,7 +258,7 @@ def _explain_long_held_locks(locks: _LatencyComponentTime, server: ServerMetrics
         components = [component for component in components if component.breakdown is locks.breakdown]
     largest = components[0]
     if largest.component_names in (
-        CLIENT_WAIT_COMPONENTS,
+        CLIENT_LATENCY_COMPONENTS,
         UNEXPLAINED_LATENCY_COMPONENTS,
     ):  # on a busy machine, these hide the work of a server
         cause = _apply_rules(largest, [work_rules.detect_wasteful_scans], server)
@@ -280,7 +280,7 @@ def detect_other_traffic(server: ServerMetrics) -> Finding | None:
     for counter in ("requests", "writes") if run.covers_all_shards and counters.seconds else ():
         others, received = (
             server.request_count_of_other_programs(counter) / counters.seconds,
-            counters.of(counter) / counters.seconds,
+            counters.counter_delta(counter) / counters.seconds,
         )
         if found := other_traffic_finding(others, received, f"{counter} per second to the server", in_server_ns / 2):
             return found
@@ -295,7 +295,7 @@ def detect_busy_machine(server: ServerMetrics) -> Finding | None:
         return None
     # A server thread that the client preempts is sampled as sending its result, which is among the other waits.
     needs_cores_ns = run.time_spent_on(
-        *CLIENT_WAIT_COMPONENTS,
+        *CLIENT_LATENCY_COMPONENTS,
         "running",
         "queues",
         "other_waits",

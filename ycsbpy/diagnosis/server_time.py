@@ -15,7 +15,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis.server_metrics import MAX_SERVER_TO_CLIENT_TIME_RATIO, MIN_SAMPLE_SIZE
 from ycsbpy.measure.call_counts import BEGINNINGS, OTHER_STATEMENTS
 from ycsbpy.measure.statement_names import normalize_statement
-from ycsbpy.measure.waits import LATENCY_COMPONENT_BY_ACTIVITY, Activity
+from ycsbpy.measure.waits import LATENCY_COMPONENT_BY_ACTIVITY, SessionActivity
 from ycsbpy.ops import READING_KINDS
 
 if TYPE_CHECKING:
@@ -37,18 +37,23 @@ Key = TypeVar("Key")
 _MIN_SESSION_SAMPLES = 5
 """The number of session samples that must show a type of wait, such as lock waits, before the diagnosis counts it.
 Fewer samples could be chance."""
-_WRITE_ACTIVITIES = (Activity.ROW_LOCK, Activity.SYNC, Activity.LOG, Activity.REPLICA)
+_WRITE_ACTIVITIES = (
+    SessionActivity.ROW_LOCK,
+    SessionActivity.LOG_FSYNC,
+    SessionActivity.LOG_WRITE_WAIT,
+    SessionActivity.REPLICATION_WAIT,
+)
 _WRITE_ONLY_CALLS = ("INSERT", "UPDATE", "DELETE", "db.put", "db.put_many", "db.delete", "db.delete_many")
 _READ_ONLY_CALLS = (*READING_KINDS, "db.get", "db.get_many", "db.scan")
 _YCSB_REDIS_COMMAND_PATTERN = re.compile(r"H?M?[GS]ET(ALL)?|DEL|UNLINK")
 _SERVER_ACTIVITY_BY_METRIC_NAME = {
     **{
         f"{activity}_s": activity
-        for activity in Activity
-        if activity in LATENCY_COMPONENT_BY_ACTIVITY and activity is not Activity.SYNC
+        for activity in SessionActivity
+        if activity in LATENCY_COMPONENT_BY_ACTIVITY and activity is not SessionActivity.LOG_FSYNC
     },
-    "lock_s": Activity.ROW_LOCK,
-    "miss_s": Activity.DISK_READ,
+    "lock_s": SessionActivity.ROW_LOCK,
+    "miss_s": SessionActivity.DISK_READ,
 }
 """Maps each of the server's time counters to the activity that it measures, such as waiting for a row lock.
 
@@ -63,11 +68,13 @@ def attribute_server_time(server: ServerMetrics) -> ActivityTimesByCall:
     _attribute_sampled_waits(times_by_call, server)
     _attribute_redis_command_time(times_by_call, server)
     for counter, activity in _SERVER_ACTIVITY_BY_METRIC_NAME.items():
-        if seconds := server.counters.of(counter):
+        if seconds := server.counters.counter_delta(counter):
             _distribute_time_over_statements(
                 times_by_call, server, activity, seconds * NS_PER_SECOND * server.benchmark_traffic_fraction
             )
-    if not any(times[Activity.SYNC] or times[Activity.LOG] for times in times_by_call.values()):
+    if not any(
+        times[SessionActivity.LOG_FSYNC] or times[SessionActivity.LOG_WRITE_WAIT] for times in times_by_call.values()
+    ):
         _add_estimated_fsync_waits(times_by_call, server)
     for call, times in times_by_call.items():
         fitted = min(1.0, call.time_in_statement_ns / (sum(times.values()) or 1))
@@ -84,9 +91,12 @@ def _attribute_statement_timings(times_by_call: ActivityTimesByCall, server: Ser
     The entries named just ``select`` or ``begin`` match many statements, so they are processed last.
     """
     counters = server.counters
-    executions = counters.increase_by_table_or_command("executions")
+    executions = counters.deltas_by_table_or_command("executions")
     for fingerprint in sorted(executions, key=lambda fingerprint: {"select": 1, "begin": 2}.get(fingerprint, 0)):
-        times_s = {activity: counters.of(f"{activity}_s:{fingerprint}") for activity in LATENCY_COMPONENT_BY_ACTIVITY}
+        times_s = {
+            activity: counters.counter_delta(f"{activity}_s:{fingerprint}")
+            for activity in LATENCY_COMPONENT_BY_ACTIVITY
+        }
         calls = calls_matching_fingerprint(server.phase_metrics.call_profiles, fingerprint)
         left = {call: max(0.0, call.time_in_statement_ns - sum(times_by_call[call].values())) for call in calls}
         benchmark_fraction = min(
@@ -149,12 +159,12 @@ def _attribute_sampled_waits(times_by_call: ActivityTimesByCall, server: ServerM
                 sampled[call][wait.activity] += ns
     for call, times in times_by_call.items():
         missed = {activity: max(0.0, ns - times[activity]) for activity, ns in sampled[call].items()}
-        times[Activity.RUNNING] = max(0.0, times[Activity.RUNNING] - sum(missed.values()))
+        times[SessionActivity.RUNNING] = max(0.0, times[SessionActivity.RUNNING] - sum(missed.values()))
         times.update({activity: times[activity] + ns for activity, ns in missed.items()})
 
 
 def _distribute_time_over_statements(
-    times_by_call: ActivityTimesByCall, server: ServerMetrics, activity: Activity, ns: float
+    times_by_call: ActivityTimesByCall, server: ServerMetrics, activity: SessionActivity, ns: float
 ) -> None:
     """Divide the server's total time in one activity, such as lock waits, among the statements in ``times_by_call``.
 
@@ -169,7 +179,10 @@ def _distribute_time_over_statements(
     missed_ns = max(0.0, ns - sum(times_by_call[call][activity] for call in calls))
     unclear = {
         call: max(
-            0.0, call.time_in_statement_ns - sum(times_by_call[call].values()) + times_by_call[call][Activity.RUNNING]
+            0.0,
+            call.time_in_statement_ns
+            - sum(times_by_call[call].values())
+            + times_by_call[call][SessionActivity.RUNNING],
         )
         for call in calls
     }
@@ -177,21 +190,24 @@ def _distribute_time_over_statements(
         _reclassify_execution_time(times_by_call[call], activity, part_ns, server)
 
 
-def _reclassify_execution_time(times: dict[str, float], activity: Activity, ns: float, server: ServerMetrics) -> None:
-    if (server.sampled_waits.samples or server.counters.is_tidb) and activity is not Activity.RUNNING:
-        times[Activity.RUNNING] = max(0.0, times[Activity.RUNNING] - ns)
+def _reclassify_execution_time(
+    times: dict[str, float], activity: SessionActivity, ns: float, server: ServerMetrics
+) -> None:
+    if (server.sampled_waits.samples or server.counters.is_tidb) and activity is not SessionActivity.RUNNING:
+        times[SessionActivity.RUNNING] = max(0.0, times[SessionActivity.RUNNING] - ns)
     times[activity] += ns
 
 
 def mean_fsync_ns(server: ServerMetrics) -> float:
     """Return the mean duration of the server's log fsyncs, or 0 if there were too few for a reliable mean."""
     counters = server.counters
-    count = counters.of("syncs")
+    count = counters.counter_delta("syncs")
     if "syncs" not in counters.growth and server.phase_metrics.covers_all_shards:
         count = min(
-            counters.of("most_syncs"), server.write_operation_count + server.request_count_of_other_programs("requests")
+            counters.counter_delta("most_syncs"),
+            server.write_operation_count + server.request_count_of_other_programs("requests"),
         )
-    return counters.of("sync_s") / count * NS_PER_SECOND if count >= MIN_SAMPLE_SIZE else 0.0
+    return counters.counter_delta("sync_s") / count * NS_PER_SECOND if count >= MIN_SAMPLE_SIZE else 0.0
 
 
 def _add_estimated_fsync_waits(times_by_call: ActivityTimesByCall, server: ServerMetrics) -> None:
@@ -202,13 +218,16 @@ def _add_estimated_fsync_waits(times_by_call: ActivityTimesByCall, server: Serve
     counters, sync_ns = server.counters, mean_fsync_ns(server)
     if not sync_ns or server.server_config.syncs is False:
         return
-    busy = min(1.0, counters.of("sync_s") / (counters.seconds * counters.servers or 1))
+    busy = min(1.0, counters.counter_delta("sync_s") / (counters.seconds * counters.servers or 1))
     with_commit = {call.operation for call in times_by_call if call.is_commit}
     for call, times in times_by_call.items():
         may_commit = call.is_commit or call.operation not in (*READING_KINDS, *with_commit)
         if may_commit and sync_ns <= MAX_SERVER_TO_CLIENT_TIME_RATIO * call.mean_ns:
             _reclassify_execution_time(
-                times, Activity.SYNC, min(call.time_in_statement_ns, (1 + busy) * sync_ns * call.counts.count), server
+                times,
+                SessionActivity.LOG_FSYNC,
+                min(call.time_in_statement_ns, (1 + busy) * sync_ns * call.counts.count),
+                server,
             )
 
 
@@ -221,22 +240,25 @@ def _attribute_redis_command_time(times_by_call: ActivityTimesByCall, server: Se
     rate, all_calls_ns = run.operation_count / run.summary.seconds, 0.0
     for name, (count, seconds) in server.redis_command_stats.items():
         if call := find_profile_of_redis_command(run.call_profiles, name):
-            times_by_call[call][Activity.RUNNING] += seconds * NS_PER_SECOND * min(1.0, call.counts.count / count)
+            times_by_call[call][SessionActivity.RUNNING] += (
+                seconds * NS_PER_SECOND * min(1.0, call.counts.count / count)
+            )
         elif is_ycsb_redis_command(server, name):
             for call, ns in _split_by_weight(
                 seconds * NS_PER_SECOND * server.benchmark_traffic_fraction,
                 {one: one.time_in_statement_ns for one in times_by_call},
             ).items():
-                times_by_call[call][Activity.RUNNING] += ns
+                times_by_call[call][SessionActivity.RUNNING] += ns
         present = min(run.summary.clients, run.mean_operations_in_flight + rate * seconds / count / 2)
         all_calls_ns += seconds * NS_PER_SECOND * max(1.0, present / max(1, counters.servers))
     if server.redis_command_stats and run.covers_all_shards:
         left = {
-            call: max(0.0, call.time_in_statement_ns - times[Activity.RUNNING]) for call, times in times_by_call.items()
+            call: max(0.0, call.time_in_statement_ns - times[SessionActivity.RUNNING])
+            for call, times in times_by_call.items()
         }
-        queued_ns = max(0.0, all_calls_ns - sum(times[Activity.RUNNING] for times in times_by_call.values()))
+        queued_ns = max(0.0, all_calls_ns - sum(times[SessionActivity.RUNNING] for times in times_by_call.values()))
         for call, ns in _split_by_weight(min(queued_ns, sum(left.values())), left).items():
-            times_by_call[call][Activity.LATCH] += ns
+            times_by_call[call][SessionActivity.LATCH] += ns
 
 
 def is_ycsb_redis_command(server: ServerMetrics, command: str) -> bool:

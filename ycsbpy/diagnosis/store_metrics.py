@@ -13,7 +13,7 @@ from dataclasses import replace
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.measure.store_info import Store, StorePoint
+from ycsbpy.measure.store_info import Store, StoreMetricsSample
 from ycsbpy.observe.downsampled import DownsampledList
 
 if TYPE_CHECKING:
@@ -307,9 +307,9 @@ class MetricDeltas:
         return dict(metrics)
 
 
-def _timeline_point(first: _ScrapeTotals, last: _ScrapeTotals, phase_start_s: float) -> StorePoint:
+def _timeline_point(first: _ScrapeTotals, last: _ScrapeTotals, phase_start_s: float) -> StoreMetricsSample:
     seconds, syncs = last.monitored_duration_s - first.monitored_duration_s, last.fsync_count - first.fsync_count
-    return StorePoint(
+    return StoreMetricsSample(
         round((first.scraped_at_s + last.scraped_at_s) / 2 - phase_start_s, 1),
         round(max(0.0, last.cpu_s - first.cpu_s) / seconds, 2) if seconds and last.cpu_s else None,
         round((last.total_fsync_s - first.total_fsync_s) / syncs * 1e9) if syncs > 0 else None,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.server_info import Setup
+from ycsbpy.measure.server_info import DatabaseSetup
 from ycsbpy.measure.store_info import summarize_stores
 
 if TYPE_CHECKING:
@@ -25,7 +25,7 @@ _REPORTED_SETTINGS = (
 )
 
 
-def summarize_store_settings(stores: Sequence[Store], wanted_replicas: int) -> Setup | None:
+def summarize_store_settings(stores: Sequence[Store], wanted_replicas: int) -> DatabaseSetup | None:
     """Summarise the stores' durability and main settings. ``wanted_replicas`` is PD's configured voters per Region."""
     if not stores:
         return None
@@ -35,4 +35,4 @@ def summarize_store_settings(stores: Sequence[Store], wanted_replicas: int) -> S
         syncs = all(store.config.get(_SYNC_LOG_SETTING) != "false" for store in stores)
     write_settings = {name: info[name] for name in (_SYNC_LOG_SETTING,) if name in info}
     settings = {name: info[name] for name in _REPORTED_SETTINGS if name in info}
-    return Setup(syncs, replicas // 2 + 1 if replicas else 0, replicas, write_settings, settings)
+    return DatabaseSetup(syncs, replicas // 2 + 1 if replicas else 0, replicas, write_settings, settings)

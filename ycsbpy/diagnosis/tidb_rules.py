@@ -22,7 +22,7 @@ from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES
 from ycsbpy.diagnosis.work_rules import is_slow_statement, rows_per_call
 from ycsbpy.measure.diagnosis import IN_STORES, SLOW_STORES_RULE, TIDB_STORE_WAIT_COMPONENTS, Finding
 from ycsbpy.measure.store_info import host_of
-from ycsbpy.measure.waits import Activity
+from ycsbpy.measure.waits import SessionActivity
 from ycsbpy.wording import format_count, format_latency
 
 if TYPE_CHECKING:
@@ -86,8 +86,14 @@ def detect_slow_timestamps(server: ServerMetrics, operation: Breakdown) -> Bottl
     The second case is needed because TiDB counts a query's timestamp wait as execution time, except for point reads.
     """
     counters, time = server.counters, _latency_component(server, operation, "timestamps")
-    waited_s = counters.of("all_timestamps_s") or sum(counters.increase_by_table_or_command("timestamp_s").values())
-    each_ns = waited_s * NS_PER_SECOND / (counters.of("all_timestamps") or counters.of("timestamps") or math.inf)
+    waited_s = counters.counter_delta("all_timestamps_s") or sum(
+        counters.deltas_by_table_or_command("timestamp_s").values()
+    )
+    each_ns = (
+        waited_s
+        * NS_PER_SECOND
+        / (counters.counter_delta("all_timestamps") or counters.counter_delta("timestamps") or math.inf)
+    )
     fastest_ns = min(call.fastest_operation_ns for call in server.call_profiles_of(operation))
     may_be_hidden = fastest_ns >= each_ns / 2 and min(each_ns, operation.of("tidb")) >= operation.service_ns / 2
     if each_ns < _SLOW_TIMESTAMP_NS * _busy_host_latency_multiplier(server) or (
@@ -126,11 +132,14 @@ def report_time_in_retry_backoff(server: ServerMetrics, operation: Breakdown) ->
 
 def detect_old_mvcc_versions(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
     """Detect reads that skip many deleted or old MVCC versions which garbage collection has not yet removed."""
-    call = max(server.call_profiles_of(operation), key=lambda call: server.activity_time_ns(call, Activity.STORE_READ))
+    call = max(
+        server.call_profiles_of(operation), key=lambda call: server.activity_time_ns(call, SessionActivity.STORE_READ)
+    )
     skipped = rows_per_call(server, call, "skipped_rows")
     if (
         skipped < _MIN_OLD_MVCC_VERSIONS_TO_REPORT
-        or server.activity_time_ns(call, Activity.STORE_READ) < MIN_BOTTLENECK_TIME_FRACTION * call.total_operation_ns
+        or server.activity_time_ns(call, SessionActivity.STORE_READ)
+        < MIN_BOTTLENECK_TIME_FRACTION * call.total_operation_ns
     ):
         return None
     evidence = f"the stores skip about {float(f'{skipped:.2g}'):,.0f} deleted or old versions for each call"
@@ -168,11 +177,9 @@ def detect_cluster_bottleneck(server: ServerMetrics, operation: Breakdown) -> Bo
 def _detect_slow_commits(server: ServerMetrics, operation: Breakdown) -> Finding | None:
     """Detect small commits that take long in the stores."""
     counters, time = server.counters, _latency_component(server, operation, "store_writes")
-    commits = counters.of("commits")
-    each_ns = (
-        sum(counters.increase_by_table_or_command("store_write_s").values()) * NS_PER_SECOND / (commits or math.inf)
-    )
-    is_small = counters.of("written_keys") <= _MAX_KEYS_IN_SMALL_TRANSACTION * commits
+    commits = counters.counter_delta("commits")
+    each_ns = sum(counters.deltas_by_table_or_command("store_write_s").values()) * NS_PER_SECOND / (commits or math.inf)
+    is_small = counters.counter_delta("written_keys") <= _MAX_KEYS_IN_SMALL_TRANSACTION * commits
     if (
         time.service_time_fraction < MIN_BOTTLENECK_TIME_FRACTION
         or not is_small
@@ -186,7 +193,7 @@ def _detect_slow_commits(server: ServerMetrics, operation: Breakdown) -> Finding
 
 
 def _detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
-    busy = (Activity.RUNNING, Activity.STORE_READ)
+    busy = (SessionActivity.RUNNING, SessionActivity.STORE_READ)
     call = max(server.call_profiles_of(operation), key=lambda call: server.activity_time_ns(call, *busy))
     ns = server.activity_time_ns(call, *busy)
     if ns < MIN_BOTTLENECK_TIME_FRACTION * call.total_operation_ns or not is_slow_statement(
@@ -209,10 +216,8 @@ def _detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> Bottl
 def _detect_saturated_node(server: ServerMetrics) -> Finding | None:
     """Detect a TiDB node that saturates its CPU cores."""
     counters = server.counters
-    used = {
-        node: cpu_s / counters.seconds for node, cpu_s in counters.increase_by_table_or_command("node_cpu_s").items()
-    }
-    cores = counters.increase_by_table_or_command("node_cores")
+    used = {node: cpu_s / counters.seconds for node, cpu_s in counters.deltas_by_table_or_command("node_cpu_s").items()}
+    cores = counters.deltas_by_table_or_command("node_cores")
     full = [node for node in used if used[node] >= rules.SATURATION_THRESHOLD * cores.get(node, math.inf)]
     if not full:
         return None
@@ -298,8 +303,9 @@ def _detect_hot_store(server: ServerMetrics) -> Finding | None:
     store = max(writes, key=writes.__getitem__)
     share, what = writes[store] / (sum(writes.values()) or 1), "writes"
     time = run.time_spent_on(*CLUSTER_LATENCY_COMPONENTS)
-    only_inserts = counters.of("inserts") >= max(
-        MIN_SAMPLE_SIZE, _MIN_HOTSPOT_LOAD_FRACTION * counters.of("requests") * server.benchmark_traffic_fraction
+    only_inserts = counters.counter_delta("inserts") >= max(
+        MIN_SAMPLE_SIZE,
+        _MIN_HOTSPOT_LOAD_FRACTION * counters.counter_delta("requests") * server.benchmark_traffic_fraction,
     )
     if not (
         only_inserts and len(writes) > 1 and share >= _MIN_HOTSPOT_LOAD_FRACTION and run.mean_operations_in_flight >= 2

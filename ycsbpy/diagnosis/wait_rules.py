@@ -19,7 +19,7 @@ from ycsbpy.diagnosis.common_findings import (
 )
 from ycsbpy.diagnosis.server_time import mean_fsync_ns
 from ycsbpy.measure.diagnosis import Finding
-from ycsbpy.measure.waits import ACTIVITY_LABELS, LOCK_ACTIVITIES, Activity
+from ycsbpy.measure.waits import ACTIVITY_LABELS, LOCK_ACTIVITIES, SessionActivity
 from ycsbpy.wording import format_count, format_latency
 
 if TYPE_CHECKING:
@@ -48,7 +48,11 @@ def _time_lost_to_wait_type(server: ServerMetrics, operation: Breakdown, part: s
     Indirect losses are included. For example, if lock holders were mostly waiting for the disk, the time spent waiting
     for their locks also counts as ``disk``.
     """
-    parts = (part, "lock_waits") if server.sampled_waits.lock_holder_fraction(part) >= _MAJORITY_FRACTION else (part,)
+    parts = (
+        (part, "lock_waits")
+        if server.sampled_waits.fraction_of_lock_holders_in(part) >= _MAJORITY_FRACTION
+        else (part,)
+    )
     return server.phase_metrics.summarize_latency_source(lambda each: each.of(*parts) if each is operation else 0.0)
 
 
@@ -76,8 +80,10 @@ def detect_slow_syncs(server: ServerMetrics, operation: Breakdown) -> Bottleneck
     if server.server_config.syncs is False:
         return None
     time, counters = _time_lost_to_wait_type(server, operation, "log"), server.counters
-    sampled_ns = server.sampled_waits.seconds_in_activities(Activity.SYNC) * NS_PER_SECOND
-    if sync_ns := mean_fsync_ns(server) or (sampled_ns / counters.of("syncs") if counters.of("syncs") else 0.0):
+    sampled_ns = server.sampled_waits.seconds_in_activities(SessionActivity.LOG_FSYNC) * NS_PER_SECOND
+    if sync_ns := mean_fsync_ns(server) or (
+        sampled_ns / counters.counter_delta("syncs") if counters.counter_delta("syncs") else 0.0
+    ):
         finding = slow_disk_finding("log", sync_ns, "" if "syncs" in counters.growth else "or more", time)
         if sync_ns >= server.slow_sync_threshold_ns:
             return BottleneckCause(finding)
@@ -124,7 +130,7 @@ def detect_frequent_cache_misses(server: ServerMetrics, _: Breakdown) -> Bottlen
     counters = server.counters
     if "miss_s" in counters.growth or not _cache_miss_ratio(server):
         return None
-    if counters.of("untimed_misses") * server.benchmark_traffic_fraction < max(
+    if counters.counter_delta("untimed_misses") * server.benchmark_traffic_fraction < max(
         _MIN_CACHE_MISSES_TO_REPORT, MIN_BOTTLENECK_TIME_FRACTION * server.accessed_record_count
     ):
         return None
@@ -135,8 +141,8 @@ def detect_frequent_cache_misses(server: ServerMetrics, _: Breakdown) -> Bottlen
 
 def _cache_miss_ratio(server: ServerMetrics) -> float:
     """Return the server's cache miss ratio, or 0 if it is below 1 %."""
-    misses = server.counters.of("misses")
-    share = misses / max(1.0, misses, server.counters.of("pages"))
+    misses = server.counters.counter_delta("misses")
+    share = misses / max(1.0, misses, server.counters.counter_delta("pages"))
     return share if share >= 0.01 else 0.0
 
 
@@ -152,7 +158,7 @@ def detect_latch_contention(server: ServerMetrics, operation: Breakdown) -> Bott
         or server.is_machine_saturated
     ):
         return None
-    evidence = f"{format_time_fraction(time)} is spent waiting for {ACTIVITY_LABELS[Activity.LATCH]}"
+    evidence = f"{format_time_fraction(time)} is spent waiting for {ACTIVITY_LABELS[SessionActivity.LATCH]}"
     return BottleneckCause(Finding("inner_locks", "Crowded server", evidence, "Use fewer clients"))
 
 

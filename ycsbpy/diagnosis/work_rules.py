@@ -26,7 +26,7 @@ from ycsbpy.measure.diagnosis import UNEXPLAINED_LATENCY_COMPONENTS, UNEXPLAINED
 from ycsbpy.measure.stalls import has_outage, total_stall_ns
 from ycsbpy.measure.statement_groups import wildcard_table_name
 from ycsbpy.measure.statement_names import TRUNCATION_SUFFIX, normalize_statement
-from ycsbpy.measure.waits import Activity
+from ycsbpy.measure.waits import SessionActivity
 from ycsbpy.ops import READING_KINDS
 from ycsbpy.wording import format_latency
 
@@ -46,8 +46,14 @@ __all__ = [
 ]
 
 _QUERY_EXECUTION_ACTIVITIES = (
-    *(Activity.RUNNING, Activity.SCAN, Activity.DISK_READ, Activity.TEMPORARY_FILE, Activity.OTHER),
-    Activity.STORE_READ,
+    *(
+        SessionActivity.RUNNING,
+        SessionActivity.SCAN,
+        SessionActivity.DISK_READ,
+        SessionActivity.TEMPORARY_FILE,
+        SessionActivity.OTHER,
+    ),
+    SessionActivity.STORE_READ,
 )
 _MAJORITY_FRACTION, _MIN_STALL_FRACTION = 0.5, 0.4
 _MIN_ROWS_FOR_WASTEFUL_SCAN = 3000
@@ -112,7 +118,7 @@ def detect_wasteful_scans(server: ServerMetrics, operation: Breakdown) -> Bottle
         return next(filter(None, (_detect_tidb_scan(server, call) for call in calls)), None)
     counts, rows_by_table = _counter_by_table(server, "full_scans"), _counter_by_table(server, "scanned_rows")
     scanned = [_RowsRead(rows, counts.get(table, 0.0), table) for table, rows in rows_by_table.items()]
-    for reads in (*sorted(scanned, reverse=True), _RowsRead(counters.of("indexed_rows"), None)):
+    for reads in (*sorted(scanned, reverse=True), _RowsRead(counters.counter_delta("indexed_rows"), None)):
         fitting = [
             call
             for call in calls
@@ -130,7 +136,7 @@ def _counter_by_table(server: ServerMetrics, counter: str) -> dict[str, float]:
     that wildcard name.
     """
     sums: dict[str, float] = {}
-    for table, value in server.counters.increase_by_table_or_command(counter).items():
+    for table, value in server.counters.deltas_by_table_or_command(counter).items():
         names = (
             name
             for name in (table, wildcard_table_name(table))
@@ -147,15 +153,16 @@ def rows_per_call(server: ServerMetrics, call: CallProfile, counter: str) -> flo
     counters, calls = server.counters, server.phase_metrics.call_profiles
     ours = {
         fingerprint: rows
-        for fingerprint, rows in counters.increase_by_table_or_command(counter).items()
+        for fingerprint, rows in counters.deltas_by_table_or_command(counter).items()
         if call in calls_matching_fingerprint(calls, fingerprint)
     }
     if len(call.statement_texts) > 1:
         return sum(ours.values()) / (
-            sum(counters.of(f"executions:{normalize_statement(text)}") for text in call.statement_texts) or 1
+            sum(counters.counter_delta(f"executions:{normalize_statement(text)}") for text in call.statement_texts) or 1
         )
     return max(
-        (rows / (counters.of(f"executions:{fingerprint}") or 1) for fingerprint, rows in ours.items()), default=0.0
+        (rows / (counters.counter_delta(f"executions:{fingerprint}") or 1) for fingerprint, rows in ours.items()),
+        default=0.0,
     )
 
 
@@ -179,7 +186,8 @@ def _detect_tidb_scan(server: ServerMetrics, call: CallProfile) -> BottleneckCau
 def _time_excluding_waits_ns(server: ServerMetrics, *calls: CallProfile) -> float:
     """Return an upper bound for the time that the server worked on these calls: their total time minus known waits."""
     return sum(
-        call.time_in_statement_ns - server.activity_time_ns(call, *(set(Activity) - set(_QUERY_EXECUTION_ACTIVITIES)))
+        call.time_in_statement_ns
+        - server.activity_time_ns(call, *(set(SessionActivity) - set(_QUERY_EXECUTION_ACTIVITIES)))
         for call in calls
     )
 
@@ -273,7 +281,7 @@ def _rows_returned_or_changed(server: ServerMetrics, call: CallProfile) -> float
     counts = server.phase_metrics.summary.calls.get(call.operation)
     if counts is None:
         return call.operation_count * server.phase_metrics.summary.batch * (500 if call.operation == "SCAN" else 1)
-    return counts.keys_found + (server.counters.of("changed_rows") if counts.bytes_written else 0.0)
+    return counts.keys_found + (server.counters.counter_delta("changed_rows") if counts.bytes_written else 0.0)
 
 
 def _report_wasteful_reads(server: ServerMetrics, call: CallProfile, reads: _RowsRead) -> BottleneckCause:
@@ -311,13 +319,18 @@ def _detect_collection_scan(server: ServerMetrics, call: CallProfile) -> Bottlen
     This works without privileges. In contrast, the scan counters of ``serverStatus`` need a privilege, and cover only
     the primary.
     """
-    ns, counts = server.activity_time_ns(call, Activity.SCAN), server.phase_metrics.summary.calls.get(call.operation)
+    ns, counts = (
+        server.activity_time_ns(call, SessionActivity.SCAN),
+        server.phase_metrics.summary.calls.get(call.operation),
+    )
     if ns < max(
         _SLOW_STATEMENT_NS / 5 * call.counts.count,
         _MAJORITY_FRACTION * server.activity_time_ns(call, *_QUERY_EXECUTION_ACTIVITIES),
     ):
         return None
-    if server.counters.of("full_scans:") >= _MAJORITY_FRACTION * call.counts.count:  # the counters show no waste
+    if (
+        server.counters.counter_delta("full_scans:") >= _MAJORITY_FRACTION * call.counts.count
+    ):  # the counters show no waste
         return None
     if (
         counts is not None
@@ -368,7 +381,7 @@ def _describe_triggers(server: ServerMetrics, call: CallProfile) -> str:
 
 
 def _describe_temp_file_spills(server: ServerMetrics, call: CallProfile) -> str:
-    megabytes = server.counters.of("temporary_bytes") / call.counts.count / 1e6
+    megabytes = server.counters.counter_delta("temporary_bytes") / call.counts.count / 1e6
     return f", and writes {megabytes:.2g} MB of temporary files (work_mem)" if megabytes >= 0.5 else ""
 
 
@@ -431,8 +444,10 @@ def detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> Bottle
 
 def report_sleep_call_in_sql(server: ServerMetrics, operation: Breakdown) -> BottleneckCause:
     """Report a statement that sleeps in the server, directly or in a trigger or function."""
-    call = max(server.call_profiles_of(operation), key=lambda call: server.activity_time_ns(call, Activity.SLEEP))
-    each_ns = server.activity_time_ns(call, Activity.SLEEP) / call.counts.count
+    call = max(
+        server.call_profiles_of(operation), key=lambda call: server.activity_time_ns(call, SessionActivity.SLEEP)
+    )
+    each_ns = server.activity_time_ns(call, SessionActivity.SLEEP) / call.counts.count
     evidence = f"{call.name} sleeps in the server for {format_latency(each_ns)}"
     advice = "Remove the sleep, unless it is intended"
     if "sleep" not in call.statement.lower():
@@ -443,7 +458,7 @@ def report_sleep_call_in_sql(server: ServerMetrics, operation: Breakdown) -> Bot
 def detect_unexplained_time(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
     """Detect slow calls that no measurement explains."""
     summary, calls = server.phase_metrics.summary, server.call_profiles_of(operation)
-    call = max(calls, key=lambda call: call.time_in_statement_ns - server.activity_time_ns(call, *Activity))
+    call = max(calls, key=lambda call: call.time_in_statement_ns - server.activity_time_ns(call, *SessionActivity))
     ns = min(call.time_in_statement_ns, operation.of(*UNEXPLAINED_LATENCY_COMPONENTS) * operation.count)
     if total_stall_ns(summary) or has_outage(summary):  # already shown in the report's headline
         return None

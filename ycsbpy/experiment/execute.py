@@ -22,7 +22,7 @@ from ycsbpy.experiment.tables import SweepDatabaseTables
 from ycsbpy.fleet.launcher import check_dask_workers_usable, make_worker_executor
 from ycsbpy.jobs.database import make_database
 from ycsbpy.measure.problems import ProblemCause, ProblemKind, make_problem
-from ycsbpy.measure.script_errors import ScriptError, filter_script_errors
+from ycsbpy.measure.script_errors import ScriptError, keep_only_script_errors
 from ycsbpy.report.document import write_document
 from ycsbpy.report.files import write_with_fallback
 from ycsbpy.report.formatting.capacity_curve import describe_capacity
@@ -179,7 +179,7 @@ class _SweepRunner:
         executor = make_worker_executor(options.workers)
         executor = capacity_search(options.minutes, executor, options.max_rate) if options.capacity else executor
         document = await self._run_job(options.make_job(case.database, config), executor)
-        if script_errors := filter_script_errors(document.headlines):
+        if script_errors := keep_only_script_errors(document.headlines):
             raise ScriptError(script_errors)
         return document
 

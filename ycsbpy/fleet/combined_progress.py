@@ -11,7 +11,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.fleet.merge import problem_group_key
 from ycsbpy.fleet.packed_histograms import LatencySeriesAccumulator, with_total_series
 from ycsbpy.measure.collector import make_window
-from ycsbpy.measure.load_steps import RecordDeltaCounter, mean_batch_sizes
+from ycsbpy.measure.load_steps import LoadedRecordCounter, mean_batch_sizes
 from ycsbpy.measure.merge_rules import merge_fields
 from ycsbpy.measure.stage_metrics import mean_target_rate
 from ycsbpy.measure.summary import Interval
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ycsbpy.fleet.messages import ProgressUpdate
     from ycsbpy.fleet.worker_state import WorkerState
     from ycsbpy.measure.problems import Problem
-    from ycsbpy.measure.progress import Progress
+    from ycsbpy.measure.progress import PhaseProgress
     from ycsbpy.measure.summary import Series
     from ycsbpy.measure.windows import StoreWindow
     from ycsbpy.runner.phase_runner import PhaseRequest
@@ -47,12 +47,12 @@ class CombinedProgress:
         self._workers = workers
         self._target_rate: float | None = None
         self._reported_problems: set[str] = set()
-        self._unmeasured_progress: dict[WorkerState, Progress] = {}
+        self._unmeasured_progress: dict[WorkerState, PhaseProgress] = {}
         self._window, self._window_inner = LatencySeriesAccumulator(), LatencySeriesAccumulator()
         self._store_windows: list[dict[int, StoreWindow]] = []
         self._published_until_ns = 0
         self._interval = Interval(0, 0, {}, {})
-        self._window_records, self._interval_records = RecordDeltaCounter(), RecordDeltaCounter()
+        self._window_records, self._interval_records = LoadedRecordCounter(), LoadedRecordCounter()
 
     def problem(self, problem: Problem) -> None:
         """Report a worker's problem, unless a similar problem was already reported."""
@@ -71,7 +71,7 @@ class CombinedProgress:
         if tick.progress.window is not None:
             self._store_windows.append(dict(tick.progress.window.stores))
 
-    def _add_warmup_or_preload_progress(self, worker: WorkerState, progress: Progress) -> None:
+    def _add_warmup_or_preload_progress(self, worker: WorkerState, progress: PhaseProgress) -> None:
         """Collect a worker's progress in a warm-up or unmeasured load, and show the total once all workers have
         reported."""
         is_ahead = worker in self._unmeasured_progress  # another worker lags, or has no such phase
@@ -126,7 +126,7 @@ class CombinedProgress:
         )
         progress = reduce(merge_fields, filter(None, (worker.metrics.progress for worker in self._workers)))
         records_by_kind = progress.counts.records_by_kind
-        progress = replace(progress, records_in_window=self._window_records.take_delta(records_by_kind))
+        progress = replace(progress, records_in_window=self._window_records.records_since_last_call(records_by_kind))
         self._target_rate = progress.target
         with_sum = with_total_series(series)
         for sink in (*self._request.sinks.windows, self.slos):
@@ -158,6 +158,6 @@ class CombinedProgress:
             target=mean_target_rate(plan.target_rate_curve, last.start_ns, end_ns),
         )
         if interval.seconds >= plan.interval * 0.95:
-            sizes = mean_batch_sizes(self._interval_records.take_delta(records_by_kind), interval.window)
+            sizes = mean_batch_sizes(self._interval_records.records_since_last_call(records_by_kind), interval.window)
             self._request.observer.interval(replace(interval, block_sizes=sizes, records_by_kind=records_by_kind))
             self._interval = replace(interval, start_ns=end_ns, window={}, window_inner={})

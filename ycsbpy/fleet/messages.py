@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from ycsbpy.errors import YcsbpyError
     from ycsbpy.fleet.packed_histograms import PackedSeries
     from ycsbpy.measure.problems import Problem
-    from ycsbpy.measure.progress import Progress
+    from ycsbpy.measure.progress import PhaseProgress
     from ycsbpy.ops import Phase
     from ycsbpy.report.document import Document
     from ycsbpy.runner.plan import PhasePlan
@@ -180,7 +180,7 @@ class ProgressUpdate:
     If the worker dies, its result is rebuilt from these messages.
     """
 
-    progress: Progress
+    progress: PhaseProgress
     histograms: WindowHistograms | None
 
 

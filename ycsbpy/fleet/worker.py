@@ -22,7 +22,7 @@ from ycsbpy.fleet.packed_histograms import pack_series
 from ycsbpy.jobs.execute import run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.offline_checks import check_job
-from ycsbpy.measure.progress import NullObserver, Progress
+from ycsbpy.measure.progress import NullObserver, PhaseProgress
 from ycsbpy.measure.summary import Accounting, counts_from_summary
 from ycsbpy.processes.shared_limits import WORKER_COUNT, WORKERS_ON_HOST
 from ycsbpy.runner.common_start import CommonStart
@@ -283,7 +283,7 @@ class _ProgressSender(NullObserver):
         window = summary.windows[-1] if summary.windows else None
         ended = sum(summary.by_kind.values(), Accounting())
         counts = replace(counts_from_summary(summary), accounting=ended, series={}, inner={}, windows=(), problems=())
-        last = Progress(
+        last = PhaseProgress(
             plan.phase, done, plan.shard_operation_count, summary.elapsed_ns, plan.seconds, failed, window, counts
         )
         self.progress(replace(last, target=summary.target))
@@ -301,7 +301,7 @@ class _ProgressSender(NullObserver):
             pack_series(series), pack_series(inner), end_ns, self._late_ns, is_final_window=False
         )
 
-    def progress(self, progress: Progress) -> None:
+    def progress(self, progress: PhaseProgress) -> None:
         calls = progress.counts.calls
         if not self.sends_statement_counts:
             calls = {name: replace(each, statements={}, key_calls={}) for name, each in calls.items()}

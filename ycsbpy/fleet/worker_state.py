@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from ycsbpy.config.shard import Shard
     from ycsbpy.errors import YcsbpyError
     from ycsbpy.fleet.messages import AtBarrier, ClientsReady, ReleaseBarrier, WindowHistograms
-    from ycsbpy.measure.progress import Progress
+    from ycsbpy.measure.progress import PhaseProgress
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
     from ycsbpy.runner.plan import PhasePlan
@@ -68,7 +68,7 @@ class WorkerLink(ABC):
 class WorkerMetrics:
     """The measurements received so far from one worker in the measured phase."""
 
-    progress: Progress | None = None
+    progress: PhaseProgress | None = None
     series: LatencySeriesAccumulator = field(default_factory=LatencySeriesAccumulator)
     read_modify_write_series: LatencySeriesAccumulator = field(default_factory=LatencySeriesAccumulator)
     start_lag_ns: int = 0
@@ -78,7 +78,7 @@ class WorkerMetrics:
     has_final_window: bool = False
     """Whether the final measurement window of the phase has arrived."""
 
-    def add(self, progress: Progress, histograms: WindowHistograms) -> None:
+    def add(self, progress: PhaseProgress, histograms: WindowHistograms) -> None:
         self.series.add(histograms.series)
         self.read_modify_write_series.add(histograms.read_modify_write_series)
         self.progress, self.last_window_end_ns = progress, histograms.end_ns
@@ -156,7 +156,7 @@ class WorkerState:
             counts = replace(counts, begun=max(counts.begun, _estimate_ops_sent_before_crash(plan, counts, lost_ns)))
         reported, counts = (
             counts.accounting,
-            counts.finalize_aborted(
+            counts.final_counts_after_abort(
                 planned=plan.shard_operation_count, due=_count_due_operations(plan, others_elapsed_ns)
             ),
         )

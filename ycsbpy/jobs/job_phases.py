@@ -22,7 +22,7 @@ from ycsbpy.jobs.running_job import file_write_problem
 from ycsbpy.jobs.strict_checks import save_write_log
 from ycsbpy.measure.problems import ProblemKind, has_problem, make_problem
 from ycsbpy.measure.progress import ObserverGroup
-from ycsbpy.measure.script_errors import ScriptError, filter_script_errors
+from ycsbpy.measure.script_errors import ScriptError, keep_only_script_errors
 from ycsbpy.ops import Phase
 from ycsbpy.runner.phase_runner import PhaseRequest
 from ycsbpy.runner.phases import run_phase
@@ -156,7 +156,7 @@ async def _run_unmeasured_phase(
     summary = await run_phase(
         plan, workload, driver, clock, stop=running.stop, observer=running.observer, start=start, notify=running.notify
     )
-    if script_errors := filter_script_errors(summary.problems):
+    if script_errors := keep_only_script_errors(summary.problems):
         if is_load:
             raise ScriptError(script_errors, running.job.config.files)
         if not running.stop.reason:

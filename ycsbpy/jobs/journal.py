@@ -23,8 +23,8 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.phase_counts import PhaseCounts
-    from ycsbpy.measure.progress import Progress
-    from ycsbpy.measure.sinks import Sinks
+    from ycsbpy.measure.progress import PhaseProgress
+    from ycsbpy.measure.sinks import MeasurementSinks
     from ycsbpy.measure.summary import Series, Summary
     from ycsbpy.measure.windows import Window
     from ycsbpy.report.document import Document
@@ -66,8 +66,8 @@ class RecoveryJournal(NullObserver):
         self._new_windows: list[Window] = []
 
     def attach_to_phase(
-        self, sinks: Sinks, plan: PhasePlan, document: Document, notify: Callable[[str], None]
-    ) -> Sinks:
+        self, sinks: MeasurementSinks, plan: PhasePlan, document: Document, notify: Callable[[str], None]
+    ) -> MeasurementSinks:
         """Subscribe the crash recovery journal to a phase's measurements, and return the extended ``sinks``.
 
         - ``sinks``: the existing receivers of the measurements.
@@ -92,7 +92,7 @@ class RecoveryJournal(NullObserver):
         if self._thread is not None:
             self._problems.append(problem)
 
-    def progress(self, progress: Progress) -> None:
+    def progress(self, progress: PhaseProgress) -> None:
         """Called with each progress update. Buffers the newest measurements, and periodically saves the partial
         results."""
         if self._thread is None or progress.window is None:
@@ -166,7 +166,7 @@ def _summary_of_killed_run(plan: PhasePlan, counts: PhaseCounts) -> Summary:
             times.count_operations_due_before(max(0, counts.elapsed_ns - _LATE_OPERATION_GRACE_NS))
         )
         counts = replace(counts, scheduled_ns=counts.elapsed_ns)
-    phase = plan.build_summary(counts.finalize_aborted(planned=plan.shard_operation_count, due=due))
+    phase = plan.build_summary(counts.final_counts_after_abort(planned=plan.shard_operation_count, due=due))
     text = f"killed after {format_seconds(phase.seconds)} or more; later operations are missing"
     if plan.slos:
         text += ", and SLOs are not evaluated"

@@ -15,14 +15,14 @@ from ycsbpy.errors import YcsbpyError
 from ycsbpy.jobs.driver_context import open_driver
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.server_info import LivenessProbe
-from ycsbpy.measure.window_index import has_responses
+from ycsbpy.measure.window_index import has_non_error_responses
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.drivers.capabilities import ServerStatsWatcher
-    from ycsbpy.measure.progress import Progress
+    from ycsbpy.measure.progress import PhaseProgress
 
 __all__ = ["LivenessProber"]
 
@@ -51,8 +51,8 @@ class LivenessProber(NullObserver):
         self._tasks: list[asyncio.Task[None]] = []
         self._next_probe_ns = 0
 
-    def progress(self, progress: Progress) -> None:
-        if progress.window is None or progress.begun <= progress.ended or has_responses(progress.window):
+    def progress(self, progress: PhaseProgress) -> None:
+        if progress.window is None or progress.begun <= progress.ended or has_non_error_responses(progress.window):
             self._next_probe_ns = 0
         elif progress.elapsed_ns >= self._next_probe_ns and len(self._tasks) < _MAX_LIVENESS_PROBES:
             self._next_probe_ns = progress.elapsed_ns + _PROBE_INTERVAL_NS

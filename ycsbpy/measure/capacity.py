@@ -12,10 +12,10 @@ from ycsbpy.measure.objectives import Objective
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["Capacity", "CapacityPoint", "Limit"]
+__all__ = ["Capacity", "CapacityLimitReason", "CapacityPoint"]
 
 
-class Limit(Enum):
+class CapacityLimitReason(Enum):
     """The reason why a capacity search ended."""
 
     CLUSTER = "cluster"
@@ -67,7 +67,7 @@ class Capacity:
     rate: float
     low: float
     high: float | None
-    limit: Limit
+    limit: CapacityLimitReason
     objectives: tuple[str, ...]
     objective: str
     kind: str
@@ -78,7 +78,7 @@ class Capacity:
     client_rate: float = 0.0
 
     @property
-    def shown_objective(self) -> Objective:
+    def charted_latency_slo(self) -> Objective:
         """The latency SLO that the capacity chart shows.
 
         This is the SLO that limits the capacity. If that SLO is about the error rate, the first latency SLO is used.
@@ -104,5 +104,9 @@ class Capacity:
             )
             for point in data["points"]
         )
-        changed = {"limit": Limit(data["limit"]), "objectives": tuple(data["objectives"]), "points": points}
+        changed = {
+            "limit": CapacityLimitReason(data["limit"]),
+            "objectives": tuple(data["objectives"]),
+            "points": points,
+        }
         return dataclass_from_json(cls, {**data, **changed})

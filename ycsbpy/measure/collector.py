@@ -30,9 +30,9 @@ if TYPE_CHECKING:
     from ycsbpy.measure.sinks import WindowSink
     from ycsbpy.measure.windows import StoreWindow
 
-__all__ = ["Collector", "ErrorLog", "make_window", "new_latency_recorder", "truncated_time_series_warnings"]
+__all__ = ["ErrorLog", "LatencyCollector", "make_window", "new_latency_recorder", "truncated_time_series_warnings"]
 
-_FIRST_TIME_WINDOWS_TO_KEEP = 60
+_EARLIEST_TIME_WINDOWS_KEPT = 60
 
 HistogramKey = tuple[int, int, bool]
 """The kind of operation, its outcome, and whether the latencies are response times instead of service times."""
@@ -85,7 +85,7 @@ class ErrorLog:
         return tuple(errors)
 
 
-class Collector:
+class LatencyCollector:
     """Collects the latencies from the clients' recorders into a time series and into totals for the phase.
 
     Times are relative to ``origin_ns``, the start of the phase. ``inner`` is a separate recorder for the read and the
@@ -131,7 +131,7 @@ class Collector:
         for recorder in self._recorders:
             _merge_histograms(fresh, recorder.take_histograms())
             recorder.flush_samples()
-        waited = _distribute_waits_of_dropped_operations(dropped, (self._totals, fresh))
+        waited = _dropped_operation_histograms(dropped, (self._totals, fresh))
         _merge_histograms(fresh, waited)
         _merge_histograms(self._totals, fresh)
         _merge_histograms(self._interval_counts, fresh)
@@ -145,7 +145,7 @@ class Collector:
         self._last_window_end_ns = end
         self.windows.append(window)
         if isinstance(self.windows, list):
-            del self.windows[_FIRST_TIME_WINDOWS_TO_KEEP:-2]
+            del self.windows[_EARLIEST_TIME_WINDOWS_KEPT:-2]
         else:
             index_windows(self.windows)
         return window
@@ -191,7 +191,7 @@ class Collector:
         """Return the latency histograms of the whole phase, keyed by names such as ``READ`` and ``READ-FAILED``."""
         return self._series_with_total(self._totals)
 
-    def series_inside_read_modify_writes(self) -> dict[str, Series]:
+    def read_modify_write_step_latencies(self) -> dict[str, Series]:
         """Return the latency histograms of the reads and updates inside read-modify-writes, keyed by names like
         ``READ``."""
         return self._series_by_name(self._inner_totals)
@@ -263,7 +263,7 @@ def _merge_histograms(into: HistogramsByKey, fresh: Mapping[HistogramKey, Latenc
             into[key] = counts.copy()
 
 
-def _distribute_waits_of_dropped_operations(
+def _dropped_operation_histograms(
     waits: Iterable[tuple[int, int]], counted: Iterable[HistogramsByKey]
 ) -> HistogramsByKey:
     """Build response time histograms for dropped operations, which were scheduled but never started.

@@ -6,7 +6,7 @@ from dataclasses import asdict, dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.measure.dataclass_json import from_json_value, to_json_value
-from ycsbpy.measure.server_info import ServerCounters, Setup
+from ycsbpy.measure.server_info import DatabaseSetup, ServerCounters
 from ycsbpy.measure.store_info import Store, stores_from_json, stores_to_json
 
 if TYPE_CHECKING:
@@ -17,7 +17,7 @@ __all__ = ["FEW_CLIENTS", "IN_STORES", "PARTS", "Breakdown", "Diagnosis", "Findi
 FEW_CLIENTS = "few_clients"
 """The name of the diagnosis rule that recommends more clients."""
 
-RESTART_RULE, EVICTIONS_RULE = "restart", "evictions"
+SERVER_RESTARTED_RULE, KEYS_EVICTED_RULE = "restart", "evictions"
 """The identifiers of the checks that detect a server restart and evicted keys.
 
 Their results are shown at the top of a report.
@@ -60,7 +60,7 @@ TIDB_STORE_WAIT_COMPONENTS = {
 They are used when TiKV's own metrics give no finer breakdown.
 """
 
-CLIENT_WAIT_COMPONENTS = ("python", "engine", "core")
+CLIENT_LATENCY_COMPONENTS = ("python", "engine", "core")
 """The latency components caused by a busy client: a response has arrived, but is not yet being processed."""
 
 SERVER_WAIT_COMPONENTS = ("lock_waits", "log", "replicas", "disk", "queues", "sleep", "quota", "other_waits")
@@ -102,7 +102,7 @@ PARTS = {
 """All parts of a latency breakdown, with their display names."""
 
 _LEGACY_SERVER_TIME_COMPONENTS = (
-    *CLIENT_WAIT_COMPONENTS,
+    *CLIENT_LATENCY_COMPONENTS,
     "network",
     "running",
     *SERVER_WAIT_COMPONENTS,
@@ -237,7 +237,7 @@ class Diagnosis:
 
     If this is not empty, ``findings`` describes the bottlenecks of these operations.
     """
-    setup: Setup | None = None
+    setup: DatabaseSetup | None = None
     """The database's write durability, and its main settings that affect performance."""
     _counters: ServerCounters | None = field(default=None, repr=False)
     """The growth of the servers' counters. For TiKV, see ``stores`` instead."""
@@ -275,7 +275,7 @@ class Diagnosis:
             gap=str(data["gap"]),
             is_short=bool(data["is_short"]),
             missed=tuple(map(_parse_breakdown, data.get("missed", ()))),
-            setup=from_json_value(Setup | None, data.get("setup"), "setup"),
+            setup=from_json_value(DatabaseSetup | None, data.get("setup"), "setup"),
             _counters=from_json_value(ServerCounters | None, data.get("counters"), "counters"),
             _subject=from_json_value(MostTimeConsumingCall | None, data.get("statement"), "statement"),
             _operation=from_json_value(str, data.get("operation", ""), "operation"),

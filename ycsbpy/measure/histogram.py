@@ -23,7 +23,7 @@ from ycsbpy._native.recording import BUCKET_COUNT, MAX_TRACKABLE_NS, MIN_TRACKAB
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-__all__ = ["decode", "encode", "encode_microseconds", "percentiles", "to_hdr"]
+__all__ = ["decode", "encode", "encode_histogram_in_us", "percentiles", "to_hdr"]
 
 
 def to_hdr(counts: LatencyCounts) -> HdrHistogram:
@@ -70,7 +70,7 @@ def encode(counts: LatencyCounts) -> str:
     return _to_base64(to_hdr(counts))
 
 
-def encode_microseconds(counts: LatencyCounts) -> str:
+def encode_histogram_in_us(counts: LatencyCounts) -> str:
     """Encode counts as a base64 HdrHistogram of whole microseconds, rounded down as in YCSB."""
     source, histogram = to_hdr(counts), HdrHistogram(1, MAX_TRACKABLE_NS // 1000, SIGNIFICANT_DIGITS)
     for index, count in _nonempty_buckets(counts):

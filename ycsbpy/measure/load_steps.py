@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "LoadStepSize",
-    "RecordDeltaCounter",
+    "LoadedRecordCounter",
     "count_batches_for_records",
     "count_records_in_batches",
     "mean_batch_sizes",
@@ -61,7 +61,7 @@ def mean_batch_sizes(records_by_kind: Mapping[str, int], series: Mapping[str, La
     return {name: records / (batches.get(name) or 1) for name, records in records_by_kind.items()}
 
 
-class RecordDeltaCounter:
+class LoadedRecordCounter:
     """Computes how many records a data load wrote in each time window, from its cumulative record counts.
 
     Multiplying batches by the batch size would be inexact: some batches are not full, and a resumed load skips existing
@@ -71,7 +71,7 @@ class RecordDeltaCounter:
     def __init__(self) -> None:
         self._earlier: Mapping[str, int] = {}
 
-    def take_delta(self, records_by_kind: Mapping[str, int]) -> dict[str, int]:
+    def records_since_last_call(self, records_by_kind: Mapping[str, int]) -> dict[str, int]:
         """Return the number of records written since the previous call, given the running totals.
 
         Both mappings are keyed by the name of the scenario's load function.

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 __all__ = ["plot", "to_data_frame"]
 
-html: Callable[[Any], str]
+render_summary_html: Callable[[Any], str]
 """Renders a ``Summary`` as HTML. The renderer is in a higher layer, so ``ycsbpy/__init__.py`` sets this hook."""
 
 

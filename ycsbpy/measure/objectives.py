@@ -1,6 +1,6 @@
 """Parses and evaluates SLOs, such as ``READ.p99 < 5ms``, ``errors < 0.1%`` or ``rate >= 99%`` (of the target).
 
-``Objective.judge`` evaluates an SLO, and ``Objective.late`` counts the operations that miss it. In a run with a target
+``Objective.judge`` evaluates an SLO, and ``Objective.count_violations`` counts the operations that miss it. In a run with a target
 rate, latency is measured from each operation's scheduled start.
 """
 
@@ -103,8 +103,8 @@ class PeriodMetrics(NamedTuple):
 class SloMissCount(NamedTuple):
     """The number of operations that missed an SLO, and the total number."""
 
-    late: int
-    total: int
+    violation_count: int
+    operation_count: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -162,7 +162,7 @@ class Objective:
         return self.figure if self.kind == TOTAL else f"{self.kind}.{self.figure}"
 
     @property
-    def allowed(self) -> float | None:
+    def allowed_violation_fraction(self) -> float | None:
         """The fraction of operations that may violate the SLO, for example 0.01 for an SLO on the p99.
 
         It is ``None`` for an SLO on the mean latency or the throughput, which no single operation can violate.
@@ -173,7 +173,7 @@ class Objective:
             return 0.0
         return round(1 - float(self.figure[1:]) / 100, 12) if self.figure.startswith("p") else None
 
-    def late(self, series: Mapping[str, LatencySeries], *, with_failed: bool = True) -> SloMissCount:
+    def count_violations(self, series: Mapping[str, LatencySeries], *, with_failed: bool = True) -> SloMissCount:
         """Return the number of operations that violated the SLO, and the total number of operations.
 
         An operation violates an error SLO if it failed or has an unknown outcome.
@@ -183,7 +183,7 @@ class Objective:
 
         Raises ``ValueError`` for an SLO on the mean latency or the throughput.
         """
-        if self.allowed is None:
+        if self.allowed_violation_fraction is None:
             raise ValueError(f"{self}: cannot be evaluated from counts of operations")
         failed, done = self._count_failures(series)
         if self.figure == "errors":

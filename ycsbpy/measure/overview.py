@@ -12,7 +12,7 @@ from ycsbpy.wording import format_count, format_elapsed_hms, format_latency
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["Glance", "HeadlineMetric", "ResultColumn", "downsample_max", "headline_metrics", "result_columns"]
+__all__ = ["Glance", "HeadlineMetric", "ResultColumn", "downsample_max", "format_headline_metrics", "result_columns"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,7 +81,8 @@ class Glance:
     def text(self, gap: str = ", ", *, aligned: bool = False) -> str:
         """Format the metrics, as in ``1,900 ops/s, p50 4.8 ms, p99 65 ms, 0 errors``."""
         return gap.join(
-            f"{one.prefix}{one.value:>{one.width if aligned else 0}}{one.suffix}" for one in headline_metrics(self)
+            f"{one.text_before_value}{one.value:>{one.value_width_chars if aligned else 0}}{one.text_after_value}"
+            for one in format_headline_metrics(self)
         )
 
     def line(self, at_s: float) -> str:
@@ -92,27 +93,29 @@ class Glance:
 class HeadlineMetric(NamedTuple):
     """One formatted metric in a result's summary line, such as ``p99 4.1 ms``.
 
-    ``width`` is the width to which ``value`` is padded in log lines. ``style_name`` selects the text style: ``bad``,
+    ``value_width_chars`` is the width to which ``value`` is padded in log lines. ``style_name`` selects the text style: ``bad``,
     ``warn``, ``plain`` or ``main``.
     """
 
-    prefix: str
+    text_before_value: str
     value: str
-    suffix: str = ""
-    width: int = 0
+    text_after_value: str = ""
+    value_width_chars: int = 0
     style_name: str = "main"
 
 
-def headline_metrics(glance: Glance) -> list[HeadlineMetric]:
+def format_headline_metrics(key_metrics: Glance) -> list[HeadlineMetric]:
     """Format the throughput, p50, p99 and error count, which appear above the result table and in log lines."""
     metrics = [
-        HeadlineMetric("", f"{glance.rate:,.0f}", f" {glance.unit}/s", 9),
-        HeadlineMetric("p50 ", glance.time(glance.p50_ns), width=6),
-        HeadlineMetric("p99 ", glance.time(glance.p99_ns), width=6),
-        HeadlineMetric("", format_count(glance.failed, "error"), style_name="bad" if glance.failed else "plain"),
+        HeadlineMetric("", f"{key_metrics.rate:,.0f}", f" {key_metrics.unit}/s", 9),
+        HeadlineMetric("p50 ", key_metrics.time(key_metrics.p50_ns), value_width_chars=6),
+        HeadlineMetric("p99 ", key_metrics.time(key_metrics.p99_ns), value_width_chars=6),
+        HeadlineMetric(
+            "", format_count(key_metrics.failed, "error"), style_name="bad" if key_metrics.failed else "plain"
+        ),
     ]
-    if glance.not_found:
-        metrics.append(HeadlineMetric("", f"{glance.not_found:,} not found", style_name="warn"))
+    if key_metrics.not_found:
+        metrics.append(HeadlineMetric("", f"{key_metrics.not_found:,} not found", style_name="warn"))
     return metrics
 
 

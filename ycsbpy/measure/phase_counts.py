@@ -15,12 +15,12 @@ from typing import TYPE_CHECKING
 from ycsbpy.measure.count_types import Accounting, ClientLoad, merge_errors
 from ycsbpy.measure.merge_rules import (
     counter_delta,
-    field_merged_by,
-    first_nonempty_field,
+    merge_by_sum,
+    merge_by_sum_per_key,
     merge_fields,
-    optional_field_merged_by,
-    summed_field,
-    summed_mapping_field,
+    merge_keeping_first,
+    mergeable_field,
+    optional_mergeable_field,
 )
 from ycsbpy.measure.problems import worst_first
 from ycsbpy.measure.series_names import operation_name_of
@@ -71,44 +71,44 @@ class PhaseCounts:
     """The cumulative counters of a phase. ``Summary`` has the same fields, and documents them."""
 
     # From the plan: see ``PhasePlan.build_summary``.
-    phase: str = first_nonempty_field("")
-    clients: int = summed_field(default=0)
-    target: float | None = optional_field_merged_by(operator.add)
-    targets: _RatePoints = field_merged_by(_add_rate_schedules, default=())
-    batch: int = field_merged_by(max, default=1)
+    phase: str = merge_keeping_first("")
+    clients: int = merge_by_sum(default=0)
+    target: float | None = optional_mergeable_field(operator.add)
+    targets: _RatePoints = mergeable_field(_add_rate_schedules, default=())
+    batch: int = mergeable_field(max, default=1)
     # Counted while the phase runs.
-    begun: int = summed_field(default=0)
+    begun: int = merge_by_sum(default=0)
     """The number of operations started so far, including those in flight."""
-    started_wall_ns: int = field_merged_by(min, default=0)
-    elapsed_ns: int = field_merged_by(max, default=0)
-    cpu_ns: int = summed_field(default=0)
-    accounting: Accounting = summed_field(default=Accounting())
-    by_kind: Mapping[str, Accounting] = field_merged_by(
+    started_wall_ns: int = mergeable_field(min, default=0)
+    elapsed_ns: int = mergeable_field(max, default=0)
+    cpu_ns: int = merge_by_sum(default=0)
+    accounting: Accounting = merge_by_sum(default=Accounting())
+    by_kind: Mapping[str, Accounting] = mergeable_field(
         lambda *both: dict(sorted(added(both).items())), default_factory=dict
     )
-    errors: tuple[ErrorCount, ...] = field_merged_by(merge_errors, default=())
-    integrity_violations: int = summed_field(default=0)
-    integrity_example: str = first_nonempty_field("")
-    attempts: Attempts | None = optional_field_merged_by(operator.add)
-    times: _TimesByKind = field_merged_by(_sum_request_stage_times, default_factory=dict)
-    calls: Mapping[str, CallCounts] = summed_mapping_field()
-    records_by_kind: Mapping[str, int] = summed_mapping_field()
-    engine: str = field_merged_by(_merge_engine_names, default="")
-    why_python: str = first_nonempty_field("")
-    sql_scenario: str = first_nonempty_field("")
-    tpmc_operation: str = first_nonempty_field("")
+    errors: tuple[ErrorCount, ...] = mergeable_field(merge_errors, default=())
+    integrity_violations: int = merge_by_sum(default=0)
+    integrity_example: str = merge_keeping_first("")
+    attempts: Attempts | None = optional_mergeable_field(operator.add)
+    times: _TimesByKind = mergeable_field(_sum_request_stage_times, default_factory=dict)
+    calls: Mapping[str, CallCounts] = merge_by_sum_per_key()
+    records_by_kind: Mapping[str, int] = merge_by_sum_per_key()
+    engine: str = mergeable_field(_merge_engine_names, default="")
+    why_python: str = merge_keeping_first("")
+    sql_scenario: str = merge_keeping_first("")
+    tpmc_operation: str = merge_keeping_first("")
     # Too large for ``Progress``. A ``WindowSink`` receives them once a second.
-    series: Mapping[str, Series] = summed_mapping_field()
-    inner: Mapping[str, Series] = summed_mapping_field()
-    windows: Sequence[Window] = field_merged_by(merged_windows, default=())
+    series: Mapping[str, Series] = merge_by_sum_per_key()
+    inner: Mapping[str, Series] = merge_by_sum_per_key()
+    windows: Sequence[Window] = mergeable_field(merged_windows, default=())
     # Known when the phase has ended.
-    stopped_by: str = first_nonempty_field("")
-    scheduled_ns: int = field_merged_by(max, default=0)
-    short_batch: int = summed_field(default=0)
-    client_load: ClientLoad | None = optional_field_merged_by(ClientLoad.merged)
-    stores: Mapping[int, str] = field_merged_by(operator.or_, default_factory=dict)
-    load_generators: tuple[LoadGenerator, ...] = summed_field(default=())
-    problems: tuple[Problem, ...] = field_merged_by(lambda left, right: worst_first((*left, *right)), default=())
+    stopped_by: str = merge_keeping_first("")
+    scheduled_ns: int = mergeable_field(max, default=0)
+    short_batch: int = merge_by_sum(default=0)
+    client_load: ClientLoad | None = optional_mergeable_field(ClientLoad.merged)
+    stores: Mapping[int, str] = mergeable_field(operator.or_, default_factory=dict)
+    load_generators: tuple[LoadGenerator, ...] = merge_by_sum(default=())
+    problems: tuple[Problem, ...] = mergeable_field(lambda left, right: worst_first((*left, *right)), default=())
 
     def __add__(self, other: PhaseCounts) -> PhaseCounts:
         """Merge the counts of two load generators that ran at the same time."""
@@ -141,7 +141,7 @@ class PhaseCounts:
             ],
         )
 
-    def finalize_aborted(self, *, planned: int | None, due: int) -> PhaseCounts:
+    def final_counts_after_abort(self, *, planned: int | None, due: int) -> PhaseCounts:
         """Return the final counts of an aborted phase. Operations in flight get an unknown outcome.
 
         - ``planned``: the number of operations that the complete phase would have run; ``None`` for no limit.

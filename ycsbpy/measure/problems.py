@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Self
 
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.errors import ClusterError, DataIntegrityError, Interrupted, ObjectiveMissed, RunError, YcsbpyError
-from ycsbpy.measure.diagnosis import EVICTIONS_RULE, RESTART_RULE
+from ycsbpy.measure.diagnosis import KEYS_EVICTED_RULE, SERVER_RESTARTED_RULE
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -154,7 +154,10 @@ class ProblemCause(StrEnum):
     MISTAKE = auto()
 
 
-PROBLEM_KIND_BY_RULE = {RESTART_RULE: ProblemKind.SERVER_RESTARTED, EVICTIONS_RULE: ProblemKind.KEYS_EVICTED}
+PROBLEM_KIND_BY_RULE = {
+    SERVER_RESTARTED_RULE: ProblemKind.SERVER_RESTARTED,
+    KEYS_EVICTED_RULE: ProblemKind.KEYS_EVICTED,
+}
 """Maps the checks for a server restart and for evicted keys to the kind of message that each one reports."""
 
 # Titles that earlier releases exported as constants.

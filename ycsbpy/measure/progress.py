@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Protocol
 
 from ycsbpy.measure.load_steps import mean_batch_sizes
-from ycsbpy.measure.merge_rules import field_merged_by, optional_field_merged_by, summed_field, summed_mapping_field
+from ycsbpy.measure.merge_rules import merge_by_sum, merge_by_sum_per_key, mergeable_field, optional_mergeable_field
 from ycsbpy.measure.phase_counts import PhaseCounts
 
 if TYPE_CHECKING:
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.windows import Window
     from ycsbpy.ops import Phase
 
-__all__ = ["NullObserver", "Observer", "ObserverGroup", "Progress"]
+__all__ = ["NullObserver", "Observer", "ObserverGroup", "PhaseProgress"]
 
 
 def _merge_lost_stores(left: tuple[LostStore, ...], right: tuple[LostStore, ...]) -> tuple[LostStore, ...]:
@@ -31,7 +31,7 @@ def _merge_lost_stores(left: tuple[LostStore, ...], right: tuple[LostStore, ...]
 
 
 @dataclass(frozen=True, slots=True)
-class Progress:
+class PhaseProgress:
     """A snapshot of a running phase's progress.
 
     - ``planned``: the total number of operations; ``None`` if there is no limit.
@@ -44,17 +44,17 @@ class Progress:
     """
 
     phase: Phase
-    ended: int = summed_field(default=0)
-    planned: int | None = optional_field_merged_by(operator.add)
+    ended: int = merge_by_sum(default=0)
+    planned: int | None = optional_mergeable_field(operator.add)
     elapsed_ns: int = 0
     seconds: float | None = None
-    errors: int = summed_field(default=0)
+    errors: int = merge_by_sum(default=0)
     window: Window | None = None
-    counts: PhaseCounts = summed_field(default_factory=PhaseCounts)
+    counts: PhaseCounts = merge_by_sum(default_factory=PhaseCounts)
     """The counters since the phase began, without histograms."""
-    target: float | None = optional_field_merged_by(operator.add)
+    target: float | None = optional_mergeable_field(operator.add)
     objectives: tuple[Verdict, ...] = ()
-    lost_stores: tuple[LostStore, ...] = field_merged_by(_merge_lost_stores, default=())
+    lost_stores: tuple[LostStore, ...] = mergeable_field(_merge_lost_stores, default=())
     """The stores that are currently not responding."""
     events: tuple[ClusterEvent, ...] = ()
     """The latest events in the cluster, the newest last."""
@@ -66,7 +66,7 @@ class Progress:
     """
     steps: tuple[LoadStepSize, ...] = ()
     """The record count and batch size of each of the scenario's load functions. The counts cover all workers."""
-    records_in_window: Mapping[str, int] = summed_mapping_field()
+    records_in_window: Mapping[str, int] = merge_by_sum_per_key()
     """The number of records that each step of a batched load wrote in the latest window."""
 
     @property
@@ -86,7 +86,7 @@ class Progress:
 class Observer(Protocol):
     """Receives the progress of a phase. It is called on the event loop, so its methods must return quickly."""
 
-    def progress(self, progress: Progress) -> None:
+    def progress(self, progress: PhaseProgress) -> None:
         """Called at the end of each measurement window, usually once a second."""
 
     def interval(self, interval: Interval) -> None:
@@ -99,7 +99,7 @@ class Observer(Protocol):
 class NullObserver:
     """An observer that ignores events."""
 
-    def progress(self, progress: Progress) -> None: ...
+    def progress(self, progress: PhaseProgress) -> None: ...
 
     def interval(self, interval: Interval) -> None: ...
 
@@ -112,7 +112,7 @@ class ObserverGroup:
     def __init__(self, *observers: Observer) -> None:
         self._observers = observers
 
-    def progress(self, progress: Progress) -> None:
+    def progress(self, progress: PhaseProgress) -> None:
         for observer in self._observers:
             observer.progress(progress)
 

@@ -9,7 +9,7 @@ from statistics import median
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.window_index import WindowIndex, index_windows
+from ycsbpy.measure.window_index import TimeSeriesCache, index_windows
 from ycsbpy.wording import format_count, format_elapsed_hms, format_seconds
 
 if TYPE_CHECKING:
@@ -32,7 +32,7 @@ _PRE_FAULT_WINDOW_COUNT = 30
 """The normal throughput is the median over this many time windows before a fault."""
 _MIN_WINDOW_S = 0.5
 """Windows up to this length, such as the last one of a phase, are too short for a reliable rate."""
-_MAX_THROUGHPUT_DROP_DELAY_NS = 5 * NS_PER_SECOND
+_MAX_NS_FROM_FAULT_TO_SLOWDOWN = 5 * NS_PER_SECOND
 """A drop in throughput is attributed to a fault only if it begins within this time after the first error."""
 
 
@@ -135,7 +135,7 @@ def measure_recovery(
     return replace(recovery, worst_rate=lowest, worst_ns=worst_ns) if is_steady and lowest < worst else recovery
 
 
-def _start_of_fault(windows: Sequence[Window], index: WindowIndex, noticed_ns: int) -> int:
+def _start_of_fault(windows: Sequence[Window], index: TimeSeriesCache, noticed_ns: int) -> int:
     """Estimate when a fault began, as the time at which the server stopped responding.
 
     This can be well before ``noticed_ns``, because clients often notice a fault only when a request times out.
@@ -165,7 +165,7 @@ def _measure_replica_recovery(events: Iterable[tuple[int, str, str]], fault_ns: 
     return complete_ns, is_known and state != REPLICAS_COMPLETE_TEXT
 
 
-def _throughput_per_window(index: WindowIndex, numbers: range, too_short_s: float) -> Iterator[tuple[float, int]]:
+def _throughput_per_window(index: TimeSeriesCache, numbers: range, too_short_s: float) -> Iterator[tuple[float, int]]:
     """Yield (throughput, start time) for the measurement intervals whose indexes are in ``numbers``.
 
     Intervals of ``too_short_s`` seconds or less are skipped.
@@ -186,7 +186,7 @@ def _measure_throughput_dip(
     worst = before
     for (rate, start_ns), (next_rate, _) in pairwise(chain(rates, [(before, 0)])):
         at_ns, is_back = start_ns - fault_ns, min(rate, next_rate) >= RECOVERED_RATE_FRACTION * before
-        if is_back and (worst < RECOVERED_RATE_FRACTION * before or at_ns > _MAX_THROUGHPUT_DROP_DELAY_NS):
+        if is_back and (worst < RECOVERED_RATE_FRACTION * before or at_ns > _MAX_NS_FROM_FAULT_TO_SLOWDOWN):
             return (max(0, at_ns) if worst < RECOVERED_RATE_FRACTION * before else 0), worst
         worst = min(worst, rate)
     return (None if worst < RECOVERED_RATE_FRACTION * before else 0), worst

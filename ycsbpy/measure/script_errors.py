@@ -31,9 +31,9 @@ __all__ = [
     "ScriptError",
     "ScriptErrorResult",
     "always_failing_operations",
-    "filter_script_errors",
+    "describe_script_errors",
     "format_rejected_statements",
-    "script_error_problems",
+    "keep_only_script_errors",
 ]
 
 SCRIPT_ERROR_ABORT_FRACTION = 0.1
@@ -114,7 +114,7 @@ def always_failing_operations(
     return names if is_load or failed >= SCRIPT_ERROR_ABORT_FRACTION * done else []
 
 
-def script_error_problems(summary: Summary, names: Iterable[str]) -> list[Problem]:
+def describe_script_errors(summary: Summary, names: Iterable[str]) -> list[Problem]:
     """Build error messages for the named operations, which failed because of bugs in the user's scenario.
 
     Only the most frequent error of each operation is reported, and duplicates are removed.
@@ -129,7 +129,7 @@ def script_error_problems(summary: Summary, names: Iterable[str]) -> list[Proble
     return list(problems.values())
 
 
-def filter_script_errors(problems: Iterable[Problem]) -> list[Problem]:
+def keep_only_script_errors(problems: Iterable[Problem]) -> list[Problem]:
     """Return only the errors that were caused by bugs in the user's scenario."""
     return [problem for problem in problems if problem.cause == ProblemCause.MISTAKE]
 

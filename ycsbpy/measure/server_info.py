@@ -6,16 +6,16 @@ from collections.abc import Mapping  # noqa: TC003  reports are read by their an
 from dataclasses import dataclass, field
 
 from ycsbpy.measure.dataclass_json import dataclass_from_json
-from ycsbpy.measure.waits import Waits  # noqa: TC001  the same
+from ycsbpy.measure.waits import SessionWaitStats  # noqa: TC001  the same
 
 __all__ = [
     "TIDB_STORAGE_ENGINE_SETTING",
+    "DatabaseSetup",
     "DdlJob",
     "LivenessProbe",
     "PoorlyCachedStatement",
     "RegionCounts",
     "ServerCounters",
-    "Setup",
 ]
 
 TIDB_STORAGE_ENGINE_SETTING = "store"
@@ -23,7 +23,7 @@ TIDB_STORAGE_ENGINE_SETTING = "store"
 
 
 @dataclass(frozen=True, slots=True)
-class Setup:
+class DatabaseSetup:
     """A database's write durability, and its main settings that affect performance.
 
     - ``syncs``: whether a write waits for a disk sync; ``None`` if unknown.
@@ -45,7 +45,7 @@ class Setup:
     layout: str | None = ""
 
     @classmethod
-    def from_json(cls, data: Mapping[str, object]) -> Setup:
+    def from_json(cls, data: Mapping[str, object]) -> DatabaseSetup:
         return dataclass_from_json(cls, {"layout": None, **data})
 
 
@@ -130,7 +130,7 @@ class ServerCounters:
     cache_setting: str = ""
     probes: tuple[LivenessProbe, ...] = ()
     replaced: tuple[str, ...] = ()
-    waits: Waits | None = None
+    waits: SessionWaitStats | None = None
     round_trip_s: float = 0.0
     record_bytes: int = 0
     is_tidb: bool = False
@@ -139,11 +139,11 @@ class ServerCounters:
     why_uncacheable: Mapping[str, str] = field(default_factory=dict)
     low_plan_cache: tuple[PoorlyCachedStatement, ...] = ()
 
-    def of(self, name: str) -> float:
+    def counter_delta(self, name: str) -> float:
         """Return how much a server counter increased during the phase, or 0 if the database has no such counter."""
         return self.growth.get(name, 0.0)
 
-    def increase_by_table_or_command(self, counter: str) -> dict[str, float]:
+    def deltas_by_table_or_command(self, counter: str) -> dict[str, float]:
         """Return how much a server counter increased during the phase, for each table or command."""
         prefix = f"{counter}:"
         return {name.removeprefix(prefix): value for name, value in self.growth.items() if name.startswith(prefix)}

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.recording import SampleQueue
     from ycsbpy.measure.summary import Series
 
-__all__ = ["Sinks", "WindowSink"]
+__all__ = ["MeasurementSinks", "WindowSink"]
 
 
 class WindowSink(Protocol):
@@ -35,16 +35,16 @@ class WindowSink(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
-class Sinks:
+class MeasurementSinks:
     """The destinations of a phase's raw measurements.
 
-    ``samples`` receives each completed operation. With ``samples_inner``, it also receives the read and the update
+    ``samples`` receives each completed operation. With ``logs_read_modify_write_steps``, it also receives the read and the update
     inside each read-modify-write.
     """
 
     samples: SampleQueue | None = None
     windows: tuple[WindowSink, ...] = ()
-    samples_inner: bool = False
+    logs_read_modify_write_steps: bool = False
     stores_all_windows: bool = False
     """Whether one of the sinks stores the phase's complete time series.
 

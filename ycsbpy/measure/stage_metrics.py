@@ -16,11 +16,11 @@ from ycsbpy.measure.windows import Window
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-__all__ = ["StageFigures", "compute_stage_metrics", "mean_target_rate"]
+__all__ = ["RateStageMetrics", "compute_stage_metrics", "mean_target_rate"]
 
 
 @dataclass(frozen=True, slots=True)
-class StageFigures:
+class RateStageMetrics:
     """The throughput and latencies during one stage of a target rate schedule, such as a ramp.
 
     - ``target``: the stage's mean target rate.
@@ -55,7 +55,7 @@ def mean_target_rate(points: Sequence[tuple[float, float]], start_ns: int, end_n
 
 def compute_stage_metrics(
     points: Sequence[tuple[float, float]], windows: Iterable[Window], batch: int, *, service: bool = False
-) -> tuple[StageFigures, ...]:
+) -> tuple[RateStageMetrics, ...]:
     """Compute the throughput and latencies for each stage of a target rate schedule.
 
     ``points`` is the schedule, as (second, rate) pairs. Stages without measurements are omitted. Operations that ended
@@ -71,5 +71,5 @@ def compute_stage_metrics(
         names = sorted({operation_name_of(name) for name in whole.series})
         kinds = tuple(whole.glance(name, service=service) for name in names)
         start_s, end_s = whole.start_ns / NS_PER_SECOND, whole.end_ns / NS_PER_SECOND
-        stages.append(StageFigures(number, start_s, end_s, target, whole.glance(service=service), kinds))
+        stages.append(RateStageMetrics(number, start_s, end_s, target, whole.glance(service=service), kinds))
     return tuple(stages)

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "Store",
-    "StorePoint",
+    "StoreMetricsSample",
     "diff_stores",
     "host_of",
     "is_on_this_machine",
@@ -29,7 +29,7 @@ Comparisons skip these settings, because they differ between any two clusters.
 """
 
 
-class StorePoint(NamedTuple):
+class StoreMetricsSample(NamedTuple):
     """A TiKV store's metrics for the period between two scrapes.
 
     - ``second``: the period's midpoint, in seconds since the phase began.
@@ -67,7 +67,7 @@ class Store:
     begin_s: float = 0.0
     seconds: float = 0.0
     figures: Mapping[str, float] = field(default_factory=dict, repr=False)
-    points: tuple[StorePoint, ...] = field(default=(), repr=False)
+    points: tuple[StoreMetricsSample, ...] = field(default=(), repr=False)
     problem: str = ""
 
     def rate(self, name: str) -> float:
@@ -169,7 +169,7 @@ def stores_from_json(data: Mapping[str, Any]) -> tuple[Store, ...]:
             seconds=float(entry["seconds"]),
             figures={name: float(value) for name, value in dict(entry["figures"]).items()},
             points=tuple(
-                StorePoint(float(at), _optional_float(cpu), _optional_float(sync), float(debt))
+                StoreMetricsSample(float(at), _optional_float(cpu), _optional_float(sync), float(debt))
                 for at, cpu, sync, debt, *_ in entry["points"]
             ),
             problem=str(entry["problem"]),

@@ -30,7 +30,7 @@ from ycsbpy.measure.problems import Problem  # noqa: TC001  reports are read by 
 from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.skipped_records import skipped_records
 from ycsbpy.measure.sql_throughput import count_queries
-from ycsbpy.measure.stage_metrics import StageFigures, compute_stage_metrics
+from ycsbpy.measure.stage_metrics import RateStageMetrics, compute_stage_metrics
 from ycsbpy.measure.window_index import index_windows
 from ycsbpy.measure.windows import WindowSeries, added, without_short_end
 from ycsbpy.ops import KIND_NAMES, TOTAL, OpKind, Outcome
@@ -64,7 +64,7 @@ __all__ = [
 ]
 
 PERCENTILES = (50.0, 90.0, 95.0, 99.0, 99.9, 99.99)
-_MAX_EXAMPLE_CHARS = 160
+_MAX_ERROR_MESSAGE_CHARS = 160
 _READ_MODIFY_WRITE = OpKind.READ_MODIFY_WRITE.name
 INTENDED = "Intended-"
 """The name prefix for latencies measured from the scheduled start, as in Java YCSB's ``Intended-READ``."""
@@ -113,10 +113,10 @@ _EMPTY_STATS = LatencyStats(0, 0.0, 0, 0, {})
 
 
 def _compute_overview_metrics(
-    name: str, seconds: float, stats: LatencyStats, series: Mapping[str, Series], block_sizes: Mapping[str, float]
+    name: str, seconds: float, stats: LatencyStats, series: Mapping[str, Series], batch_sizes: Mapping[str, float]
 ) -> Glance:
     ended = {key: part.count for key, part in series.items()}
-    return Glance.of(name, seconds, ended, stats.max_ns, stats.percentiles_ns, block_sizes, mean_ns=stats.mean_ns)
+    return Glance.of(name, seconds, ended, stats.max_ns, stats.percentiles_ns, batch_sizes, mean_ns=stats.mean_ns)
 
 
 def _mean_latency_ns(counts: LatencyCounts) -> float:
@@ -148,8 +148,8 @@ def with_inner(series: Mapping[str, Series], inner: Mapping[str, Series]) -> Map
 def error_text(error: ErrorCount) -> str:
     """Format an error with its count, operation and example message: ``7 x READ failed: timeout (MESSAGE)``."""
     example = " ".join(error.example.split())
-    if len(example) > _MAX_EXAMPLE_CHARS:
-        example = f"{example[:_MAX_EXAMPLE_CHARS]}…"
+    if len(example) > _MAX_ERROR_MESSAGE_CHARS:
+        example = f"{example[:_MAX_ERROR_MESSAGE_CHARS]}…"
     ending = "with an unknown outcome" if error.outcome == Outcome.UNKNOWN.name else "failed"
     text = f"{error.count:,} x {error.kind} {ending}: {error.error}"
     return f"{text} ({example})" if example else text
@@ -302,7 +302,7 @@ class Summary:
         Each successful operation is one transaction, even if it sends no ``BEGIN``. The value is ``None`` unless the
         phase is a scenario's run on an SQL server.
         """
-        return sql_throughputs(self).get("tps")
+        return compute_tps_qps_tpmc(self).get("tps")
 
     @property
     def qps(self) -> float | None:
@@ -311,7 +311,7 @@ class Summary:
         Each successful statement counts, even if its transaction is later retried. ``BEGIN`` and ``COMMIT`` count too.
         The value is ``None`` unless the phase is a scenario's run on an SQL server.
         """
-        return sql_throughputs(self).get("qps")
+        return compute_tps_qps_tpmc(self).get("qps")
 
     @property
     def tpmc(self) -> float | None:
@@ -320,10 +320,10 @@ class Summary:
         The value is ``None`` unless the phase ran ``tpcc``, or a custom scenario that names the operation to count by
         calling ``scenario.traits(tpmc=...)``.
         """
-        return sql_throughputs(self).get("tpmc")
+        return compute_tps_qps_tpmc(self).get("tpmc")
 
     @property
-    def stages(self) -> tuple[StageFigures, ...]:
+    def stages(self) -> tuple[RateStageMetrics, ...]:
         """The throughput and latencies in each stage of the target rate schedule; empty without a schedule."""
         return compute_stage_metrics(self.targets, self.windows, self.batch)
 
@@ -335,7 +335,7 @@ class Summary:
         return 0.0 if self.targets else self.target
 
     @property
-    def _records_short_of_full_batches(self) -> int:
+    def _unused_batch_capacity(self) -> int:
         """The number of unused record slots in partly filled batches.
 
         For example, 250 records in batches of 100 leave 50 slots unused. A record that a resumed load skips still uses
@@ -352,7 +352,7 @@ class Summary:
         """
         if self.target is None or not self.scheduled_ns:
             return self.target
-        due = (self.accounting.done + self.accounting.dropped) * self.batch - self._records_short_of_full_batches
+        due = (self.accounting.done + self.accounting.dropped) * self.batch - self._unused_batch_capacity
         return due * NS_PER_SECOND / self.scheduled_ns
 
     @property
@@ -364,10 +364,8 @@ class Summary:
         """
         if not self.due_rate or not self.elapsed_ns:
             return None
-        due: float = (self.accounting.done + self.accounting.dropped) * self.batch - self._records_short_of_full_batches
-        responses = max(
-            0, (self.accounting.ok + self.accounting.not_found) * self.batch - self._records_short_of_full_batches
-        )
+        due: float = (self.accounting.done + self.accounting.dropped) * self.batch - self._unused_batch_capacity
+        responses = max(0, (self.accounting.ok + self.accounting.not_found) * self.batch - self._unused_batch_capacity)
         if self.records_by_kind:  # the batches that were not loaded may be smaller than ``batch``
             due = min(due, max(responses, self.due_rate * self.seconds))
         last = [part.service for window in self.windows[-2:] for part in window.series.values()]
@@ -445,26 +443,26 @@ class Summary:
         glances = [self.glance(name, service=service) for name in sorted(self.by_kind)]
         if not over_time:
             return glances
-        p99_over_time = self._p99_over_time(sorted(self.by_kind), service=service)
+        p99_over_time = self._p99_time_series_ns(sorted(self.by_kind), service=service)
         return [replace(glance, p99_over_time_ns=p99_over_time[glance.name]) for glance in glances]
 
     def to_pandas(self, *, over_time: bool = False) -> Any:
         """Return the metrics as a ``pandas.DataFrame``, with one row per series, or per second and series."""
         return notebook.to_data_frame(
-            self._rows_per_second() if over_time else self._rows_per_series(), None if over_time else "operation"
+            self._time_series_rows() if over_time else self._rows_per_series(), None if over_time else "operation"
         )
 
     def plot(self) -> Any:
         """Return a ``matplotlib`` figure of throughput and latency over time."""
-        return notebook.plot([point for point in self._rows_per_second() if point["operation"] == TOTAL])
+        return notebook.plot([point for point in self._time_series_rows() if point["operation"] == TOTAL])
 
     def __repr__(self) -> str:
         return f"<{self.phase} of {self.seconds:.1f} s: {self.glance().text()}>"
 
     def _repr_html_(self) -> str:
-        return notebook.html(self)
+        return notebook.render_summary_html(self)
 
-    def _p99_over_time(self, names: Collection[str], *, service: bool) -> dict[str, tuple[int | None, ...]]:
+    def _p99_time_series_ns(self, names: Collection[str], *, service: bool) -> dict[str, tuple[int | None, ...]]:
         index, last = index_windows(self.windows), self.windows[-2:]
         values = {name: index.p99_ns(name, service=service) for name in names}
         if last and last[-1].seconds < last[0].seconds / 2:  # the last window is too short
@@ -478,7 +476,7 @@ class Summary:
             for name, series in sorted(self.series.items())
         ]
 
-    def _rows_per_second(self) -> list[dict[str, Any]]:
+    def _time_series_rows(self) -> list[dict[str, Any]]:
         """Return a row of metrics for each second, operation type and outcome.
 
         Every second also has a ``TOTAL`` row, even if no operation succeeded.
@@ -512,7 +510,7 @@ def summary_from_counts(counts: PhaseCounts) -> Summary:
     return Summary(**values)
 
 
-def sql_throughputs(summary: Summary) -> dict[str, float]:
+def compute_tps_qps_tpmc(summary: Summary) -> dict[str, float]:
     """Return the SQL throughput metrics (``tps``, ``qps``, ``tpmc``) that apply to a phase."""
     if not summary.sql_scenario or summary.phase == "load" or not summary.elapsed_ns:
         return {}

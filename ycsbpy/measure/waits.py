@@ -6,10 +6,17 @@ from collections.abc import Mapping  # noqa: TC003  reports are read by their an
 from dataclasses import dataclass, field
 from enum import StrEnum
 
-__all__ = ["ACTIVITY_LABELS", "LATENCY_COMPONENT_BY_ACTIVITY", "LOCK_ACTIVITIES", "Activity", "Wait", "Waits"]
+__all__ = [
+    "ACTIVITY_LABELS",
+    "LATENCY_COMPONENT_BY_ACTIVITY",
+    "LOCK_ACTIVITIES",
+    "SessionActivity",
+    "SessionActivityTime",
+    "SessionWaitStats",
+]
 
 
-class Activity(StrEnum):
+class SessionActivity(StrEnum):
     """What a server session was doing when it was sampled, such as running or waiting for a row lock.
 
     Reports store the values. A report from a newer ycsbpy may contain values that are not listed here.
@@ -22,61 +29,66 @@ class Activity(StrEnum):
     GLOBAL_LOCK = "global_lock"
     ADVISORY_LOCK = "advisory_lock"
     LATCH = "latch"
-    SYNC = "sync"
-    LOG = "log"
-    REPLICA = "replica"
+    LOG_FSYNC = "sync"
+    LOG_WRITE_WAIT = "log"
+    REPLICATION_WAIT = "replica"
     DISK_READ = "disk_read"
     TEMPORARY_FILE = "temporary_file"
     SLEEP = "sleep"
-    SENDING = "sending"
+    SENDING_RESULTS = "sending"
     OTHER = "other"
-    TIMESTAMP = "timestamp"
+    TIMESTAMP_WAIT = "timestamp"
     STORE_READ = "store_read"
     STORE_WRITE = "store_write"
     BACKOFF = "backoff"
-    QUOTA = "quota"
+    QUOTA_WAIT = "quota"
     IN_TRANSACTION = "in_transaction"
     IDLE = "idle"
-    FOREIGN = "foreign"
+    EXTERNAL_LOCK_HOLDER = "foreign"
     """Marks a session outside the benchmark that holds a lock which the benchmark is waiting for."""
 
 
-LOCK_ACTIVITIES = (Activity.ROW_LOCK, Activity.TABLE_LOCK, Activity.GLOBAL_LOCK, Activity.ADVISORY_LOCK)
+LOCK_ACTIVITIES = (
+    SessionActivity.ROW_LOCK,
+    SessionActivity.TABLE_LOCK,
+    SessionActivity.GLOBAL_LOCK,
+    SessionActivity.ADVISORY_LOCK,
+)
 
 ACTIVITY_LABELS: Mapping[str, str] = {
-    Activity.RUNNING: "running or waiting for a core",
-    Activity.SCAN: "full scans",
-    Activity.ROW_LOCK: "locks on rows",
-    Activity.TABLE_LOCK: "locks on tables",
-    Activity.GLOBAL_LOCK: "the lock on the whole server",
-    Activity.ADVISORY_LOCK: "advisory locks",
-    Activity.LATCH: "the server's inner locks and queues",
-    Activity.SYNC: "syncing the log",
-    Activity.LOG: "waiting for the log",
-    Activity.REPLICA: "waiting for replicas",
-    Activity.DISK_READ: "reading from disk",
-    Activity.TEMPORARY_FILE: "temporary files",
-    Activity.SLEEP: "sleeping",
-    Activity.SENDING: "sending results",
-    Activity.OTHER: "other waits",
-    Activity.IN_TRANSACTION: "idle in a transaction",
+    SessionActivity.RUNNING: "running or waiting for a core",
+    SessionActivity.SCAN: "full scans",
+    SessionActivity.ROW_LOCK: "locks on rows",
+    SessionActivity.TABLE_LOCK: "locks on tables",
+    SessionActivity.GLOBAL_LOCK: "the lock on the whole server",
+    SessionActivity.ADVISORY_LOCK: "advisory locks",
+    SessionActivity.LATCH: "the server's inner locks and queues",
+    SessionActivity.LOG_FSYNC: "syncing the log",
+    SessionActivity.LOG_WRITE_WAIT: "waiting for the log",
+    SessionActivity.REPLICATION_WAIT: "waiting for replicas",
+    SessionActivity.DISK_READ: "reading from disk",
+    SessionActivity.TEMPORARY_FILE: "temporary files",
+    SessionActivity.SLEEP: "sleeping",
+    SessionActivity.SENDING_RESULTS: "sending results",
+    SessionActivity.OTHER: "other waits",
+    SessionActivity.IN_TRANSACTION: "idle in a transaction",
 }
 """The display name of each session activity, in chart order."""
 
 LATENCY_COMPONENT_BY_ACTIVITY: Mapping[str, str] = {
-    **dict.fromkeys((Activity.RUNNING, Activity.SCAN, Activity.TEMPORARY_FILE), "running"),
+    **dict.fromkeys((SessionActivity.RUNNING, SessionActivity.SCAN, SessionActivity.TEMPORARY_FILE), "running"),
     **dict.fromkeys(LOCK_ACTIVITIES, "lock_waits"),
-    **dict.fromkeys((Activity.SYNC, Activity.LOG), "log"),
-    Activity.REPLICA: "replicas",
-    Activity.DISK_READ: "disk",
-    Activity.LATCH: "queues",
-    Activity.SLEEP: "sleep",
-    **dict.fromkeys((Activity.SENDING, Activity.OTHER), "other_waits"),
-    Activity.TIMESTAMP: "timestamps",
-    Activity.STORE_READ: "store_reads",
-    Activity.STORE_WRITE: "store_writes",
-    Activity.BACKOFF: "retries",
-    Activity.QUOTA: "quota",
+    **dict.fromkeys((SessionActivity.LOG_FSYNC, SessionActivity.LOG_WRITE_WAIT), "log"),
+    SessionActivity.REPLICATION_WAIT: "replicas",
+    SessionActivity.DISK_READ: "disk",
+    SessionActivity.LATCH: "queues",
+    SessionActivity.SLEEP: "sleep",
+    **dict.fromkeys((SessionActivity.SENDING_RESULTS, SessionActivity.OTHER), "other_waits"),
+    SessionActivity.TIMESTAMP_WAIT: "timestamps",
+    SessionActivity.STORE_READ: "store_reads",
+    SessionActivity.STORE_WRITE: "store_writes",
+    SessionActivity.BACKOFF: "retries",
+    SessionActivity.QUOTA_WAIT: "quota",
 }
 """The component of the latency breakdown that each session activity counts towards.
 
@@ -85,7 +97,7 @@ Activities in which the session executes no statement, such as ``IDLE``, are not
 
 
 @dataclass(frozen=True, slots=True)
-class Wait:
+class SessionActivityTime:
     """The time that server sessions spent in one activity, such as a lock wait, while running one statement.
 
     - ``statement``: the statement's text; empty if it is not one of the scenario's statements.
@@ -100,7 +112,7 @@ class Wait:
 
 
 @dataclass(frozen=True, slots=True)
-class Waits:
+class SessionWaitStats:
     """Statistics on what the benchmark's database sessions were doing, from periodic samples during a phase.
 
     An *activity* is a session's state in a sample, such as running or waiting for a row lock.
@@ -115,7 +127,7 @@ class Waits:
     samples: int = 0
     sessions: int = 0
     has_pooler: bool = False
-    waits: tuple[Wait, ...] = ()
+    waits: tuple[SessionActivityTime, ...] = ()
     holders: Mapping[str, int] = field(default_factory=dict)
     times_s: tuple[float, ...] = ()
     over_time: Mapping[str, tuple[float, ...]] = field(default_factory=dict)
@@ -124,12 +136,14 @@ class Waits:
     def seconds_in_activities(self, *activities: str) -> float:
         return sum(wait.seconds for wait in self.waits if wait.activity in activities)
 
-    def lock_holder_fraction(self, part: str) -> float:
+    def fraction_of_lock_holders_in(self, wait_category: str) -> float:
         """Return the fraction of sampled lock-holding sessions that were themselves in the given kind of wait.
 
         For example, ``"log"`` gives the fraction that held a lock while they waited for the transaction log.
         """
         found = sum(
-            count for activity, count in self.holders.items() if LATENCY_COMPONENT_BY_ACTIVITY.get(activity) == part
+            count
+            for activity, count in self.holders.items()
+            if LATENCY_COMPONENT_BY_ACTIVITY.get(activity) == wait_category
         )
         return found / (sum(self.holders.values()) or 1)

@@ -18,18 +18,18 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.windows import StoreWindow, Window
 
-__all__ = ["FAILED_SERIES_SUFFIXES", "WindowIndex", "has_responses", "index_windows"]
+__all__ = ["FAILED_SERIES_SUFFIXES", "TimeSeriesCache", "has_non_error_responses", "index_windows"]
 
 FAILED_SERIES_SUFFIXES = ("-FAILED", "-UNKNOWN")
 _NO_LATENCY_SENTINEL = -1
 
 
-def has_responses(window: Window) -> bool:
+def has_non_error_responses(window: Window) -> bool:
     """Whether any operation in a window completed without failing."""
     return any(part.count and not name.endswith(FAILED_SERIES_SUFFIXES) for name, part in window.series.items())
 
 
-class WindowIndex:
+class TimeSeriesCache:
     """An in-memory summary of a phase's time series, which avoids reading the full series from its file.
 
     Arrays such as ``successes`` have one entry per time window. Three attributes are totals over all windows:
@@ -62,7 +62,7 @@ class WindowIndex:
         self.starts_ns.append(window.start_ns)
         self.ends_ns.append(window.end_ns)
         self.successes.append(successes)
-        self.has_responses.append(has_responses(window))
+        self.has_responses.append(has_non_error_responses(window))
         self.has_failures.append(any(name.endswith(FAILED_SERIES_SUFFIXES) for name in window.series))
         self.stores = added((self.stores, window.stores))
 
@@ -79,12 +79,12 @@ class WindowIndex:
         return values
 
 
-def index_windows(windows: Sequence[Window]) -> WindowIndex:
-    """Return a ``WindowIndex`` with the key metrics of each time window.
+def index_windows(windows: Sequence[Window]) -> TimeSeriesCache:
+    """Return a ``TimeSeriesCache`` with the key metrics of each time window.
 
     The index is cached on a ``WindowLog``, so a later call reads only the windows added since.
     """
-    index = WindowIndex()
+    index = TimeSeriesCache()
     if isinstance(windows, WindowLog):
         index = vars(windows).setdefault("_index", index)
     for number in range(len(index.ends_ns), len(windows)):

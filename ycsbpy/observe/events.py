@@ -22,7 +22,7 @@ from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.progress import ObserverGroup
 from ycsbpy.measure.recovery import PD_RECOVERED_TEXT, REPLICAS_COMPLETE_TEXT, measure_recovery
-from ycsbpy.measure.script_errors import filter_script_errors
+from ycsbpy.measure.script_errors import keep_only_script_errors
 from ycsbpy.ops import Outcome, is_exception_error_name
 from ycsbpy.wording import format_count
 
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
 
     from ycsbpy.config.tls import TlsFiles
-    from ycsbpy.measure.progress import Observer, Progress
+    from ycsbpy.measure.progress import Observer, PhaseProgress
     from ycsbpy.measure.summary import Summary
     from ycsbpy.observe.snapshot import RegionFacts, StoreFacts
 
@@ -48,7 +48,7 @@ def with_recovery_stats(summary: Summary, events: Sequence[ClusterEvent]) -> Sum
 
     Transaction conflicts and exceptions in a scenario's code do not count as failures here.
     """
-    if filter_script_errors(summary.problems):
+    if keep_only_script_errors(summary.problems):
         return summary
     harmless = sum(
         count.count
@@ -98,7 +98,7 @@ class EventLog(ObserverGroup):
             self._events.append(event)
             self._latest.append(event)
 
-    def progress(self, progress: Progress) -> None:
+    def progress(self, progress: PhaseProgress) -> None:
         """Record an event for each store that has stopped or resumed responding, and forward the progress update."""
         lost = {store.store_id: store for store in progress.lost_stores}
         now_ns = self._wall_ns()

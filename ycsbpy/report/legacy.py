@@ -15,7 +15,7 @@ from ycsbpy.measure.problems import (
     make_problem,
     worst_first,
 )
-from ycsbpy.measure.script_errors import filter_script_errors
+from ycsbpy.measure.script_errors import keep_only_script_errors
 from ycsbpy.ops import is_exception_error_name
 from ycsbpy.wording import format_rate
 
@@ -90,7 +90,7 @@ def infer_legacy_script_errors(summary: Summary) -> Summary:
     - One of ``summary.problems`` reports such a bug, and quotes the error's message.
     - The error is a Python exception that a scenario's operation raised.
     """
-    quotes = [problem.text for problem in filter_script_errors(summary.problems)]
+    quotes = [problem.text for problem in keep_only_script_errors(summary.problems)]
     errors = []
     for error in summary.errors:
         is_quoted = bool(error.example) and any(text.startswith(error.example) for text in quotes)

@@ -14,7 +14,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.series_names import is_successful
-from ycsbpy.measure.summary import sql_throughputs
+from ycsbpy.measure.summary import compute_tps_qps_tpmc
 from ycsbpy.measure.windows import Window
 from ycsbpy.ops import TOTAL
 from ycsbpy.scenario.config import upgrade_legacy_settings
@@ -184,7 +184,7 @@ class NamedDocument:
         metrics, rate = {}, self.estimate_throughput()
         if self.document.capacity is None:
             error_of_mix = self.measured_phase.accounting.ok**-0.5 if len(self.successful_operation_names) > 1 else 0.0
-            for name, value in sql_throughputs(self.measured_phase).items():
+            for name, value in compute_tps_qps_tpmc(self.measured_phase).items():
                 if value > 0:
                     error = rate.error if name == "tps" else math.hypot(rate.error, error_of_mix)
                     metrics[name] = rate._replace(value=math.log(value), error=error)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from html import escape
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.overview import downsample_max, headline_metrics, result_columns
+from ycsbpy.measure.overview import downsample_max, format_headline_metrics, result_columns
 from ycsbpy.report.formatting.details import phase_details
 from ycsbpy.report.formatting.diagnosis import format_diagnosis
 from ycsbpy.report.formatting.stages import build_rate_stage_table
@@ -28,7 +28,10 @@ def html(summary: Summary) -> str:
     rows = [["", *(column.title for column in columns), "p99 over time"]]
     for index, glance in enumerate(glances):
         rows.append([escape(glance.name), *(column.cells[index] for column in columns), _p99_sparkline(glance)])
-    metrics = (f"{one.prefix}<b>{one.value}</b>{one.suffix}" for one in headline_metrics(summary.glance()))
+    metrics = (
+        f"{one.text_before_value}<b>{one.value}</b>{one.text_after_value}"
+        for one in format_headline_metrics(summary.glance())
+    )
     stages = build_rate_stage_table(summary)
     pairs = [(escape(title), escape(text)) for title, text in (*phase_details(summary), *format_diagnosis(summary))]
     return "".join([

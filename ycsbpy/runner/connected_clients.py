@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.base import Driver
     from ycsbpy.drivers.engine_adapter import NativeEngineAdapter
-    from ycsbpy.measure.sinks import Sinks
+    from ycsbpy.measure.sinks import MeasurementSinks
     from ycsbpy.runner.engine import ConnectedEngine, EngineCountsReader
     from ycsbpy.runner.look_ahead import OperationPregenerator
     from ycsbpy.runner.plan import PhasePlan
@@ -79,7 +79,7 @@ async def connected_clients(
     driver: Driver | SyncDriver,
     adapter: NativeEngineAdapter | None,
     stop: StopSignal,
-    sinks: Sinks,
+    sinks: MeasurementSinks,
     notify: Callable[[str], None],
     *,
     prefill: bool = True,
@@ -105,7 +105,12 @@ async def connected_clients(
 
 
 async def _connect_engine(
-    clients: ConnectedClients, adapter: NativeEngineAdapter, sinks: Sinks, stack: AsyncExitStack, *, prefill: bool
+    clients: ConnectedClients,
+    adapter: NativeEngineAdapter,
+    sinks: MeasurementSinks,
+    stack: AsyncExitStack,
+    *,
+    prefill: bool,
 ) -> str:
     """Connect the clients in the native engine. Return the reason if the engine cannot run them, or else an empty
     string."""

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.recording import Recorder
     from ycsbpy.clock import Clock
     from ycsbpy.drivers.engine_adapter import NativeEngine, NativeEngineAdapter
-    from ycsbpy.measure.sinks import Sinks
+    from ycsbpy.measure.sinks import MeasurementSinks
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.workload.base import Workload
@@ -55,7 +55,7 @@ async def connect_native_engine(
     workload: Workload,
     adapter: NativeEngineAdapter,
     stop: StopSignal,
-    sinks: Sinks,
+    sinks: MeasurementSinks,
     queue: OperationQueue | None = None,
 ) -> AsyncIterator[ConnectedEngine]:
     """Create a native engine for a phase, and connect it to the database servers.
@@ -234,7 +234,11 @@ def _collect_client_stats(engine: PhaseEngine, origin_ns: int) -> ClientsResult:
 
 
 def _make_engine(
-    plan: PhasePlan, adapter: NativeEngineAdapter, workload: Workload, sinks: Sinks, queue: OperationQueue | None
+    plan: PhasePlan,
+    adapter: NativeEngineAdapter,
+    workload: Workload,
+    sinks: MeasurementSinks,
+    queue: OperationQueue | None,
 ) -> NativeEngine:
     source = workload.native_source if queue is None else queue
     assert source is not None
@@ -256,7 +260,7 @@ def _make_engine(
         recorded_as=_recorded_operation_kinds(plan.batch),
         absent_as=len(workload.kind_names) - 1 if workload.absent_share else 0,
         samples=sinks.samples,
-        samples_inner=sinks.samples_inner,
+        samples_inner=sinks.logs_read_modify_write_steps,
         strict=workload.strict_data,
     )
 

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.progress import NullObserver, Observer, ObserverGroup
-from ycsbpy.measure.sinks import Sinks
+from ycsbpy.measure.sinks import MeasurementSinks
 from ycsbpy.measure.summary import Summary
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.stop import StopSignal
@@ -37,7 +37,7 @@ class PhaseRequest:
     clock: Clock
     stop: StopSignal = field(default_factory=StopSignal)
     observer: Observer = field(default_factory=NullObserver)
-    sinks: Sinks = field(default_factory=Sinks)
+    sinks: MeasurementSinks = field(default_factory=MeasurementSinks)
     start: CommonStart | None = None
     notify: Callable[[str], None] = lambda _: None
 

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.workload import CallCounters, ClientContext
     from ycsbpy.clock import Clock
     from ycsbpy.drivers.base import Driver, SyncDriver
-    from ycsbpy.measure.sinks import Sinks
+    from ycsbpy.measure.sinks import MeasurementSinks
     from ycsbpy.measure.summary import Attempts, ClientLoad
     from ycsbpy.ops import Operation
     from ycsbpy.runner.plan import PhasePlan
@@ -62,7 +62,7 @@ class PhaseState:
         driver: Driver | SyncDriver,
         clock: Clock,
         stop: StopSignal,
-        sinks: Sinks,
+        sinks: MeasurementSinks,
         *,
         in_engine: bool = False,
         origin_ns: int | None = None,
@@ -93,7 +93,7 @@ class PhaseState:
             paced=paced, samples=sinks.samples, names=self.workload.kind_names
         )
         self.inner_recorder: Recorder = new_latency_recorder(
-            paced=paced, samples=sinks.samples if sinks.samples_inner else None
+            paced=paced, samples=sinks.samples if sinks.logs_read_modify_write_steps else None
         )
         """Records the reads and updates inside of read-modify-writes."""
         self.errors = ErrorLog(self.workload.kind_names)

@@ -18,12 +18,12 @@ from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of, engine_adapter_of, unwrapped
 from ycsbpy.drivers.connection_log import connection_log, use_connection_log
 from ycsbpy.garbage import restore_gc_threshold
-from ycsbpy.measure.collector import Collector
-from ycsbpy.measure.load_steps import RecordDeltaCounter, mean_batch_sizes
+from ycsbpy.measure.collector import LatencyCollector
+from ycsbpy.measure.load_steps import LoadedRecordCounter, mean_batch_sizes
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import worst_first
-from ycsbpy.measure.progress import NullObserver, Observer, Progress
-from ycsbpy.measure.sinks import Sinks
+from ycsbpy.measure.progress import NullObserver, Observer, PhaseProgress
+from ycsbpy.measure.sinks import MeasurementSinks
 from ycsbpy.measure.stage_metrics import mean_target_rate
 from ycsbpy.measure.summary import Accounting, Attempts
 from ycsbpy.ops import TOTAL
@@ -67,7 +67,7 @@ async def run_phase(
     *,
     stop: StopSignal | None = None,
     observer: Observer | None = None,
-    sinks: Sinks | None = None,
+    sinks: MeasurementSinks | None = None,
     start: CommonStart | None = None,
     notify: Callable[[str], None] = lambda _: None,
 ) -> Summary:
@@ -76,7 +76,7 @@ async def run_phase(
     The driver must be open, and stays open. Failed operations and an early stop are reported in the summary, not
     raised. Pass ``start`` to begin at the same moment as other load generators.
     """
-    stop, observer, sinks = stop or StopSignal(), observer or NullObserver(), sinks or Sinks()
+    stop, observer, sinks = stop or StopSignal(), observer or NullObserver(), sinks or MeasurementSinks()
     replaces_records = capabilities_of(unwrapped(driver)).insert_overwrites
     is_scenario_load = bool(workload._ycsbpy_load_steps)  # noqa: SLF001  it decides itself what is safe to retry
     if replaces_records and not is_scenario_load and not replaces_records(unwrapped(driver), workload.table):
@@ -110,7 +110,9 @@ async def check_clients_connect(
 ) -> None:
     """Test that a phase's clients can connect, without running any operation. Connection and setup errors propagate."""
     adapter = engine_adapter_of(unwrapped(driver))
-    async with connected_clients(plan, workload, driver, adapter, stop, Sinks(), notify, prefill=False) as clients:
+    async with connected_clients(
+        plan, workload, driver, adapter, stop, MeasurementSinks(), notify, prefill=False
+    ) as clients:
         if clients.engine is not None:
             await clients.engine.close()
 
@@ -146,7 +148,7 @@ class _PhaseRun:
         self,
         state: PhaseState,
         observer: Observer,
-        sinks: Sinks,
+        sinks: MeasurementSinks,
         clients: ConnectedClients,
         counting_engine: EngineCountsReader | None,
     ) -> None:
@@ -174,12 +176,12 @@ class _PhaseRun:
         """Stores that the engine cannot reach."""
         self._stores: Mapping[int, StoreWindow] = {}
         """Per-store response statistics from the native engine, since the last window."""
-        self._window_records, self._interval_records = RecordDeltaCounter(), RecordDeltaCounter()
+        self._window_records, self._interval_records = LoadedRecordCounter(), LoadedRecordCounter()
         self._sampled_keys: Sequence[tuple[bytes, int, int]] = ()
         self._latency_breakdown: dict[str, dict[str, int]] = {}
         self._calls_in_engine: Mapping[str, CallCounts] = {}
         self._cpu_at_start_ns = time.process_time_ns()
-        self._collector = Collector(
+        self._collector = LatencyCollector(
             [state.recorder],
             state.origin_ns,
             paced=state.dispenser.schedule is not None,
@@ -284,7 +286,7 @@ class _PhaseRun:
 
     def _finish_report_interval(self) -> Interval:
         interval, records = self._collector.close_interval(), self._record_counts_by_load_step()
-        sizes = mean_batch_sizes(self._interval_records.take_delta(records), interval.window)
+        sizes = mean_batch_sizes(self._interval_records.records_since_last_call(records), interval.window)
         target = mean_target_rate(self._plan.target_rate_curve, interval.start_ns, interval.end_ns)
         return replace(interval, target=target, block_sizes=sizes, records_by_kind=records)
 
@@ -299,7 +301,7 @@ class _PhaseRun:
         self._monitor.poll(now, counts.by_kind, counts.begun, counts.errors, self._lost_stores, counts.attempts)
         middle = now - self._state.origin_ns if window is None else (window.start_ns + window.end_ns) // 2
         self._observer.progress(
-            Progress(
+            PhaseProgress(
                 phase=self._plan.phase,
                 ended=self._state.recorder.operation_count,
                 planned=self._plan.shard_operation_count,
@@ -313,7 +315,7 @@ class _PhaseRun:
                 lost_stores=tuple(self._lost_stores),
                 batch=self._plan.batch,
                 steps=self._plan.steps,
-                records_in_window=self._window_records.take_delta(counts.records_by_kind),
+                records_in_window=self._window_records.records_since_last_call(counts.records_by_kind),
                 keys=tuple(self._sampled_keys),
             )
         )
@@ -398,7 +400,7 @@ class _PhaseRun:
         return replace(
             self._snapshot_counters(),
             series=collector.series(),
-            inner=collector.series_inside_read_modify_writes(),
+            inner=collector.read_modify_write_step_latencies(),
             windows=collector.windows,
         )
 

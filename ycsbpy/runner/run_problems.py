@@ -28,9 +28,9 @@ from ycsbpy.measure.problems import (
 )
 from ycsbpy.measure.script_errors import (
     always_failing_operations,
-    filter_script_errors,
+    describe_script_errors,
     format_rejected_statements,
-    script_error_problems,
+    keep_only_script_errors,
 )
 from ycsbpy.measure.stalls import stall_warning, total_stall_ns
 from ycsbpy.measure.summary import TOTAL, Accounting
@@ -170,10 +170,10 @@ def find_script_errors(plan: PhasePlan, summary: Summary) -> list[Problem]:
     """Return an error message for each bug in the user's script that makes the phase's results invalid."""
     names = suspected_script_errors(plan, summary.by_kind, summary.errors)
     if summary.stopped_by == MISTAKE:  # perhaps in only one of the workers
-        return script_error_problems(summary, names or summary.by_kind)
+        return describe_script_errors(summary, names or summary.by_kind)
     is_enough = sum(summary.by_kind[name].done for name in names) >= MIN_FAILURES_TO_ASSUME_BROKEN
     is_certain = is_enough or plan.phase == Phase.LOAD or not summary.accounting.ok
-    return script_error_problems(summary, names) if is_certain else []
+    return describe_script_errors(summary, names) if is_certain else []
 
 
 def _counts_without_lost_workers(summary: Summary) -> Accounting:
@@ -401,7 +401,7 @@ def _early_stop_problem(plan: PhasePlan, summary: Summary, live_problems: Sequen
 def with_diagnosis(summary: Summary, diagnosis: Diagnosis) -> Summary:
     """Return the summary with its bottleneck diagnosis attached. Warnings about a stall or a missed target rate are
     reworded to name the diagnosed cause."""
-    if filter_script_errors(summary.problems):
+    if keep_only_script_errors(summary.problems):
         return summary
     diagnosed = replace(summary, diagnosis=diagnosis)
     if events := _restart_and_eviction_problems(diagnosed):

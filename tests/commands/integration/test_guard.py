@@ -24,7 +24,7 @@ from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.databases.tikv.region_client import CallFailed
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.table_queries import is_table_empty, query_table
-from ycsbpy.measure.progress import Progress
+from ycsbpy.measure.progress import PhaseProgress
 from ycsbpy.minicluster import MiniCluster
 from ycsbpy.proto import pdpb_pb2 as pdpb
 from ycsbpy.proto.memcomparable import memcomparable
@@ -268,7 +268,7 @@ def test_stores_on_one_disk_fill_it_together(cluster):
     large = disk_space.DiskSpaceMonitor(200 * MIB)
     assert [bool(disk_space._load_too_large_message(large, disks, tikv)) for disks in (own, shared)] == [False, True]
     watch = disk_space.DiskSpaceMonitor(100 * MIB)
-    watch.progress(Progress(ycsbpy.Phase.LOAD, 10, 100, 10**9, None, 0, None))
+    watch.progress(PhaseProgress(ycsbpy.Phase.LOAD, 10, 100, 10**9, None, 0, None))
     assert not watch.low_space_message(own)
     assert watch.low_space_message(shared) == (
         "store 0 has 400.0 MiB of 400.0 MiB free, and 20.0 MiB must stay free (5 % of the capacity); "
@@ -282,7 +282,7 @@ def test_what_was_written_since_the_figure_last_changed_counts_as_used(fall_a_se
     watch = disk_space.DiskSpaceMonitor(1000 * MIB)
 
     def is_full(second):
-        watch.progress(Progress(ycsbpy.Phase.LOAD, second, 100, second * 10**9, None, 0, None))
+        watch.progress(PhaseProgress(ycsbpy.Phase.LOAD, second, 100, second * 10**9, None, 0, None))
         return watch.low_space_message([Disk(1, 1000 * MIB, (990 - fall_a_second * second) * MIB)])
 
     assert next(filter(is_full, range(1, 60)), None) == stops_at

@@ -11,7 +11,7 @@ from status_ports import status_ports
 
 from ycsbpy.config.tls import TlsFiles
 from ycsbpy.diagnosis.phases import run_phase_with_diagnosis
-from ycsbpy.measure.progress import Progress
+from ycsbpy.measure.progress import PhaseProgress
 from ycsbpy.ops import Phase
 from ycsbpy.runner.phase_runner import PhaseRequest
 from ycsbpy.runner.plan import PhasePlan
@@ -27,7 +27,7 @@ def diagnosis_of(name, answers, config=b"{}", context=None, tls=None):
         return (left.pop(0) if left[1:] else left[0])()
 
     async def phase(order):
-        order.observer.progress(Progress(Phase.RUN, 0, None, 10**9, None, 0, None))
+        order.observer.progress(PhaseProgress(Phase.RUN, 0, None, 10**9, None, 0, None))
         assert await asyncio.to_thread(asked.wait, 60)
         return recorded(name).phases[0]
 

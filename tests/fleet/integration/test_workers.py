@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
-    from ycsbpy.measure.progress import Progress
+    from ycsbpy.measure.progress import PhaseProgress
     from ycsbpy.report.document import Document
 
 WITHIN_S = 60
@@ -89,7 +89,7 @@ class When(NullObserver):
         self._act = act
         self.acted = False
 
-    def progress(self, progress: Progress) -> None:
+    def progress(self, progress: PhaseProgress) -> None:
         if progress.ended >= self._ended and not self.acted:
             self.acted = True
             threading.Thread(target=self._act).start()

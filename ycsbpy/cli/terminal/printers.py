@@ -32,7 +32,7 @@ from ycsbpy.wording import format_rate
 if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job
     from ycsbpy.measure.problems import Problem
-    from ycsbpy.measure.progress import Progress
+    from ycsbpy.measure.progress import PhaseProgress
     from ycsbpy.measure.summary import Interval, Summary
     from ycsbpy.report.document import Document
     from ycsbpy.report.terminal.live_progress import LiveProgress
@@ -104,7 +104,7 @@ class ResultPrinter(ABC):
         else:
             click.echo(wrap_for_terminal(text, sys.stderr), err=True)
 
-    def progress(self, progress: Progress) -> None:
+    def progress(self, progress: PhaseProgress) -> None:
         """Update the live status line."""
         click.echo(nl=False)  # flush standard output, which ends the run if nobody can read it any more
         if self._live_line is not None:
@@ -231,7 +231,7 @@ class MachineReadablePrinter(ResultPrinter):
             self._header_printed = True
             self._print_info_lines(format_properties(self._job.display_properties(include_defaults=self._verbose)))
 
-    def progress(self, progress: Progress) -> None:
+    def progress(self, progress: PhaseProgress) -> None:
         # A script error may end the run before its first result.
         if not any(error.is_mistake for error in progress.error_counts):
             self._print_header_once()

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from ycsbpy.measure.problems import Problem
-    from ycsbpy.measure.progress import Observer, Progress
+    from ycsbpy.measure.progress import Observer, PhaseProgress
     from ycsbpy.observe.health import Verdict
     from ycsbpy.report.terminal.live_progress import LiveProgress
 
@@ -92,7 +92,7 @@ class LogProgressObserver(NullObserver):
     def __init__(self, throttle: MessageThrottle | None = None) -> None:
         self._throttle = throttle or MessageThrottle()
 
-    def progress(self, progress: Progress) -> None:
+    def progress(self, progress: PhaseProgress) -> None:
         """Print the progress if the next message is due."""
         if self._throttle.is_due():
             click.echo(f"{progress.phase.name.lower()}: {format_progress(progress)}", err=True)
@@ -108,7 +108,7 @@ class _LiveProgressObserver(NullObserver):
     def __init__(self, line: LiveProgress) -> None:
         self._line = line
 
-    def progress(self, progress: Progress) -> None:
+    def progress(self, progress: PhaseProgress) -> None:
         self._line.progress(progress)
 
     def problem(self, problem: Problem) -> None:

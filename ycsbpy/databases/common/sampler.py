@@ -23,7 +23,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.databases.common.connections import one_line_message
 from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
 from ycsbpy.measure.statement_names import statement_name
-from ycsbpy.measure.waits import Activity, Wait, Waits
+from ycsbpy.measure.waits import SessionActivity, SessionActivityTime, SessionWaitStats
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping, Sequence
@@ -60,7 +60,7 @@ def session_application_name(config: Config) -> str:
 class SessionsInSameState(NamedTuple):
     """The server sessions that were running the same statement in the same state, such as a lock wait, when sampled."""
 
-    activity: Activity
+    activity: SessionActivity
     statement_text: str
     session_count: int
 
@@ -73,7 +73,7 @@ class ActivitySample(NamedTuple):
     """
 
     session_groups: Sequence[SessionsInSameState]
-    blocker_activity: Activity | None = None
+    blocker_activity: SessionActivity | None = None
     external_blocker: str = ""
 
 
@@ -190,7 +190,7 @@ class ActivitySampler:
         period.sample_count += 1
         period.timestamp_sum_for_mean_s += wall_s
         for activity, text, sessions in sample.session_groups:
-            if activity is Activity.IDLE:
+            if activity is SessionActivity.IDLE:
                 continue
             key = activity.value, text
             if key not in self._hits and len(self._hits) >= _MAX_STATEMENT_TEXTS:
@@ -209,19 +209,19 @@ class ActivitySampler:
             periods.append(_TimeBucket())
         return periods[-1]
 
-    def summarize_waits(self, summary: Summary) -> Waits:
+    def summarize_waits(self, summary: Summary) -> SessionWaitStats:
         statements: Counter[str] = Counter()
         for counts in summary.calls.values():
             statements.update({text: each.sum_ns for text, each in counts.statements.items()})
         slowest_first = {text: mask_literals(text[:_MAX_STATEMENT_CHARS]) for text, _ in statements.most_common()}
-        waits: dict[tuple[str, str], Wait] = {}
+        waits: dict[tuple[str, str], SessionActivityTime] = {}
         for (activity, text), hits in self._hits.items():
             statement = _match_statement(text, slowest_first)
-            before = waits.get((activity, statement), Wait(activity, statement, 0, 0.0))
+            before = waits.get((activity, statement), SessionActivityTime(activity, statement, 0, 0.0))
             seconds = round(before.seconds + self._seconds[activity, text], 3)
-            waits[activity, statement] = Wait(activity, statement, before.hits + hits, seconds)
+            waits[activity, statement] = SessionActivityTime(activity, statement, before.hits + hits, seconds)
         times_s, over_time = self._build_time_series(summary)
-        return Waits(
+        return SessionWaitStats(
             samples=self._samples,
             sessions=self._max_sessions,
             has_pooler=self._has_pooler,

@@ -16,7 +16,7 @@ Counters for the whole server:
 - ``evictions``: records evicted to free memory.
 - ``indexed_rows``, ``changed_rows``: rows read through indexes, and rows updated or deleted.
 - ``temporary_bytes``: bytes that sorts and joins wrote to temporary files.
-- ``running_s``, and likewise for each other ``Activity``: the time spent in that state. A database can supply an
+- ``running_s``, and likewise for each other ``SessionActivity``: the time spent in that state. A database can supply an
   ``ActivitySampler`` instead.
 
 Counters for one table, command or statement have its name after a colon:
@@ -49,7 +49,7 @@ from typing import TYPE_CHECKING, NamedTuple, Protocol, TypeVar
 from ycsbpy.config.values import printable
 from ycsbpy.databases.common.connections import one_line_message
 from ycsbpy.measure.diagnosis import Diagnosis
-from ycsbpy.measure.server_info import ServerCounters, Setup
+from ycsbpy.measure.server_info import DatabaseSetup, ServerCounters
 from ycsbpy.measure.store_info import is_on_this_machine
 from ycsbpy.processes.cpus import read_host_cpu_ticks
 
@@ -133,12 +133,12 @@ class ServerStatsSnapshot:
     """
 
     samples: Mapping[str, CounterSample] = field(default_factory=dict)
-    server_settings: Setup | None = None
+    server_settings: DatabaseSetup | None = None
     missing_data_reason: str = ""
     counter_lag_s: float = 0.0
     requests_per_record: Mapping[str, int] = field(default_factory=dict)
     cache_size_setting: str = ""
-    durability_verifier: Callable[[Setup, Mapping[str, float]], Setup] | None = None
+    durability_verifier: Callable[[DatabaseSetup, Mapping[str, float]], DatabaseSetup] | None = None
     sampler: ActivitySampler | None = None
     extra_stats_collectors: Mapping[str, StatsCollector] = field(default_factory=dict)
     is_tidb: bool = False
@@ -316,7 +316,7 @@ def _filter_relevant_counters(growth: Mapping[str, float], summary: Summary) -> 
     return kept
 
 
-def _merge_server_settings(first: Setup | None, last: Setup | None) -> Setup | None:
+def _merge_server_settings(first: DatabaseSetup | None, last: DatabaseSetup | None) -> DatabaseSetup | None:
     """Merge the server's durability settings from before and after a phase. A guarantee that changed during the phase
     becomes unknown."""
     if first is None or last is None:

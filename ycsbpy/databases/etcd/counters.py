@@ -22,7 +22,7 @@ from ycsbpy.databases.common.watcher import (
     translate_counters,
 )
 from ycsbpy.errors import ClusterError
-from ycsbpy.measure.server_info import Setup
+from ycsbpy.measure.server_info import DatabaseSetup
 from ycsbpy.proto.etcdpb_pb2 import MemberListRequest
 
 if TYPE_CHECKING:
@@ -92,14 +92,14 @@ async def read_etcd_stats(
     )
 
 
-def _detect_durability(voters: Sequence[Mapping[str, str]]) -> Setup:
+def _detect_durability(voters: Sequence[Mapping[str, str]]) -> DatabaseSetup:
     """Determine how durable a write is when etcd acknowledges it.
 
     ``voters`` has the metrics of each voting member, or an empty mapping for a member that was not read.
     """
     if not voters:
-        return Setup()
-    setup = Setup(syncs=None, copies=len(voters) // 2 + 1, replicas=len(voters))
+        return DatabaseSetup()
+    setup = DatabaseSetup(syncs=None, copies=len(voters) // 2 + 1, replicas=len(voters))
     syncs = set(map(_uses_fsync, voters))
     if syncs == {False}:
         return replace(setup, syncs=False, write_settings={"unsafe-no-fsync": "true"})

@@ -7,13 +7,13 @@ from typing import TYPE_CHECKING
 from pymongo.read_preferences import Primary, Secondary
 
 from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler, SessionsInSameState
-from ycsbpy.measure.waits import Activity
+from ycsbpy.measure.waits import SessionActivity
 
 if TYPE_CHECKING:
     from pymongo import AsyncMongoClient
 
     from ycsbpy.databases.mongodb.connector import Document
-    from ycsbpy.measure.server_info import Setup
+    from ycsbpy.measure.server_info import DatabaseSetup
 
 __all__ = ["create_activity_sampler", "current_op_command"]
 
@@ -26,7 +26,7 @@ _COMMAND_BY_OP = {"update": "update", "remove": "delete", "insert": "insert"}
 contain the command name itself."""
 
 
-def create_activity_sampler(client: AsyncMongoClient[Document], setup: Setup | None) -> ActivitySampler:
+def create_activity_sampler(client: AsyncMongoClient[Document], setup: DatabaseSetup | None) -> ActivitySampler:
     """Create a sampler that polls ``$currentOp`` to see what the benchmark's operations are waiting for.
 
     The sampler bypasses the benchmark's session pool, so clients never wait for it. PyMongo opens an extra socket if
@@ -101,7 +101,7 @@ def _parse_current_op_response(response: Document, *, waits_for_replicas: bool) 
         database, _, collection = fields.get("ns", "").partition(".")
         name = _COMMAND_BY_OP.get(fields.get("op"), fields.get("name") or "")
         if not fields.get("is_active"):
-            activity, text = Activity.IN_TRANSACTION if fields["in_transaction"] else Activity.IDLE, ""
+            activity, text = SessionActivity.IN_TRANSACTION if fields["in_transaction"] else SessionActivity.IDLE, ""
         elif name in _TXN_END_COMMANDS:
             activity, text = _classify_activity(fields, waits_for_replicas=waits_for_replicas), name
         elif collection == _METADATA_COLLECTION or (database == "admin" and collection.startswith("$cmd")):
@@ -126,14 +126,14 @@ def _command_label(name: str, collection: str, fields: Document) -> str:
     return f"{name} {collection} by {', '.join(fields['by'])}" if fields["by"] else f"{name} {collection}"
 
 
-def _classify_activity(fields: Document, *, waits_for_replicas: bool) -> Activity:
+def _classify_activity(fields: Document, *, waits_for_replicas: bool) -> SessionActivity:
     if fields["waits_for_concern"]:
-        return Activity.REPLICA if waits_for_replicas else Activity.LOG
+        return SessionActivity.REPLICATION_WAIT if waits_for_replicas else SessionActivity.LOG_WRITE_WAIT
     signs = (
-        ("waits_for_flow", Activity.REPLICA),
-        ("waits_for_lock", Activity.TABLE_LOCK if fields["is_in_database"] else Activity.GLOBAL_LOCK),
-        ("scans", Activity.SCAN),
-        ("has_conflicts", Activity.ROW_LOCK),
-        ("is_queued", Activity.LATCH),
+        ("waits_for_flow", SessionActivity.REPLICATION_WAIT),
+        ("waits_for_lock", SessionActivity.TABLE_LOCK if fields["is_in_database"] else SessionActivity.GLOBAL_LOCK),
+        ("scans", SessionActivity.SCAN),
+        ("has_conflicts", SessionActivity.ROW_LOCK),
+        ("is_queued", SessionActivity.LATCH),
     )
-    return next((activity for sign, activity in signs if fields.get(sign)), Activity.RUNNING)
+    return next((activity for sign, activity in signs if fields.get(sign)), SessionActivity.RUNNING)

@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.databases.common.watcher import select_settings
-from ycsbpy.measure.server_info import Setup
+from ycsbpy.measure.server_info import DatabaseSetup
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -38,11 +38,13 @@ def is_mongos(hello: Document) -> bool:
     return hello.get("msg") == "isdbgrid"
 
 
-async def detect_durability(run_command: RunAdminCommand, hello: Document, concern: Document, database: str) -> Setup:
+async def detect_durability(
+    run_command: RunAdminCommand, hello: Document, concern: Document, database: str
+) -> DatabaseSetup:
     """Determine whether a write with this write concern waits for a disk sync, and for how many replicas. Anything that
     the server does not report stays unknown."""
     if "setName" not in hello and not is_mongos(hello):
-        return Setup(
+        return DatabaseSetup(
             _standalone_waits_for_sync(hello, concern),
             copies=1,
             replicas=1,
@@ -51,15 +53,17 @@ async def detect_durability(run_command: RunAdminCommand, hello: Document, conce
     if database in _INTERNAL_DATABASES or any(
         domain in str(hello.get("me", "")) for domain in _REPLICATED_STORAGE_DOMAINS
     ):
-        return Setup()
+        return DatabaseSetup()
     if "w" not in concern:
         concern = {**await _fetch_default_write_concern(run_command), **concern}
     if "w" not in concern:
-        return Setup(concern.get("j") or None, write_settings=_as_url_options(concern))
+        return DatabaseSetup(concern.get("j") or None, write_settings=_as_url_options(concern))
     config = {} if is_mongos(hello) else (await run_command({"replSetGetConfig": 1})).get("config", {})
     members = config.get("members", ())
     with_data = [member for member in members if not member.get("arbiterOnly")]
-    setup = Setup(_requests_journal_sync(concern), replicas=len(with_data), write_settings=_as_url_options(concern))
+    setup = DatabaseSetup(
+        _requests_journal_sync(concern), replicas=len(with_data), write_settings=_as_url_options(concern)
+    )
     if concern["w"] == "majority":
         return _with_majority_write_durability(setup, concern, config)
     listed = len(hello.get("hosts", ())) + len(hello.get("passives", ()))  # these lack the hidden members
@@ -90,7 +94,7 @@ def _standalone_waits_for_sync(hello: Document, concern: Document) -> bool | Non
     return True if version <= _WIRE_VERSION_OF_7_0 and not concern.get("fsync") else None
 
 
-def _with_majority_write_durability(setup: Setup, concern: Document, config: Document) -> Setup:
+def _with_majority_write_durability(setup: DatabaseSetup, concern: Document, config: Document) -> DatabaseSetup:
     """Return a copy of the server description ``setup`` that states how durable a ``w=majority`` write is.
 
     Two fields are derived from the replica set's ``config``:

@@ -14,7 +14,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.databases.common.watcher import CounterNameAndScaleMap, select_settings
-from ycsbpy.measure.server_info import Setup
+from ycsbpy.measure.server_info import DatabaseSetup
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -79,20 +79,20 @@ class DurabilitySettings:
     variables: Mapping[str, str]
     status_variables: Mapping[str, str]
 
-    def configured_durability(self) -> Setup:
+    def configured_durability(self) -> DatabaseSetup:
         """Return what the server's settings promise for an acknowledged write: whether it is synced to disk, and how
         many servers have it."""
         if "aurora_version" in self.variables:  # it has its own storage
-            return Setup()
+            return DatabaseSetup()
         engine, binlog, copies = self._engine_sync_policy(), self._binlog_sync_policy(), self._replication_policy()
-        return Setup(
+        return DatabaseSetup(
             syncs=binlog.waits_for_sync or engine.waits_for_sync,
             copies=copies.acknowledged_copies,
             write_settings={**engine.settings, **binlog.settings, **copies.settings},
             only_leader_syncs=copies.acknowledged_copies > 1,
         )
 
-    def drop_unconfirmed_guarantees(self, setup: Setup, counter_deltas: Mapping[str, float]) -> Setup:
+    def drop_unconfirmed_guarantees(self, setup: DatabaseSetup, counter_deltas: Mapping[str, float]) -> DatabaseSetup:
         """Check the configured durability (``setup``) against the server's counters, and return it without the
         unconfirmed guarantees.
 

@@ -22,7 +22,7 @@ from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler, Ses
 from ycsbpy.databases.sql.sampler_connection import SamplerConnection
 from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.errors import ClusterError
-from ycsbpy.measure.waits import LOCK_ACTIVITIES, Activity
+from ycsbpy.measure.waits import LOCK_ACTIVITIES, SessionActivity
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -51,13 +51,13 @@ _LOCK_HOLDER_QUERIES = (
     "SELECT blocking_engine_transaction_id FROM performance_schema.data_lock_waits",  # since MySQL 8
 )
 _ACTIVITY_BY_STATE = {
-    "global read lock|backup lock|commit lock": Activity.GLOBAL_LOCK,
-    "metadata lock|table level lock|table flush": Activity.TABLE_LOCK,
-    "user lock": Activity.ADVISORY_LOCK,
-    "user sleep": Activity.SLEEP,
-    "semi-sync": Activity.REPLICA,
-    "commit|updating status": Activity.LOG,
-    "sending to client|writing to net": Activity.SENDING,
+    "global read lock|backup lock|commit lock": SessionActivity.GLOBAL_LOCK,
+    "metadata lock|table level lock|table flush": SessionActivity.TABLE_LOCK,
+    "user lock": SessionActivity.ADVISORY_LOCK,
+    "user sleep": SessionActivity.SLEEP,
+    "semi-sync": SessionActivity.REPLICATION_WAIT,
+    "commit|updating status": SessionActivity.LOG_WRITE_WAIT,
+    "sending to client|writing to net": SessionActivity.SENDING_RESULTS,
 }
 _ENGINE_TABLE_LOCK_STATE = b"table level lock"
 """The process state for the table lock that engines such as MyISAM take for each statement."""
@@ -95,8 +95,8 @@ def parse_activity_sample(
     """Build an activity sample from the rows of ``SESSIONS_QUERY`` and ``_ROW_LOCKS_QUERY``. Newly recognised benchmark
     sessions are added to the given set of ids."""
     waiting = {number for number, waits in row_locks if waits}
-    activities: dict[int, Activity] = {}
-    found: Counter[tuple[Activity, str]] = Counter()
+    activities: dict[int, SessionActivity] = {}
+    found: Counter[tuple[SessionActivity, str]] = Counter()
     for number, *texts in sessions:
         command, state, text = ((each or b"").decode(errors="replace") for each in texts)
         if command == "Execute":
@@ -106,24 +106,26 @@ def parse_activity_sample(
             found[activities[number], mask_literals(text)] += 1
     seen = [SessionsInSameState(activity, text, count) for (activity, text), count in found.items()]
     holder = next((number for number, waits in row_locks if not waits), None)
-    if Activity.RUNNING in activities.values() and any(
+    if SessionActivity.RUNNING in activities.values() and any(
         _ENGINE_TABLE_LOCK_STATE in (state or b"") for _, _, state, _ in sessions
     ):
-        return ActivitySample(seen, Activity.RUNNING)
+        return ActivitySample(seen, SessionActivity.RUNNING)
     if holder is None or waiting.isdisjoint(activities):
         return ActivitySample(seen)
     if holder not in activities:
-        return ActivitySample(seen, Activity.FOREIGN, f"id {holder} in SHOW PROCESSLIST")
-    activity = Activity.IN_TRANSACTION if activities[holder] is Activity.IDLE else activities[holder]
+        return ActivitySample(seen, SessionActivity.EXTERNAL_LOCK_HOLDER, f"id {holder} in SHOW PROCESSLIST")
+    activity = SessionActivity.IN_TRANSACTION if activities[holder] is SessionActivity.IDLE else activities[holder]
     return ActivitySample(seen, None if activity in LOCK_ACTIVITIES else activity)
 
 
-def _classify_activity(state: str, text: str, *, waits_for_row: bool) -> Activity:
+def _classify_activity(state: str, text: str, *, waits_for_row: bool) -> SessionActivity:
     if not text:
-        return Activity.IDLE
+        return SessionActivity.IDLE
     known = next((activity for pattern, activity in _ACTIVITY_BY_STATE.items() if re.search(pattern, state)), None)
-    if known and not (known is Activity.LOG and text.upper().startswith("SELECT")):  # queries pass these states too
+    if known and not (
+        known is SessionActivity.LOG_WRITE_WAIT and text.upper().startswith("SELECT")
+    ):  # queries pass these states too
         return known
     if text.upper() == "COMMIT":
-        return Activity.LOG
-    return Activity.ROW_LOCK if waits_for_row else Activity.RUNNING
+        return SessionActivity.LOG_WRITE_WAIT
+    return SessionActivity.ROW_LOCK if waits_for_row else SessionActivity.RUNNING

@@ -18,7 +18,7 @@ from ycsbpy.databases.common.watcher import (
     select_settings,
     translate_counters,
 )
-from ycsbpy.measure.server_info import Setup
+from ycsbpy.measure.server_info import DatabaseSetup
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping, Sequence
@@ -132,7 +132,7 @@ async def _fetch_row(query: Query, sql: str, *parameters: str) -> dict[str, Any]
     return dict(json.loads(rows[0][0])) if rows else {}
 
 
-def _summarize_server_setup(settings: Mapping[str, str], storage: set[str]) -> Setup:
+def _summarize_server_setup(settings: Mapping[str, str], storage: set[str]) -> DatabaseSetup:
     """Determine the durability of acknowledged writes.
 
     ``settings`` come from a session configured like the clients', so they include overrides from the role, the database
@@ -140,19 +140,21 @@ def _summarize_server_setup(settings: Mapping[str, str], storage: set[str]) -> S
     """
     others = select_settings(_REPORTED_SETTINGS, settings)
     if storage == {_UNLOGGED_TABLE_CODE}:
-        return Setup(syncs=False, copies=1, write_settings={"table": "UNLOGGED"}, settings=others)
+        return DatabaseSetup(syncs=False, copies=1, write_settings={"table": "UNLOGGED"}, settings=others)
     if storage != {_LOGGED_TABLE_CODE}:
-        return Setup(settings=others)
+        return DatabaseSetup(settings=others)
     deciding = select_settings(["fsync", "synchronous_commit"], settings)
     level = settings["synchronous_commit"]
     syncs = settings["fsync"] == "on" and level != "off"
     if not (standbys := _count_sync_standbys(settings)):
-        return Setup(syncs, copies=1, write_settings=deciding, settings=others)
+        return DatabaseSetup(syncs, copies=1, write_settings=deciding, settings=others)
     deciding |= select_settings(["synchronous_standby_names"], settings)
     if level == "remote_write":
-        return Setup(syncs, copies=1 + standbys, write_settings=deciding, settings=others, only_leader_syncs=syncs)
+        return DatabaseSetup(
+            syncs, copies=1 + standbys, write_settings=deciding, settings=others, only_leader_syncs=syncs
+        )
     # The standbys may sync although this server does not.
-    return Setup(syncs or None, copies=1 + standbys, write_settings=deciding, settings=others)
+    return DatabaseSetup(syncs or None, copies=1 + standbys, write_settings=deciding, settings=others)
 
 
 def _count_sync_standbys(settings: Mapping[str, str]) -> int:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.server_info import Setup
+from ycsbpy.measure.server_info import DatabaseSetup
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -28,14 +28,14 @@ UNION ALL SELECT proname::text FROM pg_catalog.pg_proc WHERE proname = 'aurora_v
 """The query for setting and function names that reveal a hosted service."""
 
 
-def adjust_for_hosted_service(setup: Setup, markers: Collection[str]) -> Setup:
+def adjust_for_hosted_service(setup: DatabaseSetup, markers: Collection[str]) -> DatabaseSetup:
     """Return the durability information ``setup``, corrected for a hosted service such as Aurora.
 
     Such a service may replicate the storage regardless of PostgreSQL's settings, so the affected values become unknown.
     ``markers`` are the service-specific setting and function names found on the server.
     """
     if any(marker.startswith(_REMOTE_STORAGE_SETTING_PREFIXES) for marker in markers):
-        return Setup(settings=setup.settings)
+        return DatabaseSetup(settings=setup.settings)
     if setup.copies == 1 and any(marker.startswith(_MANAGED_CLOUD_SETTING_PREFIXES) for marker in markers):
         return replace(setup, copies=0)
     return setup

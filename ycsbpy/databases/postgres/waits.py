@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler, SessionsInSameState
 from ycsbpy.databases.sql.sampler_connection import SamplerConnection
 from ycsbpy.drivers.catalog import NOTES
-from ycsbpy.measure.waits import LOCK_ACTIVITIES, Activity
+from ycsbpy.measure.waits import LOCK_ACTIVITIES, SessionActivity
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -43,42 +43,42 @@ The query avoids the view ``pg_stat_activity``, whose joins take longer to plan.
 """
 
 _ACTIVITY_BY_WAIT_EVENT = {
-    "lock:transactionid": Activity.ROW_LOCK,
-    "lock:tuple": Activity.ROW_LOCK,
-    "lock:spectoken": Activity.ROW_LOCK,
-    "lock:relation": Activity.TABLE_LOCK,
-    "lock:object": Activity.TABLE_LOCK,
-    "lock:advisory": Activity.ADVISORY_LOCK,
-    "io:walsync": Activity.SYNC,
-    "io:walwrite": Activity.LOG,
-    "lwlock:walwrite": Activity.LOG,
-    "lwlock:walwritelock": Activity.LOG,
-    "io:xactsync": Activity.LOG,  # Aurora
-    "ipc:syncrep": Activity.REPLICA,
-    "io:datafileread": Activity.DISK_READ,
-    "io:aioiocompletion": Activity.DISK_READ,
-    "io:aioiouringexecution": Activity.DISK_READ,
-    "lwlock:aiouringcompletion": Activity.DISK_READ,
-    "ipc:bufferio": Activity.DISK_READ,
-    "io:buffileread": Activity.TEMPORARY_FILE,
-    "io:buffilewrite": Activity.TEMPORARY_FILE,
-    "timeout:pgsleep": Activity.SLEEP,
-    "client:clientwrite": Activity.SENDING,
-    "client:clientread": Activity.IDLE,
+    "lock:transactionid": SessionActivity.ROW_LOCK,
+    "lock:tuple": SessionActivity.ROW_LOCK,
+    "lock:spectoken": SessionActivity.ROW_LOCK,
+    "lock:relation": SessionActivity.TABLE_LOCK,
+    "lock:object": SessionActivity.TABLE_LOCK,
+    "lock:advisory": SessionActivity.ADVISORY_LOCK,
+    "io:walsync": SessionActivity.LOG_FSYNC,
+    "io:walwrite": SessionActivity.LOG_WRITE_WAIT,
+    "lwlock:walwrite": SessionActivity.LOG_WRITE_WAIT,
+    "lwlock:walwritelock": SessionActivity.LOG_WRITE_WAIT,
+    "io:xactsync": SessionActivity.LOG_WRITE_WAIT,  # Aurora
+    "ipc:syncrep": SessionActivity.REPLICATION_WAIT,
+    "io:datafileread": SessionActivity.DISK_READ,
+    "io:aioiocompletion": SessionActivity.DISK_READ,
+    "io:aioiouringexecution": SessionActivity.DISK_READ,
+    "lwlock:aiouringcompletion": SessionActivity.DISK_READ,
+    "ipc:bufferio": SessionActivity.DISK_READ,
+    "io:buffileread": SessionActivity.TEMPORARY_FILE,
+    "io:buffilewrite": SessionActivity.TEMPORARY_FILE,
+    "timeout:pgsleep": SessionActivity.SLEEP,
+    "client:clientwrite": SessionActivity.SENDING_RESULTS,
+    "client:clientread": SessionActivity.IDLE,
     # The session waits for its parallel workers.
-    "ipc:executegather": Activity.RUNNING,
-    "ipc:messagequeuereceive": Activity.RUNNING,
-    "ipc:messagequeueinternal": Activity.RUNNING,
-    "ipc:parallelfinish": Activity.RUNNING,
-    "ipc:bgworkershutdown": Activity.RUNNING,
+    "ipc:executegather": SessionActivity.RUNNING,
+    "ipc:messagequeuereceive": SessionActivity.RUNNING,
+    "ipc:messagequeueinternal": SessionActivity.RUNNING,
+    "ipc:parallelfinish": SessionActivity.RUNNING,
+    "ipc:bgworkershutdown": SessionActivity.RUNNING,
 }
 """Maps PostgreSQL wait events to the report's wait categories, such as row lock or disk read. The keys are in lower
 case, because the case varies between versions."""
 _ACTIVITY_BY_WAIT_TYPE = {
-    "": Activity.RUNNING,
-    "lwlock": Activity.LATCH,
-    "bufferpin": Activity.LATCH,
-    "lock": Activity.LATCH,
+    "": SessionActivity.RUNNING,
+    "lwlock": SessionActivity.LATCH,
+    "bufferpin": SessionActivity.LATCH,
+    "lock": SessionActivity.LATCH,
 }
 
 
@@ -102,15 +102,15 @@ def _parse_activity_sample(rows: Sequence[Sequence[Any]]) -> ActivitySample:
         if sessions:
             seen.append(SessionsInSameState(activity, query, sessions))
         elif not state:
-            return ActivitySample(seen, Activity.FOREIGN, f"pid {query} in pg_stat_activity")
+            return ActivitySample(seen, SessionActivity.EXTERNAL_LOCK_HOLDER, f"pid {query} in pg_stat_activity")
         elif activity not in LOCK_ACTIVITIES:  # else it has got the lock during this sample
             holder = activity
     return ActivitySample(seen, holder)
 
 
-def _classify_activity(state: str, kind: str, event: str) -> Activity:
+def _classify_activity(state: str, kind: str, event: str) -> SessionActivity:
     if state.startswith("idle in transaction"):
-        return Activity.IN_TRANSACTION
+        return SessionActivity.IN_TRANSACTION
     if state != "active":
-        return Activity.IDLE
-    return _ACTIVITY_BY_WAIT_EVENT.get(f"{kind}:{event}") or _ACTIVITY_BY_WAIT_TYPE.get(kind, Activity.OTHER)
+        return SessionActivity.IDLE
+    return _ACTIVITY_BY_WAIT_EVENT.get(f"{kind}:{event}") or _ACTIVITY_BY_WAIT_TYPE.get(kind, SessionActivity.OTHER)

@@ -17,7 +17,7 @@ from ycsbpy.databases.common.watcher import (
 )
 from ycsbpy.databases.redis.roles import master_address_of_replica, parse_info_reply
 from ycsbpy.errors import ClusterError
-from ycsbpy.measure.server_info import Setup
+from ycsbpy.measure.server_info import DatabaseSetup
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -103,7 +103,7 @@ async def read_redis_stats(
             samples, missing_data_reason=missing_reason, requests_per_record=requests, unresponsive_server=unresponsive
         )
     syncs = _merge_fsync_policies([_fsync_policy(*reply) for reply in replies])
-    setup = Setup(
+    setup = DatabaseSetup(
         syncs.waits_for_sync,
         copies=1,  # Redis waits for replicas only after WAIT, which we do not send; min-replicas-to-write only refuses
         write_settings=syncs.settings,
@@ -113,7 +113,7 @@ async def read_redis_stats(
         ),
     )
     if "MemoryDB" in replies[0].info.get("os", ""):  # it acknowledges a write when a log in several zones has it
-        setup = Setup(settings=setup.settings, layout=setup.layout)
+        setup = DatabaseSetup(settings=setup.settings, layout=setup.layout)
     return ServerStatsSnapshot(samples, setup, syncs.why_policy_is_unknown, requests_per_record=requests)
 
 

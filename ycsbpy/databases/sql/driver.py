@@ -32,7 +32,7 @@ from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import ClusterError
-from ycsbpy.measure.server_info import Setup
+from ycsbpy.measure.server_info import DatabaseSetup
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
@@ -227,7 +227,9 @@ class SqlDriver(Driver):
         ):
             return replace(
                 reading,
-                server_settings=replace(reading.server_settings or Setup(), layout=printable(", ".join(traits), 400)),
+                server_settings=replace(
+                    reading.server_settings or DatabaseSetup(), layout=printable(", ".join(traits), 400)
+                ),
             )
         return reading
 

@@ -15,7 +15,7 @@ from ycsbpy.diagnosis.phases import ScrapeResult, StoreWatcher
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.progress import NullObserver
-from ycsbpy.measure.server_info import Setup
+from ycsbpy.measure.server_info import DatabaseSetup
 from ycsbpy.measure.store_info import shift_timestamps
 from ycsbpy.observe.pd_http import PdHttp
 
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.mysql.driver import MysqlDriver
     from ycsbpy.databases.tidb.nodes import NodeMetrics
     from ycsbpy.drivers.capabilities import ServerStatsWatcher
-    from ycsbpy.measure.progress import Progress
+    from ycsbpy.measure.progress import PhaseProgress
     from ycsbpy.measure.summary import Summary
 
 __all__ = ["ClusterWatcher", "check_same_cluster"]
@@ -76,7 +76,7 @@ class ClusterWatcher(NullObserver):
     async def unresponsive_servers(self) -> tuple[str, ...]:
         return await self._sql.unresponsive_servers()
 
-    def progress(self, progress: Progress) -> None:
+    def progress(self, progress: PhaseProgress) -> None:
         if self._stores is not None:
             self._stores.progress(progress)
 
@@ -120,7 +120,7 @@ class ClusterWatcher(NullObserver):
         counters = replace(
             counters, growth={**counters.growth, **nodes.counters}, regions=self._regions.region_count_history(origin_s)
         )
-        setup = found.setup or Setup()
+        setup = found.setup or DatabaseSetup()
         if (of_stores := self._scraped.server_config) is not None:
             setup = replace(setup, syncs=of_stores.syncs or setup.syncs, copies=of_stores.copies)
             setup = replace(setup, replicas=of_stores.replicas)

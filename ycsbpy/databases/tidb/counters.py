@@ -15,8 +15,8 @@ from ycsbpy.databases.mysql.waits import IS_BENCHMARK_SESSION_SQL, SESSIONS_QUER
 from ycsbpy.databases.tidb import statement_summary
 from ycsbpy.databases.tidb.ddl_jobs import DdlJobCollector
 from ycsbpy.errors import ClusterError
-from ycsbpy.measure.server_info import TIDB_STORAGE_ENGINE_SETTING, Setup
-from ycsbpy.measure.waits import Activity
+from ycsbpy.measure.server_info import TIDB_STORAGE_ENGINE_SETTING, DatabaseSetup
+from ycsbpy.measure.waits import SessionActivity
 
 if TYPE_CHECKING:
     from ycsbpy.databases.common.watcher import StatsCollector
@@ -63,7 +63,9 @@ async def read_tidb_stats(
     store = settings.get(
         TIDB_STORAGE_ENGINE_SETTING
     )  # TiKV always syncs; the other stores are inside of TiDB's process
-    setup = Setup(syncs=True if store == "tikv" else None, copies=int(store not in ("tikv", None)), settings=settings)
+    setup = DatabaseSetup(
+        syncs=True if store == "tikv" else None, copies=int(store not in ("tikv", None)), settings=settings
+    )
     sample = CounterSample(translate_counters({"Uptime": ("uptime_s", 1)}, status))
     collectors: dict[str, StatsCollector] = {
         "the times of our statements": _StatementSummaryCollector(strict_query, table.lower()),
@@ -122,7 +124,7 @@ def _missing_statement_stats_warning(phase: Summary, counters: ServerCounters) -
     if phase.calls:
         statements = (each for counts in phase.calls.values() for each in counts.statements.values())
         sent = sum(each.count - each.failed for each in statements) if phase.phase != "load" else 0  # a load merges
-    found = sum(counters.increase_by_table_or_command("executions").values())
+    found = sum(counters.deltas_by_table_or_command("executions").values())
     if found >= _MIN_RECORDED_STATEMENT_FRACTION * sent:
         return ""
     settings = "tidb_stmt_summary_history_size and tidb_stmt_summary_max_stmt_count"
@@ -163,8 +165,12 @@ def _create_lock_wait_sampler(connection: SamplerConnection) -> ActivitySampler:
         found = parse_activity_sample(
             [(number, command, b"", text) for number, command, _, text in sessions], locks, ours
         )
-        holder = Activity.STORE_WRITE if found.blocker_activity is Activity.LOG else found.blocker_activity
-        waiting = [seen for seen in found.session_groups if seen.activity is Activity.ROW_LOCK]
+        holder = (
+            SessionActivity.STORE_WRITE
+            if found.blocker_activity is SessionActivity.LOG_WRITE_WAIT
+            else found.blocker_activity
+        )
+        waiting = [seen for seen in found.session_groups if seen.activity is SessionActivity.ROW_LOCK]
         return ActivitySample(waiting, holder, found.external_blocker)
 
     return ActivitySampler(poll, _SAMPLE_INTERVAL_S, close=connection.close)

@@ -20,7 +20,7 @@ from ycsbpy.databases.sql.settings import KEY_COLUMN
 from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.measure.statement_names import TRUNCATION_SUFFIX, normalize_statement
-from ycsbpy.measure.waits import Activity
+from ycsbpy.measure.waits import SessionActivity
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -80,7 +80,7 @@ _FULL_SCAN_PATTERN = re.compile(r"(?:Table|Index)FullScan.*?\btable:([^,\s]+)")
 _INTERNAL_TABLE_PATTERN = re.compile(f"^$|information_schema|{NOTES}")
 _WRITE_KEYWORDS = ("insert", "replace", "update", "delete")
 _BEGIN_KEYWORDS = ("begin", "start")
-_ACTIVITY_BY_FUNCTION = {"sleep (": Activity.SLEEP, "get_lock (": Activity.ADVISORY_LOCK}
+_ACTIVITY_BY_FUNCTION = {"sleep (": SessionActivity.SLEEP, "get_lock (": SessionActivity.ADVISORY_LOCK}
 _MIN_COMMITS_FOR_MEAN = 3
 _MIN_LOCK_WAIT_TO_COMMIT_RATIO, _MIN_LOCK_WAIT_NS = 2, 20_000_000
 
@@ -290,7 +290,7 @@ def _add_row_to_counters(counters: defaultdict[str, float], statement_key: str, 
         counters[f"full_scans:{scanned}"] += sums["executions"] * bool(scanned)
 
 
-def _latency_by_activity(row: SummaryRow, commit_ns: float | None) -> Mapping[Activity, float]:
+def _latency_by_activity(row: SummaryRow, commit_ns: float | None) -> Mapping[SessionActivity, float]:
     """Divide a statement's total latency into activities, such as lock waits and TiKV reads, in nanoseconds.
 
     TiDB does not report every lock wait. So if a statement that takes locks has much more unexplained time than a
@@ -301,20 +301,20 @@ def _latency_by_activity(row: SummaryRow, commit_ns: float | None) -> Mapping[Ac
     met_locks = "txnLock" in row.backoff_types
     repeated = sums["conflicts"] / (sums["conflicts"] + sums["executions"])
     claims = [
-        (Activity.QUOTA, sums["quota_ns"]),
-        (Activity.ROW_LOCK, sums["retry_ns"] + repeated * sums["ns"] + sums["resolving_ns"]),
-        (Activity.ROW_LOCK if met_locks else Activity.BACKOFF, sums["commit_backoff_ns"]),
-        (Activity.TIMESTAMP, sums["ns"] if row.first_keyword in _BEGIN_KEYWORDS else sums["timestamp_ns"]),
-        (Activity.STORE_WRITE, max(0.0, sums["writing_ns"] - sums["commit_backoff_ns"] - sums["resolving_ns"])),
-        (Activity.BACKOFF, sums["backoff_ns"]),
-        (Activity.STORE_READ, sums["reading_ns"]),
+        (SessionActivity.QUOTA_WAIT, sums["quota_ns"]),
+        (SessionActivity.ROW_LOCK, sums["retry_ns"] + repeated * sums["ns"] + sums["resolving_ns"]),
+        (SessionActivity.ROW_LOCK if met_locks else SessionActivity.BACKOFF, sums["commit_backoff_ns"]),
+        (SessionActivity.TIMESTAMP_WAIT, sums["ns"] if row.first_keyword in _BEGIN_KEYWORDS else sums["timestamp_ns"]),
+        (SessionActivity.STORE_WRITE, max(0.0, sums["writing_ns"] - sums["commit_backoff_ns"] - sums["resolving_ns"])),
+        (SessionActivity.BACKOFF, sums["backoff_ns"]),
+        (SessionActivity.STORE_READ, sums["reading_ns"]),
         *(
             (activity, sums["ns"])
             for call, activity in _ACTIVITY_BY_FUNCTION.items()
             if call in row.text.replace("`", "")
         ),
     ]
-    times: defaultdict[Activity, float] = defaultdict(float)
+    times: defaultdict[SessionActivity, float] = defaultdict(float)
     for activity, ns in claims:
         times[activity] += min(ns, sums["ns"] - sum(times.values()))
     left_ns = sums["ns"] - sum(times.values())
@@ -324,7 +324,7 @@ def _latency_by_activity(row: SummaryRow, commit_ns: float | None) -> Mapping[Ac
     if takes_locks and commit_ns is not None:
         usual_ns = commit_ns * sums["executions"]
         if left_ns >= max(_MIN_LOCK_WAIT_TO_COMMIT_RATIO * usual_ns, _MIN_LOCK_WAIT_NS * sums["executions"]):
-            times[Activity.ROW_LOCK] += left_ns - usual_ns
+            times[SessionActivity.ROW_LOCK] += left_ns - usual_ns
             left_ns = usual_ns
-    times[Activity.RUNNING] += left_ns
+    times[SessionActivity.RUNNING] += left_ns
     return times

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.tikv.guard import ClusterSafetyChecker
     from ycsbpy.databases.tikv.pd_directory import Disk, PdDirectory
     from ycsbpy.jobs.running_job import RunningJob
-    from ycsbpy.measure.progress import Progress
+    from ycsbpy.measure.progress import PhaseProgress
 
 __all__ = ["DiskSpaceMonitor", "check_free_space", "watch_disks"]
 
@@ -78,7 +78,7 @@ class DiskSpaceMonitor(NullObserver):
         self._bytes_per_second = 0.0
         self.write_rate_known = asyncio.Event()
 
-    def progress(self, progress: Progress) -> None:
+    def progress(self, progress: PhaseProgress) -> None:
         """Update the estimated write rate from the load's latest progress report."""
         if progress.planned and progress.elapsed_ns:
             self._now_s = progress.elapsed_ns / 1e9

@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, TextIO
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError, UsageError
-from ycsbpy.measure.histogram import encode, encode_microseconds
+from ycsbpy.measure.histogram import encode, encode_histogram_in_us
 from ycsbpy.measure.summary import INTENDED, TOTAL, with_inner
 from ycsbpy.report.export.go_ycsb_styles import to_java_ycsb_series_name
 from ycsbpy.report.files import check_prefix_folder_exists, open_for_writing
@@ -163,7 +163,7 @@ def _histograms_by_tag(series: Mapping[str, Series]) -> Iterator[tuple[str, Late
 def _format_interval(start_ns: int, end_ns: int, counts: LatencyCounts, unit: str) -> str:
     start, length = start_ns / NS_PER_SECOND, (end_ns - start_ns) / NS_PER_SECOND
     if unit == "us":
-        largest, encoded = counts.max_ns // 1000, encode_microseconds(counts)
+        largest, encoded = counts.max_ns // 1000, encode_histogram_in_us(counts)
     else:
         largest, encoded = counts.max_ns, encode(counts)
     return f"{start:.3f},{length:.3f},{largest / _MAX_VALUE_UNIT_RATIO:.3f},{encoded}"

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, TypeVar
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError
 from ycsbpy.history.recorder import HistoryFile
-from ycsbpy.measure.sinks import Sinks
+from ycsbpy.measure.sinks import MeasurementSinks
 from ycsbpy.measure.summary import with_inner
 from ycsbpy.ops import KIND_NAMES
 from ycsbpy.report.export.go_ycsb_output import summary_table
@@ -92,7 +92,7 @@ class MeasurementWriters:
             self.close()
             raise
         queue = self._raw.queue if self._raw is not None else None
-        self.sinks = Sinks(queue, tuple(sinks), samples_inner=settings.as_go_ycsb)
+        self.sinks = MeasurementSinks(queue, tuple(sinks), logs_read_modify_write_steps=settings.as_go_ycsb)
 
     def _open_writer(self, make: Callable[[StreamedOutputFiles], _Writer]) -> _Writer:
         files = StreamedOutputFiles()

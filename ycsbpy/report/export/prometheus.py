@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.recording import CoarseCounts
     from ycsbpy.measure.call_counts import CallCounts
     from ycsbpy.measure.objectives import Objective
-    from ycsbpy.measure.progress import Progress
+    from ycsbpy.measure.progress import PhaseProgress
     from ycsbpy.measure.windows import StoreWindow, WindowSeries
 
 __all__ = ["PrometheusMetrics", "serve_metrics"]
@@ -56,13 +56,13 @@ class PrometheusMetrics(NullObserver):
 
     def __init__(self, slos: Sequence[Objective] = ()) -> None:
         self._slos = slos
-        self._last: Progress | None = None
+        self._last: PhaseProgress | None = None
         self._records_due = 0.0
         """The number of records that were due so far, if there is a target rate."""
         self._series: dict[str, WindowSeries] = {}
         self._stores: dict[int, StoreWindow] = {}
 
-    def progress(self, progress: Progress) -> None:
+    def progress(self, progress: PhaseProgress) -> None:
         """Add the counts and latencies from a progress update to the exported totals."""
         if self._last is None or progress.phase != self._last.phase:
             self._series, self._stores, self._records_due = {}, {}, 0.0
@@ -95,7 +95,7 @@ class PrometheusMetrics(NullObserver):
         if self._last.counts.calls:
             yield from _build_database_call_counters(phase, self._last.counts.calls)
 
-    def _slo_gauges(self, last: Progress) -> Metric:
+    def _slo_gauges(self, last: PhaseProgress) -> Metric:
         from prometheus_client.core import GaugeMetricFamily
 
         family = GaugeMetricFamily(

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.capacity import Limit
+from ycsbpy.measure.capacity import CapacityLimitReason
 from ycsbpy.report.formatting.diagnosis import format_diagnosis
 from ycsbpy.report.formatting.durability import describe_durability, get_server_settings, has_writes
 from ycsbpy.report.formatting.text_table import format_titled_lines, wrap_text
@@ -66,11 +66,13 @@ def describe_capacity(capacity: Capacity) -> list[str]:
     """Return sentences that state the capacity, its SLOs and its uncertainty."""
     objectives = " and ".join(capacity.objectives)
     if not capacity.rate:
-        return [f"No {'tested rate met' if capacity.limit is Limit.INTERRUPT else 'rate meets'} {objectives}."]
+        return [
+            f"No {'tested rate met' if capacity.limit is CapacityLimitReason.INTERRUPT else 'rate meets'} {objectives}."
+        ]
     rate = f"{format_rounded_rate(capacity.rate)} operations per second"
     clients = format_count(capacity.clients, "client")
     if capacity.high is None:
-        ended = "at --max-rate" if capacity.limit is Limit.MAX_RATE else "before it reached the limit"
+        ended = "at --max-rate" if capacity.limit is CapacityLimitReason.MAX_RATE else "before it reached the limit"
         return [f"At least {rate} meet {objectives}.", f"The search ended {ended}; {clients}."]
     is_estimate = capacity.low < capacity.rate
     is_sure = capacity.held or not is_estimate
@@ -98,7 +100,7 @@ def explain_capacity_below_passed_rate(capacity: Capacity) -> list[str]:
 
 def _draw_latency_curve(capacity: Capacity) -> list[str]:
     """Draw a bar chart of the latency at each rate, on a logarithmic scale with a marker at the SLO's limit."""
-    objective = capacity.shown_objective
+    objective = capacity.charted_latency_slo
     percentile = float(objective.figure[1:])
     shown = [point for point in capacity.points if point.percentiles_ns[percentile]]
     if not shown:

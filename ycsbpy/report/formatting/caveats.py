@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.values import printable
 from ycsbpy.measure.call_counts import missing_share
-from ycsbpy.measure.capacity import Limit
+from ycsbpy.measure.capacity import CapacityLimitReason
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.report.formatting.diagnosis import is_too_short_to_diagnose
 
@@ -120,7 +120,7 @@ def is_limited_by_client(named: NamedDocument) -> bool:
     """Return whether the client, rather than the database, was the bottleneck of a run."""
     run, capacity = named.measured_phase, named.document.capacity
     if capacity is not None:
-        return capacity.limit is Limit.CLIENT
+        return capacity.limit is CapacityLimitReason.CLIENT
     if has_problem(run.problems, ProblemKind.DELAYED_BY_PYTHON):
         return True
     loads = [run.client_load, *(generator.load for generator in run.load_generators)]

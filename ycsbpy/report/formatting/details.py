@@ -11,7 +11,7 @@ from ycsbpy.config.values import Latency
 from ycsbpy.measure.count_types import format_client_load
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
-from ycsbpy.measure.summary import TOTAL, LatencyStats, error_text, sql_throughputs
+from ycsbpy.measure.summary import TOTAL, LatencyStats, compute_tps_qps_tpmc, error_text
 from ycsbpy.report.formatting.call_counts import describe_hit_ratios_and_data_rates, describe_notable_calls
 from ycsbpy.report.formatting.detail_titles import DetailTitle
 from ycsbpy.report.formatting.diagnosis import is_too_short_to_diagnose
@@ -105,7 +105,7 @@ def format_overall_metrics(summary: Summary, show: Latency = Latency.BOTH) -> st
     glance = summary.glance(service=show is Latency.OP)
     if not glance.count:
         return ""
-    parts = [f"{format_rate(value)} {THROUGHPUT_TITLES[name]}" for name, value in sql_throughputs(summary).items()]
+    parts = [f"{format_rate(value)} {THROUGHPUT_TITLES[name]}" for name, value in compute_tps_qps_tpmc(summary).items()]
     return ", ".join([*parts, f"mean {format_latency(glance.mean_ns)}", f"p95 {format_latency(glance.p95_ns)}"])
 
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.config.values import printable
 from ycsbpy.measure.diagnosis import (
-    CLIENT_WAIT_COMPONENTS,
+    CLIENT_LATENCY_COMPONENTS,
     FEW_CLIENTS,
     IN_STORES,
     MIN_DIAGNOSED_DURATION_S,
@@ -42,7 +42,7 @@ __all__ = [
 ]
 
 _LATENCY_CATEGORIES = {
-    "waiting in the client": ("client", *CLIENT_WAIT_COMPONENTS),
+    "waiting in the client": ("client", *CLIENT_LATENCY_COMPONENTS),
     "in the scenario's own code or sleep": ("scenario",),
     "in the network": ("network",),
     "for timestamps": ("timestamps",),

@@ -11,7 +11,7 @@ from ycsbpy.report.formatting.caveats import format_truncated_list
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-    from ycsbpy.measure.server_info import Setup
+    from ycsbpy.measure.server_info import DatabaseSetup
     from ycsbpy.measure.summary import Summary
 
 __all__ = [
@@ -28,7 +28,7 @@ __all__ = [
 _DISK_SYNC_DESCRIPTIONS = {True: "after a sync", False: "before a sync"}
 
 
-def get_server_settings(summary: Summary) -> Setup | None:
+def get_server_settings(summary: Summary) -> DatabaseSetup | None:
     """Return the server's durability and performance settings during a phase, if they were recorded."""
     return summary.diagnosis.setup if summary.diagnosis else None
 
@@ -39,7 +39,7 @@ def has_writes(summary: Summary) -> bool:
     return any(ended.ok for kind, ended in summary.by_kind.items() if kind not in READING_KINDS)
 
 
-def describe_durability(setup: Setup | None) -> str:
+def describe_durability(setup: DatabaseSetup | None) -> str:
     """Describe when a write is acknowledged, with the settings responsible; empty if unknown.
 
     For example: ``acknowledged after a sync, on 2 of 3 replicas (w=majority)``.
@@ -50,7 +50,7 @@ def describe_durability(setup: Setup | None) -> str:
     return f"{text} ({format_settings(setup.write_settings)})" if setup.write_settings else text
 
 
-def describe_write_acknowledgement(setup: Setup) -> str:
+def describe_write_acknowledgement(setup: DatabaseSetup) -> str:
     """Describe when the server acknowledges a write, such as ``after a sync, on 2 of 3 replicas``."""
     when = "before or after a sync" if setup.syncs is None else _DISK_SYNC_DESCRIPTIONS[setup.syncs]
     if _only_leader_syncs(setup):
@@ -62,11 +62,11 @@ def describe_write_acknowledgement(setup: Setup) -> str:
     return f"{when}, on one server" if setup.copies == 1 else f"{when}, on {setup.copies} replicas"
 
 
-def _only_leader_syncs(setup: Setup) -> bool:
+def _only_leader_syncs(setup: DatabaseSetup) -> bool:
     return bool(setup.syncs) and setup.only_leader_syncs and setup.copies != 1
 
 
-def describe_table_layout(setup: Setup | None) -> str:
+def describe_table_layout(setup: DatabaseSetup | None) -> str:
     """Describe the table's sharding, indexes or engine: ``sharded by a hashed _id``. Empty for ycsbpy's default
     table."""
     return sanitize_for_output(setup.layout or "") if setup else ""
@@ -76,7 +76,7 @@ def format_settings(settings: Mapping[str, str]) -> str:
     return sanitize_for_output(", ".join(f"{name}={value}" for name, value in settings.items()))
 
 
-def durability_mismatch_warning(runs: Iterable[tuple[str, Setup | None]]) -> str:
+def durability_mismatch_warning(runs: Iterable[tuple[str, DatabaseSetup | None]]) -> str:
     """Return a warning if the named runs are known to differ in write durability; otherwise empty."""
     names: dict[str, list[str]] = {}
     known, unknown = [], []
@@ -101,7 +101,7 @@ def _quote_table_layout(layout: str) -> str:
     return f'"{layout}"' if layout else "none named"
 
 
-def differing_server_settings(setups: Sequence[Setup | None]) -> dict[str, list[str]]:
+def differing_server_settings(setups: Sequence[DatabaseSetup | None]) -> dict[str, list[str]]:
     """Return the settings that differ between servers, with their values.
 
     Each setting is compared only among the servers that report it.

@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 from html import escape
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.measure.server_info import Setup
+from ycsbpy.measure.server_info import DatabaseSetup
 from ycsbpy.report.chart import BARS_WIDTH, ChartLine, Panel, render_chart
 from ycsbpy.report.formatting.caveats import format_truncated_list
 from ycsbpy.report.formatting.detail_titles import DetailTitle
@@ -254,7 +254,7 @@ def _render_durability_section(rows: Sequence[Variant]) -> str:
     for row in rows:
         for point in row.points:
             if point.figures and point.subject is not None:
-                setup = run_info_of(point).server_settings or Setup()
+                setup = run_info_of(point).server_settings or DatabaseSetup()
                 writes = (
                     describe_write_acknowledgement(setup) if describe_durability(setup) else _UNKNOWN_DURABILITY_TEXT
                 )

@@ -20,7 +20,7 @@ from ycsbpy.wording import format_count
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ycsbpy.measure.server_info import Setup
+    from ycsbpy.measure.server_info import DatabaseSetup
     from ycsbpy.report.document import Document
     from ycsbpy.report.named_document import NamedDocument
 
@@ -43,7 +43,7 @@ class RunInfo:
     operation_count: int = 0
     hit_ratio: HitRatio = field(default_factory=HitRatio)
     blocking_command: str = ""
-    server_settings: Setup | None = None
+    server_settings: DatabaseSetup | None = None
     """The settings of the database."""
     has_writes: bool = False
     missing_diagnosis_data: str = ""

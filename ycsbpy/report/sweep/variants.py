@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.properties import PROPERTIES
 from ycsbpy.errors import ObjectiveMissed, RunError
-from ycsbpy.measure.capacity import Limit
+from ycsbpy.measure.capacity import CapacityLimitReason
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.ops import TOTAL
@@ -48,7 +48,7 @@ SERVER_SETTING_NAME = "server"
 """The heading of the column that lists server names, such as ``MariaDB 10.11``, in a sweep over several databases."""
 _PERCENTILES = (50.0, 99.0, 99.9)
 SIGNIFICANCE_LEVEL = 0.05
-_CAPACITY_LIMIT_LABELS = {Limit.CLIENT: "This client", Limit.MAX_RATE: "--max-rate"}
+_CAPACITY_LIMIT_LABELS = {CapacityLimitReason.CLIENT: "This client", CapacityLimitReason.MAX_RATE: "--max-rate"}
 
 
 @dataclass(frozen=True, slots=True)

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from rich.progress import TaskID
 
     from ycsbpy.measure.events import ClusterEvent
-    from ycsbpy.measure.progress import Progress
+    from ycsbpy.measure.progress import PhaseProgress
     from ycsbpy.ops import Phase
 
 __all__ = ["LiveProgress", "format_cluster_event", "format_progress", "format_store_metrics", "make_live_progress"]
@@ -80,7 +80,7 @@ class LiveProgress:
     ) -> None:
         self._bars.stop()
 
-    def progress(self, progress: Progress) -> None:
+    def progress(self, progress: PhaseProgress) -> None:
         if progress.phase != self._phase:
             if self._task is not None:
                 self._bars.remove_task(self._task)
@@ -112,7 +112,7 @@ class LiveProgress:
         self._bars.console.print(text, soft_wrap=whole)
 
 
-def format_progress(progress: Progress) -> str:
+def format_progress(progress: PhaseProgress) -> str:
     """Format the progress metrics, such as ``25%   4,012 ops/s   p99 1.2 ms   0 errors   0:21 left``."""
     fraction = _fraction_done(progress)
     parts = [f"{progress.ended:,} done" if fraction is None else f"{fraction:4.0%}"]
@@ -134,7 +134,7 @@ def format_progress(progress: Progress) -> str:
     return "   ".join(parts)
 
 
-def format_store_metrics(progress: Progress) -> str:
+def format_store_metrics(progress: PhaseProgress) -> str:
     """Format each TiKV store's request rate and p99, the slowest store first: ``store 4: 1,340/s p99 1.2 ms``."""
     window = progress.window
     if window is None or not window.stores or window.seconds <= 0:
@@ -157,7 +157,7 @@ def format_cluster_event(event: ClusterEvent) -> str:
     return f"{datetime.fromtimestamp(event.wall_ns / NS_PER_SECOND):%H:%M:%S}  {event.text}"  # noqa: DTZ006  local time
 
 
-def _fraction_done(progress: Progress) -> float | None:
+def _fraction_done(progress: PhaseProgress) -> float | None:
     shares = []
     if len(progress.steps) > 1:
         shares.append(
@@ -170,7 +170,7 @@ def _fraction_done(progress: Progress) -> float | None:
     return min(1.0, max(shares)) if shares else None
 
 
-def _seconds_left(progress: Progress) -> float | None:
+def _seconds_left(progress: PhaseProgress) -> float | None:
     fraction = _fraction_done(progress)
     if not fraction:
         return None

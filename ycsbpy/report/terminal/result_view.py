@@ -14,7 +14,7 @@ from rich.table import Table
 from rich.text import Text
 
 from ycsbpy.config.values import Latency
-from ycsbpy.measure.overview import Glance, downsample_max, headline_metrics, result_columns
+from ycsbpy.measure.overview import Glance, downsample_max, format_headline_metrics, result_columns
 from ycsbpy.report.chart import sparkline
 from ycsbpy.report.formatting.details import phase_details, stop_reason
 from ycsbpy.report.formatting.diagnosis import format_diagnosis
@@ -112,8 +112,8 @@ def _render_finished_message(summary: Summary) -> Text:
 
 def _render_headline_metrics(glance: Glance) -> Text:
     parts = (
-        Text.assemble(one.prefix, (one.value, _METRIC_TEXT_STYLES[one.style_name]), one.suffix)
-        for one in headline_metrics(glance)
+        Text.assemble(one.text_before_value, (one.value, _METRIC_TEXT_STYLES[one.style_name]), one.text_after_value)
+        for one in format_headline_metrics(glance)
     )
     return Text(_METRIC_SEPARATOR).join(parts)
 

@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
 
     from ycsbpy.config import Config
-    from ycsbpy.measure.progress import Progress
+    from ycsbpy.measure.progress import PhaseProgress
     from ycsbpy.measure.summary import Summary
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
@@ -231,7 +231,7 @@ class Checkpointer(NullObserver):
         now = self._table.manifest
         return now is None or now.workload != new.workload or now.has_unrelated_keys
 
-    def progress(self, progress: Progress) -> None:
+    def progress(self, progress: PhaseProgress) -> None:
         """Handle a periodic progress report by saving a checkpoint in the background."""
         self.failover_watch.on_time_window_end(progress.window)
         if self._write_task is None or self._write_task.done():

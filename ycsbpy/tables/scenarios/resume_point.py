@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
     from ycsbpy.drivers.scenario_tables import CommittedBatchLog
-    from ycsbpy.measure.progress import Progress
+    from ycsbpy.measure.progress import PhaseProgress
     from ycsbpy.measure.summary import ErrorCount, Summary
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.scenario.config import ScenarioConfig
@@ -171,7 +171,7 @@ class IdempotencyGuard(NullObserver):
     def __init__(self, table: Table | None, stop: StopSignal) -> None:
         self._table, self._stop = table, stop
 
-    def progress(self, progress: Progress) -> None:
+    def progress(self, progress: PhaseProgress) -> None:
         """Stop the load if a periodic progress report shows that it attempted a non-idempotent call."""
         if _find_not_idempotent_error(progress.error_counts) is not None and not self._stop.reason:
             self._stop.request(REFUSED_CALL)

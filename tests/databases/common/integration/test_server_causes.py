@@ -50,7 +50,7 @@ def test_a_run_has_the_counters_and_says_when_writes_are_acknowledged(loaded):
     diagnosis = a_few_updates(loaded)
     assert not diagnosis.gap
     assert get_server_counters(diagnosis).round_trip_s > 0
-    assert get_server_counters(diagnosis).of("requests") > 0
+    assert get_server_counters(diagnosis).counter_delta("requests") > 0
     is_old_etcd = "version" in diagnosis.setup.write_settings
     when = "before or after a sync" if is_old_etcd else "after a sync"
     assert describe_durability(diagnosis.setup).startswith(f"acknowledged {when}, on one server")
@@ -92,7 +92,7 @@ def test_a_user_without_privileges_learns_of_locks_on_rows_but_not_their_holder(
 @pytest.mark.release
 def test_the_counters_of_a_run_with_workers_cover_all_shards(loaded):
     result = loaded.run(**CALM, workers=2)
-    assert get_server_counters(result.diagnosis).of("requests") > result.accounting.done / 2
+    assert get_server_counters(result.diagnosis).counter_delta("requests") > result.accounting.done / 2
     assert result.diagnosis.setup.syncs
 
 
@@ -171,7 +171,7 @@ def test_etcd_without_syncs():
     with Unsafe() as server:
         assert Table(server, "usertable").load(recordcount=20).diagnosis.setup.syncs is False
         large = Table(server, "large").load(recordcount=70, fieldcount=1, fieldlength=750_000, engine="native")
-        assert get_server_counters(large.diagnosis).of("syncs") == 1  # of a new segment of the log
+        assert get_server_counters(large.diagnosis).counter_delta("syncs") == 1  # of a new segment of the log
         assert large.diagnosis.setup.syncs is False
 
 

@@ -12,7 +12,7 @@ from slow_disk import SlowPostgreSQL
 
 from ycsbpy.databases.postgres.counters import _summarize_server_setup
 from ycsbpy.databases.postgres.hosted_services import adjust_for_hosted_service
-from ycsbpy.measure.server_info import Setup
+from ycsbpy.measure.server_info import DatabaseSetup
 from ycsbpy.report.formatting.durability import describe_write_acknowledgement
 
 pytestmark = pytest.mark.long
@@ -111,5 +111,5 @@ def test_the_copies_of_an_imitated_aurora_are_unknown(server, table):
     ],
 )
 def test_the_storage_of_a_service_may_have_further_copies(signs, copies, known):
-    setup = adjust_for_hosted_service(Setup(syncs=True, copies=copies), signs)
+    setup = adjust_for_hosted_service(DatabaseSetup(syncs=True, copies=copies), signs)
     assert (setup.syncs, setup.copies) == known

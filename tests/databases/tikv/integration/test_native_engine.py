@@ -22,7 +22,7 @@ from ycsbpy.config.stages import parse_stages
 from ycsbpy.databases.tikv import pd_client
 from ycsbpy.databases.tikv.driver import TikvDriver
 from ycsbpy.drivers.registry import driver_class
-from ycsbpy.measure.sinks import Sinks
+from ycsbpy.measure.sinks import MeasurementSinks
 from ycsbpy.measure.summary import Accounting, Attempts, LatencyStats
 from ycsbpy.ops import Operation, OpKind, Phase
 from ycsbpy.report.export.raw_latencies import RawLatencyWriter
@@ -416,7 +416,9 @@ def test_waiting_counts_one_stall(tmp_path: Path) -> None:
 
             cluster.on_request = stand_still
             rig = Rig(cluster, readproportion=1, tikv_timeout=30)
-            summary = await rig.run(Phase.RUN, count, clients=16, target=1e6 / period_us, sinks=Sinks(raw.queue))
+            summary = await rig.run(
+                Phase.RUN, count, clients=16, target=1e6 / period_us, sinks=MeasurementSinks(raw.queue)
+            )
         raw.close()
         return summary
 
@@ -454,7 +456,7 @@ def test_the_engine_has_the_schedule_of_the_python_runners_and_drops_late_operat
 
             cluster.on_request = stand_still
             rig = Rig(cluster, readproportion=1, tikv_timeout=30)
-            summary = await rig.run(Phase.RUN, count, clients=16, sinks=Sinks(raw.queue), **load)
+            summary = await rig.run(Phase.RUN, count, clients=16, sinks=MeasurementSinks(raw.queue), **load)
         raw.close()
         return summary
 
@@ -659,7 +661,7 @@ def test_every_operation_is_put_down(tmp_path: Path) -> None:
         async with ScriptedCluster() as cluster:
             rig = Rig(cluster, updateproportion=0.5, readproportion=0.5, native_threads=2, tikv_conncount=2)
             cluster.data.update(dict(list(loaded().items())[: RECORDS // 2]))
-            summary = await rig.run(Phase.RUN, 10_000, clients=16, target=50_000, sinks=Sinks(raw.queue))
+            summary = await rig.run(Phase.RUN, 10_000, clients=16, target=50_000, sinks=MeasurementSinks(raw.queue))
         raw.close()
         lines = read_csv(tmp_path / "raw.csv")
         assert len(lines) == summary.accounting.done == 10_000
@@ -682,7 +684,7 @@ def test_go_ycsbs_raw_lines_have_what_is_inside_of_read_modify_writes(tmp_path: 
         async with ScriptedCluster() as cluster:
             cluster.data.update(loaded())
             rig = Rig(cluster, readmodifywriteproportion=1)
-            await rig.run(Phase.RUN, 100, sinks=Sinks(raw.queue, samples_inner=True))
+            await rig.run(Phase.RUN, 100, sinks=MeasurementSinks(raw.queue, logs_read_modify_write_steps=True))
         raw.close()
         lines = Counter(line["operation"] for line in read_csv(tmp_path / "raw.csv"))
         assert lines == {"READ_MODIFY_WRITE": 100, "READ": 100, "UPDATE": 100, "TOTAL": 200}
