@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from ycsbpy.observe.health import Spread, balance, replication
-from ycsbpy.observe.placement import Rule
+from ycsbpy.observe.placement import PlacementRule
 from ycsbpy.observe.snapshot import PeerFacts, RegionFacts, Snapshot, StoreFacts
 
 ROLES = {"v": "Voter", "l": "Learner", "i": "IncomingVoter", "d": "DemotingVoter"}
@@ -252,7 +252,10 @@ def test_an_empty_store_fails_unless_pd_has_a_reason_to_leave_it_empty() -> None
     seen = snapshot("1,2,3,4", *[GOOD] * 20)
     assert [(finding.kind, finding.stores) for finding in balance(seen).findings] == [("empty store", (4,))]
     assert balance(replace(seen, stores={**seen.stores, 4: replace(seen.stores[4], _weight=0)})).good
-    for excused in (snapshot("1,2,3,4", GOOD), replace(seen, rules=(Rule(3, constraints=(("zone", "in", ("a",)),)),))):
+    for excused in (
+        snapshot("1,2,3,4", GOOD),
+        replace(seen, rules=(PlacementRule(3, constraints=(("zone", "in", ("a",)),)),)),
+    ):
         assert balance(excused).good
         assert "store 4 holds no Region" in balance(excused).warnings[0]
 

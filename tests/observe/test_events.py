@@ -29,8 +29,8 @@ def watched() -> ClusterChangeDetector:
     """Changes after the first answers of PD."""
     changes = ClusterChangeDetector()
     changes.max_replicas = 3
-    assert changes.store_events(STORES, 0) == []
-    assert changes.region_events([region(10), region(11), region(12, 4)], 0) == []
+    assert changes.detect_store_changes(STORES, 0) == []
+    assert changes.detect_region_changes([region(10), region(11), region(12, 4)], 0) == []
     return changes
 
 
@@ -42,7 +42,7 @@ def test_changes_of_stores() -> None:
     changes = watched()
     down = replace(STORES[1], state="Disconnected")
     new = StoreFacts(6, "10.0.0.6:20160")
-    events = changes.store_events([STORES[0], down, new], 7)
+    events = changes.detect_store_changes([STORES[0], down, new], 7)
     assert texts(events) == [
         ("store", "PD reports store 4 at 10.0.0.4:20160 as Disconnected instead of Up"),
         ("store", "store 6 at 10.0.0.6:20160 joined"),
@@ -53,14 +53,14 @@ def test_changes_of_stores() -> None:
 
 def test_changes_of_regions() -> None:
     changes = watched()
-    events = changes.region_events([region(10, 5), region(11, 5), region(12, 1), region(13)], 1)
+    events = changes.detect_region_changes([region(10, 5), region(11, 5), region(12, 1), region(13)], 1)
     assert texts(events) == [
         ("split", "3 Regions split into 4"),
         ("leader", "2 Regions: leader moved from store 1 to store 5"),
         ("leader", "Region 12: leader moved from store 4 to store 1"),
     ]
     assert (events[0].region_id, events[1].region_id, events[2].region_id) == (13, 0, 12)
-    events = changes.region_events([region(10, 5), region(11, 5), region(12, 1, (1, 4, 6))], 2)
+    events = changes.detect_region_changes([region(10, 5), region(11, 5), region(12, 1, (1, 4, 6))], 2)
     assert texts(events) == [
         ("replicas", "1 Region without all replicas"),  # PD has not reported store 6 yet
         ("merge", "1 Region merged into others"),
@@ -73,9 +73,11 @@ def test_replicas_are_missing_and_complete_again() -> None:
     changes = watched()
     lagging = replace(region(10), pending=frozenset({1004}))
     others = [region(11), region(12, 4)]
-    assert texts(changes.region_events([lagging, *others], 1)) == [("replicas", "1 Region without all replicas")]
-    assert changes.region_events([lagging, *others], 2) == []
-    assert texts(changes.region_events([region(10), *others], 3)) == [("replicas", "all replicas are complete")]
+    assert texts(changes.detect_region_changes([lagging, *others], 1)) == [
+        ("replicas", "1 Region without all replicas")
+    ]
+    assert changes.detect_region_changes([lagging, *others], 2) == []
+    assert texts(changes.detect_region_changes([region(10), *others], 3)) == [("replicas", "all replicas are complete")]
 
 
 def test_a_replica_that_is_replaced_is_not_missing() -> None:
@@ -84,14 +86,14 @@ def test_a_replica_that_is_replaced_is_not_missing() -> None:
     moving = region(10, on=(1, 4, 5, 6))
     roles = ("Voter", "Voter", "DemotingVoter", "IncomingVoter")
     peers = tuple(replace(peer, role=role) for peer, role in zip(moving.peers, roles, strict=True))
-    changes.store_events([*STORES, StoreFacts(6, "10.0.0.6:20160")], 1)
-    events = changes.region_events([replace(moving, peers=peers), region(11), region(12, 4)], 1)
+    changes.detect_store_changes([*STORES, StoreFacts(6, "10.0.0.6:20160")], 1)
+    events = changes.detect_region_changes([replace(moving, peers=peers), region(11), region(12, 4)], 1)
     assert texts(events) == [("peer", "a replica of Region 10 was added to store 6")]
 
 
 def test_single_regions_of_a_large_cluster_are_not_read() -> None:
     changes = ClusterChangeDetector()
-    [event] = changes.store_events([replace(STORES[0], leaders=MAX_TRACKED_REGIONS + 1)], 0)
+    [event] = changes.detect_store_changes([replace(STORES[0], leaders=MAX_TRACKED_REGIONS + 1)], 0)
     assert changes.has_too_many_regions
     assert "too many" in event.text
 
@@ -151,8 +153,10 @@ def test_an_address_that_does_not_speak_http_is_reported_as_pd_without_an_answer
 @pytest.mark.parametrize("never", [None, "1970-01-01T00:00:00Z", "1969-12-31T19:00:00-05:00"])
 def test_a_new_store_is_down_until_its_first_heartbeat_and_has_only_joined(never):
     changes, texts, lately = ClusterChangeDetector(), [], "2026-01-01T00:00:00Z"
-    changes.store_events([], 0)
+    changes.detect_store_changes([], 0)
     for state, heartbeat in (("Down", never), ("Up", lately), ("Down", lately), ("Up", lately)):
         store = {"store": {"id": 4, "state_name": state}, "status": {"last_heartbeat_ts": heartbeat}}
-        texts.append([event.text.split()[-1] for event in changes.store_events(stores_of({"stores": [store]}), 0)])
+        texts.append(
+            [event.text.split()[-1] for event in changes.detect_store_changes(stores_of({"stores": [store]}), 0)]
+        )
     assert texts == [["joined"], [], ["Up"], ["Down"]]

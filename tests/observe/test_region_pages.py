@@ -43,7 +43,7 @@ class Pd:
 @pytest.fixture(autouse=True)
 def small_pages(monkeypatch):
     monkeypatch.setattr(snapshot, "REGIONS_PER_PAGE", 2)
-    monkeypatch.setattr(snapshot, "MAX_UNCOMPRESSED_REGIONS", 2)
+    monkeypatch.setattr(snapshot, "REGION_LIST_COMPRESSION_THRESHOLD", 2)
 
 
 def test_packed_regions_are_used_like_a_tuple():

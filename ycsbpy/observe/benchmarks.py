@@ -24,8 +24,8 @@ __all__ = ["BenchmarkMetrics"]
 MAX_SAMPLES = 3600
 BENCHMARK_IDLE_TIMEOUT_S = 3.0
 """A benchmark counts as finished if it has not reported for this long."""
-MAX_NAME_LENGTH = 40
-METRIC_NAMES = ("at", "rate", "p50_us", "p99_us")
+MAX_BENCHMARK_NAME_LENGTH = 40
+REQUIRED_SAMPLE_FIELDS = ("at", "rate", "p50_us", "p99_us")
 _MetricSample = tuple[float, float, float | None, float | None]
 
 
@@ -59,15 +59,17 @@ class BenchmarkMetrics:
         of 0 means that no operation succeeded, and leaves a gap in the chart. Raises ``UsageError`` if a number is
         missing or invalid.
         """
-        values = [report.get(name) for name in METRIC_NAMES]
+        values = [report.get(name) for name in REQUIRED_SAMPLE_FIELDS]
         if not all(isinstance(value, int | float) and math.isfinite(value) and value >= 0 for value in values):
-            raise UsageError(f"a report of a benchmark needs {', '.join(METRIC_NAMES)} as numbers")
-        name, benchmark = str(report.get("name", ""))[:MAX_NAME_LENGTH], str(report.get("id", ""))
+            raise UsageError(f"a report of a benchmark needs {', '.join(REQUIRED_SAMPLE_FIELDS)} as numbers")
+        name, benchmark = str(report.get("name", ""))[:MAX_BENCHMARK_NAME_LENGTH], str(report.get("id", ""))
         at, rate, p50, p99 = (float(value) for value in values if value is not None)
         with self._lock:
-            self._chart_line_for(name, benchmark, at).samples.add((benchmark, (at, rate, p50 or None, p99 or None)))
+            self._get_or_create_series(name, benchmark, at).samples.add(
+                (benchmark, (at, rate, p50 or None, p99 or None))
+            )
 
-    def _chart_line_for(self, name: str, benchmark: str, at: float) -> _BenchmarkSeries:
+    def _get_or_create_series(self, name: str, benchmark: str, at: float) -> _BenchmarkSeries:
         """Return the chart line for a benchmark. Concurrent benchmarks get separate lines."""
         number = 1
         while True:

@@ -148,9 +148,9 @@ def _poll_pd(endpoints: Sequence[str], tls: TlsFiles | None, log: EventLog, ende
             if changes.max_replicas is None:
                 changes.max_replicas = wanted_voters(pd)
             elif turn % 2 or changes.has_too_many_regions:  # stores first, because they give the Region count
-                log.add(changes.store_events(stores_of(pd.get("/stores")), time.time_ns()))
+                log.add(changes.detect_store_changes(stores_of(pd.get("/stores")), time.time_ns()))
             else:
-                log.add(changes.region_events(regions_of(pd.get("/regions")), time.time_ns()))
+                log.add(changes.detect_region_changes(regions_of(pd.get("/regions")), time.time_ns()))
             turn += 1
             log.add(changes.pd_availability_events("", time.time_ns()))
         except ClusterError as error:
@@ -180,7 +180,7 @@ class ClusterChangeDetector:
             return []
         return [ClusterEvent(now_ns, "pd", problem or PD_RECOVERED_TEXT)]
 
-    def store_events(self, stores: Iterable[StoreFacts], now_ns: int) -> list[ClusterEvent]:
+    def detect_store_changes(self, stores: Iterable[StoreFacts], now_ns: int) -> list[ClusterEvent]:
         """Return events for the stores that have joined, left or changed state since the last poll."""
         before, had_many = self._stores, self.has_too_many_regions
         self._stores = now = {store.id: store for store in stores}
@@ -204,7 +204,7 @@ class ClusterChangeDetector:
             ClusterEvent(now_ns, "store", f"store {store.id} at {store.address} left", store.id) for store in gone
         ]
 
-    def region_events(self, regions: Iterable[RegionFacts], now_ns: int) -> list[ClusterEvent]:
+    def detect_region_changes(self, regions: Iterable[RegionFacts], now_ns: int) -> list[ClusterEvent]:
         """Return events for the splits, merges, leader changes and replica moves since the last poll."""
         before, now = self._regions, {region.id: region for region in regions}
         self._regions = now

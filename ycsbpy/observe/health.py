@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 __all__ = ["Finding", "LeaderReads", "Spread", "Verdict", "balance", "replication", "with_reads"]
 
 MAX_EMPTY_REGION_SIZE_MIB = 1
-EMPTY_REGION_BALANCE_LIMIT = 100
+MIN_REGIONS_FOR_PD_TO_SKIP_EMPTY = 100
 MIN_REGIONS_TO_BALANCE = 5
 """The number of Regions that some store must hold before PD is expected to move any to an empty store. PD does not even
 out smaller differences."""
@@ -225,7 +225,7 @@ def _replica_isolation_problems(snapshot: Snapshot) -> Iterator[Finding]:
     for region in snapshot.regions:
         replicas = [(peer.role, labels[peer.store_id]) for peer in region.peers if peer.store_id in labels]
         applied = rules[bisect_right(starts, region.start) - 1]
-        for text in {rule.isolation_problem(replicas) for rule in applied if rule.isolation} - {""}:
+        for text in {rule.describe_colocated_replicas(replicas) for rule in applied if rule.isolation} - {""}:
             wrong.setdefault(text, []).append(region.id)
     for text, ids in sorted(wrong.items()):
         yield Finding("not isolated", f"{_format_region_ids(ids)}: {text}", tuple(ids))
@@ -312,7 +312,7 @@ def _replication_failure_hints(snapshot: Snapshot) -> Iterator[str]:
     for store in snapshot.tikv_stores:
         if not store.up:
             yield f"store {store.id} at {store.address} is {store.state}"
-    yield from _running_operator_hints(snapshot)
+    yield from _describe_active_pd_operators(snapshot)
     for name in ("enable-make-up-replica", "enable-replace-offline-replica", "enable-remove-extra-replica"):
         if str(snapshot.schedule.get(name, "true")).lower() == "false":
             yield f"{name} is false"
@@ -324,7 +324,7 @@ def _is_scheduling_halted(snapshot: Snapshot) -> bool:
     return str(snapshot.schedule.get("halt-scheduling", "false")).lower() == "true"
 
 
-def _running_operator_hints(snapshot: Snapshot) -> Iterator[str]:
+def _describe_active_pd_operators(snapshot: Snapshot) -> Iterator[str]:
     if snapshot.operators:
         first = snapshot.operators[0].partition(" (")[0]
         yield f"PD is working on it: {format_count(len(snapshot.operators), 'operator')}, the first is {first}"
@@ -357,7 +357,7 @@ def balance(snapshot: Snapshot, *, new_stores: Collection[int] = (), tolerance: 
         warnings += tuple(f"store {store_id} holds no Region; {reason}" for store_id in empty)
     else:
         new_stores = [*new_stores, *empty]
-    findings = [*base.findings, *_new_store_problems(snapshot, new_stores)]
+    findings = [*base.findings, *_check_newly_added_stores(snapshot, new_stores)]
     findings += [Finding("scheduling is off", text) for text in _scheduling_blockers(snapshot)]
     if snapshot.operators:
         findings.append(
@@ -388,7 +388,7 @@ def _reason_for_empty_stores(snapshot: Snapshot) -> str:
     return ""
 
 
-def _new_store_problems(snapshot: Snapshot, new_stores: Collection[int]) -> Iterator[Finding]:
+def _check_newly_added_stores(snapshot: Snapshot, new_stores: Collection[int]) -> Iterator[Finding]:
     empty = _stores_without_replicas(snapshot, new_stores)
     for store_id in new_stores:
         store = snapshot.stores.get(store_id)
@@ -412,7 +412,7 @@ def _scheduling_blockers(snapshot: Snapshot) -> Iterator[str]:
 
 
 def _low_space_hints(snapshot: Snapshot, stores: list[StoreFacts]) -> Iterator[str]:
-    if count := sum(store._is_scored_by_free_space for store in stores):  # noqa: SLF001  ours
+    if count := sum(store._is_low_on_disk_space for store in stores):  # noqa: SLF001  ours
         limit, setting = "high-space-ratio", "raise high-space-ratio"
         if snapshot.schedule.get("region-score-formula-version") != "v1":
             limit, setting = "50 GiB, or low-space-ratio", f"set region-score-formula-version to v1 and {setting}"
@@ -424,15 +424,15 @@ def _low_space_hints(snapshot: Snapshot, stores: list[StoreFacts]) -> Iterator[s
 
 
 def _imbalance_hints(snapshot: Snapshot, stores: list[StoreFacts], tolerance: float | None) -> Iterator[str]:
-    yield from _running_operator_hints(snapshot)
+    yield from _describe_active_pd_operators(snapshot)
     limits = snapshot.schedule.get("store-limit") or {}
     slow = [f"{store}: {rate['add-peer']:g}" for store, rate in limits.items() if 0 < rate.get("add-peer", 0) <= 15]
     limits_apply = snapshot.schedule.get("store-limit-version", "v1") == "v1"
     if slow and limits_apply and snapshot.operators:
         yield f"store limits allow only a few new replicas per minute ({', '.join(slow[:MAX_LISTED_IDS])})"
     empty = sum(region.size_mib <= MAX_EMPTY_REGION_SIZE_MIB for region in snapshot.regions)
-    if empty and len(snapshot.regions) >= EMPTY_REGION_BALANCE_LIMIT:
-        rule = f"PD does not move empty Regions if a cluster has {EMPTY_REGION_BALANCE_LIMIT} Regions or more"
+    if empty and len(snapshot.regions) >= MIN_REGIONS_FOR_PD_TO_SKIP_EMPTY:
+        rule = f"PD does not move empty Regions if a cluster has {MIN_REGIONS_FOR_PD_TO_SKIP_EMPTY} Regions or more"
         yield f"{empty} Regions are empty (at most 1 MiB); {rule}"
     if stores and len(snapshot.regions) * (snapshot.max_replicas or 1) < 2 * len(stores):
         count = len(snapshot.regions)

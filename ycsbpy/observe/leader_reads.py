@@ -83,7 +83,7 @@ def probe_region_leaders(
         if read:
             notify(f"read a key from {read:,} of {len(snapshot.regions):,} Regions")
         refetch = partial(fetch_snapshot, group[0].start, group[-1].end)
-        seconds += reader.read_with_retries(replace(snapshot, regions=group), refetch, timeout_s, retry_s)
+        seconds += reader.probe_and_return_elapsed_s(replace(snapshot, regions=group), refetch, timeout_s, retry_s)
         read += len(reader.read_region_ids)
         without_key += reader.regions_without_key
         refused |= reader.region_errors
@@ -102,7 +102,7 @@ class _RegionLeaderProber:
         self.store_errors: dict[int, str] = {}
         self.region_errors: dict[int, str] = {}
 
-    def read_with_retries(
+    def probe_and_return_elapsed_s(
         self, snapshot: Snapshot, fetch_snapshot: Callable[[], Snapshot], timeout_s: float, retry_s: float
     ) -> float:
         """Read one key from each Region in ``snapshot`` to test its leader, and retry rejected reads.

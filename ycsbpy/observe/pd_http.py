@@ -31,7 +31,7 @@ MIN_SERVER_ERROR_STATUS = 500
 """The lowest HTTP status that means a server error. After such an error, a GET is retried on another PD member, because
 the failing member may be cut off from PD's leader."""
 T = TypeVar("T")
-Default = TypeVar("Default")
+FallbackT = TypeVar("FallbackT")
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,7 +50,7 @@ class StoreView:
     started_at: int = 0
 
 
-def answer_or(ask: Callable[[], T], otherwise: Default) -> T | Default:
+def answer_or(ask: Callable[[], T], otherwise: FallbackT) -> T | FallbackT:
     """Return the result of the PD request ``ask()``, or the default ``otherwise`` if it raises ``ClusterError``.
 
     Use this where failures are expected. For example, PD rejects requests until the first store has joined.

@@ -14,11 +14,11 @@ if TYPE_CHECKING:
 
     from ycsbpy.observe.pd_http import PdHttp
 
-__all__ = ["Rule", "read_rules", "rules_by_range", "uniform_voter_count"]
+__all__ = ["PlacementRule", "read_rules", "rules_by_range", "uniform_voter_count"]
 
 
 @dataclass(frozen=True, slots=True)
-class Rule:
+class PlacementRule:
     """A PD placement rule: the keys from ``start`` to ``end`` must have ``count`` replicas with the given ``role``."""
 
     count: int
@@ -39,7 +39,7 @@ class Rule:
     def is_for_tiflash(self) -> bool:
         return any(key == "engine" and operator == "in" for key, operator, _ in self.constraints)
 
-    def isolation_problem(self, replicas: Iterable[tuple[str, Mapping[str, str]]]) -> str:
+    def describe_colocated_replicas(self, replicas: Iterable[tuple[str, Mapping[str, str]]]) -> str:
         """Return a message if replicas share a location, such as a zone, although this rule requires them to be apart.
         Otherwise return an empty string.
 
@@ -65,7 +65,7 @@ class Rule:
         )
 
 
-def read_rules(pd: PdHttp) -> tuple[Rule, ...]:
+def read_rules(pd: PdHttp) -> tuple[PlacementRule, ...]:
     """Fetch the replica placement rules for TiKV stores from PD.
 
     If placement rules are disabled, return one rule that is equivalent to PD's replication settings.
@@ -75,10 +75,10 @@ def read_rules(pd: PdHttp) -> tuple[Rule, ...]:
     """
     settings = pd.get("/config/replicate")
     if str(settings.get("enable-placement-rules", "false")).lower() == "false":
-        isolation = _isolation_labels(
+        isolation = _failure_domain_labels(
             settings.get("isolation-level"), str(settings.get("location-labels", "")).split(",")
         )
-        return (Rule(int(settings.get("max-replicas", 3)), isolation=isolation),)
+        return (PlacementRule(int(settings.get("max-replicas", 3)), isolation=isolation),)
     raw_rules = pd.get("/config/rules")  # sorted by the group's id, then in the order of the group
     overriding = set()
     if (
@@ -93,7 +93,7 @@ def read_rules(pd: PdHttp) -> tuple[Rule, ...]:
     return tuple(rule for rule in rules if not rule.is_for_tiflash)
 
 
-def uniform_voter_count(rules: Sequence[Rule]) -> int:
+def uniform_voter_count(rules: Sequence[PlacementRule]) -> int:
     """Return the number of voting replicas that the placement rules require of every Region.
 
     Return 0 if one number cannot describe the rules, because they use key ranges, overrides, learners or several
@@ -103,11 +103,11 @@ def uniform_voter_count(rules: Sequence[Rule]) -> int:
     return 0 if special or len({rule.group for rule in rules}) > 1 else sum(rule.count for rule in rules)
 
 
-def rules_by_range(rules: Sequence[Rule]) -> Iterator[tuple[bytes, list[Rule]]]:
+def rules_by_range(rules: Sequence[PlacementRule]) -> Iterator[tuple[bytes, list[PlacementRule]]]:
     """Divide the key space at the boundaries of the placement rules. Yield each range's start key and its rules, in key
     order."""
     for key in sorted({b"", *(rule.start for rule in rules), *(rule.end for rule in rules)}):
-        applied: list[Rule] = []
+        applied: list[PlacementRule] = []
         for rule in rules:
             if rule.start <= key and (not rule.end or key < rule.end):
                 applied = [
@@ -119,8 +119,8 @@ def rules_by_range(rules: Sequence[Rule]) -> Iterator[tuple[bytes, list[Rule]]]:
         yield key, applied
 
 
-def _parse_rule(raw_rule: Any, *, overrides_groups: bool) -> Rule:
-    return Rule(
+def _parse_rule(raw_rule: Any, *, overrides_groups: bool) -> PlacementRule:
+    return PlacementRule(
         count=int(raw_rule["count"]),
         role=str(raw_rule["role"]),
         start=bytes.fromhex(raw_rule.get("start_key") or ""),
@@ -132,11 +132,11 @@ def _parse_rule(raw_rule: Any, *, overrides_groups: bool) -> Rule:
             (one["key"].lower(), str(one["op"]), tuple(one.get("values") or ()))
             for one in raw_rule.get("label_constraints") or ()
         ),
-        isolation=_isolation_labels(raw_rule.get("isolation_level"), raw_rule.get("location_labels") or []),
+        isolation=_failure_domain_labels(raw_rule.get("isolation_level"), raw_rule.get("location_labels") or []),
     )
 
 
-def _isolation_labels(level: str | None, labels: Sequence[str]) -> tuple[str, ...]:
+def _failure_domain_labels(level: str | None, labels: Sequence[str]) -> tuple[str, ...]:
     """Return the location labels from the top of the hierarchy down to PD's isolation ``level``, in lower case.
 
     For example, ``labels=["zone", "rack", "host"]`` and ``level="rack"`` give ``("zone", "rack")``: any two replicas

@@ -95,7 +95,7 @@ def leaders_per_store_chart(timeline: Timeline) -> Panel:
 
 
 def _per_store_panel(timeline: Timeline, title: str, value: Callable[[StoreFacts], int]) -> Panel:
-    colours = _store_colours(timeline)
+    colours = _colours_by_store_id(timeline)
     samples = timeline.samples
     points: dict[int, list[tuple[float, float]]] = {store: [] for store in colours}
     for sample in samples:
@@ -128,7 +128,7 @@ def event_markers(timeline: Timeline) -> list[EventMarker]:
     return result
 
 
-def _store_colours(timeline: Timeline) -> dict[int, int]:
+def _colours_by_store_id(timeline: Timeline) -> dict[int, int]:
     """Assign each store a colour by id order, so that all charts of a timeline use the same colours."""
     ids = {store.id for sample in timeline.samples for store in sample.stores}
     return {store: index for index, store in enumerate(sorted(ids))}
@@ -139,7 +139,7 @@ def _render_store_table(timeline: Timeline) -> str:
         ("Store", ""), ("Address", ""), ("State", ""), ("Regions", "number"), ("Leaders", "number"),
         ("Size, MiB", "number"), ("PD's score", "number rare"),
     ))  # fmt: skip
-    colours = _store_colours(timeline)
+    colours = _colours_by_store_id(timeline)
     rows = "\n".join(_render_store_row(store, colours[store.id]) for store in timeline.samples[-1].stores)
     return f'<div class="wide"><table class="stores"><tr>{head}</tr>\n{rows}\n</table></div>'
 

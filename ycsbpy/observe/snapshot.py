@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import urlencode
 
 from ycsbpy.errors import ClusterError
-from ycsbpy.observe.packed import CompressedPage, CompressedSequence
-from ycsbpy.observe.placement import Rule, read_rules, uniform_voter_count
+from ycsbpy.observe.packed import CompressedSequence, CompressedSequencePage
+from ycsbpy.observe.placement import PlacementRule, read_rules, uniform_voter_count
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -36,7 +36,7 @@ __all__ = [
 
 REGIONS_PER_PAGE = 5000
 """The number of Regions to request at a time. PD allows 10,240."""
-MAX_UNCOMPRESSED_REGIONS = 50_000
+REGION_LIST_COMPRESSION_THRESHOLD = 50_000
 MAX_PAGE_REREADS = 20
 
 
@@ -76,7 +76,7 @@ class StoreFacts:
         return self.up and not self.regions and not is_reserved
 
     @property
-    def _is_scored_by_free_space(self) -> bool:
+    def _is_low_on_disk_space(self) -> bool:
         """Whether PD treats this store as low on disk space when it balances Regions.
 
         This is inferred from PD's load score for the store, to which PD adds a huge penalty when space is low. Without
@@ -147,7 +147,7 @@ class Snapshot:
     schedule: Mapping[str, Any] = field(default_factory=dict)
     max_replicas: int = 3
     """The number of voters that each Region should have; 0 if it differs between Regions."""
-    rules: tuple[Rule, ...] = ()
+    rules: tuple[PlacementRule, ...] = ()
     rules_state: str = ""
     """PD's verdict on whether all Regions satisfy the placement rules: REPLICATED, INPROGRESS or PENDING. Empty if the
     rules only set a replica count, in which case PD is not queried."""
@@ -204,7 +204,7 @@ def snapshot_of_range(pd: PdHttp, start: bytes, end: bytes) -> Snapshot:
 
 def _scan_regions(pd: PdHttp, start: bytes, end: bytes, notify: Callable[[str], None]) -> Sequence[RegionFacts]:
     """Read the Regions of a key range in pages, in the order of their keys. An empty ``end`` is the end of all keys."""
-    pages: dict[bytes, CompressedPage] = {}
+    pages: dict[bytes, CompressedSequencePage] = {}
     rereads = 0
     while raw_regions := pd.get(
         f"/regions/key?{urlencode({'key': start, 'end_key': end, 'limit': REGIONS_PER_PAGE})}"
@@ -215,13 +215,13 @@ def _scan_regions(pd: PdHttp, start: bytes, end: bytes, notify: Callable[[str], 
             start, _ = pages.popitem()
             rereads += 1
             continue
-        pages[start] = CompressedPage.from_rows(rows)
+        pages[start] = CompressedSequencePage.from_rows(rows)
         if last.end <= start or b"" < end <= last.end:
             break
         start = last.end
         notify(f"read {sum(page.row_count for page in pages.values()):,} Regions from PD")
     regions = CompressedSequence(tuple(pages.values()), _region_from_tuple)
-    return regions if len(regions) > MAX_UNCOMPRESSED_REGIONS else tuple(regions)
+    return regions if len(regions) > REGION_LIST_COMPRESSION_THRESHOLD else tuple(regions)
 
 
 @_wrap_parse_errors()

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 __all__ = ["VerificationResult", "wait_for"]
 
 SNAPSHOT_INTERVAL_S = 2.0
-BUSY_SNAPSHOT_INTERVAL_S = 15.0
+POLL_INTERVAL_WHILE_REBALANCING_S = 15.0
 """The interval between full cluster snapshots while PD is moving Regions.
 
 A balance check cannot pass until the moves end, so these snapshots only show progress and can be infrequent.
@@ -138,7 +138,7 @@ class _SnapshotPoller:
     now: Callable[[], float]
     fetched_at: float = 0.0
     fetch_duration_s: float = 0.0
-    store_region_counts: list[tuple[int, int]] | None = None
+    region_counts_per_store: list[tuple[int, int]] | None = None
 
     def poll(self, last: VerificationResult | None) -> tuple[Snapshot, bool]:
         """Fetch the cluster's state from PD. Return the snapshot, and whether its list of Regions is fresh.
@@ -148,25 +148,30 @@ class _SnapshotPoller:
         began = self.now()
         if self.refresh_stores is not None and last is not None:
             pause = max(
-                BUSY_SNAPSHOT_INTERVAL_S if last.snapshot.operators else SNAPSHOT_INTERVAL_S,
+                POLL_INTERVAL_WHILE_REBALANCING_S if last.snapshot.operators else SNAPSHOT_INTERVAL_S,
                 MIN_PAUSE_TO_FETCH_TIME_RATIO * self.fetch_duration_s,
             )
-            is_outdated = not last.verdict.good or _store_region_counts(last.snapshot) != self.store_region_counts
+            is_outdated = (
+                not last.verdict.good or _region_counts_per_store(last.snapshot) != self.region_counts_per_store
+            )
             if not is_outdated or began - self.fetched_at < pause:
                 return self.refresh_stores(last.snapshot), False
         snapshot = self.fetch_full_snapshot()
         self.fetched_at = self.now()
-        self.fetch_duration_s, self.store_region_counts = self.fetched_at - began, _store_region_counts(snapshot)
+        self.fetch_duration_s, self.region_counts_per_store = (
+            self.fetched_at - began,
+            _region_counts_per_store(snapshot),
+        )
         return snapshot, True
 
 
 def _region_layout_fingerprint(snapshot: Snapshot) -> object:
     """Return a compact value that changes whenever a Region splits, moves or changes its leader."""
     hashes = array("q", (hash((each.id, each.conf_ver, each.version, each.leader)) for each in snapshot.regions))
-    return hashes, _store_region_counts(snapshot)
+    return hashes, _region_counts_per_store(snapshot)
 
 
-def _store_region_counts(snapshot: Snapshot) -> list[tuple[int, int]]:
+def _region_counts_per_store(snapshot: Snapshot) -> list[tuple[int, int]]:
     return [(store.regions, store.leaders) for store in snapshot.tikv_stores]
 
 
