@@ -78,7 +78,7 @@ async def one(db, draw):
 )
 def test_a_full_memory_ends_the_command_in_one_line(tmp_path, monkeypatch, line):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(memory_limit, "free_memory", lambda: 0)
+    monkeypatch.setattr(memory_limit, "available_memory_bytes", lambda: 0)
     (tmp_path / "large.csv").write_text("key,op,size\n" + "".join(f"k{n},SET,1000000\n" for n in range(30)))
     (tmp_path / "single.py").write_text(FILLS.format(False))
     (tmp_path / "transaction.py").write_text(FILLS.format(True))
@@ -88,7 +88,7 @@ def test_a_full_memory_ends_the_command_in_one_line(tmp_path, monkeypatch, line)
 
 
 def test_a_full_memory_fails_only_its_run_of_a_sweep(monkeypatch):
-    monkeypatch.setattr(memory_limit, "free_memory", lambda: 0)
+    monkeypatch.setattr(memory_limit, "available_memory_bytes", lambda: 0)
     monkeypatch.setattr("ycsbpy.drivers.memory_access._memory_guard", memory_limit.MemoryGuard("it"))
     small = {"database": "memory", "recordcount": 10, "insertproportion": 1, "quiet": True}
     result = ycsbpy.sweep("workloada", vary={"operationcount": [10**9, 10]}, **small)

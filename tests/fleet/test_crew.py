@@ -291,8 +291,8 @@ def test_workers_share_the_logins_and_the_cpu_quota(count, threads, monkeypatch)
         logins.pop()
 
     monkeypatch.setattr(MemoryDriver, "expect_clients", expect_clients, raising=False)
-    monkeypatch.setattr("ycsbpy.fleet.worker_pool.MAX_LOGINS", 4)
-    monkeypatch.setattr(shared_limits, "MAX_LOGINS", 4)
+    monkeypatch.setattr("ycsbpy.fleet.worker_pool.MAX_CONCURRENT_LOGINS_PER_JOB", 4)
+    monkeypatch.setattr(shared_limits, "MAX_CONCURRENT_LOGINS_PER_JOB", 4)
     monkeypatch.setattr("ycsbpy.processes.cpus.usable_cpus", lambda: 64)
     monkeypatch.setattr("ycsbpy.processes.cpus.cpu_quota", lambda: 4)
     assert run(workers=count).accounting.ok == 60

@@ -8,7 +8,12 @@ import json
 import sys
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.processes.child import OWNER_FD_PLACEHOLDER, READY_FD_PLACEHOLDER, ProcessSupervisor, python_environment
+from ycsbpy.processes.child import (
+    PARENT_PIPE_FD_PLACEHOLDER,
+    READY_FD_PLACEHOLDER,
+    ProcessSupervisor,
+    python_environment,
+)
 from ycsbpy.proto import metapb_pb2 as metapb
 
 if TYPE_CHECKING:
@@ -36,7 +41,7 @@ def running_pd(folder: Path) -> Iterator[str]:
     folder.mkdir(exist_ok=True)
     with ProcessSupervisor() as supervisor:
         command = [sys.executable, "-m", "ycsbpy.minicluster", "pd", "--dir", str(folder)]
-        command += ["--owner-fd", OWNER_FD_PLACEHOLDER, "--ready-fd", READY_FD_PLACEHOLDER]
+        command += ["--owner-fd", PARENT_PIPE_FD_PLACEHOLDER, "--ready-fd", READY_FD_PLACEHOLDER]
         child = supervisor.start("PD", command, folder / "log", environment=python_environment())
         yield child.wait_ready(20.0)["address"]
 

@@ -99,7 +99,7 @@ class Server(ABC):
         try:
             self._supervisor = self._exits.enter_context(ProcessSupervisor())
             self._exits.callback(self.kill)
-            self.folder = self._supervisor.folder(f"ycsbpy-{self.name}-")
+            self.folder = self._supervisor.create_temp_folder(f"ycsbpy-{self.name}-")
             self.port = self.reserve_port()
             self.address = f"127.0.0.1:{self.port}"
             self.prepare()

@@ -397,7 +397,7 @@ class Host:
         method cancels that deletion once the servers have started.
         """
         if self._keeps_data:
-            self._supervisor.keep_files()
+            self._supervisor.cancel_temp_file_cleanup()
             self._supervisor.remove_on_exit(self._home.socket_path)
 
     def _save_topology(self, data_dir: Path) -> None:

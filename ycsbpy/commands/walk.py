@@ -279,7 +279,7 @@ class _TutorialRunner:
 
     def _scale_out(self, step: Step) -> None:
         with ProcessSupervisor() as supervisor:
-            report = supervisor.folder() / "during.json"
+            report = supervisor.create_temp_folder() / "during.json"
             load = supervisor.start("the workload", self._workload_command(report), report.with_suffix(".log"),
                                 stop_signal=signal.SIGINT)  # fmt: skip
             _wait_for_first_metrics(load, report.with_suffix(".log"))

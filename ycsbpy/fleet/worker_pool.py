@@ -20,7 +20,7 @@ from ycsbpy.fleet.combined_progress import CombinedProgress
 from ycsbpy.fleet.merge import merge_shards
 from ycsbpy.fleet.worker_state import WorkerMetrics, WorkerState
 from ycsbpy.ops import Phase
-from ycsbpy.processes.shared_limits import MAX_LOGINS
+from ycsbpy.processes.shared_limits import MAX_CONCURRENT_LOGINS_PER_JOB
 from ycsbpy.report.document import replace_document_fields
 from ycsbpy.runner.stop import INTERRUPT
 
@@ -227,7 +227,7 @@ class WorkerPool:
     def _resume_workers_at_barrier(self) -> None:
         """Release the workers that wait at a barrier, by sending their queued ``ReleaseBarrier`` messages.
 
-        During setup, a released worker logs in to the database. To limit concurrent logins, only ``MAX_LOGINS`` workers
+        During setup, a released worker logs in to the database. To limit concurrent logins, only ``MAX_CONCURRENT_LOGINS_PER_JOB`` workers
         run at a time, and the others stay queued. The limit ends when the measurement starts.
         """
         unblocked = [
@@ -235,7 +235,9 @@ class WorkerPool:
         ]
         working = sum(worker.queued_barrier_release is None for worker in unblocked)
         for worker in unblocked:
-            if worker.queued_barrier_release is not None and (self._is_measuring or working < MAX_LOGINS):
+            if worker.queued_barrier_release is not None and (
+                self._is_measuring or working < MAX_CONCURRENT_LOGINS_PER_JOB
+            ):
                 _send(worker, worker.queued_barrier_release)
                 worker.queued_barrier_release, working = None, working + 1
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import conflict_error
 from ycsbpy.drivers.memory import MemoryDriver
-from ycsbpy.processes.memory_limit import RECORD_COPIES_PER_WRITE, free_memory, memory_shortage_message
+from ycsbpy.processes.memory_limit import RECORD_COPIES_PER_WRITE, available_memory_bytes, memory_shortage_message
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.registry import DriverChoice
@@ -52,6 +52,6 @@ def _check_stored_records_fit(job: Job, records: int, record_bytes: int) -> None
     what = f"{records:,} records in the database {job.database}"
     if lack := memory_shortage_message(what, size):
         raise job.config.error("recordcount", lack)
-    if size > _FREE_MEMORY_CHECK_MIN_BYTES and size > (free_bytes := free_memory()):
+    if size > _FREE_MEMORY_CHECK_MIN_BYTES and size > (free_bytes := available_memory_bytes()):
         sizes = f"{size / 2**30:,.2f} GiB of memory, but only {max(0, free_bytes) / 2**30:,.2f} GiB are free"
         raise job.config.error("recordcount", f"{what} would need about {sizes}")

@@ -25,7 +25,7 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.minicluster.readiness import wait_replicated
 from ycsbpy.minicluster.store.engine_choice import check_data_folder
 from ycsbpy.processes.child import (
-    OWNER_FD_PLACEHOLDER,
+    PARENT_PIPE_FD_PLACEHOLDER,
     READY_FD_PLACEHOLDER,
     Child,
     ProcessSupervisor,
@@ -257,12 +257,12 @@ class MiniCluster:
     def _command(self, role: str, name: str, *more: str) -> list[str]:
         folder = self.folder / name
         folder.mkdir(exist_ok=True, mode=0o700)
-        pipes = ["--owner-fd", OWNER_FD_PLACEHOLDER, "--ready-fd", READY_FD_PLACEHOLDER]
+        pipes = ["--owner-fd", PARENT_PIPE_FD_PLACEHOLDER, "--ready-fd", READY_FD_PLACEHOLDER]
         return [sys.executable, "-P", "-m", "ycsbpy.minicluster", role, "--dir", str(folder), *pipes, *more]
 
     def _make_folder(self, supervisor: ProcessSupervisor) -> Path:
         if self._data_dir is None:
-            return supervisor.folder()
+            return supervisor.create_temp_folder()
         ensure_writable_folder(self._data_dir)
         return self._data_dir.resolve()
 

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 __all__ = ["Child", "ProcessSupervisor", "log_tail", "python_environment"]
 
 LOG_TAIL_LINES = 10
-OWNER_FD_PLACEHOLDER = "{owner_fd}"
+PARENT_PIPE_FD_PLACEHOLDER = "{owner_fd}"
 READY_FD_PLACEHOLDER = "{ready_fd}"
 KEEP_RUNNING_MESSAGE = b"k"
 """The byte that a parent sends to detach a child process. Without it, the child exits when the pipe from its parent
@@ -84,7 +84,7 @@ class ProcessSupervisor:
     def __exit__(self, *_exc: object) -> None:
         self.close()
 
-    def folder(self, prefix: str = "ycsbpy-") -> Path:
+    def create_temp_folder(self, prefix: str = "ycsbpy-") -> Path:
         """Create a temporary folder that is removed on exit. Raises ``ClusterError`` if that fails."""
         try:
             path = Path(tempfile.mkdtemp(prefix=prefix)).resolve()
@@ -99,7 +99,7 @@ class ProcessSupervisor:
         identity = self._folders[str(folder)] = [info.st_dev, info.st_ino]
         self._notify_reaper({"folder": str(folder), "id": identity})
 
-    def keep_files(self) -> None:
+    def cancel_temp_file_cleanup(self) -> None:
         """Cancel the removal on exit of all folders and files registered so far."""
         folders, self._folders = self._folders, {}
         for folder in folders:
@@ -123,7 +123,7 @@ class ProcessSupervisor:
                 raise ClusterError(f"{name} was not started, because everything is being stopped")
             marked = {
                 **(environment if environment is not None else python_environment()),
-                reaper.MARKER_ENV_VAR: self._marker,
+                reaper.SUPERVISOR_ID_ENV_VAR: self._marker,
             }
             self._notify_reaper_locked({"starting": True})  # this process may be killed before it can report the child
             try:
@@ -264,7 +264,7 @@ class Child:
             owner_read, self._owner_fd = os.pipe()
             self._ready_fd, ready_write = os.pipe()
             pipes = [owner_read, ready_write]
-            numbers = {OWNER_FD_PLACEHOLDER: str(owner_read), READY_FD_PLACEHOLDER: str(ready_write)}
+            numbers = {PARENT_PIPE_FD_PLACEHOLDER: str(owner_read), READY_FD_PLACEHOLDER: str(ready_write)}
             command = [numbers.get(arg, arg) for arg in command]
         try:
             with log.open("ab") as output:

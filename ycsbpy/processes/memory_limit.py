@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 __all__ = [
     "RECORD_COPIES_PER_WRITE",
     "MemoryGuard",
-    "free_memory",
+    "available_memory_bytes",
     "memory_limit",
     "memory_shortage_message",
     "translate_memory_errors",
@@ -46,7 +46,7 @@ def memory_limit() -> int:
     return min(limit for limit in limits if limit > 0)
 
 
-def free_memory() -> int:
+def available_memory_bytes() -> int:
     """Return how many more bytes this process can allocate, minus a reserve for a clean shutdown."""
     limit = memory_limit()
     try:
@@ -87,7 +87,7 @@ class MemoryGuard:
         self._unchecked_bytes += size
         if self._unchecked_bytes >= _BYTES_BETWEEN_MEMORY_CHECKS:
             self._unchecked_bytes = 0
-            if free_memory() < size:
+            if available_memory_bytes() < size:
                 raise _MemoryExhausted(f"{self._label} is full")
 
 

@@ -18,7 +18,7 @@ exit, and are then killed. Finally the folders are removed. Pids and paths can b
 each process's start time, and each folder's device and inode.
 
 Some processes are never registered: grandchildren, and a child that was just starting when the owner died. They inherit
-a random marker in the environment variable ``MARKER_ENV_VAR``. Where the system exposes environments, the reaper kills
+a random marker in the environment variable ``SUPERVISOR_ID_ENV_VAR``. Where the system exposes environments, the reaper kills
 all processes with this marker too.
 """
 
@@ -39,7 +39,7 @@ from pathlib import Path
 from typing import Any
 
 __all__ = [
-    "MARKER_ENV_VAR",
+    "SUPERVISOR_ID_ENV_VAR",
     "Reaper",
     "find_marked_processes",
     "kill_marked_processes",
@@ -50,7 +50,7 @@ __all__ = [
     "start_time",
 ]
 
-MARKER_ENV_VAR = "YCSBPY_SUPERVISOR"
+SUPERVISOR_ID_ENV_VAR = "YCSBPY_SUPERVISOR"
 PROC = Path("/proc")
 EXIT_GRACE_PERIOD_S = 3.0
 POLL_INTERVAL_S = 0.02
@@ -95,10 +95,10 @@ def session_processes(leader: int) -> list[tuple[int, str]]:
 
 
 def find_marked_processes(marker: str) -> list[tuple[int, str]]:
-    """Return the pid and start time of each process whose environment sets ``MARKER_ENV_VAR`` to ``marker``; empty
+    """Return the pid and start time of each process whose environment sets ``SUPERVISOR_ID_ENV_VAR`` to ``marker``; empty
     without ``/proc``."""
     processes = []
-    wanted = f"{MARKER_ENV_VAR}={marker}".encode()
+    wanted = f"{SUPERVISOR_ID_ENV_VAR}={marker}".encode()
     for entry in PROC.glob("[0-9]*/environ"):
         with contextlib.suppress(OSError):
             if wanted in entry.read_bytes().split(b"\0"):
@@ -136,7 +136,7 @@ def signal_process(pid: int, start: str, signum: int = signal.SIGKILL, *, group:
 
 
 def kill_marked_processes(marker: str, wait_s: float = EXIT_GRACE_PERIOD_S, *, wait_for_first: bool = False) -> None:
-    """Kill all processes that have ``marker`` in the environment variable ``MARKER_ENV_VAR``.
+    """Kill all processes that have ``marker`` in the environment variable ``SUPERVISOR_ID_ENV_VAR``.
 
     The search repeats for up to ``wait_s`` seconds until none is left, because they may start new processes.
 

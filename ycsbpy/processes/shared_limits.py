@@ -8,7 +8,7 @@ from contextvars import ContextVar
 from ycsbpy.processes.cpus import usable_cores
 
 __all__ = [
-    "MAX_LOGINS",
+    "MAX_CONCURRENT_LOGINS_PER_JOB",
     "WORKERS_ON_HOST",
     "WORKER_COUNT",
     "can_use_all_cores",
@@ -16,7 +16,7 @@ __all__ = [
     "max_engine_threads",
 ]
 
-MAX_LOGINS = 16
+MAX_CONCURRENT_LOGINS_PER_JOB = 16
 """The limit on concurrent logins. More would overflow the server's listen backlog."""
 
 WORKER_COUNT = ContextVar("workers", default=1)
@@ -24,11 +24,11 @@ WORKERS_ON_HOST = ContextVar("workers on this host", default=1)
 
 
 def max_concurrent_logins() -> int:
-    """Return how many database logins this worker may run at once: its share of ``MAX_LOGINS``, but at least 1.
+    """Return how many database logins this worker may run at once: its share of ``MAX_CONCURRENT_LOGINS_PER_JOB``, but at least 1.
 
-    If there are more workers than ``MAX_LOGINS``, the parent process enforces the limit by making them take turns.
+    If there are more workers than ``MAX_CONCURRENT_LOGINS_PER_JOB``, the parent process enforces the limit by making them take turns.
     """
-    return max(1, MAX_LOGINS // WORKER_COUNT.get())
+    return max(1, MAX_CONCURRENT_LOGINS_PER_JOB // WORKER_COUNT.get())
 
 
 def can_use_all_cores() -> bool:

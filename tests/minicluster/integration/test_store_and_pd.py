@@ -19,7 +19,7 @@ from ycsbpy.minicluster.pd.state import ClusterState
 from ycsbpy.minicluster.pd.streams import HeartbeatStreams
 from ycsbpy.minicluster.rpc import Router, server_options
 from ycsbpy.processes.child import (
-    OWNER_FD_PLACEHOLDER,
+    PARENT_PIPE_FD_PLACEHOLDER,
     READY_FD_PLACEHOLDER,
     Child,
     ProcessSupervisor,
@@ -76,7 +76,7 @@ def start_store(supervisor: ProcessSupervisor, pd: HeldPd, folder: Path, *more: 
     command = [sys.executable, "-m", "ycsbpy.minicluster", "store", "--dir", str(folder), "--pd", pd.address]
     command += [
         "--owner-fd",
-        OWNER_FD_PLACEHOLDER,
+        PARENT_PIPE_FD_PLACEHOLDER,
         "--ready-fd",
         READY_FD_PLACEHOLDER,
         "--region-heartbeat",

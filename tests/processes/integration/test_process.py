@@ -17,7 +17,7 @@ from processes import Script, until
 from ycsbpy.errors import ClusterError
 from ycsbpy.processes import reaper
 from ycsbpy.processes.child import (
-    OWNER_FD_PLACEHOLDER,
+    PARENT_PIPE_FD_PLACEHOLDER,
     READY_FD_PLACEHOLDER,
     Child,
     ProcessSupervisor,
@@ -43,7 +43,7 @@ time.sleep(1000)
 
 
 def start(supervisor: ProcessSupervisor, source: str, folder: Path, name: str = "child") -> Child:
-    command = [sys.executable, "-c", source, OWNER_FD_PLACEHOLDER, READY_FD_PLACEHOLDER]
+    command = [sys.executable, "-c", source, PARENT_PIPE_FD_PLACEHOLDER, READY_FD_PLACEHOLDER]
     return supervisor.start(name, command, folder / f"{name}.log", environment=dict(os.environ))
 
 
@@ -120,7 +120,7 @@ def test_the_end_of_a_long_log(tmp_path: Path) -> None:
 def test_an_estate_leaves_nothing(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
     supervisor = ProcessSupervisor()
-    folder = supervisor.folder()
+    folder = supervisor.create_temp_folder()
     assert folder.parent == tmp_path
     (folder / "sub").mkdir()
     children = [start(supervisor, source, folder, f"c{index}") for index, source in enumerate([GOOD, STUBBORN, GOOD])]
@@ -136,7 +136,7 @@ def test_an_estate_leaves_nothing(tmp_path: Path, monkeypatch: pytest.MonkeyPatc
 def test_a_folder_that_cannot_be_had(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path / "missing"))
     with pytest.raises(ClusterError, match="cannot make a temporary folder"):
-        ProcessSupervisor().folder()
+        ProcessSupervisor().create_temp_folder()
 
 
 def test_an_estate_without_children_starts_no_reaper() -> None:
@@ -240,7 +240,7 @@ def test_a_child_that_the_owner_could_not_report_is_killed() -> None:
     ending.start()
     command = [sys.executable, "-c", "import time; time.sleep(1000)"]
     assert (
-        subprocess.run(command, env={**os.environ, reaper.MARKER_ENV_VAR: "a-test"}, check=False).returncode
+        subprocess.run(command, env={**os.environ, reaper.SUPERVISOR_ID_ENV_VAR: "a-test"}, check=False).returncode
         == -signal.SIGKILL
     )
     ending.join()
