@@ -45,7 +45,7 @@ from ycsbpy.jobs.execute import run_job
 from ycsbpy.jobs.finalize import finalize_report, read_baseline, with_report_files
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.summary import Accounting, Summary
-from ycsbpy.report.document import non_problem_warnings
+from ycsbpy.report.document import deduplicated_warnings
 from ycsbpy.report.storage.file_messages import wrong_extension_warning
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.scenario.config import load_config_with_scenario
@@ -455,7 +455,7 @@ def _last_phase_summary(document: Document) -> Summary:
     problems = list(document.headlines)
     if document.is_embedded:
         problems.append(make_problem(ProblemKind.NOT_A_BENCHMARK, "the stores were embedded ones"))
-    problems += [make_problem(ProblemKind.WARNING, text) for text in non_problem_warnings(document)]
+    problems += [make_problem(ProblemKind.WARNING, text) for text in deduplicated_warnings(document)]
     return replace(document.phases[-1], problems=tuple(problems))
 
 

@@ -12,7 +12,7 @@ from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.recovery import Recovery
 from ycsbpy.report.document import from_json, to_json
 from ycsbpy.report.formatting.details import describe_checks_and_run_context
-from ycsbpy.report.page.run_report import run_report
+from ycsbpy.report.page.run_report import render_run_report
 
 
 def fails_with(error: Exception) -> str:
@@ -34,7 +34,7 @@ def test_what_was_proven_and_what_was_not() -> None:
     assert "Not proven: a store is missing" in map(str, document.headlines)
     assert ("Proven", "after 1 fault, nothing is lost") in describe_checks_and_run_context(document)
     assert from_json(to_json(document)).proofs == ("after 1 fault, nothing is lost",)
-    assert run_report(document).count("Proven: after 1 fault, nothing is lost") == 1
+    assert render_run_report(document).count("Proven: after 1 fault, nothing is lost") == 1
     assert run_consistency_checks(checks[:2], reportkit.document()).exit_code == 4
 
 
@@ -42,10 +42,10 @@ def test_the_page_begins_with_the_verdict_and_does_not_contradict_it() -> None:
     run = reportkit.document()
     phase = replace(run.phases[0], problems=(), recovery=Recovery(0, 100, 0, None, 0, 0, replicas_missing=True))
     run = replace(run, phases=(phase,), events=(ClusterEvent(0, "fault", "chaos: kill store 1"),))
-    page = run_report(run_consistency_checks([lambda: REPLICATION_OK_MESSAGE], run))
+    page = render_run_report(run_consistency_checks([lambda: REPLICATION_OK_MESSAGE], run))
     assert '<h1 class="good">The cluster survived 1 fault' in page
     assert "still missing" not in page
-    page = run_report(
+    page = render_run_report(
         run_consistency_checks([lambda: fails_with(ClusterError("no leader")), lambda: "nothing is lost"], run)
     )
     assert '<h1 class="bad">Not proven: no leader' in page

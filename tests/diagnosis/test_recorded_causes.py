@@ -15,8 +15,8 @@ from ycsbpy.measure.store_info import diff_stores
 from ycsbpy.measure.summary import Series
 from ycsbpy.report.compare_documents import compare_documents
 from ycsbpy.report.document import from_json, to_json
-from ycsbpy.report.named_document import NamedDocument
-from ycsbpy.report.page.run_report import run_report
+from ycsbpy.report.named_document import NamedReport
+from ycsbpy.report.page.run_report import render_run_report
 from ycsbpy.report.terminal.result_view import ResultView, as_text
 
 CAUSES = {
@@ -131,7 +131,7 @@ def test_the_document_and_the_page_have_all_of_it():
     assert text.count("server.grpc-concurrency") == 1
     document = from_json(json.loads(text))
     assert document.phases[0].diagnosis == summary.diagnosis
-    page = run_report(document)
+    page = render_run_report(document)
     for part in ("Slow disks", '<rect class="part-sync"', "CPU of each store", "Mean sync", "&lt;img&gt;", "9.0.0"):
         assert part in page
     assert "<img>" not in page
@@ -141,7 +141,7 @@ def test_a_page_has_no_bar_of_one_part_and_has_the_settings_at_its_end():
     summary = phase("slow-sync")
     whole = replace(summary.diagnosis.breakdowns[0], parts_ns={"server": 1000})
     diagnosis = replace(summary.diagnosis, breakdowns=(whole,), setup=DatabaseSetup(settings={"cache": "1 GiB"}))
-    page = run_report(replace(recorded("slow-sync"), phases=(replace(summary, diagnosis=diagnosis),)))
+    page = render_run_report(replace(recorded("slow-sync"), phases=(replace(summary, diagnosis=diagnosis),)))
     results, setup = page.split("<h2>What was run</h2>")
     assert '<figure class="parts">' not in results
     for text in ("cache=1 GiB", "settings of the stores"):
@@ -163,7 +163,7 @@ def test_a_comparison_names_what_differs():
     old = phase("light")
     stores = tuple(replace(store, cores=8) for store in old.diagnosis.stores)
     new = replace(old, started_wall_ns=1, diagnosis=replace(old.diagnosis, stores=stores))
-    sides = ([NamedDocument(name, replace(recorded("light"), phases=(run,)))] for name, run in (("a", old), ("b", new)))
+    sides = ([NamedReport(name, replace(recorded("light"), phases=(run,)))] for name, run in (("a", old), ("b", new)))
     assert [line for line in compare_documents(*sides).warnings if "clusters" in line] == [
         "the clusters differ in cores: 2 → 8"
     ]

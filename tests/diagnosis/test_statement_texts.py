@@ -17,7 +17,7 @@ from ycsbpy.report.comparison.statement_changes import DatabaseCallTotals, descr
 from ycsbpy.report.document import Document
 from ycsbpy.report.formatting.diagnosis import describe_latency_breakdown, format_diagnosis
 from ycsbpy.report.page.diagnosis_sections import render_diagnosis_section, render_session_activity_section
-from ycsbpy.report.page.run_report import run_report
+from ycsbpy.report.page.run_report import render_run_report
 from ycsbpy.runner.client_estimate import _may_have_other_bottleneck
 from ycsbpy.runner.run_problems import _find_missed_target
 
@@ -149,10 +149,10 @@ def test_on_a_busy_machine_the_only_statement_is_named_if_the_server_works_long(
     time = replace(time, parts_ns={"running": running_ms * 10**6, "core": (9 - running_ms) * 10**6})
     busy = replace(summary.findings[0], rule="other_programs")
     summary = replace(summary, diagnosis=replace(summary.diagnosis, breakdowns=(time,), findings=(busy,)))
-    assert bool(describe_latency_breakdown(summary).statement) == is_named
+    assert bool(describe_latency_breakdown(summary).slowest_query) == is_named
 
 
 def test_throughput_and_latency_come_before_the_chart_of_sessions():
     run = replace(reportkit.summary(6), diagnosis=diagnosed(ONE_BRANCH).diagnosis)
-    page = run_report(Document("run", "pg", "", 0, {}, {}, {}, {}, (run,)))
+    page = render_run_report(Document("run", "pg", "", 0, {}, {}, {}, {}, (run,)))
     assert page.index('id="time"') < page.index('id="waits-')

@@ -19,7 +19,7 @@ from ycsbpy.measure.summary import Accounting
 from ycsbpy.ops import TOTAL, Phase
 from ycsbpy.report.compare_documents import compare_documents
 from ycsbpy.report.formatting.capacity_curve import capacity_report_lines
-from ycsbpy.report.named_document import NamedDocument
+from ycsbpy.report.named_document import NamedReport
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.run_problems import missed_target_problem
 from ycsbpy.testing import VirtualClock
@@ -67,10 +67,10 @@ def test_a_missed_target_and_the_diagnosis_advise_once():
 
 def test_a_build_that_is_slower_than_its_baseline_does_not_lack_clients():
     slower = document_of(explained(paced(8)))
-    document, _ = Baseline((NamedDocument("old", document_of(paced(2))),)).compare(slower)
+    document, _ = Baseline((NamedReport("old", document_of(paced(2))),)).compare(slower)
     assert document.phases[0].findings == ()
     assert document.warnings == ("Target missed: 250 of 500 per second; the baseline was faster without more clients",)
-    assert Baseline((NamedDocument("old", slower),)).compare(slower)[0].phases == slower.phases
+    assert Baseline((NamedReport("old", slower),)).compare(slower)[0].phases == slower.phases
 
 
 @pytest.mark.parametrize(
@@ -111,7 +111,7 @@ def test_searches_and_comparisons_of_embedded_stores_are_no_benchmarks():
     embedded = replace(real, cluster={"kind": "embedded"})
     capacity = Capacity(77, 70, 90, CapacityLimitReason.CLUSTER, ("p99 < 5ms",), "p99 < 5ms", TOTAL, ())
     for document in (real, embedded):
-        comparison = compare_documents([NamedDocument("a", real)], [NamedDocument("b", document)])
+        comparison = compare_documents([NamedReport("a", real)], [NamedReport("b", document)])
         assert ("not a benchmark" in " ".join(comparison.warnings)) == (document is embedded)
         assert ("not a benchmark" in capacity_report_lines(replace(document, capacity=capacity))[0]) == (
             document is embedded

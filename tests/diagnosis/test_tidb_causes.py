@@ -12,7 +12,7 @@ from ycsbpy.measure.diagnosis import get_most_time_consuming_call, get_server_co
 from ycsbpy.measure.statement_names import normalize_statement
 from ycsbpy.report.document import from_json, to_json
 from ycsbpy.report.formatting.details import phase_details
-from ycsbpy.report.page.run_report import run_report
+from ycsbpy.report.page.run_report import render_run_report
 
 OF_THE_MACHINE = {"few_clients", "other_programs", "full_host"}
 CAUSES = {
@@ -159,5 +159,5 @@ def test_regions_that_move_are_drawn():
     pages = []
     for regions in ((first,), (first, moved)):
         diagnosis = replace(summary.diagnosis, _counters=replace(counters, regions=regions))
-        pages.append(run_report(replace(document, phases=(replace(summary, diagnosis=diagnosis),))))
+        pages.append(render_run_report(replace(document, phases=(replace(summary, diagnosis=diagnosis),))))
     assert ["store 99" in page for page in pages] == [False, True]

@@ -19,7 +19,7 @@ from ycsbpy.measure import notebook
 from ycsbpy.measure.summary import ErrorCount
 from ycsbpy.measure.windows import Window
 from ycsbpy.report.formatting.details import phase_details
-from ycsbpy.report.page.run_report import run_report
+from ycsbpy.report.page.run_report import render_run_report
 
 
 class BoundDriver(MemoryDriver):
@@ -88,7 +88,7 @@ def test_terminal_page_and_notebook_show_the_same_facts() -> None:
     summary = ycsbpy.run("workloadc", driver=driver, recordcount=100, operationcount=900, **more)
     misses, facts = str(summary.accounting.not_found), phase_details(summary)
     assert "Hit ratio" in dict(facts)
-    page = run_report(replace(reportkit.document(3), phases=(summary,)))
+    page = render_run_report(replace(reportkit.document(3), phases=(summary,)))
     for texts in (Cells(summary._repr_html_()).texts, Cells(page).texts):
         assert {"not found", misses, *(text for _, text in facts)} <= {*texts}
     terminal = " ".join(ycsbpy.table(summary).split())

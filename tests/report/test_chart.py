@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from reportkit import data_of
 
-from ycsbpy.report.chart import AxisBand, ChartLine, EventMarker, Panel, ReferenceLine, render_chart, sparkline
+from ycsbpy.report.chart import ChartLine, EventMarker, HighlightedXRange, Panel, ReferenceLine, render_chart, sparkline
 
 
 def test_lines_with_the_same_times_store_them_once() -> None:
@@ -52,7 +52,9 @@ def test_marks_are_in_order_and_within_the_chart() -> None:
 def test_intervals_limits_and_estimates() -> None:
     line = ChartLine("a", [(1, 2), (2, 3)], error_bars=[(1, 3), (2, 4)], is_point_hollow=[False, True])
     panel = Panel("P", [line], dots=True, reference_lines=[ReferenceLine(5, "limit")])
-    data = data_of(render_chart("f", "F", [panel], begin=0, end=3, axis="rate", bands=[AxisBand(1, 2, "answer")]))
+    data = data_of(
+        render_chart("f", "F", [panel], begin=0, end=3, axis="rate", bands=[HighlightedXRange(1, 2, "answer")])
+    )
     assert data["bands"] == [[1, 2, "answer"]]
     assert data["panels"][0]["levels"] == [[5, "limit"]]
     shown = data["panels"][0]["lines"][0]

@@ -14,14 +14,14 @@ from ycsbpy.measure.call_counts import CallCounts, StatementCounts
 from ycsbpy.measure.problems import Problem, ProblemKind
 from ycsbpy.measure.statement_names import statement_name
 from ycsbpy.measure.summary import Accounting, ClientLoad
-from ycsbpy.report.compare_documents import FailOn, compare_documents
+from ycsbpy.report.compare_documents import RegressionThreshold, compare_documents
 from ycsbpy.report.comparison.unused_settings import unused_settings
 from ycsbpy.report.document import Document, from_json, to_json
 from ycsbpy.report.export.comparison_formats import comparison_json, format_comparison_text
-from ycsbpy.report.named_document import NamedDocument
+from ycsbpy.report.named_document import NamedReport
 from ycsbpy.report.page.sweep_report import sweep_report
 from ycsbpy.report.sweep.server_comparison import compare_servers, server_comparison_table
-from ycsbpy.report.sweep.variants import Point, Variant
+from ycsbpy.report.sweep.variants import SweepRunResult, Variant
 from ycsbpy.report.sweep_result import SweepResult, with_server_names
 from ycsbpy.scenario.builtin_identity import BUILTIN_IDENTITIES, CHECKSUM_PROPERTY
 from ycsbpy.statistics.comparison import Estimate
@@ -36,11 +36,11 @@ SMALL = {"database": "memory", "recordcount": 20, "operationcount": 50, "quiet":
 def report(speed=1, settings=None, **changes):
     run = replace(RUN, **{"elapsed_ns": round(RUN.elapsed_ns / speed), "calls": CALLS} | changes)
     document = Document("run", "tidb", "", 0, settings or {}, settings or {}, {}, {"server": "TiDB 8.5"}, (run,))
-    return NamedDocument("run.json", document)
+    return NamedReport("run.json", document)
 
 
 def variant(named, **values):
-    return Variant(values, (Point.of(named),) * 3)
+    return Variant(values, (SweepRunResult.from_report(named),) * 3)
 
 
 def records(result):
@@ -65,7 +65,7 @@ def test_an_earlier_report_has_no_qps_and_is_compared_without_it():
     (phase,) = data["phases"]
     assert phase["qps"] == pytest.approx(20 * phase["tps"])
     del phase["sql_scenario"]
-    earlier = NamedDocument("old.json", from_json(data))
+    earlier = NamedReport("old.json", from_json(data))
     assert earlier.measured_phase.qps is None
     comparison = compare_documents([earlier], [report()])
     assert [row.name for row in comparison.overall] == ["mean", "p95"]
@@ -73,7 +73,7 @@ def test_an_earlier_report_has_no_qps_and_is_compared_without_it():
 
 
 def test_a_comparison_has_the_overall_figures_but_does_not_gate_them():
-    comparison = compare_documents([report()], [report(0.5)], [FailOn.parse("rate -5%")])
+    comparison = compare_documents([report()], [report(0.5)], [RegressionThreshold.parse("rate -5%")])
     figures = {each["name"]: each for each in comparison_json(comparison)["overall"]}
     assert (figures["qps"]["new"], figures["qps"]["verdict"]) == (
         pytest.approx(report(0.5).measured_phase.qps),
@@ -120,18 +120,23 @@ def one_row(old, new):
 
 @pytest.mark.parametrize(("figure", "verdicts"), [("rate", ["slower", "faster"]), ("p95", ["faster", "slower"])])
 def test_more_throughput_is_faster_and_more_latency_is_slower(figure, verdicts):
-    old, *new = (scaled(Point.of(report()), **{figure: factor}) for factor in (1, 0.5, 2))
+    old, *new = (scaled(SweepRunResult.from_report(report()), **{figure: factor}) for factor in (1, 0.5, 2))
     assert [records(one_row(old, each))[1][f"{figure}_verdict"] for each in new] == verdicts
 
 
 def test_a_sweep_of_one_row_and_a_comparison_have_the_same_interval():
     old, new = ([report(speed) for speed in speeds] for speeds in ((1, 1.02, 0.99), (0.95, 0.96, 0.93)))
-    variants = [Variant({"database": url}, tuple(map(Point.of, runs))) for url, runs in ((OLD, old), (NEW, new))]
-    assert compare_servers(variants)[0].change == compare_documents(old, new).rows[0].change
+    variants = [
+        Variant({"database": url}, tuple(map(SweepRunResult.from_report, runs)))
+        for url, runs in ((OLD, old), (NEW, new))
+    ]
+    assert compare_servers(variants)[0].metric_change == compare_documents(old, new).rows[0].change
 
 
 def test_tpcc_is_compared_by_tpmc_and_its_csv_by_the_rate():
-    result = one_row(*(scaled(Point.of(report()), tpmc=factor, rate=factor / 27) for factor in (1, 0.5)))
+    result = one_row(
+        *(scaled(SweepRunResult.from_report(report()), tpmc=factor, rate=factor / 27) for factor in (1, 0.5))
+    )
     _, tpmc, p95 = server_comparison_table(compare_servers(result.variants))
     assert ([*tpmc[:4], tpmc[-1]], p95[0]) == (["tpmC (unofficial)", "1,000,000", "500,000", "-50%", "slower"], "p95")
     assert [name for name in records(result)[1] if name.endswith("_verdict")] == ["rate_verdict", "p95_verdict"]
@@ -155,7 +160,7 @@ def test_a_report_without_a_proven_change_says_what_it_could_have_found():
     assert 5 == goal < drop < larger_drop
     assert 3 < repetitions < more_repetitions
     assert figures(0.03, change=1) == []
-    paced = Point.of(report(target=RUN.throughput))
+    paced = SweepRunResult.from_report(report(target=RUN.throughput))
     assert "rise in p95" in one_row(paced, paced).notes[0]
 
 
@@ -179,7 +184,7 @@ def test_runs_that_miss_more_rows_do_different_work(old, new, is_fair):
         report(speed, calls={"READ": replace(CALLS["READ"], calls=100, events={"missing rows": missing})})
         for speed, missing in ((1, old), (0.5, new))
     )
-    result = one_row(Point.of(old), Point.of(new))
+    result = one_row(SweepRunResult.from_report(old), SweepRunResult.from_report(new))
     assert records(result)[1]["rate_verdict"] == ("slower" if is_fair else "different work")
     assert bool(result.best) == is_fair != ("different work" in str(compare_documents([old], [new]).warnings))
 
@@ -261,7 +266,7 @@ def test_runs_with_the_earlier_statements_of_a_model_are_not_ranked():
         report(1, {CHECKSUM_PROPERTY: tpcc.legacy_checksum_0_6}, sql_scenario=""),
         report(2, {CHECKSUM_PROPERTY: tpcc.checksum}),
     )
-    mixed = Variant({"database": OLD}, (Point.of(old), Point.of(new)))
+    mixed = Variant({"database": OLD}, (SweepRunResult.from_report(old), SweepRunResult.from_report(new)))
     result = SweepResult((mixed, variant(new, database=NEW)))
     first, second = records(result)
     assert (result.best, first["qps"], second["rate_verdict"]) == ([], "", "different work")
@@ -278,7 +283,7 @@ def test_a_sweep_warns_of_tables_that_an_earlier_release_has_loaded():
 
 def two_servers(*tests):
     """A sweep in which each test has the logarithms of the old rates and of the new rates."""
-    point, variants = Point.of(report()), []
+    point, variants = SweepRunResult.from_report(report()), []
     for number, sides in enumerate(tests):
         for database, logarithms in zip((OLD, NEW), sides, strict=True):
             points = (replace(point, figures={**point.figures, "rate": Estimate(each, 0.01)}) for each in logarithms)

@@ -13,7 +13,7 @@ from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.summary import Accounting
 from ycsbpy.report.document import Document
 from ycsbpy.report.formatting.details import describe_checks_and_run_context
-from ycsbpy.report.page.run_report import run_report
+from ycsbpy.report.page.run_report import render_run_report
 
 
 @pytest.fixture(scope="module")
@@ -33,11 +33,11 @@ def heading(html: str) -> str:
 
 def test_the_heading_has_rate_and_latency(document: Document) -> None:
     """Those of all operations, as on a terminal."""
-    assert re.fullmatch(r"1\d,\d{3} ops/s, p99 \d+ ms", heading(run_report(document)))
+    assert re.fullmatch(r"1\d,\d{3} ops/s, p99 \d+ ms", heading(render_run_report(document)))
 
 
 def test_the_heading_of_a_failed_run_is_its_worst_problem(document: Document) -> None:
-    html = run_report(with_problem(document, Problem("Operations failed", "90 of 1,000: <timeout>", 1)))
+    html = render_run_report(with_problem(document, Problem("Operations failed", "90 of 1,000: <timeout>", 1)))
     assert heading(html) == "Operations failed: 90 of 1,000: &lt;timeout&gt;"
     assert html.count("90 of 1,000") == 2  # the title of the document too, but no second line
 
@@ -51,17 +51,19 @@ def test_the_heading_of_a_failed_run_is_its_worst_problem(document: Document) ->
     ],
 )
 def test_the_title_says_what_was_measured(document: Document, properties: dict[str, str], work: str) -> None:
-    html = run_report(replace(document, everything={"threadcount": "64", **properties}))
+    html = render_run_report(replace(document, everything={"threadcount": "64", **properties}))
     assert f"<title>{work} on TiKV, 64 clients · {heading(html)}</title>" in html
 
 
 def test_loads_and_traces_are_not_named_after_the_properties(document: Document) -> None:
-    assert "<title>A load on TiKV" in run_report(replace(document, command="load"))
-    assert "<title>A trace on TiKV" in run_report(replace(document, environment={"arguments": ["replay", "a.csv"]}))
+    assert "<title>A load on TiKV" in render_run_report(replace(document, command="load"))
+    assert "<title>A trace on TiKV" in render_run_report(
+        replace(document, environment={"arguments": ["replay", "a.csv"]})
+    )
 
 
 def test_warnings_and_objectives_follow(document: Document) -> None:
-    lines = re.findall(r'<li class="(\w+)">(.*?)</li>', run_report(document))
+    lines = re.findall(r'<li class="(\w+)">(.*?)</li>', render_run_report(document))
     assert [kind for kind, _ in lines] == ["warn", "good", "good"]
     assert lines[0][1].startswith("Store unreachable: store 3")
     assert lines[1][1].startswith("READ.p99 was")
@@ -71,22 +73,22 @@ def test_dropped_operations_were_not_answered(document: Document) -> None:
     calm = replace(document.phases[0], accounting=Accounting(100, ok=100))
     behind = replace(calm, accounting=Accounting(1000, ok=100, dropped=900))
     answered = "All 100 operations got a response"
-    assert answered in run_report(replace(document, phases=(calm,)))
-    assert answered not in run_report(replace(document, phases=(behind,)))
+    assert answered in render_run_report(replace(document, phases=(calm,)))
+    assert answered not in render_run_report(replace(document, phases=(behind,)))
 
 
 def test_an_embedded_cluster_is_no_benchmark(document: Document) -> None:
     given = {"kind": "given", "pd": "127.0.0.1:2379", "version": "v8.5.0+ycsbpy.0.1.0"}
     for cluster in ({"kind": "embedded", "stores": "3"}, given):
         embedded = replace(document, cluster=cluster)
-        assert "not a benchmark of TiKV" in run_report(embedded)
-        assert "PD v8.5.0" not in run_report(embedded)
+        assert "not a benchmark of TiKV" in render_run_report(embedded)
+        assert "PD v8.5.0" not in render_run_report(embedded)
         assert "not a benchmark" in dict(describe_checks_and_run_context(embedded))["Cluster"]
-    assert "not a benchmark" not in run_report(document) + str(describe_checks_and_run_context(document))
+    assert "not a benchmark" not in render_run_report(document) + str(describe_checks_and_run_context(document))
 
 
 def test_events_stores_and_the_recovery_are_shown(document: Document) -> None:
-    html = run_report(document)
+    html = render_run_report(document)
     assert "store 3 at 10.0.1.7:20160 responds again</span>" in html
     assert '<td class=" rare">10.0.1.7:20160</td>' in html
     assert '<th class="number">Requests</th>' in html  # the stores answered more of them than there were operations
@@ -94,26 +96,26 @@ def test_events_stores_and_the_recovery_are_shown(document: Document) -> None:
 
 
 def test_names_from_the_cluster_are_text(document: Document) -> None:
-    html = run_report(replace(document, cluster={"kind": "given", "pd": "<script>alert()</script>"}))
+    html = render_run_report(replace(document, cluster={"kind": "given", "pd": "<script>alert()</script>"}))
     assert "<script>alert" not in html
 
 
 def test_what_was_removed_from_the_environment_is_left_out(document: Document) -> None:
     environment = {"hostname": "bench-1", "cpus": 8, "system": "Linux"}
-    assert "<dd>bench-1, 8 CPUs, Linux</dd>" in run_report(replace(document, environment=environment))
+    assert "<dd>bench-1, 8 CPUs, Linux</dd>" in render_run_report(replace(document, environment=environment))
     for name in environment:
         left = {key: value for key, value in environment.items() if key != name}
-        assert "<dt>Machine</dt>" in run_report(replace(document, environment=left))
+        assert "<dt>Machine</dt>" in render_run_report(replace(document, environment=left))
 
 
 def test_nothing_is_fetched(document: Document) -> None:
-    html = run_report(document)
+    html = render_run_report(document)
     assert not re.search(r"https?://|url\(|@import|src=", html)
     assert "default-src 'none'" in html
 
 
 def test_a_search_for_the_capacity_begins_with_its_answer(document: Document) -> None:
-    html = run_report(replace(document, command="capacity", capacity=reportkit.capacity()))
+    html = render_run_report(replace(document, command="capacity", capacity=reportkit.capacity()))
     assert heading(html) == "15,400 operations per second meet READ.p99 &lt; 5ms"
     found = re.search(r'<figure class="chart" id="capacity".*?</figure>', html)
     assert found is not None
@@ -125,7 +127,7 @@ def test_a_search_for_the_capacity_begins_with_its_answer(document: Document) ->
 
 def test_a_run_without_results() -> None:
     empty = Document("run", "tikv", "ycsb", 1, {}, {}, {}, {}, (), problems=(Problem("Interrupted", "early", 130),))
-    assert heading(run_report(empty)) == "Interrupted: early"
+    assert heading(render_run_report(empty)) == "Interrupted: early"
 
 
 def test_an_hour_takes_at_most_a_megabyte(document: Document) -> None:
@@ -137,7 +139,7 @@ def test_an_hour_takes_at_most_a_megabyte(document: Document) -> None:
         stores = {store: window.stores[1 + store % 3] for store in range(1, 10)}
         windows.append(replace(window, start_ns=second * 10**9, end_ns=(second + 1) * 10**9, stores=stores))
     hour = replace(document.phases[0], windows=tuple(windows))
-    html = run_report(replace(document, phases=(hour,)))
+    html = render_run_report(replace(document, phases=(hour,)))
     assert len(html.encode()) < 1_000_000
     figure = re.search(r'<figure class="chart" id="time".*?</figure>', html)
     assert figure is not None

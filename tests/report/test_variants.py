@@ -15,17 +15,17 @@ from ycsbpy.measure.summary import ClientLoad, LoadGenerator
 from ycsbpy.report.compare_documents import compare_documents
 from ycsbpy.report.document import Document
 from ycsbpy.report.formatting.details import phase_details
-from ycsbpy.report.named_document import NamedDocument
-from ycsbpy.report.page.run_report import run_report
+from ycsbpy.report.named_document import NamedReport
+from ycsbpy.report.page.run_report import render_run_report
 from ycsbpy.report.page.sweep_report import sweep_report
-from ycsbpy.report.sweep.variants import Point, group_into_variants
+from ycsbpy.report.sweep.variants import SweepRunResult, group_into_variants
 from ycsbpy.report.sweep_result import SweepResult
 from ycsbpy.statistics.comparison import Estimate
 
 
 def point(rate, p99=5e6, label="", day=1, **settings):
     figures = {name: Estimate(math.log(value), 0.01) for name, value in (("rate", rate), ("p50", 1e6), ("p99", p99))}
-    return Point("run.json", None, figures, label, day * 86_400, {"command": "run", **settings})
+    return SweepRunResult("run.json", None, figures, label, day * 86_400, {"command": "run", **settings})
 
 
 def result(*points):
@@ -96,7 +96,12 @@ def test_a_busy_client_is_no_limit_of_a_short_run(seconds, is_short, limit) -> N
         load_generators=(LoadGenerator("0/2", "host1", 1000.0, 1.0, busy),),
         diagnosis=Diagnosis(1000.0, (), (), (), None, is_short=is_short),
     )
-    assert Point.of(NamedDocument("run.json", Document("run", "tikv", "", 0, {}, {}, {}, {}, (run,)))).limit == limit
+    assert (
+        SweepRunResult.from_report(
+            NamedReport("run.json", Document("run", "tikv", "", 0, {}, {}, {}, {}, (run,)))
+        ).limit
+        == limit
+    )
     blaming = [title for title, text in phase_details(run) if "which limited" in text]
     assert blaming == (["Client", "Shard"] if limit == "This client" else [])
 
@@ -108,11 +113,11 @@ def measured(rate, name="threadcount", value=8, driver=None, environment=None, *
     run = replace(run, **fields | changes)
     settings = {name: str(value), "recordcount": "77"}
     document = Document("run", "x", "", 0, settings, settings, {}, driver or {}, (run,), environment=environment or {})
-    return NamedDocument(f"{value}.json", document)
+    return NamedReport(f"{value}.json", document)
 
 
 def swept(*reports):
-    return SweepResult(group_into_variants([Point.of(each) for each in reports]))
+    return SweepResult(group_into_variants([SweepRunResult.from_report(each) for each in reports]))
 
 
 def words(text):
@@ -217,7 +222,7 @@ def test_the_page_says_what_was_run() -> None:
     around = {"hostname": "<box>", "cpus": 4, "versions": {"ycsbpy": "9.9"}, "arguments": ["sweep", "--vary", "a=1 2"]}
     reports = [measured(1, value=name, driver={"server": f"{name} 7.1"}, environment=around) for name in ("One", "Two")]
     section = sweep_report(swept(*reports)).partition("What was run")[2]
-    date = f"{datetime.fromtimestamp(reports[0].started_s, UTC):%Y-%m-%d %H:%M} UTC"
+    date = f"{datetime.fromtimestamp(reports[0].start_unix_time_s, UTC):%Y-%m-%d %H:%M} UTC"
     for text in (date, "One 7.1", "Two 7.1", "&lt;box&gt;, 4 CPUs", "ycsbpy 9.9", "sweep --vary", "recordcount=77"):
         assert section.count(text) == 1
 
@@ -227,7 +232,9 @@ def test_the_hit_ratio_and_the_megabytes_of_a_scenario_are_shown() -> None:
     report = measured(1, calls=calls, elapsed_ns=6 * 10**9)
     text = "hit ratio 99.9%, 12.5 MB/s read, 1.5 MB/s written"
     assert ("Data", f"get: {text}") in phase_details(report.measured_phase)
-    assert all(cell in run_report(report.document) for cell in (">hit ratio<", ">99.9%<", ">MB/s read<", ">12.5<"))
+    assert all(
+        cell in render_run_report(report.document) for cell in (">hit ratio<", ">99.9%<", ">MB/s read<", ">12.5<")
+    )
     sweep = swept(report, report, measured(1, value=9))
     assert f"threadcount=8: {text}" in words(sweep)
     assert sweep_report(sweep).count(text) == 1
@@ -254,7 +261,7 @@ def test_only_keys_have_a_hit_ratio_and_few_megabytes_are_left_out(statement, ke
     )
     report = measured(1, calls={"get": counts})
     assert dict(phase_details(report.measured_phase)).get("Data") == ("get: hit ratio 75.0%" if has_keys else None)
-    page = run_report(report.document)
+    page = render_run_report(report.document)
     assert (">keys found<" in page) == (">hit ratio<" in page) == (">rows returned<" not in page) == has_keys
     assert "MB/s" not in page
 

@@ -10,7 +10,7 @@ from typing import NamedTuple
 import pytest
 
 from ycsbpy.report.sweep.server_comparison import compare_servers
-from ycsbpy.report.sweep.variants import Point, Variant
+from ycsbpy.report.sweep.variants import SweepRunResult, Variant
 from ycsbpy.statistics.comparison import RATE, TIME_SEGMENTS_PER_RUN, IntervalEstimate, estimate_mean
 
 
@@ -51,7 +51,9 @@ def report(rng, rows, noise=STEADY, drop=0.0, repeat=3):
         level = -noise.drift * index / len(order) - (rng.random() < noise.outliers) * rng.uniform(0.05, 0.3)
         planted = math.log1p(-drop) if (row, server) == (0, "new") else 0
         p95 = run(rng, 3 * spreads[row], -level)._replace(spread=0.11)
-        points[row, server].append(Point("", figures={RATE: run(rng, spreads[row], level + planted), "p95": p95}))
+        points[row, server].append(
+            SweepRunResult("", figures={RATE: run(rng, spreads[row], level + planted), "p95": p95})
+        )
     return compare_servers([Variant({"database": db, "test": str(row)}, tuple(points[row, db])) for row, db in points])
 
 
@@ -99,7 +101,7 @@ def test_equal_servers_rarely_differ(noise):
 @pytest.mark.parametrize("rows", [1, 4])
 def test_the_detectable_drop_and_the_advised_repetitions_hold(rows):
     rng, noise = random.Random(2), Noise(lambda *_: 0.03)
-    changes = [report(rng, rows, noise)[0].change for _ in range(50)]
+    changes = [report(rng, rows, noise)[0].metric_change for _ in range(50)]
     drop = 1 - 1 / median(each.detectable_factor for each in changes)
     repeat = math.ceil(median(each.runs_to_show(0.05) for each in changes))
     shares = (
@@ -111,6 +113,6 @@ def test_the_detectable_drop_and_the_advised_repetitions_hold(rows):
 
 
 def test_a_noisy_row_keeps_its_wide_interval_among_steady_ones():
-    steady, *_, noisy = (each.change for each in report(random.Random(1), 12, NOISES["a quarter 10 %"])[:12])
+    steady, *_, noisy = (each.metric_change for each in report(random.Random(1), 12, NOISES["a quarter 10 %"])[:12])
     assert steady.high - steady.low < 0.15
     assert noisy.high - noisy.low > 0.3

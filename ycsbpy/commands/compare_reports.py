@@ -14,7 +14,7 @@ from ycsbpy.report.export.comparison_formats import comparison_json, comparison_
 from ycsbpy.report.export.junit import comparison_junit
 from ycsbpy.report.files import write_whole
 from ycsbpy.report.page.comparison_report import comparison_report
-from ycsbpy.report.storage.overwrite_checks import check_outputs_safe_to_write, files_with_role, report_files
+from ycsbpy.report.storage.overwrite_checks import check_outputs_safe_to_write, label_files, list_report_files
 from ycsbpy.report.storage.report_sources import read_reports
 
 if TYPE_CHECKING:
@@ -66,8 +66,8 @@ def compare(
     """
     conditions = parse_fail_on_conditions(fail_on)
     old_reports, new_reports = list(read_reports(old, "old")), list(read_reports(new, "new"))
-    documents = files_with_role("the JSON report", *(each.name for each in (*old_reports, *new_reports)))
-    check_outputs_safe_to_write(documents, report_files(json_file, html_file, junit_file))
+    documents = label_files("the JSON report", *(each.name for each in (*old_reports, *new_reports)))
+    check_outputs_safe_to_write(documents, list_report_files(json_file, html_file, junit_file))
     if not old_reports or not new_reports:
         raise UsageError("a comparison needs an old run and a new one")
     old_reports, new_reports = select_baseline_runs(old_reports, new_reports, last), distinct_runs(new_reports)

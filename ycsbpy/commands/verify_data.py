@@ -15,7 +15,7 @@ from ycsbpy.jobs.job import Job, Notify
 from ycsbpy.jobs.strict_checks import RecordMismatch, collect_verification_result, workload_from_write_logs
 from ycsbpy.jobs.table_queries import fetch_record_ranges_to_verify, fetch_table_config
 from ycsbpy.measure.problems import ProblemKind
-from ycsbpy.report.storage.overwrite_checks import files_with_role
+from ycsbpy.report.storage.overwrite_checks import label_files
 from ycsbpy.tables.actions.record_range import ExpectedRecords
 from ycsbpy.tables.checks.before_run import check_load_complete
 from ycsbpy.wording import format_count
@@ -165,7 +165,7 @@ def _verify_record_range(
         job,
         needs_existing_data=True,
         skipped_records=excluded,
-        extra_input_files=tuple(files_with_role("the log of writes", *logs)),
+        extra_input_files=tuple(label_files("the log of writes", *logs)),
     )
     document, count = execute_job(job), job.settings.shard.operations_in_shard(count)
     if workload is None or workload.strict_data is None:

@@ -24,7 +24,7 @@ from ycsbpy.jobs.database import make_database
 from ycsbpy.measure.problems import ProblemCause, ProblemKind, make_problem
 from ycsbpy.measure.script_errors import ScriptError, keep_only_script_errors
 from ycsbpy.report.document import write_document
-from ycsbpy.report.files import write_with_fallback
+from ycsbpy.report.files import write_or_save_elsewhere
 from ycsbpy.report.formatting.capacity_curve import describe_capacity
 from ycsbpy.report.sweep.state import CSV_FILE, HTML_REPORT_FILE
 from ycsbpy.report.sweep_result import SweepResult
@@ -146,7 +146,7 @@ class _SweepRunner:
                     "label": "it needs --before",
                 }
             document = replace(document, environment=environment)
-            write_with_fallback(
+            write_or_save_elsewhere(
                 str(self._folder.path / run.report_file_name), lambda path: write_document(document, path)
             )
             self._has_report = True

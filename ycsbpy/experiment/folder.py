@@ -15,7 +15,7 @@ from ycsbpy.experiment.legacy import legacy_settings_checksums
 from ycsbpy.experiment.plan import SweepRun
 from ycsbpy.jobs.job_files import input_files, measurement_output_files
 from ycsbpy.report.files import check_writable
-from ycsbpy.report.storage.overwrite_checks import SWEEP_STATE_ROLE, check_no_overwrites, files_with_role
+from ycsbpy.report.storage.overwrite_checks import SWEEP_STATE_FILE_LABEL, check_no_overwrites, label_files
 from ycsbpy.report.sweep.state import CSV_FILE, HTML_REPORT_FILE, STATE_FILE, PlannedVariant, SweepState
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
 
@@ -105,8 +105,8 @@ def _check_no_file_collisions(path: Path, plan: SweepPlan) -> None:
     inputs = list(dict.fromkeys(file for case in plan.cases for file in input_files(case.config)))
     names = (CSV_FILE, HTML_REPORT_FILE, *(run.report_file_name for run in plan.runs))
     outputs = [
-        *files_with_role(SWEEP_STATE_ROLE, path / STATE_FILE),
-        *files_with_role("a result of the sweep", *(path / name for name in names)),
+        *label_files(SWEEP_STATE_FILE_LABEL, path / STATE_FILE),
+        *label_files("a result of the sweep", *(path / name for name in names)),
     ]
     for measurements in dict.fromkeys(tuple(measurement_output_files(case.job)) for case in plan.cases):
         check_no_overwrites(inputs, [*outputs, *measurements])

@@ -395,7 +395,9 @@ class SweepPlan:
         for name in self.cases[0].masked_settings:
             yield f"  {name}: {', '.join(dict.fromkeys(case.masked_settings[name] for case in self.cases))}"
         writers = Counter(file for case in self.cases for file in measurement_output_files(case.job))
-        if shared := dict.fromkeys(file.role for file, count in writers.items() if count * self.options.repeat > 1):
+        if shared := dict.fromkeys(
+            file.error_message_label for file, count in writers.items() if count * self.options.repeat > 1
+        ):
             yield f"warning: each run replaces {' and '.join(shared)} of the one before; see each run's JSON report"
         if len(remaining) < total:
             yield (

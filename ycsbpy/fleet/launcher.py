@@ -16,7 +16,7 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.worker_limits import workers_unsupported_error
 from ycsbpy.ops import Phase
-from ycsbpy.report.document import non_problem_warnings, replace_document_fields
+from ycsbpy.report.document import deduplicated_warnings, replace_document_fields
 from ycsbpy.runner.engine_choice import engine_unsupported_reason
 from ycsbpy.runner.process_count import max_auto_processes, useful_process_count
 from ycsbpy.scenario.workers_property import AUTO_WORKERS, WORKERS_PROPERTY, workers_setting
@@ -64,7 +64,7 @@ def make_worker_executor(workers_spec: str | None) -> JobExecutor:
             notify("warning: several processes could not begin, so one tries")
             warning = f"--workers auto: one process ran all clients, because several could not begin: {error}"
         document = await run_job_async(job, notify=notify, **options)
-        return replace_document_fields(document, warnings=(*non_problem_warnings(document), warning))
+        return replace_document_fields(document, warnings=(*deduplicated_warnings(document), warning))
 
     return run_job
 

@@ -26,7 +26,7 @@ from ycsbpy.measure.summary import LoadGenerator, counts_from_summary, summary_f
 from ycsbpy.measure.windows import Window, WindowLog
 from ycsbpy.observe.events import with_recovery_stats
 from ycsbpy.ops import Phase
-from ycsbpy.report.document import non_problem_warnings, replace_document_fields
+from ycsbpy.report.document import deduplicated_warnings, replace_document_fields
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.run_problems import SUMMARY_PROBLEM_KINDS, find_problems
 from ycsbpy.runner.stop import INTERRUPT, MISTAKE, NO_PROGRESS
@@ -91,7 +91,7 @@ def merge_shards(documents: Mapping[Shard, Document], timeline: WindowLog | None
         everything={**first.everything, "shard": ""},
         phases=phases,
         events=tuple(events),
-        warnings=tuple(line for document in documents.values() for line in non_problem_warnings(document)),
+        warnings=tuple(line for document in documents.values() for line in deduplicated_warnings(document)),
         problems=tuple(_merge_problems({shard: document.problems for shard, document in documents.items()})),
         written_at=datetime.now(UTC).isoformat(timespec="seconds"),
     )

@@ -8,12 +8,21 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ObjectiveMissed, UsageError
 from ycsbpy.measure.problems import ProblemKind, make_problem
-from ycsbpy.report.compare_documents import FailOn, NamedDocument, compare_documents, evaluate_fail_on_conditions
-from ycsbpy.report.comparison.run_selection import failed_report_path, parse_fail_on_conditions, select_baseline_runs
+from ycsbpy.report.compare_documents import (
+    NamedReport,
+    RegressionThreshold,
+    compare_documents,
+    evaluate_fail_on_conditions,
+)
+from ycsbpy.report.comparison.run_selection import (
+    parse_fail_on_conditions,
+    report_path_for_failed_run,
+    select_baseline_runs,
+)
 from ycsbpy.report.document import replace_document_fields
 from ycsbpy.report.export.comparison_formats import format_comparison_text
-from ycsbpy.report.storage.overwrite_checks import FileWithRole, files_with_role, is_same_file
-from ycsbpy.report.storage.report_sources import read_reports, select_folder_sources
+from ycsbpy.report.storage.overwrite_checks import LabelledFile, is_same_file, label_files
+from ycsbpy.report.storage.report_sources import keep_only_folders, read_reports
 from ycsbpy.runner.run_problems import drop_more_clients_advice
 from ycsbpy.statistics.comparison import Speed
 
@@ -31,10 +40,10 @@ __all__ = ["Baseline"]
 class Baseline:
     """The earlier reports to compare a run with, and the regressions that make the run fail."""
 
-    runs: tuple[NamedDocument, ...]
-    fail_conditions: tuple[FailOn, ...] = ()
+    runs: tuple[NamedReport, ...]
+    fail_conditions: tuple[RegressionThreshold, ...] = ()
     fail_inconclusive: bool = False
-    report_files: tuple[FileWithRole, ...] = ()
+    report_files: tuple[LabelledFile, ...] = ()
     """All report files that were read, including those excluded from the comparison."""
     report_folders: tuple[str, ...] = ()
 
@@ -47,8 +56,8 @@ class Baseline:
         compare_documents(
             old, old[-1:], conditions, fail_inconclusive=fail_inconclusive
         )  # validate the conditions before the run
-        files = files_with_role("the baseline", *(report.name for report in reports))
-        return cls(tuple(old), conditions, fail_inconclusive, tuple(files), select_folder_sources(paths))
+        files = label_files("the baseline", *(report.name for report in reports))
+        return cls(tuple(old), conditions, fail_inconclusive, tuple(files), keep_only_folders(paths))
 
     def compare(self, document: Document) -> tuple[Document, list[str]]:
         """Compare a run's report with the baseline.
@@ -56,7 +65,7 @@ class Baseline:
         Return the report, with a problem added for each violated ``--fail-on`` condition, and the comparison as lines
         of text.
         """
-        new = [NamedDocument("this run", document)]
+        new = [NamedReport("this run", document)]
         try:
             comparison = compare_documents(
                 self.runs, new, self.fail_conditions, fail_inconclusive=self.fail_inconclusive
@@ -81,7 +90,7 @@ class Baseline:
         """
         if not document.exit_code or not json_file or not self._is_baseline_path(json_file):
             return document, json_file
-        beside = failed_report_path(json_file)
+        beside = report_path_for_failed_run(json_file)
         kept = make_problem(
             ProblemKind.BASELINE_KEPT, f"this run has failed, so it is saved as {beside} instead of {json_file}"
         )

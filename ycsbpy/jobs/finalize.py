@@ -15,8 +15,8 @@ from ycsbpy.jobs.workload_checks import with_consistency_check_hint
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.report.document import write_document
 from ycsbpy.report.export.measurement_writers import check_outputs_writable
-from ycsbpy.report.files import SavedElsewhereError, check_writable, write_with_fallback
-from ycsbpy.report.storage.overwrite_checks import check_no_overwrites, report_files
+from ycsbpy.report.files import OutputPathUnwritableError, check_writable, write_or_save_elsewhere
+from ycsbpy.report.storage.overwrite_checks import check_no_overwrites, list_report_files
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
 
 if TYPE_CHECKING:
@@ -65,11 +65,14 @@ def check_output_paths(job: Job) -> None:
 
     As an exception, the JSON report may overwrite the baseline report that it is compared with.
     """
-    reports, measurements = report_files(job.json_file, job.html_file, job.junit_file), measurement_output_files(job)
+    reports, measurements = (
+        list_report_files(job.json_file, job.html_file, job.junit_file),
+        measurement_output_files(job),
+    )
     check_no_overwrites([*input_files(job.config), *job.extra_input_files], [*reports, *measurements])
     if job.baseline is not None:
         check_no_overwrites(
-            job.baseline.report_files, [*report_files(None, job.html_file, job.junit_file), *measurements]
+            job.baseline.report_files, [*list_report_files(None, job.html_file, job.junit_file), *measurements]
         )
     for report in reports:
         check_writable(report.path)
@@ -148,8 +151,8 @@ def _save_with_fallback(document: Document, path: str, write: Callable[[Document
     Return the report, with a problem added if ``path`` failed, and whether it was written anywhere.
     """
     try:
-        write_with_fallback(path, lambda place: write(document, place))
+        write_or_save_elsewhere(path, lambda place: write(document, place))
     except RunError as error:
         problems = (*document.problems, file_write_problem(str(error)))
-        return replace(document, problems=problems), isinstance(error, SavedElsewhereError)
+        return replace(document, problems=problems), isinstance(error, OutputPathUnwritableError)
     return document, True

@@ -13,7 +13,7 @@ from ycsbpy.drivers.registry import credential_files
 from ycsbpy.measure.summary import INTENDED
 from ycsbpy.ops import TOTAL, Outcome
 from ycsbpy.report.export.go_ycsb_styles import go_ycsb_name, to_java_ycsb_series_name
-from ycsbpy.report.storage.overwrite_checks import FileWithRole, files_with_role
+from ycsbpy.report.storage.overwrite_checks import LabelledFile, label_files
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -34,20 +34,20 @@ _CREDENTIAL_FILE_VARIABLES = (
 """Environment variables that name files which drivers or client libraries read to authenticate."""
 
 
-def input_files(config: Config) -> list[FileWithRole]:
+def input_files(config: Config) -> list[LabelledFile]:
     """Return a job's input files: its property files, and the files named by properties or environment variables."""
-    files = files_with_role("the file of the settings", *config.files)
+    files = label_files("the file of the settings", *config.files)
     for role, path in credential_files():
-        files += files_with_role(role, path)
+        files += label_files(role, path)
     for variable in _CREDENTIAL_FILE_VARIABLES:
-        files += files_with_role(f"the file of {variable}", os.environ.get(variable, "").removeprefix("FILE:"))
+        files += label_files(f"the file of {variable}", os.environ.get(variable, "").removeprefix("FILE:"))
     for name, entry in config.properties.items():
         if (
             entry.kind is Kind.PATH
             and entry.section is not Section.MEASUREMENT
             and _is_path_property_in_use(config, name)
         ):
-            files += files_with_role(f"the file of {name}", config.text(name))
+            files += label_files(f"the file of {name}", config.text(name))
         elif entry.section is Section.DRIVER and isinstance(text := config.value(name), str):
             files += _guess_file_paths_in_setting(name, text)
     for name, text in config.unknown.items():  # such as those of another database
@@ -55,11 +55,11 @@ def input_files(config: Config) -> list[FileWithRole]:
     return files
 
 
-def _guess_file_paths_in_setting(name: str, text: str) -> list[FileWithRole]:
+def _guess_file_paths_in_setting(name: str, text: str) -> list[LabelledFile]:
     """Return the possible file paths in a free-text property, including those in the options of a URL."""
     values = [(name, text), *((option, unquote(value)) for option, value in _URL_OPTION_PATTERN.findall(text))]
     paths = [value for key, value in values if _FILE_OPTION_PATTERN.search(key) or "." in value or "/" in value]
-    return files_with_role(f"the file of {name}", *(path for path in paths if path != "-"))
+    return label_files(f"the file of {name}", *(path for path in paths if path != "-"))
 
 
 def _is_path_property_in_use(config: Config, name: str) -> bool:
@@ -68,27 +68,27 @@ def _is_path_property_in_use(config: Config, name: str) -> bool:
     return bool(config.value(name))
 
 
-def playground_files(spec: Spec) -> list[FileWithRole]:
+def playground_files(spec: Spec) -> list[LabelledFile]:
     """Return the files that a local TiKV test cluster uses: its executables, configuration files and state file."""
     from ycsbpy.cluster.marker_file import TOPOLOGY_FILE_NAME
 
-    programs = files_with_role("a program", spec.pd_binpath, spec.kv_binpath, spec.tiup)
+    programs = label_files("a program", spec.pd_binpath, spec.kv_binpath, spec.tiup)
     if spec.bin_dir:
-        programs += files_with_role("a program", spec.bin_dir / "pd-server", spec.bin_dir / "tikv-server")
-    state = files_with_role("the state of the playground", spec.data_dir and spec.data_dir / TOPOLOGY_FILE_NAME)
-    return [*files_with_role("a server's configuration", spec.pd_config, spec.kv_config), *programs, *state]
+        programs += label_files("a program", spec.bin_dir / "pd-server", spec.bin_dir / "tikv-server")
+    state = label_files("the state of the playground", spec.data_dir and spec.data_dir / TOPOLOGY_FILE_NAME)
+    return [*label_files("a server's configuration", spec.pd_config, spec.kv_config), *programs, *state]
 
 
-def measurement_output_files(job: Job) -> list[FileWithRole]:
+def measurement_output_files(job: Job) -> list[LabelledFile]:
     """Return the files to which a job may write measurements, such as latency logs. If an option gives only a file name
     prefix, list every file that could be created with that prefix."""
     outputs = job.outputs
     files = [
-        *files_with_role("the final results", outputs.tables_file),
-        *files_with_role("the raw lines", outputs.raw_file),
-        *files_with_role("the interval log", outputs.hlog),
-        *files_with_role("the history", outputs.history),
-        *files_with_role("the log of writes", outputs.write_log),
+        *label_files("the final results", outputs.tables_file),
+        *label_files("the raw lines", outputs.raw_file),
+        *label_files("the interval log", outputs.hlog),
+        *label_files("the history", outputs.history),
+        *label_files("the log of writes", outputs.write_log),
     ]
     for role, prefix, suffix in (
         ("a percentile file", outputs.percentile_files, "-percentiles.txt"),
@@ -96,7 +96,7 @@ def measurement_output_files(job: Job) -> list[FileWithRole]:
         ("an interval log", outputs.logs, ".hdr"),
     ):
         if prefix is not None:
-            files += files_with_role(
+            files += label_files(
                 role, *(f"{prefix}{name}{suffix}" for name in _latency_series_names(job.workload.kind_names))
             )
     return files

@@ -223,9 +223,9 @@ async def finish_output_files(running: RunningJob, files: MeasurementWriters, su
 
     Writing can block on a pipe that nobody reads. A second stop request (Ctrl-C) ends that wait.
     """
-    with running.stop.listening(lambda: files.stop_waiting() if running.stop.forced else None):
+    with running.stop.listening(lambda: files.abandon_blocked_writes() if running.stop.forced else None):
         finished = await asyncio.to_thread(files.finish, summary)
-    for line in finished.written:
+    for line in finished.success_messages:
         running.notify(line)
     for line in finished.warnings:
         running.warn(line)

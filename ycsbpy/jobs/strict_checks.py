@@ -13,7 +13,7 @@ from ycsbpy._native.workload import IntegrityChecker
 from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.errors import ClusterError, DataIntegrityError, Interrupted, RunError, UsageError
 from ycsbpy.formats import VersionedFormat
-from ycsbpy.report.files import replace_atomically, write_with_fallback
+from ycsbpy.report.files import replace_atomically, write_or_save_elsewhere
 from ycsbpy.wording import format_count
 from ycsbpy.workload.core import CoreWorkload
 
@@ -47,7 +47,7 @@ def save_write_log(workload: Workload, path: str, began_ns: int) -> list[str]:
                 raise OSError(0, str(error)) from error
 
     try:
-        write_with_fallback(path, write)
+        write_or_save_elsewhere(path, write)
     except RunError as error:
         return [str(error)]
     return []

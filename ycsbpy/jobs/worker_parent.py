@@ -17,7 +17,7 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.prepare_table import drop_data
 from ycsbpy.jobs.server_checks import check_server, connect
 from ycsbpy.jobs.table_queries import add_unreadable_manifest_warning
-from ycsbpy.report.document import non_problem_warnings
+from ycsbpy.report.document import deduplicated_warnings
 from ycsbpy.runner.phase_runner import PhaseRequest
 from ycsbpy.runner.phases import check_clients_connect
 
@@ -119,7 +119,7 @@ async def run_on_workers(running: RunningJob, workers: WorkerPoolProtocol, files
     shards = await workers.finish()
     running.cluster_info = {**shards.cluster, **running.cluster_info}
     running.driver_info = dict(shards.driver)
-    running.warnings += non_problem_warnings(shards)
+    running.warnings += deduplicated_warnings(shards)
     running.problems += shards.problems
     running.passed_checks += shards.proofs
     running.events += shards.events

@@ -18,9 +18,9 @@ if TYPE_CHECKING:
 __all__ = [
     "BARS_WIDTH",
     "COLOUR_COUNT",
-    "AxisBand",
     "ChartLine",
     "EventMarker",
+    "HighlightedXRange",
     "Panel",
     "ReferenceLine",
     "render_chart",
@@ -116,7 +116,7 @@ class EventMarker:
 
 
 @dataclass(frozen=True, slots=True)
-class AxisBand:
+class HighlightedXRange:
     """A range on the horizontal axis, such as an estimate with its interval."""
 
     begin: float
@@ -131,7 +131,7 @@ class _SharedXCoordinates:
     decimal_places: int
     index_by_x_values: dict[tuple[float, ...], int] = field(default_factory=dict)
 
-    def index(self, positions: Iterable[float]) -> int:
+    def add_and_get_index(self, positions: Iterable[float]) -> int:
         return self.index_by_x_values.setdefault(
             tuple(_round_for_compact_json(at, self.decimal_places) for at in positions), len(self.index_by_x_values)
         )
@@ -146,7 +146,7 @@ def render_chart(
     begin: float,
     end: float,
     axis: Literal["time", "percentile", "rate", "names", "date"] = "time",
-    bands: Sequence[AxisBand] = (),
+    bands: Sequence[HighlightedXRange] = (),
     wall_s: float | None = None,
     names: Sequence[str] = (),
 ) -> str:
@@ -197,7 +197,7 @@ def _line_to_json(line: ChartLine, panel: Panel, axes: _SharedXCoordinates) -> d
     data: dict[str, Any] = {
         "name": line.name,
         "colour": line.css_class,
-        "x": axes.index(at for at, _ in line.points),
+        "x": axes.add_and_get_index(at for at, _ in line.points),
         "y": [_rounded_value(value, exact=exact) for value in line.values],
     }
     whole = line.values[-1] if panel.stepped and line.legend_value is None else line.legend_value

@@ -13,23 +13,23 @@ from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.measure.store_info import diff_stores
 from ycsbpy.ops import TOTAL
 from ycsbpy.report.comparison.rows import (
-    CAPACITY,
+    CAPACITY_METRIC_NAME,
     OVERALL_METRICS,
     ComparisonRow,
-    FailOn,
     RegressionCheck,
+    RegressionThreshold,
     format_percent_change,
 )
 from ycsbpy.report.comparison.scenario_changes import changed_statement_warnings
 from ycsbpy.report.comparison.statement_changes import DatabaseCallTotals, describe_largest_change
 from ycsbpy.report.comparison.unused_settings import unused_settings
 from ycsbpy.report.formatting.caveats import (
-    ClientEngine,
+    ClientEngineInfo,
     HitRatio,
     describe_detectable_change,
     engine_mismatch_warning,
     format_truncated_list,
-    hit_ratio_warning,
+    hit_ratio_mismatch_warning,
     is_limited_by_client,
     thread_count_mismatch_warning,
     too_few_runs_warning,
@@ -41,14 +41,21 @@ from ycsbpy.report.formatting.durability import (
     has_writes,
 )
 from ycsbpy.report.legacy import legacy_redis_warnings
-from ycsbpy.report.named_document import NamedDocument, differing_settings, fill_default_session_variables
+from ycsbpy.report.named_document import NamedReport, differing_settings, fill_default_session_variables
 from ycsbpy.statistics.comparison import EQUIVALENCE_MARGIN, THROUGHPUT_SIGNIFICANCE, Speed, compare, significance_level
 from ycsbpy.wording import format_rate, format_seconds
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-__all__ = ["Comparison", "ComparisonRow", "FailOn", "NamedDocument", "compare_documents", "evaluate_fail_on_conditions"]
+__all__ = [
+    "Comparison",
+    "ComparisonRow",
+    "NamedReport",
+    "RegressionThreshold",
+    "compare_documents",
+    "evaluate_fail_on_conditions",
+]
 
 COMPARED_PERCENTILES = (50.0, 99.0, 99.9)
 _LATENCY_SIGNIFICANCE_LEVEL = 0.02
@@ -86,7 +93,7 @@ class Comparison:
     failed: tuple[Problem, ...] = ()
     behind: tuple[Problem, ...] = ()
     labels: tuple[str, str] = ("", "")
-    conditions: tuple[FailOn, ...] = ()
+    conditions: tuple[RegressionThreshold, ...] = ()
     fail_inconclusive: bool = False
     is_service: bool = False
     overall: tuple[ComparisonRow, ...] = ()
@@ -113,9 +120,9 @@ class Comparison:
 
 
 def compare_documents(
-    old: Sequence[NamedDocument],
-    new: Sequence[NamedDocument],
-    conditions: Sequence[FailOn] = (),
+    old: Sequence[NamedReport],
+    new: Sequence[NamedReport],
+    conditions: Sequence[RegressionThreshold] = (),
     *,
     fail_inconclusive: bool = False,
 ) -> Comparison:
@@ -141,13 +148,13 @@ def compare_documents(
     warnings = [str(each) for each in (*before, *now) if each not in failed]
     warnings += _capacity_search_warnings(runs) if is_search else _comparability_warnings(runs)
     warnings += changed_statement_warnings([each.settings for each in runs])
-    if text := hit_ratio_warning(
+    if text := hit_ratio_mismatch_warning(
         [HitRatio.from_summary(each.measured_phase) for each in side if each.has_metrics] for side in (old, new)
     ):
         warnings.append(text)
-    warnings += _load_generator_warnings(runs)
+    warnings += _client_side_warnings(runs)
     warnings += _server_differences(runs)
-    warnings += _embedded_cluster_warnings(runs)
+    warnings += _simulated_tikv_warnings(runs)
     warnings += legacy_redis_warnings({each.name: each.document.driver for each in runs})
     old_label, new_label = _label_shared_by_runs(old), _label_shared_by_runs(new)
     repetitions = min(len(old), len(new))
@@ -175,7 +182,7 @@ def compare_documents(
     )
 
 
-def evaluate_fail_on_conditions(comparison: Comparison, conditions: Sequence[FailOn]) -> list[Problem]:
+def evaluate_fail_on_conditions(comparison: Comparison, conditions: Sequence[RegressionThreshold]) -> list[Problem]:
     """Return a problem for each ``--fail-on`` condition that the new runs violate, or that is inconclusive.
 
     Using ``--fail-on`` also implies one more check: the new runs must reach their target rate if the old runs did.
@@ -199,26 +206,30 @@ def evaluate_fail_on_conditions(comparison: Comparison, conditions: Sequence[Fai
 # ---- metrics
 
 
-def _pair_conditions_with_metrics(conditions: Sequence[FailOn], rows: Sequence[ComparisonRow]) -> list[RegressionCheck]:
+def _pair_conditions_with_metrics(
+    conditions: Sequence[RegressionThreshold], rows: Sequence[ComparisonRow]
+) -> list[RegressionCheck]:
     return [
         RegressionCheck(each, row) for each in conditions for row in rows if each.applies_to_metric(row.kind, row.rank)
     ]
 
 
-def _smallest_relevant_change(conditions: Sequence[FailOn], kind: str, percentile: float | None) -> float:
+def _smallest_relevant_change(conditions: Sequence[RegressionThreshold], kind: str, percentile: float | None) -> float:
     """Return the relative change below which a metric counts as unchanged: 10 %, or a stricter ``--fail-on`` limit."""
     return min([EQUIVALENCE_MARGIN, *(each.share for each in conditions if each.applies_to_metric(kind, percentile))])
 
 
 def _compare_metrics(
-    old: Sequence[NamedDocument], new: Sequence[NamedDocument], conditions: Sequence[FailOn], *, service: bool
+    old: Sequence[NamedReport], new: Sequence[NamedReport], conditions: Sequence[RegressionThreshold], *, service: bool
 ) -> tuple[list[ComparisonRow], list[ComparisonRow]]:
     """Compare all metrics. Return the rows by operation kind, and the rows for all operations together."""
     runs = [*old, *new]
     kinds = sorted(set.intersection(*(each.successful_operation_names for each in runs)))
     if len({each.measured_phase.phase for each in runs}) > 1 or not kinds:
         raise UsageError("these files have no operations in common; compare runs of the same workload")
-    percentiles = sorted({*COMPARED_PERCENTILES, *(condition.rank for condition in conditions if condition.rank)})
+    percentiles = sorted(
+        {*COMPARED_PERCENTILES, *(condition.percentile for condition in conditions if condition.percentile)}
+    )
     metrics = [(TOTAL, None), *((kind, percentile) for kind in kinds for percentile in percentiles)]
     gated = [metric for metric in metrics if any(each.applies_to_metric(*metric) for each in conditions)]
     gate_level = rate_level = latency_level = significance_level(len(kinds), len(gated))
@@ -244,8 +255,8 @@ def _compare_metrics(
 
 
 def _compare_overall_metrics(
-    old: Sequence[NamedDocument],
-    new: Sequence[NamedDocument],
+    old: Sequence[NamedReport],
+    new: Sequence[NamedReport],
     levels: dict[str, float],
     margin: float,
     *,
@@ -261,7 +272,7 @@ def _compare_overall_metrics(
 
 
 def _compare_capacities(
-    old: Sequence[NamedDocument], new: Sequence[NamedDocument], conditions: Sequence[FailOn]
+    old: Sequence[NamedReport], new: Sequence[NamedReport], conditions: Sequence[RegressionThreshold]
 ) -> list[ComparisonRow]:
     """Compare the maximum sustainable rates from old and new ``ycsbpy capacity`` reports.
 
@@ -273,11 +284,17 @@ def _compare_capacities(
     before, after = ([each for each in side if each.has_metrics] for side in (old, new))
     if not before:
         raise UsageError(f"{old[0].name}: this search found no rate, so there is nothing to compare with")
-    return [_compare_throughput(CAPACITY, before, after, significance_level(1), conditions)] if after else []
+    return (
+        [_compare_throughput(CAPACITY_METRIC_NAME, before, after, significance_level(1), conditions)] if after else []
+    )
 
 
 def _compare_throughput(
-    kind: str, old: Sequence[NamedDocument], new: Sequence[NamedDocument], level: float, conditions: Sequence[FailOn]
+    kind: str,
+    old: Sequence[NamedReport],
+    new: Sequence[NamedReport],
+    level: float,
+    conditions: Sequence[RegressionThreshold],
 ) -> ComparisonRow:
     before, after = ([each.estimate_throughput() for each in side] for side in (old, new))
     change = compare(
@@ -289,12 +306,12 @@ def _compare_throughput(
 # ---- warnings and notes
 
 
-def _label_shared_by_runs(side: Sequence[NamedDocument]) -> str:
+def _label_shared_by_runs(side: Sequence[NamedReport]) -> str:
     labels = {each.label for each in side}
     return labels.pop() if len(labels) == 1 else ""
 
 
-def _worst_problem_of_run(named: NamedDocument) -> Problem | None:
+def _worst_problem_of_run(named: NamedReport) -> Problem | None:
     """Return a run's most serious error, or ``None`` if nothing went wrong.
 
     If some operations failed, but few enough to be tolerated, the result is only a warning.
@@ -310,7 +327,7 @@ def _worst_problem_of_run(named: NamedDocument) -> Problem | None:
     return Problem(named.name, f"{failed:,} of {ended.done:,} operations failed", kind=ProblemKind.OPERATIONS_FAILED)
 
 
-def _missed_target_problems(old: Sequence[NamedDocument], new: Sequence[NamedDocument]) -> Iterator[Problem]:
+def _missed_target_problems(old: Sequence[NamedReport], new: Sequence[NamedReport]) -> Iterator[Problem]:
     for each in new:
         target = each.measured_phase.target
         if target and each.has_missed_target_rate and all(run.has_sustained_rate(target) for run in old):
@@ -319,7 +336,7 @@ def _missed_target_problems(old: Sequence[NamedDocument], new: Sequence[NamedDoc
             yield make_problem(ProblemKind.GOT_SLOWER, text, ObjectiveMissed.exit_code)
 
 
-def _comparability_warnings(runs: Sequence[NamedDocument]) -> Iterator[str]:
+def _comparability_warnings(runs: Sequence[NamedReport]) -> Iterator[str]:
     names = ", ".join(each.name for each in runs if not each.has_valid_response_times)
     if names and any(each.measured_phase.target for each in runs):
         yield f"latencies are not corrected for coordinated omission, because {names} had no target or missed it"
@@ -333,16 +350,16 @@ def _comparability_warnings(runs: Sequence[NamedDocument]) -> Iterator[str]:
         yield f"not compared, because not in all runs: {names}"
 
 
-def _capacity_search_warnings(runs: Sequence[NamedDocument]) -> Iterator[str]:
+def _capacity_search_warnings(runs: Sequence[NamedReport]) -> Iterator[str]:
     for each in runs:
         if (capacity := each.document.capacity) is not None and capacity.high is None:
             yield f"{each.name}: the search ended below the cluster's limit, so the capacity may be higher"
 
 
-def _load_generator_warnings(runs: Sequence[NamedDocument]) -> Iterator[str]:
+def _client_side_warnings(runs: Sequence[NamedReport]) -> Iterator[str]:
     if names := format_truncated_list(each.name for each in runs if each.has_metrics and is_limited_by_client(each)):
         yield f"the client limited {names}: the database may do better, so a change may be the client's"
-    if paths := engine_mismatch_warning((each.name, ClientEngine.from_report(each)) for each in runs):
+    if paths := engine_mismatch_warning((each.name, ClientEngineInfo.from_report(each)) for each in runs):
         yield f"the runs took different paths: {paths}"
     generators = dict.fromkeys(max(1, len(each.measured_phase.load_generators)) for each in runs if each.has_metrics)
     if len(generators) > 1:
@@ -352,7 +369,7 @@ def _load_generator_warnings(runs: Sequence[NamedDocument]) -> Iterator[str]:
         yield threads
 
 
-def _embedded_cluster_warnings(runs: Sequence[NamedDocument]) -> Iterator[str]:
+def _simulated_tikv_warnings(runs: Sequence[NamedReport]) -> Iterator[str]:
     names = [each.name for each in runs if each.document.is_embedded]
     if len(names) == len(runs):
         yield "the stores were embedded ones: this is not a benchmark"
@@ -360,7 +377,7 @@ def _embedded_cluster_warnings(runs: Sequence[NamedDocument]) -> Iterator[str]:
         yield f"the stores of {', '.join(names)} were embedded ones: this is not a benchmark"
 
 
-def _setting_differences(runs: Sequence[NamedDocument]) -> Iterator[str]:
+def _setting_differences(runs: Sequence[NamedReport]) -> Iterator[str]:
     clusters = {each.document.cluster.get("cluster_id") for each in runs}
     is_same = len(clusters) == 1 and None not in clusters  # the same cluster, however it was addressed
     kinds = ["" if is_same else each.document.cluster.get("kind", "") for each in runs]
@@ -383,7 +400,7 @@ def _setting_differences(runs: Sequence[NamedDocument]) -> Iterator[str]:
         yield "the load was generated on different machines"
 
 
-def _server_differences(runs: Sequence[NamedDocument]) -> Iterator[str]:
+def _server_differences(runs: Sequence[NamedReport]) -> Iterator[str]:
     if unequal := durability_mismatch_warning(
         (each.name, get_server_settings(each.measured_phase)) for each in runs if has_writes(each.measured_phase)
     ):
@@ -395,7 +412,7 @@ def _server_differences(runs: Sequence[NamedDocument]) -> Iterator[str]:
         yield f"the servers differ in {name}: {', '.join(values)}"
 
 
-def _cluster_differences(old: NamedDocument, new: NamedDocument) -> Iterator[str]:
+def _cluster_differences(old: NamedReport, new: NamedReport) -> Iterator[str]:
     old_diagnosis, new_diagnosis = old.measured_phase.diagnosis, new.measured_phase.diagnosis
     found = diff_stores(old_diagnosis.stores, new_diagnosis.stores) if old_diagnosis and new_diagnosis else []
     for name, before, after in found[:_MAX_DIFFERENCES_SHOWN]:
@@ -405,7 +422,7 @@ def _cluster_differences(old: NamedDocument, new: NamedDocument) -> Iterator[str
 
 
 def _describe_most_changed_statement(
-    old: Sequence[NamedDocument], new: Sequence[NamedDocument], rows: Sequence[ComparisonRow]
+    old: Sequence[NamedReport], new: Sequence[NamedReport], rows: Sequence[ComparisonRow]
 ) -> str:
     """Return a sentence that names the statement whose time changed most between the old and the new runs.
 
@@ -419,10 +436,10 @@ def _describe_most_changed_statement(
 
 
 def _advice_for_inconclusive(
-    old: Sequence[NamedDocument],
-    new: Sequence[NamedDocument],
+    old: Sequence[NamedReport],
+    new: Sequence[NamedReport],
     rows: Sequence[ComparisonRow],
-    conditions: Sequence[FailOn],
+    conditions: Sequence[RegressionThreshold],
 ) -> Iterator[str]:
     """Yield advice on how many more runs would make an inconclusive comparison conclusive.
 
@@ -456,5 +473,5 @@ def _advice_for_inconclusive(
             least = format_percent_change(row.change.shown_by(5)).removeprefix("+")
             yield f"{row.name} varies so much that even 5 runs of each build could miss a change below {least}"
     shortest = min(each.measured_phase.seconds for each in (*old, *new))
-    if shortest < 0.9 * _RECOMMENDED_DURATION_S and row.name != CAPACITY:
+    if shortest < 0.9 * _RECOMMENDED_DURATION_S and row.name != CAPACITY_METRIC_NAME:
         yield f"the shortest run took {format_seconds(shortest)}; runs of 2 minutes show more (--duration 2m)"

@@ -43,7 +43,7 @@ from ycsbpy.measure.problems import Problem, worst_first
 from ycsbpy.measure.summary import Summary
 from ycsbpy.measure.windows import added, window_json_lines
 from ycsbpy.processes.cpus import usable_cpus
-from ycsbpy.report.files import check_writable, is_private, write_whole
+from ycsbpy.report.files import check_writable, has_restricted_read_access, write_whole
 from ycsbpy.report.legacy import reconstruct_problems
 from ycsbpy.report.summary_json import summary_from_json, summary_to_json, validate_summary
 from ycsbpy.version import __version__
@@ -75,7 +75,7 @@ _ENVIRONMENT_FIELD_TYPES = {
 
 register_field_types(Capacity, ClusterEvent, Summary)
 
-_WINDOWS_JSON_PREFIX = '\n   "windows": ['
+_TIME_SERIES_JSON_PREFIX = '\n   "windows": ['
 """The text that opens a phase's list of windows in the JSON file."""
 
 _REPORTED_PACKAGES = ("hdrhistogram", "uvloop", "grpcio", "tikv-client", "protobuf", "rocksdict")
@@ -153,7 +153,7 @@ class Document:
         return self.headlines[0].exit_code if self.headlines else 0
 
 
-def non_problem_warnings(document: Document) -> tuple[str, ...]:
+def deduplicated_warnings(document: Document) -> tuple[str, ...]:
     """Return a report's warnings for display, without those that ``document.headlines`` already shows.
 
     Reports store some messages in both lists, for the benefit of external tools.
@@ -168,9 +168,9 @@ def replace_document_fields(document: Document, **changes: Any) -> Document:
     Use this instead of ``dataclasses.replace``. The ``warnings`` field repeats the text of each non-fatal ``Problem``,
     and this function refreshes those copies.
     """
-    changed = replace(document, **{"warnings": non_problem_warnings(document), **changes})
+    changed = replace(document, **{"warnings": deduplicated_warnings(document), **changes})
     repeated = (str(problem) for problem in changed.headlines if not problem.exit_code)
-    return replace(changed, warnings=(*non_problem_warnings(changed), *repeated))
+    return replace(changed, warnings=(*deduplicated_warnings(changed), *repeated))
 
 
 def _sanitize_fields(document: Document) -> dict[str, Any]:
@@ -238,7 +238,7 @@ def _installed_package_versions() -> dict[str, str]:
 
 def write_document(document: Document, path: str) -> None:
     """Write a document as JSON. Raises ``RunError`` if it cannot be written."""
-    beginning, *parts = json.dumps(to_json(document, windows=False), indent=1).split(f"{_WINDOWS_JSON_PREFIX}]")
+    beginning, *parts = json.dumps(to_json(document, windows=False), indent=1).split(f"{_TIME_SERIES_JSON_PREFIX}]")
 
     def text() -> Iterator[str]:
         yield beginning
@@ -252,11 +252,11 @@ def write_document(document: Document, path: str) -> None:
 
 def _stream_windows_as_json(windows: Sequence[Window]) -> Iterator[str]:
     """Yield a phase's time series as JSON text, one time window per line, so that a long run needs little memory."""
-    gap = _WINDOWS_JSON_PREFIX
+    gap = _TIME_SERIES_JSON_PREFIX
     for text in window_json_lines(windows):
         yield f"{gap}\n{text}"
         gap = ","
-    yield "]" if windows else f"{_WINDOWS_JSON_PREFIX}]"
+    yield "]" if windows else f"{_TIME_SERIES_JSON_PREFIX}]"
 
 
 def read_document(path: str) -> Document:
@@ -269,7 +269,7 @@ def read_document(path: str) -> Document:
             from_json_value(_validate_capacity_result, document.capacity, "capacity")
     except InvalidFieldError as error:
         raise UsageError(f"{file_name(path)}: not a report that ycsbpy can read: {printable(str(error))}") from error
-    return replace(document, private=True) if is_private(path) else document
+    return replace(document, private=True) if has_restricted_read_access(path) else document
 
 
 def _validate_capacity_result(capacity: Capacity) -> None:

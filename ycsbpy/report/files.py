@@ -23,23 +23,23 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping
 
 __all__ = [
-    "SavedElsewhereError",
+    "OutputPathUnwritableError",
     "StreamedOutputFiles",
-    "check_prefix_folder_exists",
+    "check_output_folder_exists",
     "check_writable",
     "check_write_permission",
+    "has_restricted_read_access",
     "is_pipe_or_device",
-    "is_private",
     "open_for_writing",
     "replace_atomically",
     "write_file",
     "write_files",
+    "write_or_save_elsewhere",
     "write_whole",
-    "write_with_fallback",
 ]
 
 
-class SavedElsewhereError(RunError):
+class OutputPathUnwritableError(RunError):
     """A file could not be written, and its content was saved in a fallback folder instead."""
 
 
@@ -150,8 +150,8 @@ def write_whole(path: str, parts: Iterable[str], *, private: bool) -> None:
 
 
 def write_file(path: str, text: str, *, private: bool = False) -> None:
-    """Write a result atomically. If that fails, save it in a fallback folder and raise ``SavedElsewhereError``."""
-    write_with_fallback(path, lambda destination: write_whole(destination, [text], private=private))
+    """Write a result atomically. If that fails, save it in a fallback folder and raise ``OutputPathUnwritableError``."""
+    write_or_save_elsewhere(path, lambda destination: write_whole(destination, [text], private=private))
 
 
 def write_files(texts: Mapping[str, str]) -> None:
@@ -166,28 +166,28 @@ def write_files(texts: Mapping[str, str]) -> None:
         raise RunError("; ".join(errors))
 
 
-def write_with_fallback(path: str, write: Callable[[str], object]) -> None:
+def write_or_save_elsewhere(path: str, write: Callable[[str], object]) -> None:
     """Call ``write(path)``, and fall back to another folder if it raises ``RunError``, as with a full disk.
 
-    After a fallback, raises a ``SavedElsewhereError`` that names the new path.
+    After a fallback, raises a ``OutputPathUnwritableError`` that names the new path.
     """
     try:
         write(path)
     except RunError as error:
         if isinstance(error.__cause__, BrokenPipeError):  # the reader closed the pipe
             raise
-        for folder in _fallback_folders():
+        for folder in _fallback_output_folders():
             destination = folder / Path(path).name
             try:
                 write(str(destination))
             except RunError:
                 shutil.rmtree(folder, ignore_errors=True)
             else:
-                raise SavedElsewhereError(f"{error}; saved as {destination} instead") from error
+                raise OutputPathUnwritableError(f"{error}; saved as {destination} instead") from error
         raise
 
 
-def _fallback_folders() -> Iterator[Path]:
+def _fallback_output_folders() -> Iterator[Path]:
     """Create and yield folders in which to save a result if its own path cannot be written.
 
     Only the owner can read them. Their locations are often on different disks, in case one disk is full.
@@ -211,7 +211,7 @@ def is_pipe_or_device(path: str) -> bool:
     return False
 
 
-def is_private(path: str) -> bool:
+def has_restricted_read_access(path: str) -> bool:
     """Whether a file's read permissions are stricter than the umask requires."""
     umask = os.umask(0o077)
     os.umask(umask)
@@ -275,12 +275,12 @@ def _translate_write_errors(path: str) -> Iterator[None]:
         ) from error
 
 
-def check_prefix_folder_exists(prefix: str) -> None:
+def check_output_folder_exists(path_prefix: str) -> None:
     """Check that files with this prefix can be created. Raises ``UsageError`` if not."""
     try:
-        folder = Path(f"{prefix}x").expanduser().parent
+        folder = Path(f"{path_prefix}x").expanduser().parent
         exists = folder.is_dir()
     except (OSError, RuntimeError, ValueError) as error:
-        raise UsageError(f"{printable(prefix)}: cannot be written: {error}") from error
+        raise UsageError(f"{printable(path_prefix)}: cannot be written: {error}") from error
     if not exists:
-        raise UsageError(f"{printable(prefix)}: cannot be written: there is no folder {printable(str(folder))}")
+        raise UsageError(f"{printable(path_prefix)}: cannot be written: there is no folder {printable(str(folder))}")

@@ -24,7 +24,12 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["infer_legacy_script_errors", "legacy_redis_warnings", "legacy_unused_settings", "reconstruct_problems"]
+__all__ = [
+    "classify_errors_in_legacy_report",
+    "legacy_redis_warnings",
+    "legacy_unused_settings",
+    "reconstruct_problems",
+]
 
 _OLD_REPORT_WARNING = make_problem(
     ProblemKind.OLD_REPORT,
@@ -32,7 +37,7 @@ _OLD_REPORT_WARNING = make_problem(
     "the recovery from faults cannot be computed; where seconds are joined, the highest percentile is shown",
 )
 
-_MAX_LAG_FRACTION, _MAX_LAG_S = 0.02, 0.1
+_MAX_FRACTION_BEHIND_SCHEDULE, _MAX_SECONDS_BEHIND_SCHEDULE = 0.02, 0.1
 
 
 def reconstruct_problems(data: Mapping[str, Any], phases: Sequence[Summary]) -> dict[str, Any]:
@@ -75,14 +80,14 @@ def _reconstruct_phase_problems(phase: Summary, allowed: AllowedErrors) -> Itera
     if phase.target and phase.elapsed_ns:
         records = ended.done * phase.batch
         late_s = phase.seconds - records / phase.target - phase.last_service_ns / 1e9
-        if late_s > max(_MAX_LAG_S, _MAX_LAG_FRACTION * phase.seconds):
+        if late_s > max(_MAX_SECONDS_BEHIND_SCHEDULE, _MAX_FRACTION_BEHIND_SCHEDULE * phase.seconds):
             yield make_problem(
                 ProblemKind.TARGET_MISSED,
                 f"{format_rate(records / phase.seconds)} of {format_rate(phase.target)} per second",
             )
 
 
-def infer_legacy_script_errors(summary: Summary) -> Summary:
+def classify_errors_in_legacy_report(summary: Summary) -> Summary:
     """Fill in ``ErrorCount.is_mistake`` for a report from before ycsbpy 0.7.0, which did not store that flag.
 
     The flag means that a bug in the user's scenario caused the error. It is set in two cases:

@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.statistics.comparison import MetricKey
 
-__all__ = ["NamedDocument", "differing_settings", "fill_default_session_variables"]
+__all__ = ["NamedReport", "differing_settings", "fill_default_session_variables"]
 
 _MIN_FULL_WINDOW_S = 0.9
 """Measurement intervals shorter than this many seconds are incomplete. Only a run's last interval can be."""
@@ -52,7 +52,7 @@ _PROPERTIES_NOT_AFFECTING_RESULTS = {entry.name for entry in PROPERTIES if not e
 
 
 @dataclass(frozen=True)
-class NamedDocument:
+class NamedReport:
     """A run's report and its file name. Provides the run's settings, throughput and latencies for comparisons."""
 
     name: str
@@ -64,7 +64,7 @@ class NamedDocument:
         return printable(self.document.everything.get("label", ""), 60)
 
     @property
-    def started_s(self) -> float:
+    def start_unix_time_s(self) -> float:
         """The start of the measured phase in seconds since 1970; 0 if the report has no phase."""
         return self.document.phases[-1].started_wall_ns / 1e9 if self.document.phases else 0.0
 
@@ -175,7 +175,7 @@ class NamedDocument:
             return Estimate(value, responses**-0.5 if is_random else 0.0, _RATE_LIMITED_THROUGHPUT_STDDEV)
         return self.estimate_percentiles(TOTAL, (), 0.05)[RATE]._replace(value=value)
 
-    def estimate_overall_metrics(self, level: float, *, service: bool = False) -> dict[str, Estimate]:
+    def estimate_overall_metrics(self, significance_level: float, *, service: bool = False) -> dict[str, Estimate]:
         """Estimate the metrics of all operations together, each with its standard error.
 
         The metrics are ``mean`` and ``p95`` latency, plus ``tps``, ``qps`` and ``tpmc`` for SQL. With ``service``,
@@ -188,7 +188,7 @@ class NamedDocument:
                 if value > 0:
                     error = rate.error if name == "tps" else math.hypot(rate.error, error_of_mix)
                     metrics[name] = rate._replace(value=math.log(value), error=error)
-        p95 = self.estimate_percentiles(TOTAL, [95.0], level, service=service)[95.0]
+        p95 = self.estimate_percentiles(TOTAL, [95.0], significance_level, service=service)[95.0]
         mean_ns = max(1, self.measured_phase.glance(service=service).mean_ns)
         mean = estimate_mean([segment.glance(service=service).mean_ns for segment in self.time_segments] or [mean_ns])
         if math.isinf(p95.error):  # the run has too few operations
@@ -196,7 +196,7 @@ class NamedDocument:
         return {**metrics, "mean": mean._replace(value=math.log(mean_ns)), "p95": p95}
 
     def estimate_percentiles(
-        self, kind: str, percentiles: Sequence[float], level: float, *, service: bool = False
+        self, kind: str, percentiles: Sequence[float], significance_level: float, *, service: bool = False
     ) -> dict[MetricKey, Estimate]:
         """Estimate the latency percentiles and the rate of one kind of operation."""
         whole = self.measured_phase.series[kind].latencies(service=service)
@@ -207,11 +207,11 @@ class NamedDocument:
         parts = [(segment.get(kind), segment.seconds) for segment in self.time_segments]
         if not any(part for part, _ in parts):
             return estimate_run_metrics(
-                RunTimeSeries([whole], [self.measured_phase.throughput], percentile_ns), percentiles, level
+                RunTimeSeries([whole], [self.measured_phase.throughput], percentile_ns), percentiles, significance_level
             )
         windows = [part.latencies(service=service) if part else CoarseCounts() for part, _ in parts]
         rates = [part.count / seconds if part else 0.0 for part, seconds in parts]
-        return estimate_run_metrics(RunTimeSeries(windows, rates, percentile_ns), percentiles, level)
+        return estimate_run_metrics(RunTimeSeries(windows, rates, percentile_ns), percentiles, significance_level)
 
 
 def fill_default_session_variables(settings: Sequence[Mapping[str, str]]) -> list[dict[str, str]]:

@@ -20,7 +20,7 @@ from ycsbpy.measure.recovery import Recovery
 from ycsbpy.measure.summary import TOTAL, LatencyStats, Series, Summary
 from ycsbpy.measure.window_stats import WindowStats
 from ycsbpy.measure.windows import Window, WindowLog
-from ycsbpy.report.legacy import infer_legacy_script_errors
+from ycsbpy.report.legacy import classify_errors_in_legacy_report
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -72,7 +72,7 @@ def summary_from_json(data: Mapping[str, Any]) -> Summary:
         windows=from_json_value(_parse_time_windows, data.get("windows", []), "windows"),
     )
     if any("is_mistake" not in error for error in data.get("errors", ())):
-        return infer_legacy_script_errors(summary)
+        return classify_errors_in_legacy_report(summary)
     return summary
 
 

@@ -26,7 +26,7 @@ from ycsbpy.measure.problems import (
 )
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.report.comparison.rows import OVERALL_METRICS, format_percent_change
-from ycsbpy.report.comparison.scenario_changes import changed_load_warnings, changed_statement_warnings
+from ycsbpy.report.comparison.scenario_changes import changed_statement_warnings, dataset_mismatch_warnings
 from ycsbpy.report.comparison.statement_changes import DatabaseCallTotals, describe_largest_change
 from ycsbpy.report.document import read_document
 from ycsbpy.report.formatting.call_counts import compute_hit_ratio_and_data_rates, format_hit_ratio_and_data_rates
@@ -42,16 +42,22 @@ from ycsbpy.report.formatting.durability import (
     durability_mismatch_warning,
 )
 from ycsbpy.report.formatting.text_table import format_text_table, wrap_text
-from ycsbpy.report.named_document import NamedDocument, differing_settings
+from ycsbpy.report.named_document import NamedReport, differing_settings
 from ycsbpy.report.sweep.comparability import find_equivalent_variants, group_by_workload_and_size
 from ycsbpy.report.sweep.server_comparison import (
     ServerComparison,
     compare_servers,
     server_comparison_table,
     server_comparison_title,
-    summarize_server_verdicts,
+    summarize_server_comparisons,
 )
-from ycsbpy.report.sweep.variants import SERVER_SETTING_NAME, Point, Variant, format_metric, run_info_of
+from ycsbpy.report.sweep.variants import (
+    SERVER_SETTING_NAME,
+    SweepRunResult,
+    Variant,
+    format_metric,
+    get_run_environment,
+)
 from ycsbpy.report.sweep.winner import WinnerDecision, pick_winners, ranking_metric, select_client_limited_variants
 from ycsbpy.statistics.comparison import RATE, Speed, compare
 from ycsbpy.wording import format_count, format_latency, format_rate
@@ -61,7 +67,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.report.sweep.state import SweepState
 
-__all__ = ["SweepResult", "build_overall_metrics_table", "traffic_by_variant", "with_server_names"]
+__all__ = ["SweepResult", "build_overall_metrics_table", "list_hit_ratios_and_data_rates", "with_server_names"]
 
 _NUMBER_PATTERN = re.compile(r"(0|[1-9][0-9]{0,14})(\.[0-9]{0,8}[1-9])?")
 _SPREADSHEET_UNSAFE_PATTERN = re.compile(r"\s*[=+\-@].*|(?!(\d+\.){3})[\d.][\d\s.,:/eE%+-]*")
@@ -94,7 +100,7 @@ class SweepResult:
         return cls(tuple(variants))
 
     @property
-    def points(self) -> list[Point]:
+    def points(self) -> list[SweepRunResult]:
         """The results of all individual runs in the sweep."""
         return [point for variant in self.variants for point in variant.points]
 
@@ -127,7 +133,7 @@ class SweepResult:
         """
         if self.is_trend:
             return list(self._describe_trend())
-        counts = list(summarize_server_verdicts(self._server_comparisons))
+        counts = list(summarize_server_comparisons(self._server_comparisons))
         is_in_table = bool(counts) and len(self._winner_decisions) > 1  # the table already shows tests without a winner
         return [*counts, *(each.text for each in self._winner_decisions if each.best or not is_in_table)]
 
@@ -139,9 +145,9 @@ class SweepResult:
             group_by_workload_and_size([row for row in self.rows if row.figures])
         ) == 1 and not find_equivalent_variants(self.rows):
             notes += filter(
-                None, [describe_largest_change([_variant_call_totals(row) for row in self.rows], min_factor=1.5)]
+                None, [describe_largest_change([_sum_database_calls(row) for row in self.rows], min_factor=1.5)]
             )
-        runs = [count for row in self.rows if (count := len(row.estimates(RATE)))]
+        runs = [count for row in self.rows if (count := len(row.metric_estimates_per_run(RATE)))]
         if runs and (detectable := self._describe_detectable_change(min(runs))):
             notes.append(detectable)
         if runs and (assumed := too_few_runs_warning(min(runs))):
@@ -217,7 +223,9 @@ class SweepResult:
                 for cells in (rows, build_overall_metrics_table(self))
                 if cells
             ]
-        parts.append([line for name, flow in traffic_by_variant(self.rows) for line in wrap_text(f"{name}: {flow}")])
+        parts.append(
+            [line for name, flow in list_hit_ratios_and_data_rates(self.rows) for line in wrap_text(f"{name}: {flow}")]
+        )
         return "\n\n".join("\n".join(part) for part in parts if part)
 
     def _describe_detectable_change(self, runs: int) -> str:
@@ -229,7 +237,7 @@ class SweepResult:
             each for each in self._server_comparisons if each.is_shown_in_table and (each.metric == "p95") == is_paced
         ]
         return describe_detectable_change(
-            [each.change for each in rows if each.change], runs, "p95" if is_paced else ""
+            [each.metric_change for each in rows if each.metric_change], runs, "p95" if is_paced else ""
         )
 
     def _collect_problems(self) -> Iterator[Problem]:
@@ -266,7 +274,7 @@ class SweepResult:
             names = "all variants" if len(crowded) == len(self.rows) else format_truncated_list(crowded)
             text = "the server ran on the client's machine, which had no core left, so it can do better"
             yield make_problem(ProblemKind.BUSY_MACHINE, f"{names}: {text}")
-        infos = [(row.name, run_info_of(point)) for row in self.rows for point in row.points]
+        infos = [(row.name, get_run_environment(point)) for row in self.rows for point in row.points]
         if unequal := durability_mismatch_warning(
             (name, each.server_settings) for name, each in infos if each.has_writes
         ):
@@ -282,7 +290,7 @@ class SweepResult:
         ):
             if setting in differing_names and {*variables, "file"}.isdisjoint(self.variants[0].values):
                 yield make_problem(ProblemKind.UNEQUAL_RUNS, f"they differ in {setting}, which was not to vary")
-        if self.is_sweep and len({point._build_signature for point in self.points} - {()}) > 1:  # noqa: SLF001
+        if self.is_sweep and len({point._ycsbpy_build_id for point in self.points} - {()}) > 1:  # noqa: SLF001
             yield make_problem(
                 ProblemKind.UNEQUAL_RUNS, "several versions of ycsbpy made them; another --out repeats them all"
             )
@@ -293,13 +301,15 @@ class SweepResult:
         """Yield a warning if some runs of a workload used the C++ client, and others the slower Python client."""
         for rivals in group_by_workload_and_size([row for row in self.rows if row.figures]):
             if paths := engine_mismatch_warning(
-                (row.name, run_info_of(point).client_engine) for row in rivals for point in row.points
+                (row.name, get_run_environment(point).client_engine) for row in rivals for point in row.points
             ):
                 yield make_problem(ProblemKind.DIFFERENT_PATHS, paths)
 
     def _scenario_change_warnings(self) -> list[str]:
         settings = [point.settings for point in self.points]
-        return changed_statement_warnings(settings) + changed_load_warnings(settings, varied=self.variants[0].values)
+        return changed_statement_warnings(settings) + dataset_mismatch_warnings(
+            settings, varied=self.variants[0].values
+        )
 
     def _describe_trend(self) -> Iterator[str]:
         points = [point for point in self.points if point.figures][-_TREND_BASELINE_RUNS - 1 :]
@@ -394,7 +404,7 @@ def _short_server_names(urls: Collection[str]) -> dict[str, str]:
     return {}
 
 
-def traffic_by_variant(rows: Sequence[Variant]) -> list[tuple[str, str]]:
+def list_hit_ratios_and_data_rates(rows: Sequence[Variant]) -> list[tuple[str, str]]:
     """Return (configuration name, text) pairs, with text such as ``hit ratio 93.1%, 12.5 MB/s read``.
 
     Only scripted workloads (scenarios) record these metrics.
@@ -411,8 +421,8 @@ def _summarize_bottlenecks(rows: Sequence[Variant]) -> str:
     return text and f"Limited by: {text}"
 
 
-def _variant_call_totals(row: Variant) -> DatabaseCallTotals:
-    runs = [run_info_of(point) for point in row.points if point.figures]
+def _sum_database_calls(row: Variant) -> DatabaseCallTotals:
+    runs = [get_run_environment(point) for point in row.points if point.figures]
     calls, _ = _sum_calls_and_duration(row)
     blocking = max((run.blocking_command for run in runs), default="")
     return DatabaseCallTotals(f"with {row.name}", calls, sum(run.operation_count for run in runs), blocking)
@@ -420,17 +430,17 @@ def _variant_call_totals(row: Variant) -> DatabaseCallTotals:
 
 def _sum_calls_and_duration(row: Variant) -> tuple[CallCounts, float]:
     """Sum the database call statistics and the durations of all measured runs of one configuration."""
-    runs = [run_info_of(point) for point in row.points if point.figures]
+    runs = [get_run_environment(point) for point in row.points if point.figures]
     return sum((run.calls for run in runs if run.calls), CallCounts()), sum(run.duration_s for run in runs)
 
 
-def _read_run_report(path: Path, failure: Problem | None) -> Point | None:
+def _read_run_report(path: Path, failure: Problem | None) -> SweepRunResult | None:
     if not path.exists():
-        return Point(str(path), failure) if failure else None
+        return SweepRunResult(str(path), failure) if failure else None
     try:
-        return Point.of(NamedDocument(str(path), read_document(str(path))))
+        return SweepRunResult.from_report(NamedReport(str(path), read_document(str(path))))
     except UsageError as error:
-        return Point(
+        return SweepRunResult(
             str(path),
             make_problem(ProblemKind.NOT_READABLE, f"{error}; delete it to repeat the run", RunError.exit_code),
         )
@@ -440,7 +450,7 @@ def _parse_number(text: str) -> float:
     return int(text) if text.isdecimal() else float(text)
 
 
-def _run_start_time(point: Point) -> datetime:
+def _run_start_time(point: SweepRunResult) -> datetime:
     return datetime.fromtimestamp(point.started_s, UTC)
 
 
@@ -468,7 +478,9 @@ def _variant_columns(row: Variant) -> dict[str, object]:
     record |= _metric_columns(row, [name for name in row.figures if name not in OVERALL_METRICS])
     record |= {"limited_by": row.limit, "problem": "".join(map(str, worst_first(row.failures)[:1]))}
     if writes := "; ".join(
-        filter(None, dict.fromkeys(describe_durability(run_info_of(each).server_settings) for each in row.points))
+        filter(
+            None, dict.fromkeys(describe_durability(get_run_environment(each).server_settings) for each in row.points)
+        )
     ):
         record["writes"] = writes
     return record | {
@@ -494,7 +506,7 @@ def _server_comparison_columns(changes: Sequence[ServerComparison]) -> dict[str,
     record: dict[str, object] = {}
     for each in changes:
         record["baseline"] = each.old.values[each.varied_setting]
-        if change := each.change:
+        if change := each.metric_change:
             for end, value in (("", change.change), ("_low", change.low), ("_high", change.high)):
                 record[f"{each.metric}_change{end}"] = round(value, 4) if -1 < value < math.inf else None
         record[f"{each.metric}_verdict"] = each.verdict

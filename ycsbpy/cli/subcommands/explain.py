@@ -30,7 +30,7 @@ from ycsbpy.jobs.job_files import input_files
 from ycsbpy.jobs.offline_checks import check_job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.report.files import write_whole
-from ycsbpy.report.storage.overwrite_checks import check_no_overwrites, check_outputs_safe_to_write, report_files
+from ycsbpy.report.storage.overwrite_checks import check_no_overwrites, check_outputs_safe_to_write, list_report_files
 from ycsbpy.wording import format_count, format_rate, format_seconds
 from ycsbpy.workload.explain import HOT_KEY_COUNT, OLD_TIKV_REGION_SIZE_MIB, REGION_MIB, Explanation
 from ycsbpy.workload.region_boundaries import DEFAULT_STORE_COUNT, region_boundaries, suggested_region_count
@@ -83,7 +83,7 @@ def dry_run(
         job = build_resume_job(job.database, job.config)
     with_report_files(job, arguments.json_file, arguments.html_file, baseline, junit_file)
     if baseline is not None:  # --json writes the explanation here, not a report
-        check_no_overwrites(baseline.report_files, report_files(arguments.json_file))
+        check_no_overwrites(baseline.report_files, list_report_files(arguments.json_file))
     is_local = not make_launcher(job, workers).are_remote
     database = check_job(job, lambda line: echo.notify(f"warning: {line}"), is_local=is_local, is_dry_run=True)
     print_explanation({command: job}, arguments)
@@ -99,7 +99,7 @@ def print_explanation(jobs: dict[Command, Job | UsageError], arguments: BenchArg
     usable = [job for job in jobs.values() if isinstance(job, Job)]
     if not usable:
         raise next(job for job in jobs.values() if isinstance(job, UsageError))
-    check_outputs_safe_to_write(input_files(usable[0].config), report_files(arguments.json_file))
+    check_outputs_safe_to_write(input_files(usable[0].config), list_report_files(arguments.json_file))
     workload = usable[0].workload
     for warning in dict.fromkeys(line for job in usable for line in job.warnings):
         echo.notify(f"warning: {warning}")

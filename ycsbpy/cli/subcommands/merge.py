@@ -25,18 +25,16 @@ def merge(files: tuple[str, ...], output: str | None) -> None:
     ycsbpy merge 0.json 1.json -o all.json
     """
     from ycsbpy.fleet.merge_files import merge_files
-    from ycsbpy.report.document import non_problem_warnings, write_document
+    from ycsbpy.report.document import deduplicated_warnings, write_document
     from ycsbpy.report.formatting.details import describe_checks_and_run_context
-    from ycsbpy.report.storage.overwrite_checks import check_outputs_safe_to_write, files_with_role
+    from ycsbpy.report.storage.overwrite_checks import check_outputs_safe_to_write, label_files
     from ycsbpy.report.terminal.result_view import ResultView, render_notices, show
 
-    check_outputs_safe_to_write(
-        files_with_role("the JSON report", *files), files_with_role("the merged report", output)
-    )
+    check_outputs_safe_to_write(label_files("the JSON report", *files), label_files("the merged report", output))
     document = merge_files(files)
     if output:
         write_document(document, output)
-    problems, warnings = document.headlines, non_problem_warnings(document)
+    problems, warnings = document.headlines, deduplicated_warnings(document)
     for phase in document.phases:
         show(ResultView(phase, problems, warnings, describe_checks_and_run_context(document)))
     if not document.phases:

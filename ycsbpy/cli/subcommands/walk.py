@@ -26,7 +26,7 @@ from ycsbpy.errors import Interrupted, of_exit_code
 from ycsbpy.jobs.job_files import playground_files
 from ycsbpy.report.files import write_files
 from ycsbpy.report.storage.file_messages import files_written_message
-from ycsbpy.report.storage.overwrite_checks import check_outputs_safe_to_write, report_files
+from ycsbpy.report.storage.overwrite_checks import check_outputs_safe_to_write, list_report_files
 
 if TYPE_CHECKING:
     from types import TracebackType
@@ -89,7 +89,7 @@ def walk(json_file: str | None, html_file: str | None, timeout: float, **flags: 
     """
     spec = Spec(**{field.name: flags.pop(field.name) for field in fields(Spec) if field.name in flags})
     plan = Plan(spec=spec, timeout_s=timeout, **flags)
-    check_outputs_safe_to_write(playground_files(spec), report_files(json_file, html_file))
+    check_outputs_safe_to_write(playground_files(spec), list_report_files(json_file, html_file))
     waiting = _ClusterCheckDisplay()
 
     last: list[Step] = []

@@ -18,7 +18,7 @@ from ycsbpy.errors import UsageError
 from ycsbpy.measure.problems import (
     ProblemKind,
 )
-from ycsbpy.report.document import non_problem_warnings
+from ycsbpy.report.document import deduplicated_warnings
 from ycsbpy.report.export.go_ycsb_output import finished_banner, format_interval_metrics, format_properties
 from ycsbpy.report.export.measurement_writers import format_final_metrics
 from ycsbpy.report.formatting.capacity_curve import capacity_report_lines
@@ -126,7 +126,7 @@ class ResultPrinter(ABC):
         problems = document.headlines[1:] if document.exit_code else document.headlines
         for text in (
             *(str(self._reword_missed_rate_warning(problem, document)) for problem in problems),
-            *non_problem_warnings(document),
+            *deduplicated_warnings(document),
         ):
             if text not in self._printed_messages:
                 self.notify(f"{_WARNING_PREFIX}{text}")
@@ -191,7 +191,7 @@ class HumanReadablePrinter(ResultPrinter):
         problems = [one for one in document.headlines if one.exit_code or not self._is_on_screen(one)]
         known = set(map(sanitize_for_output, self._job.warnings))
         warnings = [
-            text for text in non_problem_warnings(document) if text not in known and not self._is_on_screen(text)
+            text for text in deduplicated_warnings(document) if text not in known and not self._is_on_screen(text)
         ]
         problems = [self._reword_missed_rate_warning(one, document) for one in problems]
         if document.capacity is not None:

@@ -193,13 +193,13 @@ def _use_background_writer(*outputs: FailSafeOutputBuffer) -> Iterator[None]:
     try:
         yield
     except (KeyboardInterrupt, GeneratorExit):  # Ctrl-C at the very end of the block arrives as GeneratorExit
-        writer.stop_waiting()
+        writer.abandon_blocked_writes()
         raise
     finally:
         try:
             complete = writer.finish()
         except KeyboardInterrupt:
-            writer.stop_waiting()
+            writer.abandon_blocked_writes()
             complete = writer.finish()  # a paused terminal shows the rest after Ctrl-C
             raise
         finally:

@@ -15,25 +15,25 @@ if TYPE_CHECKING:
     from ycsbpy.statistics.comparison import Change
 
 __all__ = [
-    "CAPACITY",
+    "CAPACITY_METRIC_NAME",
     "OVERALL_METRICS",
     "ComparisonRow",
-    "FailOn",
     "RegressionCheck",
+    "RegressionThreshold",
     "format_change_verdict",
     "format_confidence_interval",
     "format_largest_plausible_change",
     "format_percent_change",
 ]
 
-CAPACITY = "capacity"
+CAPACITY_METRIC_NAME = "capacity"
 OVERALL_METRICS = ("tps", "qps", "tpmc", "mean", "p95")
-"""The names of the metrics for all operations together, as returned by ``NamedDocument.estimate_overall_metrics``."""
+"""The names of the metrics for all operations together, as returned by ``NamedReport.estimate_overall_metrics``."""
 _FAIL_ON_PATTERN = re.compile(
     r"(?P<name>rate|capacity|([^\W\d]\w*\.)?p[1-9][0-9]?(\.[0-9]{1,4})?)"
     r"\s*(?P<sign>[+-])\s*(?P<share>[0-9]{1,6}(\.[0-9]+)?)\s*%"
 )
-_UNIT_BY_METRIC = {RATE: "1/s", CAPACITY: "1/s", "tps": "1/s", "qps": "1/s", "tpmc": "1/min"}
+_UNIT_BY_METRIC = {RATE: "1/s", CAPACITY_METRIC_NAME: "1/s", "tps": "1/s", "qps": "1/s", "tpmc": "1/min"}
 _MAX_CONFIDENCE_BOUNDS_RATIO = 100
 """A confidence interval is too wide to show if its upper bound is more than this many times its lower bound."""
 
@@ -46,7 +46,7 @@ class ComparisonRow:
     ``READ`` and 99.
 
     For all other metrics, ``rank`` is ``None``, and ``kind`` names the metric: ``TOTAL`` for the throughput,
-    ``CAPACITY`` for the result of a capacity search, or a name such as ``tps``.
+    ``CAPACITY_METRIC_NAME`` for the result of a capacity search, or a name such as ``tps``.
     """
 
     kind: str
@@ -67,7 +67,7 @@ class ComparisonRow:
 
 
 @dataclass(frozen=True, slots=True)
-class FailOn:
+class RegressionThreshold:
     """A ``--fail-on`` condition: how much worse a metric may get before a comparison fails.
 
     For example, ``READ.p99 +5%`` has ``name="READ.p99"`` and ``share=0.05``. ``p99 +5%`` applies to every operation
@@ -78,21 +78,21 @@ class FailOn:
     share: float
 
     @classmethod
-    def parse(cls, text: str) -> FailOn:
+    def parse(cls, text: str) -> RegressionThreshold:
         """Parse a ``--fail-on`` argument, such as ``READ.p99 +5%``. Raises ``UsageError`` if it is invalid."""
         match = _FAIL_ON_PATTERN.fullmatch(text.strip())
-        if match is None or (match["sign"] == "-") != (match["name"] in (RATE, CAPACITY)):
+        if match is None or (match["sign"] == "-") != (match["name"] in (RATE, CAPACITY_METRIC_NAME)):
             examples = '"p99 +5%", "READ.p99 +5%" or "rate -5%"'
             raise UsageError(f'"{printable(text)}" is not a condition for --fail-on; write for example {examples}')
         return cls(match["name"], float(match["share"]) / 100)
 
     def __str__(self) -> str:
-        return f"{self.name} {'-' if self.rank is None else '+'}{100 * self.share:g}%"
+        return f"{self.name} {'-' if self.percentile is None else '+'}{100 * self.share:g}%"
 
     @property
-    def rank(self) -> float | None:
+    def percentile(self) -> float | None:
         """The latency percentile to check, such as 99 for ``p99 +5%``; ``None`` for a throughput threshold."""
-        if self.name in (RATE, CAPACITY):
+        if self.name in (RATE, CAPACITY_METRIC_NAME):
             return None
         _, _, digits = self.name.rpartition("p")
         return float(digits)
@@ -102,13 +102,13 @@ class FailOn:
         if rank is None:
             return self.name in (RATE, kind)
         condition_kind, _, _ = self.name.rpartition(".p")
-        return rank == self.rank and condition_kind.upper() in ("", kind.upper())
+        return rank == self.percentile and condition_kind.upper() in ("", kind.upper())
 
 
 class RegressionCheck(NamedTuple):
     """A ``--fail-on`` condition, paired with one metric that it applies to."""
 
-    condition: FailOn
+    condition: RegressionThreshold
     row: ComparisonRow
 
     @property

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.report.document import Document
 
-__all__ = ["changed_load_warnings", "changed_statement_warnings", "workload_defining_parameters"]
+__all__ = ["changed_statement_warnings", "dataset_mismatch_warnings", "workload_defining_parameters"]
 
 
 def workload_defining_parameters(document: Document) -> tuple[str, ...]:
@@ -45,7 +45,7 @@ def changed_statement_warnings(settings: Sequence[Mapping[str, str]]) -> list[st
     ]
 
 
-def changed_load_warnings(settings: Sequence[Mapping[str, str]], varied: Collection[str]) -> list[str]:
+def dataset_mismatch_warnings(settings: Sequence[Mapping[str, str]], varied: Collection[str]) -> list[str]:
     """Return a warning for each built-in scenario whose tables were loaded with different settings in different runs.
 
     ``settings`` has the properties of each run. The properties in ``varied`` differ on purpose, and are ignored.

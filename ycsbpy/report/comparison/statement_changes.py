@@ -34,8 +34,8 @@ class DatabaseCallTotals(NamedTuple):
     """
 
     name: str
-    calls: CallCounts
-    operations: int
+    call_counts: CallCounts
+    workload_operation_count: int
     blocking_command: str = ""
 
     @classmethod
@@ -53,12 +53,14 @@ class DatabaseCallTotals(NamedTuple):
 
         Statement texts are truncated to 300 characters, so that they match those in reports from before ycsbpy 0.7.0.
         """
-        timed = timed_calls(self.calls).items()
+        timed = timed_calls(self.call_counts).items()
         return sum_statement_groups(added({legacy_statement_name(text): each} for text, each in timed), keep_slow=False)
 
     def statement_ns_per_operation(self) -> dict[str, float]:
         """Return each statement's mean time per operation."""
-        return {text: counts.sum_ns / self.operations for text, counts in self.timings_by_statement.items()}
+        return {
+            text: counts.sum_ns / self.workload_operation_count for text, counts in self.timings_by_statement.items()
+        }
 
 
 def find_bottleneck_command(run: Summary) -> str:
@@ -72,7 +74,7 @@ def describe_largest_change(sides: Sequence[DatabaseCallTotals], *, min_factor: 
 
     Return an empty string if no statement's time differs by a factor of at least ``min_factor``.
     """
-    sides = [side for side in sides if side.operations and side.timings_by_statement]
+    sides = [side for side in sides if side.workload_operation_count and side.timings_by_statement]
     if len(sides) < 2:
         return ""
     times_by_side = [side.statement_ns_per_operation() for side in sides]
@@ -104,7 +106,13 @@ def _format_statement_time(side: DatabaseCallTotals, text: str, both: Sequence[D
     if counts is None:
         return "not sent"
     frequencies = [
-        each.timings_by_statement[text].count / each.operations for each in both if text in each.timings_by_statement
+        each.timings_by_statement[text].count / each.workload_operation_count
+        for each in both
+        if text in each.timings_by_statement
     ]
     mean = format_latency(counts.sum_ns / max(1, counts.count))
-    return f"{counts.count / side.operations:.3g} x {mean}" if max(frequencies) > 1.25 * min(frequencies) else mean
+    return (
+        f"{counts.count / side.workload_operation_count:.3g} x {mean}"
+        if max(frequencies) > 1.25 * min(frequencies)
+        else mean
+    )

@@ -27,10 +27,10 @@ if TYPE_CHECKING:
 
 __all__ = [
     "comparison_column_titles",
-    "comparison_headlines",
+    "comparison_conclusions",
     "comparison_json",
     "comparison_markdown",
-    "describe_fail_on_results",
+    "describe_regression_checks",
     "format_comparison_row",
     "format_comparison_text",
 ]
@@ -45,7 +45,7 @@ _AUTOLINK_PATTERN = re.compile(r"@|#(?=\d)|:(?=//)|www(?=\.)", re.IGNORECASE)
 """
 
 
-class ComparisonHeadline(NamedTuple):
+class ComparisonConclusion(NamedTuple):
     """One conclusion of a comparison, such as ``new.json: slower (READ p99 +20%)``."""
 
     summary: str
@@ -60,11 +60,11 @@ class ComparisonHeadline(NamedTuple):
 def format_comparison_text(comparison: Comparison) -> list[str]:
     """Format a comparison as lines of at most 80 characters."""
     above = [
-        *(headline.text for headline in comparison_headlines(comparison)),
+        *(headline.text for headline in comparison_conclusions(comparison)),
         *(f"! {warning}" for warning in comparison.warnings),
     ]
     below = [
-        *(text for text, _ in describe_fail_on_results(comparison)),
+        *(text for text, _ in describe_regression_checks(comparison)),
         *(f"note: {note}" for note in comparison.notes),
     ]
     if max(map(len, comparison.labels)) > _MAX_COLUMN_TITLE_CHARS:
@@ -87,22 +87,22 @@ def comparison_markdown(comparison: Comparison) -> str:
     ]
     for name, *metrics in map(format_comparison_row, comparison.rows + comparison.overall):
         rows.append(f"| {' | '.join((_escape_markdown(name), *metrics))} |")
-    below = [*(text for text, _ in describe_fail_on_results(comparison)), *comparison.notes]
+    below = [*(text for text, _ in describe_regression_checks(comparison)), *comparison.notes]
     warnings, notes = ([f"- {_escape_markdown(text)}" for text in texts] for texts in (comparison.warnings, below))
-    sentences = _escape_markdown("; ".join(headline.text for headline in comparison_headlines(comparison)))
+    sentences = _escape_markdown("; ".join(headline.text for headline in comparison_conclusions(comparison)))
     return "\n\n".join("\n".join(part) for part in ([f"**{sentences}**"], warnings, rows, notes) if part)
 
 
 def comparison_json(comparison: Comparison) -> dict[str, Any]:
     """Convert a comparison to JSON data. An unbounded end of an interval is ``None``."""
-    verdict = next(comparison_headlines(comparison)).verdict
+    verdict = next(comparison_conclusions(comparison)).verdict
     old_label, new_label = comparison.labels
     return {
         "format": "ycsbpy comparison",
         "version": 1,
         "verdict": verdict.value,
         "exit_code": comparison.exit_code,
-        "headlines": [headline.text for headline in comparison_headlines(comparison)],
+        "headlines": [headline.text for headline in comparison_conclusions(comparison)],
         "old": {"label": old_label, "reports": list(comparison.old)},
         "new": {"label": new_label, "reports": list(comparison.new)},
         "figures": [_metric_change_to_json(row) for row in comparison.rows],
@@ -130,10 +130,10 @@ def _metric_change_to_json(row: ComparisonRow) -> dict[str, Any]:
     }
 
 
-def comparison_headlines(comparison: Comparison) -> Iterator[ComparisonHeadline]:
+def comparison_conclusions(comparison: Comparison) -> Iterator[ComparisonConclusion]:
     """Yield sentences on what failed, got slower or got faster in the new runs, each with its verdict."""
     worse = [*comparison.failed, *comparison.behind]
-    yield from (ComparisonHeadline(str(problem), Speed.SLOWER) for problem in worse)
+    yield from (ComparisonConclusion(str(problem), Speed.SLOWER) for problem in worse)
     new = comparison.new
     _, new_label = comparison.labels
     names = new_label or (", ".join(new) if len(new) < 3 else f"{len(new)} new runs")
@@ -142,19 +142,19 @@ def comparison_headlines(comparison: Comparison) -> Iterator[ComparisonHeadline]
         if not rows[speed]:  # otherwise the overall rows would only repeat the change
             rows[speed] = [row for row in comparison.overall if row.change.speed is speed]
         if metrics := ", ".join(f"{row.name} {format_percent_change(row.change.change)}" for row in rows[speed]):
-            yield ComparisonHeadline(f"{names}: {speed.value}", speed, metrics)
+            yield ComparisonConclusion(f"{names}: {speed.value}", speed, metrics)
     if worse or rows[Speed.SLOWER] or rows[Speed.FASTER]:
         return
     if rows[Speed.UNKNOWN]:
-        yield ComparisonHeadline(f"{names}: inconclusive (no change is proven, but there may be one)", Speed.UNKNOWN)
+        yield ComparisonConclusion(f"{names}: inconclusive (no change is proven, but there may be one)", Speed.UNKNOWN)
     else:
-        yield ComparisonHeadline(
+        yield ComparisonConclusion(
             f"{names}: no difference above {format_largest_plausible_change(*(row.change for row in comparison.rows))}",
             Speed.SAME,
         )
 
 
-def describe_fail_on_results(comparison: Comparison) -> Iterator[tuple[str, str]]:
+def describe_regression_checks(comparison: Comparison) -> Iterator[tuple[str, str]]:
     """Yield (message, status) for each ``--fail-on`` threshold, such as ``("gate 'p99 +5%': passed", "passed")``.
 
     The status is ``failed``, ``inconclusive`` or ``passed``. A threshold that covers several metrics gets the worst of

@@ -40,13 +40,13 @@ class OperationStatsRow(NamedTuple):
     """One row of go-ycsb-style output: a series' name, the duration measured, and its latency statistics."""
 
     name: str
-    seconds: float
+    measured_duration_s: float
     stats: LatencyStats
 
     @property
     def rate(self) -> float:
         """Operations per second."""
-        return self.stats.count / self.seconds if self.seconds > 0 else 0.0
+        return self.stats.count / self.measured_duration_s if self.measured_duration_s > 0 else 0.0
 
 
 def build_stats_rows(
@@ -120,7 +120,7 @@ def format_cells(row: OperationStatsRow) -> list[str]:
     latencies = (stats.mean_ns, stats.min_ns, stats.max_ns, *stats.percentiles_ns.values())
     return [
         row.name,
-        f"{row.seconds:.1f}",
+        f"{row.measured_duration_s:.1f}",
         str(stats.count),
         f"{row.rate:.1f}",
         *(str(_to_microseconds(ns)) for ns in latencies),
@@ -186,7 +186,7 @@ def _format_json(rows: Sequence[OperationStatsRow], percentiles: Sequence[float]
         latencies = (stats.mean_ns, stats.min_ns, stats.max_ns, *stats.percentiles_ns.values())
         values = (
             row.name,
-            round(row.seconds, 3),
+            round(row.measured_duration_s, 3),
             stats.count,
             round(row.rate, 3),
             *(round(ns / 1000, 3) for ns in latencies),

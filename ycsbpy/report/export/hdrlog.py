@@ -24,7 +24,7 @@ from ycsbpy.errors import RunError, UsageError
 from ycsbpy.measure.histogram import encode, encode_histogram_in_us
 from ycsbpy.measure.summary import INTENDED, TOTAL, with_inner
 from ycsbpy.report.export.go_ycsb_styles import to_java_ycsb_series_name
-from ycsbpy.report.files import check_prefix_folder_exists, open_for_writing
+from ycsbpy.report.files import check_output_folder_exists, open_for_writing
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 __all__ = ["CombinedHdrLog", "PerSeriesHdrLogs"]
 
 _LOG_FORMAT_VERSION = "1.3"
-_MAX_VALUE_UNIT_RATIO = 1_000_000
+_MAX_LATENCY_COLUMN_DIVISOR = 1_000_000
 _TIME_UNIT_NAMES = {"ns": "nanoseconds", "us": "microseconds"}
 _NO_SERIES: Mapping[str, Series] = {}
 _COLUMN_HEADER = '"StartTimestamp","Interval_Length","Interval_Max","Interval_Compressed_Histogram"'
@@ -117,7 +117,7 @@ class PerSeriesHdrLogs(_HdrLogWriter):
         self._prefix = prefix
         self._resolve_path = resolve_path
         self._files: dict[str, TextIO] = {}
-        check_prefix_folder_exists(prefix)
+        check_output_folder_exists(prefix)
 
     def window(
         self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series] = _NO_SERIES
@@ -166,4 +166,4 @@ def _format_interval(start_ns: int, end_ns: int, counts: LatencyCounts, unit: st
         largest, encoded = counts.max_ns // 1000, encode_histogram_in_us(counts)
     else:
         largest, encoded = counts.max_ns, encode(counts)
-    return f"{start:.3f},{length:.3f},{largest / _MAX_VALUE_UNIT_RATIO:.3f},{encoded}"
+    return f"{start:.3f},{length:.3f},{largest / _MAX_LATENCY_COLUMN_DIVISOR:.3f},{encoded}"

@@ -25,7 +25,7 @@ _Outcome = Literal["", "failure", "skipped"]
 
 class _JunitCase(NamedTuple):
     name: str
-    text: str
+    result_message: str
     outcome: _Outcome = ""
 
 
@@ -83,7 +83,7 @@ def _render_xml(name: str, cases: Sequence[_JunitCase], seconds: float) -> str:
     suite = ET.SubElement(root, "testsuite", texts, name=name, errors="0", time=f"{seconds:.3f}")
     for case in cases:
         test = ET.SubElement(suite, "testcase", classname=name, name=printable(case.name))
-        text = printable(case.text, 4000)  # XML cannot contain control characters
+        text = printable(case.result_message, 4000)  # XML cannot contain control characters
         if case.outcome:
             ET.SubElement(test, case.outcome, message=text).text = text
         else:

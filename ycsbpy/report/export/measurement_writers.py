@@ -21,7 +21,7 @@ from ycsbpy.report.export.percentile_files import format_go_ycsb_percentiles, fo
 from ycsbpy.report.export.raw_latencies import RawLatencyWriter
 from ycsbpy.report.files import (
     StreamedOutputFiles,
-    check_prefix_folder_exists,
+    check_output_folder_exists,
     check_write_permission,
     open_for_writing,
     write_file,
@@ -35,8 +35,8 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Series, Summary
 
 __all__ = [
+    "FileWriteResults",
     "MeasurementWriters",
-    "OutputFileMessages",
     "check_outputs_writable",
     "format_final_metrics",
     "open_measurement_writers",
@@ -44,14 +44,14 @@ __all__ = [
 
 _Writer = TypeVar("_Writer", bound=CombinedHdrLog | PerSeriesHdrLogs | HistoryFile | RawLatencyWriter)
 
-_BLOCKED_WARNING_THRESHOLD_NS = 50_000_000
+_SLOW_OUTPUT_THRESHOLD_NS = 50_000_000
 
 
 @dataclass(slots=True)
-class OutputFileMessages:
+class FileWriteResults:
     """Messages about a phase's output files: which were written, warnings, and write errors."""
 
-    written: list[str] = field(default_factory=list)
+    success_messages: list[str] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
     problems: list[str] = field(default_factory=list)
 
@@ -63,7 +63,7 @@ def check_outputs_writable(settings: OutputSettings) -> None:
             check_write_permission(path)
     for prefix in (settings.percentile_files, settings.hgrm, settings.logs):
         if prefix is not None:
-            check_prefix_folder_exists(prefix)
+            check_output_folder_exists(prefix)
 
 
 class MeasurementWriters:
@@ -100,10 +100,10 @@ class MeasurementWriters:
         self._open_writers.append((writer.close, files))
         return writer
 
-    def finish(self, summary: Summary) -> OutputFileMessages:
+    def finish(self, summary: Summary) -> FileWriteResults:
         """Write the files that need the results of the whole phase, and close all files. Errors are returned, not
         raised, so that the result of the run is not lost."""
-        messages = OutputFileMessages()
+        messages = FileWriteResults()
         while self._open_writers:
             close, files = self._open_writers.pop()
             try:
@@ -116,32 +116,32 @@ class MeasurementWriters:
                 write(summary, messages)
             except RunError as error:
                 messages.problems.append(str(error))
-        if self._raw is not None and self._raw.blocked_ns > _BLOCKED_WARNING_THRESHOLD_NS:
+        if self._raw is not None and self._raw.blocked_ns > _SLOW_OUTPUT_THRESHOLD_NS:
             seconds = self._raw.blocked_ns / NS_PER_SECOND
             messages.warnings.append(
                 f"clients waited {seconds:.1f} s for raw lines to be written, which is included in the results"
             )
         return messages
 
-    def _write_percentile_files(self, summary: Summary, messages: OutputFileMessages) -> None:
+    def _write_percentile_files(self, summary: Summary, messages: FileWriteResults) -> None:
         settings, series = self._settings, self._series_for_export(summary)
         if settings.percentile_files is not None:
             written = write_percentile_files(
                 series, settings.percentile_files, "-percentiles.txt", format_go_ycsb_percentiles
             )
-            messages.written += [f"latency spectrum of {name}: {path}" for name, path in written]
+            messages.success_messages += [f"latency spectrum of {name}: {path}" for name, path in written]
         if settings.hgrm is not None:
             written = write_percentile_files(series, settings.hgrm, ".hgrm", format_hgrm)
-            messages.written += [f"latency spectrum of {name}: {path}" for name, path in written]
+            messages.success_messages += [f"latency spectrum of {name}: {path}" for name, path in written]
 
-    def _write_summary_file(self, summary: Summary, _done: OutputFileMessages) -> None:
+    def _write_summary_file(self, summary: Summary, _done: FileWriteResults) -> None:
         if self._settings.tables_file and self._settings.summary:
             write_file(self._settings.tables_file, format_final_metrics(self._settings, summary, self._latency_mode))
 
-    def stop_waiting(self) -> None:
+    def abandon_blocked_writes(self) -> None:
         """Make ``finish`` and ``close`` give up if raw latencies go to a pipe that nobody is reading. Thread-safe."""
         if self._raw is not None:
-            self._raw.stop_waiting()
+            self._raw.abandon_blocked_writes()
 
     def close(self) -> None:
         """Close and discard any unfinished output files. Files from an earlier run at the same paths are kept."""

@@ -59,9 +59,9 @@ class RawLatencyWriter:
         """The total time that clients were blocked because the output was too slow."""
         return self.queue.producer_wait_ns
 
-    def stop_waiting(self) -> None:
+    def abandon_blocked_writes(self) -> None:
         """Make ``close`` stop waiting for a blocked pipe."""
-        self._thread.stop_waiting()
+        self._thread.abandon_blocked_writes()
 
     def close(self) -> None:
         """Write the remaining lines. Raises ``RunError`` if the output is incomplete."""

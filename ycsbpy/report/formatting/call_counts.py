@@ -52,7 +52,7 @@ def describe_notable_calls(summary: Summary) -> list[tuple[str, str]]:
     for name, counts in sorted(summary.calls.items()):
         if outcomes := ", ".join(f"{count:,} x {outcome}" for outcome, count in sorted(counts.expected.items())):
             operations = format_count(summary.by_kind[name].done if name in summary.by_kind else 0, "operation")
-            lines.append((DetailTitle.EXPECTED, f"{name}: {outcomes} in {operations}"))
+            lines.append((DetailTitle.EXPECTED_ERRORS, f"{name}: {outcomes} in {operations}"))
     for name, counts in sorted(summary.calls.items()):
         events = [f"{count:,} x {event}" for event, count in _events_sorted_by_count(counts)]
         if len(events) > _MAX_EVENTS_SHOWN:
@@ -83,11 +83,11 @@ def call_statistics_table(summary: Summary) -> list[list[str]]:
     }
     columns = {"Operation": names}
     columns |= {title: [f"{number:,}" for number in numbers] for title, numbers in sums.items() if any(numbers)}
-    flows = [_format_traffic_cells(one, summary.seconds) for one in counts]
+    flows = [_hit_ratio_and_data_rate_cells(one, summary.seconds) for one in counts]
     for title in _TRAFFIC_COLUMN_TITLES.values():
         if any(title in flow for flow in flows):
             columns[title] = [flow.get(title, "-") for flow in flows]
-    columns["scenario time, mean"] = [format_latency(_mean_scenario_time_ns(summary, name)) for name in names]
+    columns["scenario time, mean"] = [format_latency(_mean_ns_outside_database_calls(summary, name)) for name in names]
     return [list(columns), *map(list, zip(*columns.values(), strict=True))]
 
 
@@ -122,11 +122,11 @@ def describe_hit_ratios_and_data_rates(summary: Summary) -> list[tuple[str, str]
     """Return a (title, text) pair with each operation's hit ratio and data rates. A hit ratio of 100 % is omitted."""
     lines: list[tuple[str, str]] = []
     for name, counts in sorted(summary.calls.items()):
-        cells = _format_traffic_cells(counts, summary.seconds)
+        cells = _hit_ratio_and_data_rate_cells(counts, summary.seconds)
         if not counts.keys_absent:
             cells.pop(_HIT_RATIO_TITLE, None)
         if cells:
-            lines.append((DetailTitle.DATA, f"{name}: {_join_traffic_cells(cells)}"))
+            lines.append((DetailTitle.DATA, f"{name}: {_join_labelled_values(cells)}"))
     return lines
 
 
@@ -144,16 +144,16 @@ def compute_hit_ratio_and_data_rates(counts: CallCounts, seconds: float) -> dict
 
 def format_hit_ratio_and_data_rates(counts: CallCounts, seconds: float) -> str:
     """Format the hit ratio and any significant data rates: ``hit ratio 93.1%, 12.5 MB/s read``."""
-    return _join_traffic_cells(_format_traffic_cells(counts, seconds))
+    return _join_labelled_values(_hit_ratio_and_data_rate_cells(counts, seconds))
 
 
-def _join_traffic_cells(cells: dict[str, str]) -> str:
+def _join_labelled_values(cells: dict[str, str]) -> str:
     return ", ".join(
         f"{title} {cell}" if title == _HIT_RATIO_TITLE else f"{cell} {title}" for title, cell in cells.items()
     )
 
 
-def _format_traffic_cells(counts: CallCounts, seconds: float) -> dict[str, str]:
+def _hit_ratio_and_data_rate_cells(counts: CallCounts, seconds: float) -> dict[str, str]:
     cells = {}
     for name, value in compute_hit_ratio_and_data_rates(counts, seconds).items():
         if name == "hit_ratio":  # rounded down, so that only a run without a miss has 100 %
@@ -176,7 +176,7 @@ def _describe_call_anomalies(summary: Summary, name: str, counts: CallCounts) ->
     if OTHER_STATEMENTS in counts.statements:
         yield "hundreds of different statements; pass values as parameters ($1), not with an f-string"
     service_ns = sum(one.service.sum_ns for key, one in summary.series.items() if operation_name_of(key) == name)
-    scenario_ns = _mean_scenario_time_ns(summary, name)
+    scenario_ns = _mean_ns_outside_database_calls(summary, name)
     is_explained = any(each.operation == name and each.of("scenario") for each in select_breakdowns_to_show(summary))
     if (
         scenario_ns >= _MIN_SHOWN_SCENARIO_TIME_NS
@@ -186,7 +186,7 @@ def _describe_call_anomalies(summary: Summary, name: str, counts: CallCounts) ->
         yield f"{format_latency(scenario_ns)} of each are the scenario's own code or sleep"
 
 
-def _mean_scenario_time_ns(summary: Summary, name: str) -> float:
+def _mean_ns_outside_database_calls(summary: Summary, name: str) -> float:
     ended = summary.by_kind.get(name)
     return summary.calls[name].own_ns / ended.done if ended and ended.done else 0.0
 

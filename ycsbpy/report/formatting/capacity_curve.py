@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 __all__ = [
     "capacity_report_lines",
     "describe_capacity",
-    "explain_capacity_below_passed_rate",
+    "explain_rejected_higher_rate",
     "format_capacity_result",
     "format_rounded_rate",
 ]
@@ -47,7 +47,7 @@ def format_capacity_result(capacity: Capacity, phases: Sequence[Summary] = ()) -
     why = format_titled_lines([(title, text) for title, text in pairs if text])
     sentences = [
         line
-        for text in (*describe_capacity(capacity), *explain_capacity_below_passed_rate(capacity))
+        for text in (*describe_capacity(capacity), *explain_rejected_higher_rate(capacity))
         for line in wrap_text(text)
     ]
     lines = [*sentences, "", *_draw_latency_curve(capacity)]
@@ -84,7 +84,7 @@ def describe_capacity(capacity: Capacity) -> list[str]:
     return [sentence, f"The limit is {between}{certainty}; {clients}."]
 
 
-def explain_capacity_below_passed_rate(capacity: Capacity) -> list[str]:
+def explain_rejected_higher_rate(capacity: Capacity) -> list[str]:
     """Explain why the reported capacity is lower than a tested rate that met the SLOs; empty if it is not lower."""
     met = max((point for point in capacity.points if point.met), key=lambda point: point.rate, default=None)
     if met is None or met.rate <= capacity.rate or format_rounded_rate(met.rate) == format_rounded_rate(capacity.rate):

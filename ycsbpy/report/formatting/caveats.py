@@ -16,23 +16,23 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.report.named_document import NamedDocument
+    from ycsbpy.report.named_document import NamedReport
     from ycsbpy.statistics.comparison import Change
 
 __all__ = [
-    "ClientEngine",
+    "ClientEngineInfo",
     "HitRatio",
     "describe_detectable_change",
     "engine_mismatch_warning",
     "format_truncated_list",
-    "hit_ratio_warning",
+    "hit_ratio_mismatch_warning",
     "is_limited_by_client",
     "thread_count_mismatch_warning",
     "too_few_runs_warning",
 ]
 
 _MIN_RUNS_FOR_VARIANCE = 3
-_TYPICAL_REGRESSION_FRACTION = 0.05
+_RELATIVE_SLOWDOWN_TO_DETECT = 0.05
 """A typical slowdown between two database releases. Reports state how many repetitions could detect a slowdown of this
 size."""
 _MAX_ADVISED_RUNS = 30
@@ -41,14 +41,14 @@ _MAX_NAMES_SHOWN = 4
 _ENGINE_PHRASES = {"native": "in the native engine", "python": "in Python", "mixed": "partly in Python"}
 
 
-class ClientEngine(NamedTuple):
+class ClientEngineInfo(NamedTuple):
     """Whether a run's clients ran in the native engine or in Python, and why. ``engine`` is empty if unknown."""
 
     engine: str = ""
     python_fallback_reason: str = ""
 
     @classmethod
-    def from_report(cls, named: NamedDocument) -> ClientEngine:
+    def from_report(cls, named: NamedReport) -> ClientEngineInfo:
         document = named.document
         if not document.phases:
             return cls()
@@ -62,9 +62,9 @@ class ClientEngine(NamedTuple):
         return f"{phrase} (because {self.python_fallback_reason})" if self.python_fallback_reason else phrase
 
 
-def engine_mismatch_warning(runs: Iterable[tuple[str, ClientEngine]]) -> str:
+def engine_mismatch_warning(runs: Iterable[tuple[str, ClientEngineInfo]]) -> str:
     """Return a warning if some runs used the native engine and others Python; otherwise an empty string."""
-    names: dict[ClientEngine, list[str]] = {}
+    names: dict[ClientEngineInfo, list[str]] = {}
     for name, path in runs:
         if path.engine in _ENGINE_PHRASES:
             names.setdefault(path, []).append(name)
@@ -100,14 +100,16 @@ class HitRatio(NamedTuple):
         return cls(1 - max(missing_share(run.calls), run.accounting.not_found / operations), operations)
 
 
-def hit_ratio_warning(sides: Iterable[Sequence[HitRatio]]) -> str:
+def hit_ratio_mismatch_warning(compared_run_groups: Iterable[Sequence[HitRatio]]) -> str:
     """Return a warning if requests found their rows significantly more often in some runs than in others.
 
     Each item of the argument is one set of runs in the comparison, such as all old runs or all new runs. Return an
     empty string if the sets agree.
     """
     totals = [
-        HitRatio(fmean(run.fraction for run in runs), sum(run.operations for run in runs)) for runs in sides if runs
+        HitRatio(fmean(run.fraction for run in runs), sum(run.operations for run in runs))
+        for runs in compared_run_groups
+        if runs
     ]
     low, high = min(totals, default=HitRatio()), max(totals, default=HitRatio())
     error = math.sqrt(sum(share * (1 - share) / operations for share, operations in (low, high)))
@@ -116,7 +118,7 @@ def hit_ratio_warning(sides: Iterable[Sequence[HitRatio]]) -> str:
     return f"different work: some runs found {low.fraction:.1%} of their rows, and others {high.fraction:.1%}"
 
 
-def is_limited_by_client(named: NamedDocument) -> bool:
+def is_limited_by_client(named: NamedReport) -> bool:
     """Return whether the client, rather than the database, was the bottleneck of a run."""
     run, capacity = named.measured_phase, named.document.capacity
     if capacity is not None:
@@ -154,10 +156,10 @@ def describe_detectable_change(changes: Iterable[Change], runs: int, latency: st
     text = f"the smallest {regression} that these runs could detect is {best}"
     if best != worst:
         text += f" to {worst}, depending on the row"
-    if sizes[-1] <= _TYPICAL_REGRESSION_FRACTION:
+    if sizes[-1] <= _RELATIVE_SLOWDOWN_TO_DETECT:
         return text
-    needed = max(runs + 1, *(math.ceil(each.runs_to_show(_TYPICAL_REGRESSION_FRACTION)) for each in bounded))
-    text += f"; {_TYPICAL_REGRESSION_FRACTION:.0%} would need about {float(f'{needed:.2g}'):,.0f} repetitions"
+    needed = max(runs + 1, *(math.ceil(each.runs_to_show(_RELATIVE_SLOWDOWN_TO_DETECT)) for each in bounded))
+    text += f"; {_RELATIVE_SLOWDOWN_TO_DETECT:.0%} would need about {float(f'{needed:.2g}'):,.0f} repetitions"
     return text if needed <= _MAX_ADVISED_RUNS else f"{text}, so try longer runs or quieter machines"
 
 

@@ -12,7 +12,7 @@ __all__ = ["DetailTitle"]
 
 class DetailTitle(StrEnum):
     CALLS = "Calls"
-    EXPECTED = "Expected"
+    EXPECTED_ERRORS = "Expected"
     EVENTS = "Events"
     DATA = "Data"
     ERRORS = "Errors"
@@ -21,5 +21,5 @@ class DetailTitle(StrEnum):
     SERVER = "Server"
     CLUSTER = "Cluster"
     DRIVER = "Driver"
-    LIBRARY = "Library"
+    CLIENT_LIBRARY = "Library"
     COMMAND = "Command"

@@ -69,13 +69,13 @@ _WAIT_DESCRIPTIONS = {
     "sleep": "while it sleeps",
     "quota": "for its resource group",
 }
-_LATENCY_KEYS_WITH_UNKNOWN_CAUSE = (*UNEXPLAINED_LATENCY_COMPONENTS, "rest", "calls")
+_UNATTRIBUTED_LATENCY_COMPONENTS = (*UNEXPLAINED_LATENCY_COMPONENTS, "rest", "calls")
 _MIN_SHOWN_LATENCY_FRACTION = 0.1
 _MAX_LATENCY_CATEGORIES_SHOWN = 3
 _MIN_SHOWN_UNATTRIBUTED_NS = 2_000_000
-_SERVER_EXECUTION_LATENCY_KEYS, _LONG_SERVER_WORK_NS = ("running", "tidb"), 2_000_000
-_RULES_UNRELATED_TO_CALLS = (FEW_CLIENTS, "client_cpu", "other_programs", "other_traffic", "ddl_job")
-_RULES_WITHOUT_ROOT_CAUSE = (*_RULES_UNRELATED_TO_CALLS, UNEXPLAINED_TIME_RULE, SLOW_STORES_RULE)
+_EXECUTION_TIME_COMPONENTS, _LONG_SERVER_WORK_NS = ("running", "tidb"), 2_000_000
+_NON_QUERY_BOTTLENECKS = (FEW_CLIENTS, "client_cpu", "other_programs", "other_traffic", "ddl_job")
+_INCONCLUSIVE_DIAGNOSES = (*_NON_QUERY_BOTTLENECKS, UNEXPLAINED_TIME_RULE, SLOW_STORES_RULE)
 _MAX_STATEMENT_CHARS = 220
 _MAX_SOURCE_LOCATIONS = 3
 
@@ -87,9 +87,9 @@ class DiagnosisIntro(NamedTuple):
     that the query can be shown on its own line.
     """
 
-    text_before_statement: str
-    statement: str = ""
-    text_after_statement: str = ""
+    text_before_query: str
+    slowest_query: str = ""
+    text_after_query: str = ""
 
 
 def format_diagnosis(summary: Summary) -> list[tuple[str, str]]:
@@ -109,14 +109,14 @@ def describe_missing_diagnosis_data(summary: Summary) -> str:
     Return an empty string if the diagnosis still found a root cause, or explained most of the latency.
     """
     diagnosis = summary.diagnosis
-    if diagnosis is None or any(each.rule not in _RULES_WITHOUT_ROOT_CAUSE for each in diagnosis.findings):
+    if diagnosis is None or any(each.rule not in _INCONCLUSIVE_DIAGNOSES for each in diagnosis.findings):
         return ""
     times = diagnosis.missed or diagnosis.breakdowns
     min_ns = 0 if get_server_counters(diagnosis) is None else _MIN_SHOWN_UNATTRIBUTED_NS
     unknown = (
         (
             _sum_latency_components_ns(
-                each, (*_LATENCY_KEYS_WITH_UNKNOWN_CAUSE, *IN_STORES, *TIDB_STORE_WAIT_COMPONENTS, "tidb")
+                each, (*_UNATTRIBUTED_LATENCY_COMPONENTS, *IN_STORES, *TIDB_STORE_WAIT_COMPONENTS, "tidb")
             ),
             each.mean_ns,
         )
@@ -182,9 +182,9 @@ def describe_latency_breakdown(summary: Summary) -> DiagnosisIntro:
     call = get_most_time_consuming_call(diagnosis)
     is_only_call = call is not None and call.share >= 1 - _MIN_SHOWN_LATENCY_FRACTION and call.per_operation < 2
     works_long = any(
-        _sum_latency_components_ns(each, _SERVER_EXECUTION_LATENCY_KEYS) >= _LONG_SERVER_WORK_NS for each in shown
+        _sum_latency_components_ns(each, _EXECUTION_TIME_COMPONENTS) >= _LONG_SERVER_WORK_NS for each in shown
     )
-    is_about_call = works_long or any(each.rule not in _RULES_UNRELATED_TO_CALLS for each in diagnosis.findings)
+    is_about_call = works_long or any(each.rule not in _NON_QUERY_BOTTLENECKS for each in diagnosis.findings)
     if call is None or (is_only_call and not is_about_call):
         return DiagnosisIntro(f"{times}. {ending}".strip())
     is_one_word = " " not in call.text
@@ -222,7 +222,7 @@ def _format_breakdown(breakdown: Breakdown, rate: str) -> str:
     """Describe an operation's mean latency and its largest parts in one sentence."""
     name = "An operation" if breakdown.operation == TOTAL else breakdown.operation
     text = f"{name} takes {format_latency(breakdown.mean_ns)} on average{rate}"
-    if _sum_latency_components_ns(breakdown, _LATENCY_KEYS_WITH_UNKNOWN_CAUSE) >= (
+    if _sum_latency_components_ns(breakdown, _UNATTRIBUTED_LATENCY_COMPONENTS) >= (
         1 - _MIN_SHOWN_LATENCY_FRACTION / 2
     ) * breakdown.mean_ns and not breakdown.of("unexplained"):
         return text

@@ -5,10 +5,10 @@ from __future__ import annotations
 from html import escape
 from typing import TYPE_CHECKING
 
-from ycsbpy.report.chart import AxisBand, ChartLine, Panel, ReferenceLine, render_chart
+from ycsbpy.report.chart import ChartLine, HighlightedXRange, Panel, ReferenceLine, render_chart
 from ycsbpy.report.formatting.capacity_curve import (
     describe_capacity,
-    explain_capacity_below_passed_rate,
+    explain_rejected_higher_rate,
     format_rounded_rate,
 )
 
@@ -27,7 +27,7 @@ def render_capacity_section(capacity: Capacity) -> str:
     ]
     notes = "\n".join(
         f"<p>{escape(line)}</p>"
-        for line in (*describe_capacity(capacity)[1:], *explain_capacity_below_passed_rate(capacity), *reasons)
+        for line in (*describe_capacity(capacity)[1:], *explain_rejected_higher_rate(capacity), *reasons)
     )
     return f"<h2>Latency at each rate</h2>\n{notes}\n{_render_capacity_chart(capacity)}\n<h2>The run at this rate</h2>"
 
@@ -70,5 +70,5 @@ def _render_capacity_chart(capacity: Capacity) -> str:
     end = 1.05 * points[-1].rate
     is_certain = capacity.high is not None and not capacity.stalls
     low, high = (capacity.low, capacity.high or end) if is_certain else (capacity.rate, capacity.rate)
-    bands = [AxisBand(low, high, f"{format_rounded_rate(capacity.rate)} ops/s")] if capacity.rate else []
+    bands = [HighlightedXRange(low, high, f"{format_rounded_rate(capacity.rate)} ops/s")] if capacity.rate else []
     return render_chart("capacity", "Latency at each rate", [panel], begin=0, end=end, axis="rate", bands=bands)

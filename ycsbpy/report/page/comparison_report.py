@@ -9,8 +9,8 @@ from ycsbpy.report.chart import ChartLine, Panel, render_chart
 from ycsbpy.report.comparison.rows import format_confidence_interval
 from ycsbpy.report.export.comparison_formats import (
     comparison_column_titles,
-    comparison_headlines,
-    describe_fail_on_results,
+    comparison_conclusions,
+    describe_regression_checks,
     format_comparison_row,
 )
 from ycsbpy.report.formatting.report_title import ReportTitle, format_report_title
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.report.compare_documents import Comparison
     from ycsbpy.report.comparison.rows import ComparisonRow
-    from ycsbpy.report.named_document import NamedDocument
+    from ycsbpy.report.named_document import NamedReport
 
 __all__ = ["comparison_report"]
 
@@ -38,17 +38,15 @@ _MAX_CHARTED_RUNS_PER_BUILD = 10
 _MAX_HEADLINE_CHARS = 70
 
 
-def comparison_report(
-    comparison: Comparison, old: Sequence[NamedDocument] = (), new: Sequence[NamedDocument] = ()
-) -> str:
+def comparison_report(comparison: Comparison, old: Sequence[NamedReport] = (), new: Sequence[NamedReport] = ()) -> str:
     """Render a comparison as an HTML page, with the latency curves of these runs."""
-    first, *others = comparison_headlines(comparison)
+    first, *others = comparison_conclusions(comparison)
     title, kind = first.text, _CSS_CLASS_BY_VERDICT.get(first.verdict, "good")
     lines = [(_CSS_CLASS_BY_VERDICT.get(headline.verdict, "warn"), headline.text) for headline in others]
     if len(title) > _MAX_HEADLINE_CHARS and first.changed_metrics:  # the metrics follow in small print
         lines.insert(0, (kind, title))
         title = first.summary
-    lines += [(_CSS_CLASS_BY_RESULT[result], text) for text, result in describe_fail_on_results(comparison)]
+    lines += [(_CSS_CLASS_BY_RESULT[result], text) for text, result in describe_regression_checks(comparison)]
     before, now = (escape(", ".join(names)) for names in (comparison.old, comparison.new))
     subject = format_report_title(ReportTitle.from_document(each.document) for each in (*old, *new))
     parts = [
@@ -79,7 +77,7 @@ def _compared_operation_names(comparison: Comparison) -> list[str]:
     return list(dict.fromkeys(row.kind for row in comparison.rows if row.rank is not None))
 
 
-def _render_latency_chart(comparison: Comparison, old: Sequence[NamedDocument], new: Sequence[NamedDocument]) -> str:
+def _render_latency_chart(comparison: Comparison, old: Sequence[NamedReport], new: Sequence[NamedReport]) -> str:
     """Chart each run's latency by percentile, or by rate for capacity searches. Old and new differ in colour."""
     _, old_title, new_title, *_ = comparison_column_titles(comparison)
     runs = [

@@ -27,10 +27,10 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
 
 __all__ = [
-    "key_heat_map_section",
     "render_diagnosis_section",
+    "render_key_heat_map_section",
     "render_session_activity_section",
-    "store_settings_section",
+    "render_tikv_settings_section",
 ]
 
 _MIN_LATENCY_FRACTION_IN_LEGEND = 0.01
@@ -50,9 +50,9 @@ def render_diagnosis_section(summary: Summary) -> str:
     )
     bars = {each.operation: each for each in (*diagnosis.missed, *diagnosis.breakdowns)}
     parts = [
-        f"<h2>Why</h2>\n<p>{escape(lead.text_before_statement)}</p>",
-        lead.statement and f'<p class="statement"><code>{escape(lead.statement)}</code></p>',
-        lead.text_after_statement and f"<p>{escape(lead.text_after_statement)}</p>",
+        f"<h2>Why</h2>\n<p>{escape(lead.text_before_query)}</p>",
+        lead.slowest_query and f'<p class="statement"><code>{escape(lead.slowest_query)}</code></p>',
+        lead.text_after_query and f"<p>{escape(lead.text_after_query)}</p>",
         findings and f'<ol class="findings">{findings}</ol>',
         *(f"<p><b>{title}:</b> {escape(text)}</p>" for title, text in describe_plan_cache_misses(summary)),
         (gap := describe_missing_diagnosis_data(summary)) and f'<p class="warn">Not measured: {escape(gap)}.</p>',
@@ -120,7 +120,7 @@ def _render_latency_breakdown_bar(breakdown: Breakdown) -> str:
     )
 
 
-def key_heat_map_section(summary: Summary) -> str:
+def render_key_heat_map_section(summary: Summary) -> str:
     """Render the heat map of requests by key range and time. Adjacent cells of one shade are merged."""
     keys = summary.diagnosis.keys if summary.diagnosis else None
     max_rate = max((rate for column in keys.rates for rate in column), default=0.0) if keys else 0.0
@@ -163,7 +163,7 @@ def _shorten_key(key: str) -> str:
     return name if len(name) <= 14 else f"{name[:13]}…"
 
 
-def store_settings_section(summary: Summary) -> str:
+def render_tikv_settings_section(summary: Summary) -> str:
     """Render the stores' versions, cores, labels and settings as a collapsed table."""
     if summary.diagnosis is None or not summary.diagnosis.stores:
         return ""

@@ -10,7 +10,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.overview import result_columns
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.window_index import index_windows
-from ycsbpy.report.document import non_problem_warnings, write_whole
+from ycsbpy.report.document import deduplicated_warnings, write_whole
 from ycsbpy.report.formatting.call_counts import (
     call_statistics_table,
     describe_notable_calls,
@@ -25,10 +25,10 @@ from ycsbpy.report.formatting.report_title import ReportTitle, format_report_tit
 from ycsbpy.report.formatting.stages import build_rate_stage_table
 from ycsbpy.report.page.capacity_chart import render_capacity_section
 from ycsbpy.report.page.diagnosis_sections import (
-    key_heat_map_section,
     render_diagnosis_section,
+    render_key_heat_map_section,
     render_session_activity_section,
-    store_settings_section,
+    render_tikv_settings_section,
 )
 from ycsbpy.report.page.elements import page_title, render_heading, render_table, render_verdict_list
 from ycsbpy.report.page.setup_section import setup_section
@@ -46,7 +46,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
 
-__all__ = ["run_report", "write_html_report"]
+__all__ = ["render_run_report", "write_html_report"]
 
 _MAX_HEADLINE_CHARS = 110
 _MAX_CLUSTER_EVENTS_SHOWN = 1000
@@ -55,7 +55,7 @@ _MAX_EXPANDED_EVENTS = 12
 """A list with more events than this is collapsed by default."""
 _DETAILS_WITH_OWN_SECTION = (
     DetailTitle.CALLS,
-    DetailTitle.EXPECTED,
+    DetailTitle.EXPECTED_ERRORS,
     DetailTitle.EVENTS,
     DetailTitle.DATA,
     DetailTitle.ERRORS,
@@ -66,7 +66,7 @@ _SLOW_STORE_FACTOR = 2.0
 """A store is highlighted if its p99 exceeds the median store's by this factor."""
 
 
-def run_report(document: Document) -> str:
+def render_run_report(document: Document) -> str:
     """Render a run's result as a complete HTML page."""
     measured = document.phases[-1] if document.phases else None
     problems = [problem for problem in document.headlines if problem.exit_code]
@@ -97,7 +97,7 @@ def run_report(document: Document) -> str:
 
 def write_html_report(document: Document, path: str) -> None:
     """Write the report to a file. Raises ``RunError`` if it cannot be written."""
-    text = run_report(document)
+    text = render_run_report(document)
     write_whole(path, [text], private=document.is_private)
 
 
@@ -130,7 +130,7 @@ def render_verdict_section(document: Document, title: str) -> str:
     A message that equals ``title`` is skipped, because the page's heading already shows it.
     """
     lines = [("bad" if problem.exit_code else "warn", str(problem)) for problem in document.headlines]
-    lines += [("warn", text) for text in non_problem_warnings(document)]
+    lines += [("warn", text) for text in deduplicated_warnings(document)]
     lines = [(kind, text) for kind, text in lines if text != title]
     if document.is_embedded:
         lines.append(("warn", "The stores were embedded ones: these results are not a benchmark of TiKV"))
@@ -157,7 +157,7 @@ def _render_phase_section(summary: Summary, events: Sequence[ClusterEvent], numb
     parts += [
         render_session_activity_section(summary),
         _render_database_calls_section(summary),
-        key_heat_map_section(summary),
+        render_key_heat_map_section(summary),
         _render_stores_section(summary),
         _render_errors_section(summary),
     ]
@@ -206,7 +206,7 @@ def _render_database_calls_section(summary: Summary) -> str:
     remarks += [
         f"<p>{title} in {escape(text)}.</p>"
         for title, text in describe_notable_calls(summary)
-        if title is DetailTitle.EXPECTED
+        if title is DetailTitle.EXPECTED_ERRORS
     ]
     parts = [
         *_render_statements_section(summary),
@@ -305,7 +305,7 @@ def environment_section(document: Document) -> str:
     pairs += describe_run_context(document)
     setups = [setup for summary in document.phases if (setup := get_server_settings(summary)) is not None]
     pairs += [("Server settings", text) for text in dict.fromkeys(format_settings(setup.settings) for setup in setups)]
-    stores = "".join(dict.fromkeys(map(store_settings_section, document.phases)))
+    stores = "".join(dict.fromkeys(map(render_tikv_settings_section, document.phases)))
     return setup_section(
         [*pairs, *describe_client_environment(document)], document.config, "all have their default values", stores
     )

@@ -23,9 +23,15 @@ from ycsbpy.report.page.elements import page_title, render_heading, render_table
 from ycsbpy.report.page.setup_section import setup_section
 from ycsbpy.report.page.template import render_standalone_page
 from ycsbpy.report.sweep.server_comparison import compare_servers, server_comparison_table, server_comparison_title
-from ycsbpy.report.sweep.variants import SERVER_SETTING_NAME, WORKLOAD_SETTING_NAME, Variant, run_info_of, variant_name
+from ycsbpy.report.sweep.variants import (
+    SERVER_SETTING_NAME,
+    WORKLOAD_SETTING_NAME,
+    Variant,
+    get_run_environment,
+    variant_name,
+)
 from ycsbpy.report.sweep.winner import ranking_metric
-from ycsbpy.report.sweep_result import build_overall_metrics_table, traffic_by_variant, with_server_names
+from ycsbpy.report.sweep_result import build_overall_metrics_table, list_hit_ratios_and_data_rates, with_server_names
 from ycsbpy.statistics.comparison import RATE
 from ycsbpy.wording import format_count
 
@@ -56,7 +62,7 @@ _LINE_COLOUR_INDEXES = (0, 1, 2, 3, 4, 6, 7, 5)
 class _VariantChartPoint(NamedTuple):
     """One point in a sweep's chart: the results of one tested configuration, and their x coordinate."""
 
-    position: float
+    x_coordinate: float
     variant: Variant
 
 
@@ -99,7 +105,7 @@ def sweep_report(result: SweepResult) -> str:
         if overall := build_overall_metrics_table(result):
             tables += f"<h2>Overall results</h2>\n{_render_text_table(overall, 'operations')}"
     tables += _render_durability_section(result.rows) + _render_bottlenecks_section(result.rows)
-    tables += _render_paragraph_section("Database calls", traffic_by_variant(result.rows))
+    tables += _render_paragraph_section("Database calls", list_hit_ratios_and_data_rates(result.rows))
     if not result.variants[0].values:
         parts += [
             _render_trend_section(result.variants),
@@ -166,7 +172,7 @@ def _render_metric_vs_setting_charts(variants: Sequence[Variant]) -> list[str]:
         notes = [] if charts else [_CONFIDENCE_INTERVALS_CAPTION]
         if not charts and any(variant.failures and variant.figures for variant in variants):
             notes.append(f"A hollow {'bar' if has_bars else 'dot'} has a failed run.")
-        if any(run.at_least for variant in variants for run in variant.estimates(name)):
+        if any(run.at_least for variant in variants for run in variant.metric_estimates_per_run(name)):
             notes.append("A lower bound has no interval.")
         if panel.log and name == RATE:
             notes.append("The scale is logarithmic.")
@@ -208,7 +214,7 @@ def _render_trend_section(variants: Sequence[Variant]) -> str:
             series[title] = [
                 _VariantChartPoint(run.started_s, Variant({}, (run,))) for run in variant.points if run.started_s
             ]
-    dates = [dot.position for dots in series.values() for dot in dots]
+    dates = [dot.x_coordinate for dots in series.values() for dot in dots]
     if not dates:
         return ""
     margin = max(1.0, (max(dates) - min(dates)) / 30)
@@ -219,7 +225,7 @@ def _render_trend_section(variants: Sequence[Variant]) -> str:
 
 def _build_metric_panel(series: _ChartPointsByLine, name: str, *, bars: bool = False) -> Panel:
     lines = _build_chart_lines(
-        {title: sorted(dots, key=lambda dot: dot.position) for title, dots in series.items()}, name
+        {title: sorted(dots, key=lambda dot: dot.x_coordinate) for title, dots in series.items()}, name
     )
     if name != RATE:
         return Panel(name, lines, unit="us", log=not bars, dots=True, bars=bars)
@@ -254,7 +260,7 @@ def _render_durability_section(rows: Sequence[Variant]) -> str:
     for row in rows:
         for point in row.points:
             if point.figures and point.subject is not None:
-                setup = run_info_of(point).server_settings or DatabaseSetup()
+                setup = get_run_environment(point).server_settings or DatabaseSetup()
                 writes = (
                     describe_write_acknowledgement(setup) if describe_durability(setup) else _UNKNOWN_DURABILITY_TEXT
                 )
@@ -276,7 +282,7 @@ def _render_bottlenecks_section(rows: Sequence[Variant]) -> str:
     for row in rows:
         for point in [point for point in row.points if point.limit == row.limit][-1:]:
             text = point.why
-            if gap := run_info_of(point).missing_diagnosis_data:
+            if gap := get_run_environment(point).incomplete_diagnosis_reason:
                 text = f"{text} Not measured: {gap}.".strip()
             if text:
                 names.setdefault(text, []).append(row.name)
@@ -296,12 +302,12 @@ def _render_environment_section(result: SweepResult) -> str:
     ends = (f"{datetime.fromtimestamp(point.started_s, UTC):%Y-%m-%d %H:%M}" for point in (points[0], points[-1]))
     found: dict[str, dict[str, None]] = {title: {} for title in (DetailTitle.COMMAND, DetailTitle.SERVER)}
     for point in points:
-        for title, text in run_info_of(point).environment_details:
+        for title, text in get_run_environment(point).environment_details:
             if title == DetailTitle.CLUSTER:
                 found[DetailTitle.SERVER][f"TiKV: {text}"] = None
             elif (
-                title in (DetailTitle.DRIVER, DetailTitle.LIBRARY)
-                and run_info_of(point).client_engine.engine == "native"
+                title in (DetailTitle.DRIVER, DetailTitle.CLIENT_LIBRARY)
+                and get_run_environment(point).client_engine.engine == "native"
             ):
                 # The library only prepared the table.
                 found.setdefault(DetailTitle.DRIVER, {})["ycsbpy's native engine"] = None
@@ -309,10 +315,10 @@ def _render_environment_section(result: SweepResult) -> str:
                 found.setdefault(title, {})[text] = None
     pairs = [("Date", f"{' to '.join(dict.fromkeys(ends))} UTC")]
     for title, texts in found.items():
-        if title in (DetailTitle.DRIVER, DetailTitle.LIBRARY):
+        if title in (DetailTitle.DRIVER, DetailTitle.CLIENT_LIBRARY):
             pairs.append((title, "; ".join(filter(None, texts))))
         elif title != DetailTitle.COMMAND or len(texts) <= _MAX_COMMANDS_SHOWN:
             pairs += [(title, text) for text in texts]
-    first, *others = (run_info_of(point).properties for point in points)
+    first, *others = (get_run_environment(point).properties for point in points)
     shared = {name: text for name, text in first.items() if all(other.get(name) == text for other in others)}
     return setup_section(pairs, shared, "no explicit setting is common to all runs")

@@ -30,7 +30,7 @@ from ycsbpy.errors import UsageError
 from ycsbpy.measure.dataclass_json import from_json_value
 from ycsbpy.measure.windows import Window, WindowLog, window_json_lines
 from ycsbpy.report.document import read_document, write_document
-from ycsbpy.report.files import write_with_fallback
+from ycsbpy.report.files import write_or_save_elsewhere
 from ycsbpy.wording import format_seconds
 
 if TYPE_CHECKING:
@@ -140,7 +140,7 @@ def recover_report(name: str, notify: Callable[[str], None]) -> str:
         notify(f"an earlier run was killed; to recover it: ycsbpy report {folder}")
         return name
     document, target = _read_saved_run(folder), str(_unused_report_path(path if name else Path("run.json")))
-    write_with_fallback(target, lambda destination: write_document(document, destination))
+    write_or_save_elsewhere(target, lambda destination: write_document(document, destination))
     shutil.rmtree(folder, ignore_errors=True)
     earlier = f"; {name} is of an earlier run" if target != str(path) and Path(name).is_file() else ""
     phase = document.phases[-1]

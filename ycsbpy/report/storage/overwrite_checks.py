@@ -20,22 +20,22 @@ if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable
 
 __all__ = [
-    "SWEEP_STATE_ROLE",
-    "FileWithRole",
+    "SWEEP_STATE_FILE_LABEL",
+    "LabelledFile",
     "check_no_overwrites",
     "check_outputs_safe_to_write",
-    "files_with_role",
     "is_same_file",
-    "report_files",
+    "label_files",
+    "list_report_files",
 ]
 
 FileName = str | os.PathLike[str] | None
 
 _STANDARD_STREAM_FDS = {"standard output": 1, "standard error": 2}
-SWEEP_STATE_ROLE = "the state of a sweep"
+SWEEP_STATE_FILE_LABEL = "the state of a sweep"
 _PROTECTED_CONTENT_PATTERNS = {
     "a key or a certificate": re.compile(rb"^-----BEGIN [A-Z0-9 ]+-----", re.MULTILINE),
-    SWEEP_STATE_ROLE: re.compile(rb'\A\{\s*"version": \d+,\s*"identity": '),
+    SWEEP_STATE_FILE_LABEL: re.compile(rb'\A\{\s*"version": \d+,\s*"identity": '),
 }
 """Patterns that recognise keys, certificates and sweep state files, which no output may overwrite.
 
@@ -44,31 +44,33 @@ They are recognised by content, because their paths need not appear on the comma
 _CONTENT_DETECTION_BYTES = 1 << 14
 
 
-class FileWithRole(NamedTuple):
+class LabelledFile(NamedTuple):
     """A file's path, and the label by which error messages refer to it, such as ``the JSON report``.
 
     For a file that is read, the path ``-`` means standard input.
     """
 
-    role: str
+    error_message_label: str
     path: str
 
 
-def files_with_role(role: str, *paths: FileName) -> list[FileWithRole]:
+def label_files(label: str, *paths: FileName) -> list[LabelledFile]:
     """Pair each non-empty path with a label for error messages, such as ``the JSON report``."""
-    return [FileWithRole(role, os.fspath(path)) for path in paths if path]
+    return [LabelledFile(label, os.fspath(path)) for path in paths if path]
 
 
-def report_files(json_file: FileName, html_file: FileName = None, junit_file: FileName = None) -> list[FileWithRole]:
+def list_report_files(
+    json_file: FileName, html_file: FileName = None, junit_file: FileName = None
+) -> list[LabelledFile]:
     """Return a command's JSON, HTML and JUnit output files, each with a label for error messages."""
     return [
-        *files_with_role("the JSON report", json_file),
-        *files_with_role("the HTML report", html_file),
-        *files_with_role("the JUnit file", junit_file),
+        *label_files("the JSON report", json_file),
+        *label_files("the HTML report", html_file),
+        *label_files("the JUnit file", junit_file),
     ]
 
 
-def check_outputs_safe_to_write(inputs: Iterable[FileWithRole], outputs: Iterable[FileWithRole]) -> None:
+def check_outputs_safe_to_write(inputs: Iterable[LabelledFile], outputs: Iterable[LabelledFile]) -> None:
     """Raise ``UsageError`` if an output is not writable, or would overwrite an input or another output."""
     outputs = list(outputs)
     check_no_overwrites(inputs, outputs)
@@ -76,11 +78,11 @@ def check_outputs_safe_to_write(inputs: Iterable[FileWithRole], outputs: Iterabl
         check_writable(output.path)
 
 
-def check_no_overwrites(inputs: Iterable[FileWithRole], outputs: Iterable[FileWithRole]) -> None:
+def check_no_overwrites(inputs: Iterable[LabelledFile], outputs: Iterable[LabelledFile]) -> None:
     """Raise ``UsageError`` if an output would overwrite an input, another output, or redirected stdout or stderr."""
     read = {_existing_file_id(0 if file.path == "-" else _resolve_input_path(file.path)): file for file in inputs}
     printed = {_existing_file_id(descriptor): name for name, descriptor in _STANDARD_STREAM_FDS.items()}
-    written: dict[Hashable, FileWithRole] = {}
+    written: dict[Hashable, LabelledFile] = {}
     for output in outputs:
         identity, name = _output_file_id(output.path), printable(output.path)
         if identity is None:
@@ -89,15 +91,17 @@ def check_no_overwrites(inputs: Iterable[FileWithRole], outputs: Iterable[FileWi
             raise UsageError(
                 f"{name}: this would replace {_describe_file_for_error(read[identity], output)}; write another name"
             )
-        if (content := _describe_protected_content(output.path)) not in (None, output.role):
+        if (content := _describe_protected_content(output.path)) not in (None, output.error_message_label):
             raise UsageError(f"{name}: this would replace {content}; write another name")
         other = written.setdefault(identity, output)
         if other is not output:
             raise UsageError(
-                f"{name}: {output.role} would replace {_describe_file_for_error(other, output)}; write another name"
+                f"{name}: {output.error_message_label} would replace {_describe_file_for_error(other, output)}; write another name"
             )
         if identity in printed and not is_pipe_or_device(output.path):
-            raise UsageError(f"{name}: {output.role} would replace {printed[identity]}; write another name")
+            raise UsageError(
+                f"{name}: {output.error_message_label} would replace {printed[identity]}; write another name"
+            )
 
 
 def is_same_file(read: str, written: str) -> bool:
@@ -106,10 +110,10 @@ def is_same_file(read: str, written: str) -> bool:
     return identity is not None and identity == _output_file_id(written)
 
 
-def _describe_file_for_error(file: FileWithRole, output: FileWithRole) -> str:
+def _describe_file_for_error(file: LabelledFile, output: LabelledFile) -> str:
     if file.path in (output.path, "-"):
-        return file.role
-    return f"{file.role} ({printable(file.path)})"
+        return file.error_message_label
+    return f"{file.error_message_label} ({printable(file.path)})"
 
 
 def _resolve_input_path(path: str) -> str:

@@ -12,12 +12,12 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.summary import Summary
 from ycsbpy.report.document import Document, read_document
-from ycsbpy.report.named_document import NamedDocument
+from ycsbpy.report.named_document import NamedReport
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-__all__ = ["Source", "Sources", "read_reports", "select_folder_sources"]
+__all__ = ["Source", "Sources", "keep_only_folders", "read_reports"]
 
 Source = str | os.PathLike[str] | Document | Summary
 Sources = Source | Sequence[Source]
@@ -25,7 +25,7 @@ Sources = Source | Sequence[Source]
 _REPORT_SIGNATURE_PATTERN = re.compile(rb'"tool":\s*"ycsbpy"')
 
 
-def read_reports(sources: Sources, name: str = "run") -> Iterator[NamedDocument]:
+def read_reports(sources: Sources, name: str = "run") -> Iterator[NamedReport]:
     """Read reports one by one from files, folders and in-memory results. Raises ``UsageError``.
 
     JSON files in a folder that are not reports are skipped. In-memory results are labelled ``name``.
@@ -34,18 +34,18 @@ def read_reports(sources: Sources, name: str = "run") -> Iterator[NamedDocument]
     for number, source in enumerate(items, 1):
         label = f"{name} {number}" if len(items) > 1 else name
         if isinstance(source, Summary):
-            yield NamedDocument(label, _wrap_in_document(source))
+            yield NamedReport(label, _wrap_in_document(source))
         elif isinstance(source, Document):
-            yield NamedDocument(label, source)
+            yield NamedReport(label, source)
         elif not isinstance(source, str | os.PathLike):
             raise UsageError(f"{label}: a {type(source).__name__} is no report; give a file, a folder or a result")
         elif os.path.isdir(source):  # noqa: PTH112  this raises nothing for a name that is too long
             yield from _read_reports_in_folder(Path(source))
         else:
-            yield NamedDocument(os.fspath(source), read_document(os.fspath(source)))
+            yield NamedReport(os.fspath(source), read_document(os.fspath(source)))
 
 
-def select_folder_sources(sources: Sources) -> tuple[str, ...]:
+def keep_only_folders(sources: Sources) -> tuple[str, ...]:
     """Return the folder paths in ``sources``, skipping files and in-memory results."""
     paths = [os.fspath(source) for source in _as_sequence(sources) if isinstance(source, str | os.PathLike)]
     return tuple(filter(os.path.isdir, paths))
@@ -70,7 +70,7 @@ def _as_sequence(sources: Sources) -> Sequence[Source]:
     return sources if isinstance(sources, Sequence) and not isinstance(sources, str) else [sources]
 
 
-def _read_reports_in_folder(folder: Path) -> Iterator[NamedDocument]:
+def _read_reports_in_folder(folder: Path) -> Iterator[NamedReport]:
     found = False
     for path in sorted((*folder.glob("[!.]*.json"), *folder.glob("[!.]*.json.gz"))):
         try:
@@ -81,7 +81,7 @@ def _read_reports_in_folder(folder: Path) -> Iterator[NamedDocument]:
             continue
         if document is not None:
             found = True
-            yield NamedDocument(str(path), document)
+            yield NamedReport(str(path), document)
     if not found:
         raise UsageError(f"{printable(str(folder))}: this folder has no report; run --json FILE.json writes one")
 

@@ -34,12 +34,12 @@ class WritingThread:
         self._thread = threading.Thread(target=self._write, args=(chunks, file), name="ycsbpy-writing", daemon=True)
         self._thread.start()
 
-    def stop_waiting(self) -> None:
+    def abandon_blocked_writes(self) -> None:
         """Make ``finish`` return even if writes are blocked, as when the output is a pipe that nobody reads."""
         self._done.set()
 
     def finish(self) -> bool:
-        """Wait until all chunks are written or ``stop_waiting`` is called. Return whether the thread finished."""
+        """Wait until all chunks are written or ``abandon_blocked_writes`` is called. Return whether the thread finished."""
         while not self._done.wait(_SIGNAL_POLL_S):
             pass
         self._thread.join(_FINAL_JOIN_TIMEOUT_S)

@@ -8,14 +8,14 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import PROPORTION_PROPERTIES
-from ycsbpy.report.formatting.caveats import hit_ratio_warning
+from ycsbpy.report.formatting.caveats import hit_ratio_mismatch_warning
 from ycsbpy.report.named_document import differing_settings
 from ycsbpy.report.sweep.variants import (
     SERVER_SETTING_NAME,
     SIGNIFICANCE_LEVEL,
     WORKLOAD_SETTING_NAME,
+    get_run_environment,
     has_sql_changed_between_runs,
-    run_info_of,
     variant_name,
 )
 from ycsbpy.statistics.comparison import RATE, THROUGHPUT_SIGNIFICANCE, PooledNoise
@@ -27,13 +27,13 @@ if TYPE_CHECKING:
 
 __all__ = [
     "DATA_SIZE_PROPERTIES",
+    "bonferroni_significance_level",
     "describe_workload_mismatch",
     "estimate_pooled_noise",
     "find_equivalent_variants",
     "find_varied_server_setting",
     "group_by_workload_and_size",
     "pair_with_baseline_server",
-    "server_significance_level",
     "throughput_metric_name",
 ]
 
@@ -53,13 +53,15 @@ def group_by_workload_and_size(variants: Sequence[Variant]) -> list[list[Variant
     """Group the tested configurations, so that each group ran the same workload on the same amount of data."""
     points = [variant.points[-1] for variant in variants]
     defining = _WORKLOAD_DEFINING_PROPERTIES.union(
-        DATA_SIZE_PROPERTIES, *(run_info_of(point).workload_defining_parameters for point in points)
+        DATA_SIZE_PROPERTIES, *(get_run_environment(point).workload_defining_parameters for point in points)
     )
     names = differing_settings([point.settings for point in points])
     names = [name for name in names if name in defining or name.startswith("weight.")]
     groups: dict[object, list[Variant]] = {}
     for variant, point in zip(variants, points, strict=True):
-        values = ((name, point.settings.get(name)) for name in names if name not in run_info_of(point).unused_settings)
+        values = (
+            (name, point.settings.get(name)) for name in names if name not in get_run_environment(point).unused_settings
+        )
         groups.setdefault((variant.values.get(WORKLOAD_SETTING_NAME), *values), []).append(variant)
     return list(groups.values())
 
@@ -71,7 +73,9 @@ def describe_workload_mismatch(variants: Sequence[Variant]) -> str:
     """
     if has_sql_changed_between_runs(variants):
         return "the runs sent different statements"
-    return hit_ratio_warning([run_info_of(point).hit_ratio for point in each.points] for each in variants)
+    return hit_ratio_mismatch_warning(
+        [get_run_environment(point).hit_ratio for point in each.points] for each in variants
+    )
 
 
 def find_equivalent_variants(variants: Sequence[Variant]) -> dict[str, str]:
@@ -80,10 +84,12 @@ def find_equivalent_variants(variants: Sequence[Variant]) -> dict[str, str]:
     Return a mapping from each such configuration's name to an explanation.
     """
     points = {variant.name: (variant, point) for variant in variants for point in variant.points if point.figures}
-    reasons = {name: text for _, point in points.values() for name, text in run_info_of(point).unused_settings.items()}
+    reasons = {
+        name: text for _, point in points.values() for name, text in get_run_environment(point).unused_settings.items()
+    }
     groups: dict[object, dict[str, dict[str, str]]] = {}
     for variant, point in points.values():
-        info, settings = run_info_of(point), {**variant.values, **point.settings}
+        info, settings = get_run_environment(point), {**variant.values, **point.settings}
         settings.pop("file", None)  # the properties in the file are among the settings
         # A run reports an unused setting only if the user set it. For defaults, rely on the other runs.
         ignored = info.unused_settings.keys() | (reasons.keys() - info.properties.keys())
@@ -118,7 +124,7 @@ def pair_with_baseline_server(variants: Sequence[Variant]) -> list[tuple[Variant
     return [(old, new) for old, new in pairs if old is not new]
 
 
-def server_significance_level(variants: Sequence[Variant], metric: str) -> float:
+def bonferroni_significance_level(variants: Sequence[Variant], metric: str) -> float:
     """Return the significance level for comparing a metric between servers, with Bonferroni's correction."""
     level = THROUGHPUT_SIGNIFICANCE if metric in (RATE, "tpmc") else _LATENCY_SIGNIFICANCE_LEVEL
     return level / pairs if (pairs := len(pair_with_baseline_server(variants))) else SIGNIFICANCE_LEVEL
@@ -130,7 +136,9 @@ def estimate_pooled_noise(variants: Sequence[Variant], metric: str) -> PooledNoi
     rows: dict[str, list[Variant]] = {}
     for variant in variants:
         rows.setdefault(variant_name({**variant.values, variable: ""}), []).append(variant)
-    return PooledNoise([each.estimates(metric) for each in row if not each.failures] for row in rows.values())
+    return PooledNoise(
+        [each.metric_estimates_per_run(metric) for each in row if not each.failures] for row in rows.values()
+    )
 
 
 def throughput_metric_name(variants: Sequence[Variant]) -> str:

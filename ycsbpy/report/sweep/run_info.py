@@ -10,7 +10,7 @@ from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.report.comparison.scenario_changes import workload_defining_parameters
 from ycsbpy.report.comparison.statement_changes import find_bottleneck_command
 from ycsbpy.report.comparison.unused_settings import unused_settings
-from ycsbpy.report.formatting.caveats import ClientEngine, HitRatio, is_limited_by_client
+from ycsbpy.report.formatting.caveats import ClientEngineInfo, HitRatio, is_limited_by_client
 from ycsbpy.report.formatting.detail_titles import DetailTitle
 from ycsbpy.report.formatting.details import describe_measured_server
 from ycsbpy.report.formatting.diagnosis import describe_missing_diagnosis_data
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.server_info import DatabaseSetup
     from ycsbpy.report.document import Document
-    from ycsbpy.report.named_document import NamedDocument
+    from ycsbpy.report.named_document import NamedReport
 
 __all__ = ["RunInfo", "describe_client_environment"]
 
@@ -31,7 +31,7 @@ __all__ = ["RunInfo", "describe_client_environment"]
 class RunInfo:
     """The environment and settings of one run, used to check that a sweep's runs are comparable."""
 
-    client_engine: ClientEngine = field(default_factory=ClientEngine)
+    client_engine: ClientEngineInfo = field(default_factory=ClientEngineInfo)
     is_limited_by_client: bool = False
     environment_details: tuple[tuple[str, str], ...] = ()
     """The server, the client's machine and the command, as pairs of a title and a text."""
@@ -46,7 +46,7 @@ class RunInfo:
     server_settings: DatabaseSetup | None = None
     """The settings of the database."""
     has_writes: bool = False
-    missing_diagnosis_data: str = ""
+    incomplete_diagnosis_reason: str = ""
     """A description of the data that the diagnosis could not collect."""
     unused_settings: Mapping[str, str] = field(default_factory=dict)
     """Maps each setting that had no effect on the run to the reason."""
@@ -54,14 +54,14 @@ class RunInfo:
     """The names of the scenario parameters that determine which operations run, or on how much data."""
 
     @classmethod
-    def from_report(cls, named: NamedDocument) -> RunInfo:
+    def from_report(cls, named: NamedReport) -> RunInfo:
         document = named.document
         setup = (*describe_measured_server(document), *describe_client_environment(document))
         if not named.has_metrics:
-            return cls(ClientEngine.from_report(named), environment_details=setup, properties=document.config)
+            return cls(ClientEngineInfo.from_report(named), environment_details=setup, properties=document.config)
         run = named.measured_phase
         return cls(
-            client_engine=ClientEngine.from_report(named),
+            client_engine=ClientEngineInfo.from_report(named),
             is_limited_by_client=is_limited_by_client(named),
             environment_details=setup,
             properties=document.config,
@@ -72,7 +72,7 @@ class RunInfo:
             blocking_command=find_bottleneck_command(run),
             server_settings=get_server_settings(run),
             has_writes=has_writes(run),
-            missing_diagnosis_data=describe_missing_diagnosis_data(run),
+            incomplete_diagnosis_reason=describe_missing_diagnosis_data(run),
             unused_settings=unused_settings(document),
             workload_defining_parameters=workload_defining_parameters(document),
         )
@@ -87,7 +87,7 @@ def describe_client_environment(document: Document) -> list[tuple[str, str]]:
     versions = {"Python": environment.get("python"), **environment.get("versions", {})}
     return [
         (DetailTitle.DRIVER, document.driver.get("name", "")),
-        (DetailTitle.LIBRARY, document.driver.get("client", "") if "server" in document.driver else ""),
+        (DetailTitle.CLIENT_LIBRARY, document.driver.get("client", "") if "server" in document.driver else ""),
         ("Machine", ", ".join(filter(None, (environment.get("hostname"), cpus, environment.get("system"))))),
         ("Versions", ", ".join(f"{name} {version}" for name, version in versions.items() if version)),
         (

@@ -15,13 +15,13 @@ from ycsbpy.report.comparison.rows import (
 )
 from ycsbpy.report.named_document import differing_settings
 from ycsbpy.report.sweep.comparability import (
+    bonferroni_significance_level,
     describe_workload_mismatch,
     estimate_pooled_noise,
     find_equivalent_variants,
     find_varied_server_setting,
     group_by_workload_and_size,
     pair_with_baseline_server,
-    server_significance_level,
     throughput_metric_name,
 )
 from ycsbpy.report.sweep.variants import Variant, format_metric, variant_name
@@ -36,7 +36,7 @@ __all__ = [
     "compare_servers",
     "server_comparison_table",
     "server_comparison_title",
-    "summarize_server_verdicts",
+    "summarize_server_comparisons",
 ]
 
 
@@ -44,7 +44,7 @@ class ServerComparison(NamedTuple):
     """The comparison of one metric between two servers that ran with otherwise equal settings.
 
     - ``varied_setting``: the name of the sweep setting in which ``old`` and ``new`` differ.
-    - ``change``: the measured change; ``None`` if the runs cannot be compared.
+    - ``metric_change``: the measured change; ``None`` if the runs cannot be compared.
     - ``verdict``: the conclusion in words, or the reason why the runs cannot be compared.
     """
 
@@ -52,7 +52,7 @@ class ServerComparison(NamedTuple):
     old: Variant
     new: Variant
     metric: str
-    change: Change | None
+    metric_change: Change | None
     verdict: str
 
     @property
@@ -69,7 +69,7 @@ def compare_servers(variants: Sequence[Variant]) -> list[ServerComparison]:
     changes = []
     for metric, compared in ((RATE, pairs), ("tpmc", with_tpmc), ("p95", pairs)):
         if compared:
-            level, noise = server_significance_level(variants, metric), estimate_pooled_noise(variants, metric)
+            level, noise = bonferroni_significance_level(variants, metric), estimate_pooled_noise(variants, metric)
             for old, new in compared:
                 changes.append(
                     ServerComparison(variable, old, new, metric, *_compare_variants(old, new, metric, level, noise))
@@ -88,7 +88,10 @@ def _compare_variants(
         return None, "different work"
     if find_equivalent_variants([old, new]):
         return None, "no effect"
-    sides, limited = [old.estimates(metric), new.estimates(metric)], select_client_limited_variants([old, new])
+    sides, limited = (
+        [old.metric_estimates_per_run(metric), new.metric_estimates_per_run(metric)],
+        select_client_limited_variants([old, new]),
+    )
     if not new.points[0].capacity:  # a client-limited run gets a closed interval too, and its own verdict below
         sides = [[run._replace(at_least=False) for run in side] for side in sides]
     change = compare(sides[0], sides[1], level, more_is_faster=metric != "p95", shared=noise)
@@ -108,7 +111,7 @@ def server_comparison_title(changes: Sequence[ServerComparison]) -> str:
     )
 
 
-def summarize_server_verdicts(changes: Sequence[ServerComparison]) -> Iterator[str]:
+def summarize_server_comparisons(changes: Sequence[ServerComparison]) -> Iterator[str]:
     """Yield a line per metric that counts in how many configurations the new server was slower or faster.
 
     For example: ``p95 of db2 (new) against db1 (old): 2 slower, 1 faster``. Metrics with only one comparison are
@@ -117,7 +120,7 @@ def summarize_server_verdicts(changes: Sequence[ServerComparison]) -> Iterator[s
     for title, rows in _group_by_metric(changes).items():
         if len(rows) > 1:
             counts = Counter(row.verdict for row in rows)
-            if same := [row.change for row in rows if row.change and row.verdict == Speed.SAME.value]:
+            if same := [row.metric_change for row in rows if row.metric_change and row.verdict == Speed.SAME.value]:
                 counts[f"within ±{format_largest_plausible_change(*same)}"] = counts.pop(Speed.SAME.value)
             worst_first = sorted(counts, key=lambda verdict: (verdict != "failed", verdict != Speed.SLOWER.value))
             yield (
@@ -141,7 +144,7 @@ def server_comparison_table(changes: Sequence[ServerComparison]) -> list[list[st
 
 
 def _format_comparison_cells(row: ServerComparison) -> list[str]:
-    if (change := row.change) is None:
+    if (change := row.metric_change) is None:
         sides = (side.figures.get(row.metric) for side in (row.old, row.new))
         return [*(format_metric(row.metric, each.value) if each else "-" for each in sides), "", "", row.verdict]
     return [

@@ -27,19 +27,19 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.capacity import Capacity
     from ycsbpy.report.document import Document
-    from ycsbpy.report.named_document import NamedDocument
+    from ycsbpy.report.named_document import NamedReport
     from ycsbpy.statistics.comparison import Estimate, IntervalEstimate
 
 __all__ = [
     "SERVER_SETTING_NAME",
     "SIGNIFICANCE_LEVEL",
     "WORKLOAD_SETTING_NAME",
-    "Point",
+    "SweepRunResult",
     "Variant",
     "format_metric",
+    "get_run_environment",
     "group_into_variants",
     "has_sql_changed_between_runs",
-    "run_info_of",
     "variant_name",
 ]
 
@@ -52,7 +52,7 @@ _CAPACITY_LIMIT_LABELS = {CapacityLimitReason.CLIENT: "This client", CapacityLim
 
 
 @dataclass(frozen=True, slots=True)
-class Point:
+class SweepRunResult:
     """A compact summary of one run's report, so that hundreds of runs fit into memory.
 
     - ``file``: the report's path.
@@ -79,7 +79,7 @@ class Point:
     is_embedded: bool = False
     is_private: bool = False
     subject: ReportTitle | None = field(default=None, repr=False)
-    _build_signature: tuple[str, ...] = field(default=(), repr=False)
+    _ycsbpy_build_id: tuple[str, ...] = field(default=(), repr=False)
     """The ycsbpy version and its known property names, used to detect runs made by different builds.
 
     The names are included because two builds with the same version can have different properties.
@@ -89,7 +89,7 @@ class Point:
     """The diagnosis rule that found the bottleneck, if any."""
 
     @classmethod
-    def of(cls, named: NamedDocument) -> Point:
+    def from_report(cls, named: NamedReport) -> SweepRunResult:
         """Extract a run's metrics, settings and bottleneck from its full report."""
         document, failure = named.document, named.failure
         cluster = "embedded" if document.is_embedded else document.cluster.get("pd", document.database)
@@ -99,7 +99,7 @@ class Point:
             file=named.name,
             failure=failure,
             label=named.label,
-            started_s=named.started_s,
+            started_s=named.start_unix_time_s,
             settings={**named.settings, "command": document.command, "cluster": cluster},
             errors=sum(run.accounting.failed + run.accounting.unknown for run in document.phases[-1:]),
             warnings=tuple(problem for problem in document.headlines if not problem.exit_code),
@@ -107,7 +107,7 @@ class Point:
             is_embedded=document.is_embedded,
             is_private=document.is_private,
             subject=ReportTitle.from_document(document),
-            _build_signature=_ycsbpy_build_signature(document),
+            _ycsbpy_build_id=_identify_ycsbpy_build(document),
             _run_info=RunInfo.from_report(named),
         )
         if not named.has_metrics or (failure and failure.exit_code != ObjectiveMissed.exit_code):
@@ -132,17 +132,17 @@ class Point:
         )
 
 
-def run_info_of(point: Point) -> RunInfo:
+def get_run_environment(run: SweepRunResult) -> RunInfo:
     """Return a run's client environment and server settings."""
-    return point._run_info  # noqa: SLF001
+    return run._run_info  # noqa: SLF001
 
 
-def _ycsbpy_build_signature(document: Document) -> tuple[str, ...]:
+def _identify_ycsbpy_build(document: Document) -> tuple[str, ...]:
     known = [entry.name for entry in PROPERTIES if not entry.ignored and entry.name in document.everything]
     return (str(document.environment.get("versions", {}).get("ycsbpy")), *known)
 
 
-def _find_bottleneck(named: NamedDocument) -> tuple[str, str]:
+def _find_bottleneck(named: NamedReport) -> tuple[str, str]:
     """Return a run's bottleneck in a few words, and the diagnosis rule that found it, if any."""
     run, capacity = named.measured_phase, named.document.capacity
     if capacity is not None and capacity.limit in _CAPACITY_LIMIT_LABELS:
@@ -168,7 +168,7 @@ class Variant:
     """
 
     values: Mapping[str, str]
-    points: tuple[Point, ...]
+    points: tuple[SweepRunResult, ...]
     missing: int = 0
 
     @property
@@ -195,13 +195,17 @@ class Variant:
         """The metrics combined over the variant's runs, with 95 % intervals. Latencies are in nanoseconds."""
         names = dict.fromkeys(name for point in self.points for name in point.figures)
         partial = {
-            name for name in THROUGHPUT_TITLES if len(self.estimates(name)) < len(self.estimates(RATE))
+            name
+            for name in THROUGHPUT_TITLES
+            if len(self.metric_estimates_per_run(name)) < len(self.metric_estimates_per_run(RATE))
         }  # old reports
         return {
-            name: combine_estimates(self.estimates(name), SIGNIFICANCE_LEVEL) for name in names if name not in partial
+            name: combine_estimates(self.metric_estimates_per_run(name), SIGNIFICANCE_LEVEL)
+            for name in names
+            if name not in partial
         }
 
-    def estimates(self, name: str) -> list[Estimate]:
+    def metric_estimates_per_run(self, name: str) -> list[Estimate]:
         """Return the named metric of each run that has it."""
         return [point.figures[name] for point in self.points if name in point.figures]
 
@@ -222,7 +226,7 @@ def variant_name(values: Mapping[str, str]) -> str:
     return " ".join(words) or "all runs"
 
 
-def group_into_variants(points: Sequence[Point]) -> tuple[Variant, ...]:
+def group_into_variants(points: Sequence[SweepRunResult]) -> tuple[Variant, ...]:
     """Group runs into variants, which are sets of runs with equal settings.
 
     The user's ``label`` property counts as a setting only if every label occurs on at least two runs. A label that
@@ -233,8 +237,8 @@ def group_into_variants(points: Sequence[Point]) -> tuple[Variant, ...]:
     if min(Counter(point.label for point in points).values()) > 1:
         names.append("label")
 
-    def groups(by: Sequence[str]) -> dict[tuple[str, ...], list[Point]]:
-        found: dict[tuple[str, ...], list[Point]] = {}
+    def groups(by: Sequence[str]) -> dict[tuple[str, ...], list[SweepRunResult]]:
+        found: dict[tuple[str, ...], list[SweepRunResult]] = {}
         for point in points:
             values = (point.label if name == "label" else point.settings.get(name, "") for name in by)
             found.setdefault(tuple(value or "unset" for value in values), []).append(point)

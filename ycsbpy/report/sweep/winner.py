@@ -10,14 +10,14 @@ from ycsbpy.report.comparison.rows import format_percent_change
 from ycsbpy.report.formatting.caveats import format_truncated_list
 from ycsbpy.report.named_document import differing_settings
 from ycsbpy.report.sweep.comparability import (
+    bonferroni_significance_level,
     describe_workload_mismatch,
     estimate_pooled_noise,
     find_equivalent_variants,
     group_by_workload_and_size,
-    server_significance_level,
     throughput_metric_name,
 )
-from ycsbpy.report.sweep.variants import SIGNIFICANCE_LEVEL, Variant, run_info_of, variant_name
+from ycsbpy.report.sweep.variants import SIGNIFICANCE_LEVEL, Variant, get_run_environment, variant_name
 from ycsbpy.statistics.comparison import RATE, Change, PooledNoise, Speed, compare
 
 if TYPE_CHECKING:
@@ -68,7 +68,7 @@ def pick_winners(variants: Sequence[Variant]) -> Iterator[WinnerDecision]:
         level = 2 * SIGNIFICANCE_LEVEL / len(rivals) / len(contests)  # any variant of any test could be ahead by chance
         metric = throughput_metric_name(rivals) if ranking_metric(rivals) == RATE else "p99"
         level = min(
-            level, server_significance_level(variants, metric)
+            level, bonferroni_significance_level(variants, metric)
         )  # a winner must not contradict the table of servers
         yield _pick_winner(rivals, test, metric, level, noise_of(metric))
 
@@ -81,7 +81,7 @@ def ranking_metric(variants: Sequence[Variant]) -> str:
 
 def select_client_limited_variants(variants: Sequence[Variant]) -> list[Variant]:
     """Return the variants with a run in which the client was the bottleneck."""
-    return [each for each in variants if any(run_info_of(point).is_limited_by_client for point in each.points)]
+    return [each for each in variants if any(get_run_environment(point).is_limited_by_client for point in each.points)]
 
 
 def _pick_winner(
@@ -108,11 +108,17 @@ def _pick_winner(
             )
         text = f"the client limited {len(limited)} of {len(rivals)} variants, whose {title} is {bound}"
         return WinnerDecision(None, f"No best {subject}: {text}", format_truncated_list(map(name, limited)))
-    if unbounded := [each for each in others if any(run.at_least for run in each.estimates(metric))]:
+    if unbounded := [each for each in others if any(run.at_least for run in each.metric_estimates_per_run(metric))]:
         text = f"a search that ends below the database's limit gives {bound}"
         return WinnerDecision(None, f"No best {subject}: {text}", format_truncated_list(map(name, unbounded)))
     changes = [
-        compare(each.estimates(metric), first.estimates(metric), level, more_is_faster=by_rate, shared=noise)
+        compare(
+            each.metric_estimates_per_run(metric),
+            first.metric_estimates_per_run(metric),
+            level,
+            more_is_faster=by_rate,
+            shared=noise,
+        )
         for each in others
     ]
     best = name(first)
@@ -135,7 +141,7 @@ def _disk_sync_settings(variant: Variant) -> set[bool | None]:
     """Return whether writes waited for a disk sync in a configuration's runs, as a set. ``None`` means unknown."""
     return {
         info.server_settings.syncs
-        for info in map(run_info_of, variant.points)
+        for info in map(get_run_environment, variant.points)
         if info.server_settings and info.has_writes
     }
 

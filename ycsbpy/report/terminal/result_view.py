@@ -50,7 +50,7 @@ class ResultView:
     problems: Sequence[Problem] = ()
     warnings: Sequence[str] = ()
     notes: Sequence[tuple[str, str]] = ()
-    show: Latency = field(default=Latency.BOTH)
+    latency_display_mode: Latency = field(default=Latency.BOTH)
 
     def __rich_console__(self, console: Console, options: ConsoleOptions) -> RenderResult:
         width = options.max_width
@@ -60,12 +60,16 @@ class ResultView:
             else _render_finished_message(self.summary)
         )
         yield ""
-        yield Text("  ").append(_render_headline_metrics(self.summary.glance(service=self.show is Latency.OP)))
+        yield Text("  ").append(
+            _render_headline_metrics(self.summary.glance(service=self.latency_display_mode is Latency.OP))
+        )
         yield ""
-        yield _operations_table(self.summary.glances(service=self.show is Latency.OP, over_time=True), width)
+        yield _build_operation_metrics_table(
+            self.summary.glances(service=self.latency_display_mode is Latency.OP, over_time=True), width
+        )
         yield ""
-        yield from map(Text, format_rate_stage_table(self.summary, service=self.show is Latency.OP))
-        yield _details_table([*phase_details(self.summary, self.show), *self.notes])
+        yield from map(Text, format_rate_stage_table(self.summary, service=self.latency_display_mode is Latency.OP))
+        yield _details_table([*phase_details(self.summary, self.latency_display_mode), *self.notes])
         if why := format_diagnosis(self.summary):
             yield ""
             yield _details_table(why)
@@ -118,7 +122,7 @@ def _render_headline_metrics(glance: Glance) -> Text:
     return Text(_METRIC_SEPARATOR).join(parts)
 
 
-def _operations_table(rows: Sequence[Glance], width: int) -> Table:
+def _build_operation_metrics_table(rows: Sequence[Glance], width: int) -> Table:
     """Build the table with a row per kind of operation. A wide enough terminal also gets the p99 over time."""
     columns = {
         one.title: one.cells
