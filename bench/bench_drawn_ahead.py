@@ -88,7 +88,7 @@ def main() -> int:
     parser.add_argument("--operations", type=int, default=60_000, help="of each run (default: 60,000)")
     parser.add_argument("--rounds", type=int, default=5, help="runs of each source (default: 5)")
     options, missed = parser.parse_args(), []
-    look_ahead._PREFILL_TIMEOUT_S = 0  # noqa: SLF001  or the phase would not pay for its first draws
+    look_ahead._INITIAL_QUEUE_FILL_TIMEOUT_S = 0  # noqa: SLF001  or the phase would not pay for its first draws
     print(*machine(), "", "| Server | Source | Client, µs | More than built-in |", sep="\n")
     print("| --- | --- | --: | --: |", flush=True)
     with tempfile.TemporaryDirectory() as folder:

@@ -119,7 +119,7 @@ async def client(pd: str, threads: int, operations: int) -> dict[str, float]:
     driver, clock = TikvNativeDriver.from_config(config), SystemClock()
     await driver.open()
     opened_ns = time.time_ns()
-    plan = PhasePlan(phase=Phase.RUN, count=operations, clients=CLIENTS)
+    plan = PhasePlan(phase=Phase.RUN, max_operations=operations, clients=CLIENTS)
     summary = await run_phase(plan, CoreWorkload.from_config(config, 7), driver, clock)
     await driver.close()
     clock.close()

@@ -134,7 +134,7 @@ cdef class ClientLoop:
                 if begins is None:
                     if draws_late:
                         operation = draw(phase, number)
-                    self._shared.give_up(operation, intended)
+                    self._shared.record_dropped_operation(operation, intended)
                     self.notify_completed(phase, operation, self._not_started)
                     await sleep(0)
                     continue

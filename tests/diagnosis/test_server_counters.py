@@ -123,7 +123,7 @@ def run_of(read_ms, write_ms, target=None):
     def answer(number):
         return taking(clock, round(MS * (read_ms if workload.kinds(number) is OpKind.READ else write_ms)))(number)
 
-    return go(clock, PhasePlan(Phase.RUN, None, target=target, seconds=4), answer, workload)
+    return go(clock, PhasePlan(Phase.RUN, None, target_rate=target, time_limit_s=4), answer, workload)
 
 
 def diagnosed(summary, setup=None, servers=1, round_trip_s=0.0, gap="", **growth):

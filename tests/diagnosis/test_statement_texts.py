@@ -18,7 +18,7 @@ from ycsbpy.report.document import Document
 from ycsbpy.report.formatting.diagnosis import describe_latency_breakdown, format_diagnosis
 from ycsbpy.report.page.diagnosis_sections import render_diagnosis_section, render_session_activity_section
 from ycsbpy.report.page.run_report import render_run_report
-from ycsbpy.runner.client_estimate import _may_have_other_bottleneck
+from ycsbpy.runner.client_estimate import _may_have_expensive_operations
 from ycsbpy.runner.run_problems import _find_missed_target
 
 ONE_BRANCH = "one_branch-postgresql-untimed"
@@ -56,7 +56,7 @@ def test_on_redis_the_cause_is_named_and_not_its_victim():
 def test_a_missed_target_advises_no_clients_against_a_measured_cause(name):
     summary = diagnosed(f"{name}-postgresql-untimed")
     assert _find_missed_target(summary).cause == ProblemCause.CLUSTER
-    assert _may_have_other_bottleneck(summary)  # so there is no early warning either
+    assert _may_have_expensive_operations(summary)  # so there is no early warning either
 
 
 def test_the_long_statements_of_a_load_are_no_cause():

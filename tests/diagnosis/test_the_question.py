@@ -27,7 +27,7 @@ from ycsbpy.testing import VirtualClock
 
 def paced(ms):
     clock = VirtualClock()
-    return go(clock, PhasePlan(Phase.RUN, None, clients=2, target=500, seconds=6), taking(clock, ms * MS))
+    return go(clock, PhasePlan(Phase.RUN, None, clients=2, target_rate=500, time_limit_s=6), taking(clock, ms * MS))
 
 
 def document_of(summary):

@@ -188,7 +188,7 @@ def steps(*clients, results):
 
     async def search(run, order):
         for number, count in enumerate(clients):
-            plan = replace(order.plan, clients=count, count=40 + number)
+            plan = replace(order.plan, clients=count, max_operations=40 + number)
             try:
                 results.append(await run(replace(order, plan=plan, workload=order.workload.with_seed(number))))
             except ClusterError as error:
@@ -403,7 +403,7 @@ def test_a_copy_of_a_built_in_scenario_uses_workers_too(monkeypatch, tmp_path):
         ({"clients": 8}, 4, "with --workers auto$"),
         ({"clients": 8, "target": 10}, 4, "--workers N"),
         ({"clients": 1}, 4, "--threads 4"),
-        ({"clients": 8, "allows_workers": False}, 4, "cannot divide"),
+        ({"clients": 8, "can_split_across_processes": False}, 4, "cannot divide"),
         ({"clients": 8}, 1, "more cores"),
         ({"clients": 8, "shard": Shard(1, 4)}, 8, "these 4 processes"),
         ({"clients": 8, "shard": Shard(1, 4)}, 4, "more cores"),

@@ -106,12 +106,12 @@ def lost(member, plan, *, after_s=1.0):
 @pytest.mark.parametrize(
     ("plan", "unknown", "dropped", "not_started"),
     [
-        ({"count": 200, "target": 20}, 11, 25, 60),  # 15 of its operations were due until it was lost
-        ({"count": 20, "target": 20}, 6, 0, 0),
-        ({"count": None, "target": 20, "seconds": 3}, 11, 15, 0),
-        ({"count": 200}, 3 + 3 * 6, 0, 75),  # each client can begin 6 operations in the half second
-        ({"count": 20}, 6, 0, 0),
-        ({"count": None}, 3, 0, 0),
+        ({"max_operations": 200, "target_rate": 20}, 11, 25, 60),  # 15 of its operations were due until it was lost
+        ({"max_operations": 20, "target_rate": 20}, 6, 0, 0),
+        ({"max_operations": None, "target_rate": 20, "time_limit_s": 3}, 11, 15, 0),
+        ({"max_operations": 200}, 3 + 3 * 6, 0, 75),  # each client can begin 6 operations in the half second
+        ({"max_operations": 20}, 6, 0, 0),
+        ({"max_operations": None}, 3, 0, 0),
     ],
 )
 def test_what_a_dead_worker_may_have_sent_after_its_last_report_is_unknown(plan, unknown, dropped, not_started):
@@ -131,14 +131,14 @@ def test_a_worker_that_died_in_a_load_counts_the_records_that_it_has_written():
     live.add_worker_measurements(
         member, tick(SECOND, 4, 4, small=[5, 6, 7], large=[8], records={"small": 24, "large": 100})
     )
-    plan = PhasePlan(Phase.LOAD, 1054, batch=100, shard=member.shard)
+    plan = PhasePlan(Phase.LOAD, 1054, batch_size=100, shard=member.shard)
     summary = lost(member, plan)
     assert (summary.records_by_kind, summary.records) == ({"small": 24, "large": 100}, 124)
     assert summary.load_generators[0].throughput == 124
 
 
 def test_each_second_of_a_load_shows_the_records_that_the_workers_have_written_in_it():
-    members, live, order = two_workers(batch=100, interval=1)
+    members, live, order = two_workers(batch_size=100, report_interval_s=1)
     for second, records in enumerate((0, 100, 130), 1):  # a block that was there, a full one, and a short one
         for member in members:
             live.add_worker_measurements(member, tick(second * SECOND, item=[5], records={"item": records}))
@@ -163,7 +163,7 @@ def test_a_load_before_the_run_shows_the_records_of_all_workers():
 
 
 def test_the_progress_of_all_workers_is_shown_as_one():
-    members, live, order = two_workers(batch=10, interval=1)
+    members, live, order = two_workers(batch_size=10, report_interval_s=1)
     live.add_worker_measurements(members[0], tick(SECOND, 3, READ=[5, 6, 7]))
     look(live)  # the other second is still missing
     live.add_worker_measurements(members[1], tick(SECOND, 2, READ=[8, 9]))
@@ -185,7 +185,7 @@ def test_a_warm_up_is_shown_and_not_counted():
 
 
 def test_the_worker_with_the_latest_window_may_end_first():
-    members, live, order = two_workers(interval=2)
+    members, live, order = two_workers(report_interval_s=2)
     live.add_worker_measurements(members[0], tick(SECOND + 2, READ=[5, 6, 7]))
     live.add_worker_measurements(members[1], tick(SECOND, READ=[8, 9]))
     look(live)

@@ -80,7 +80,7 @@ def _run(*objectives: str, target: float | None = None) -> dict[str, tuple[bool,
         await clock.sleep_ns(10 * MS if number % 2 == 0 and number >= 960 else 2 * MS)
         return Result(Outcome.FAILED, error="timeout") if number in (1, 3, 5, 7, 9) else OK
 
-    plan = PhasePlan(Phase.RUN, 1000, target=target, slos=tuple(map(Objective.parse, objectives)))
+    plan = PhasePlan(Phase.RUN, 1000, target_rate=target, slos=tuple(map(Objective.parse, objectives)))
     summary = go(clock, plan, answer, Numbered(lambda number: OpKind.UPDATE if number % 2 else OpKind.READ))
     missed = [verdict.text for verdict in summary.objectives if not verdict.met]
     assert [problem.text for problem in summary.problems if problem.exit_code == 5] == missed
@@ -95,7 +95,7 @@ def test_a_slow_last_operation_does_not_miss_a_rate() -> None:
         return OK
 
     objective = Objective.parse("rate >= 100%")
-    summary = go(clock, PhasePlan(Phase.RUN, 100, clients=32, target=100, slos=(objective,)), answer)
+    summary = go(clock, PhasePlan(Phase.RUN, 100, clients=32, target_rate=100, slos=(objective,)), answer)
     assert summary.throughput < 90
     assert summary.objectives[0].met
 
@@ -152,7 +152,7 @@ def test_a_run_ends_if_it_misses_an_objective_for_too_long() -> None:
             seen.append(progress)
 
     objectives = (Objective.parse("READ.p99<10ms"), Objective.parse("SCAN.p99<10ms"))
-    plan = PhasePlan(Phase.RUN, None, clients=4, seconds=60, slos=objectives, slo_abort_after_s=3)
+    plan = PhasePlan(Phase.RUN, None, clients=4, time_limit_s=60, slos=objectives, slo_abort_after_s=3)
     summary = go(clock, plan, answer, observer=Watching())
     assert summary.stopped_by == "a missed objective"
     assert summary.seconds == pytest.approx(9, abs=0.1)
@@ -165,10 +165,10 @@ def test_a_run_ends_if_it_misses_an_objective_for_too_long() -> None:
 @pytest.mark.parametrize(("target", "batch", "reason"), [(0.05, 1, ""), (5, 100, ""), (1, 1, "a missed objective")])
 def test_seconds_in_which_nothing_is_due_miss_no_objective(target: float, batch: int, reason: str) -> None:
     objectives = (Objective.parse("rate>=99%"), Objective.parse("READ.p99<10ms"))
-    plan, stop = PhasePlan(Phase.RUN, None, batch=batch, slos=objectives, slo_abort_after_s=3), StopSignal()
+    plan, stop = PhasePlan(Phase.RUN, None, batch_size=batch, slos=objectives, slo_abort_after_s=3), StopSignal()
     live = SloMonitor(plan, stop, lambda _: target)
     for second in range(10):
-        live.window(second * SECOND, (second + 1) * SECOND, {}, {})
+        live.add_window_latencies(second * SECOND, (second + 1) * SECOND, {}, {})
     assert stop.reason == reason
 
 
@@ -177,9 +177,9 @@ def test_a_window_of_a_load_counts_each_block_with_the_size_of_its_step():
     five_blocks = go(clock, PhasePlan(Phase.RUN, 5), taking(clock, MS)).series["TOTAL"]
     objectives = (Objective.parse("rate>=99%"), Objective.parse("rate>=100"))
     steps = (LoadStepSize("small", 1000, 10), LoadStepSize("large", 20_000, 200))
-    plan = PhasePlan(Phase.LOAD, 21_000, batch=200, steps=steps, slos=objectives)
+    plan = PhasePlan(Phase.LOAD, 21_000, batch_size=200, load_step_sizes=steps, slos=objectives)
     live = SloMonitor(plan, StopSignal(), lambda _: 125)
-    live.window(0, SECOND, {"small": five_blocks, "TOTAL": five_blocks}, {})
+    live.add_window_latencies(0, SECOND, {"small": five_blocks, "TOTAL": five_blocks}, {})
     assert [(verdict.value, verdict.met) for verdict in live.verdicts] == [(40, False), (50, False)]
 
 
@@ -205,7 +205,9 @@ def test_records_that_are_not_found_count_for_the_rate() -> None:
         return Result(Outcome.NOT_FOUND) if number % 2 else OK
 
     objectives = tuple(map(Objective.parse, ("rate>=99%", "rate>=99")))
-    summary = go(VirtualClock(), PhasePlan(Phase.RUN, 400, target=100, slos=objectives, slo_abort_after_s=2), answer)
+    summary = go(
+        VirtualClock(), PhasePlan(Phase.RUN, 400, target_rate=100, slos=objectives, slo_abort_after_s=2), answer
+    )
     assert [verdict.met for verdict in summary.objectives] == [True, True]
     assert not summary.stopped_by
 

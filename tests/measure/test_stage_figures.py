@@ -10,7 +10,7 @@ from ycsbpy.report.formatting.stages import format_rate_stage_table
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.testing import VirtualClock
 
-PLAN = PhasePlan(Phase.RUN, None, clients=8, seconds=8, stages=parse_stages(["4s:200", "0s:50", "4s:50"]))
+PLAN = PhasePlan(Phase.RUN, None, clients=8, time_limit_s=8, stages=parse_stages(["4s:200", "0s:50", "4s:50"]))
 
 
 def test_the_target_of_an_interval_is_its_average() -> None:

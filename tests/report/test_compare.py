@@ -60,7 +60,11 @@ def run(seconds: int, slower: float, seed: int, target: float | None = None, fai
         await clock.sleep_ns(round(slower * rng.uniform(20, 30) * MS))
         return BUSY if failing and clock.now_ns() >= fails_from else OK
 
-    summary = go(clock, PhasePlan(Phase.RUN, None, clients=2, seconds=seconds, target=target, catch_up="none"), answer)
+    summary = go(
+        clock,
+        PhasePlan(Phase.RUN, None, clients=2, time_limit_s=seconds, target_rate=target, late_operation_policy="none"),
+        answer,
+    )
     settings = {"threadcount": "2", "seed": str(seed)}
     return Document("run", "memory", "go-ycsb", seed, settings, settings, {"kind": "none"}, {}, (summary,))
 

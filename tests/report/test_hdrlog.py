@@ -67,7 +67,7 @@ def written(path: Path) -> Path:
     log = CombinedHdrLog(str(path))
     log.begin(STARTED)
     for window in windows():
-        log.window(*window)
+        log.add_window_latencies(*window)
     log.close()
     return path
 
@@ -135,7 +135,7 @@ def test_a_log_for_each_operation(tmp_path: Path) -> None:
     logs = PerSeriesHdrLogs(f"{tmp_path}/x-")
     logs.begin(STARTED)
     for window in windows():
-        logs.window(*window)
+        logs.add_window_latencies(*window)
     logs.close()
     wanted = expected()
     assert sorted(path.name for path in tmp_path.iterdir()) == sorted(f"x-{tag}.hdr" for tag in wanted)
@@ -147,7 +147,7 @@ def test_a_log_for_each_operation(tmp_path: Path) -> None:
 def test_the_log_of_read_modify_writes_has_javas_name(tmp_path: Path) -> None:
     logs = PerSeriesHdrLogs(f"{tmp_path}/")
     logs.begin(STARTED)
-    logs.window(0, SECOND, {"READ_MODIFY_WRITE": Series(counted(1000))})
+    logs.add_window_latencies(0, SECOND, {"READ_MODIFY_WRITE": Series(counted(1000))})
     logs.close()
     assert [path.name for path in tmp_path.iterdir()] == ["READ-MODIFY-WRITE.hdr"]
 
@@ -169,7 +169,7 @@ def test_a_full_disk_is_told_at_the_end() -> None:
 def _feed(log: CombinedHdrLog) -> None:
     log.begin(STARTED)
     for window in windows():
-        log.window(*window)
+        log.add_window_latencies(*window)
     log.close()
 
 

@@ -25,12 +25,12 @@ def test_a_killed_load_counts_the_records_that_it_has_written(tmp_path, monkeypa
     monkeypatch.setattr(JournalFolder, "save", lambda _folder, document, _windows: saved.put(document))
     five_blocks = go(clock, PhasePlan(Phase.RUN, 5), taking(clock, MS)).series["TOTAL"]
     series = {"small": five_blocks, "large": five_blocks, "TOTAL": five_blocks + five_blocks}
-    plan = PhasePlan(Phase.LOAD, 2043, batch=200)
+    plan = PhasePlan(Phase.LOAD, 2043, batch_size=200)
 
     journal = RecoveryJournal(str(tmp_path / "load.json"))
     journal.attach_to_phase(MeasurementSinks(), plan, reportkit.document(3), print)
     journal.begin(0)
-    journal.window(0, 2 * SECOND, series, {})
+    journal.add_window_latencies(0, 2 * SECOND, series, {})
     written, window = {"small": 43, "large": 600}, make_window(0, 2 * SECOND, series)
     counts = PhaseCounts(accounting=Accounting(10, 10), records_by_kind=written)
     journal.progress(PhaseProgress(Phase.LOAD, 10, 15, 2 * SECOND, None, 0, window, counts))

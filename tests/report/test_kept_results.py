@@ -55,7 +55,7 @@ def test_the_files_of_a_phase_replace_earlier_ones_at_its_end(tmp_path, monkeypa
     summary = reportkit.summary(1)
     with open_measurement_writers(OutputSettings.from_config(config), Latency.OP) as files:
         for sink in files.sinks.windows:
-            sink.window(0, 10**9, {"READ": Series(summary.series["READ"].service)}, {})
+            sink.add_window_latencies(0, 10**9, {"READ": Series(summary.series["READ"].service)}, {})
         assert contents(tmp_path).items() >= earlier.items()
         if ends:
             assert files.finish(summary).problems == []

@@ -70,7 +70,7 @@ def run(
     of: CoreWorkload, driver: Driver, phase: Phase, count: int | None, clock: VirtualClock | None = None, **plan: Any
 ) -> Summary:
     clock = clock or VirtualClock()
-    return clock.run(run_phase(PhasePlan(phase=phase, count=count, **plan), of, driver, clock))
+    return clock.run(run_phase(PhasePlan(phase=phase, max_operations=count, **plan), of, driver, clock))
 
 
 def loaded(**properties: Any) -> MemoryTables:
@@ -86,7 +86,7 @@ def test_a_load_makes_exactly_its_records(records: int, size: int, clients: int)
     """go-ycsb writes 112 records instead of 100 with batches of 7 and 4 threads."""
     driver = Watched()
     of = workload(recordcount=records)
-    summary = run(of, driver, Phase.LOAD, records, clients=clients, batch=size)
+    summary = run(of, driver, Phase.LOAD, records, clients=clients, batch_size=size)
     calls = -(-records // size)
     assert sum(driver.sizes) == records
     assert sorted(driver.sizes, reverse=True)[: calls - 1] == [size] * (calls - 1)
@@ -109,7 +109,7 @@ def test_a_load_makes_exactly_its_records(records: int, size: int, clients: int)
 )
 def test_a_run_names_its_batches_as_go_ycsb_does(properties: dict[str, Any], names: set[str]) -> None:
     driver = Watched(loaded())
-    summary = run(workload(**properties), driver, Phase.RUN, 50, clients=3, batch=8)
+    summary = run(workload(**properties), driver, Phase.RUN, 50, clients=3, batch_size=8)
     assert set(summary.series) == {*names, "TOTAL"}
     assert summary.accounting.ok == summary.accounting.planned == 7
     rows = driver.tables._table("usertable").rows
@@ -120,7 +120,7 @@ def test_a_run_names_its_batches_as_go_ycsb_does(properties: dict[str, Any], nam
 def test_the_first_operation_decides_for_its_batch() -> None:
     """The kinds are those of operations 0, 5, 10, … of a run without batches. Each row is drawn on its own."""
     of, alone = workload(), workload()
-    summary = run(of, Watched(loaded()), Phase.RUN, 1000, batch=5)
+    summary = run(of, Watched(loaded()), Phase.RUN, 1000, batch_size=5)
     kinds = Counter(OpKind(alone.draw(Phase.RUN, number).kind).batch.name for number in range(0, 1000, 5))
     assert {name: one.ok for name, one in summary.by_kind.items()} == kinds
 
@@ -132,7 +132,7 @@ def test_reads_after_inserts_find_what_was_acknowledged() -> None:
         Phase.RUN,
         2000,
         clients=9,
-        batch=6,
+        batch_size=6,
     )
     assert summary.accounting.not_found == 0
     assert summary.accounting.ok == summary.accounting.planned == 334
@@ -165,7 +165,7 @@ def test_rows_that_fail_are_not_acknowledged() -> None:
     inserts = {of.key(number) for number in range(100, 2000)}
     answer = Result(Outcome.FAILED, error="no")
     driver = Watched(loaded(), answer=lambda row: answer if row.values and row.key in bad else None)
-    summary = run(of, driver, Phase.RUN, 900, clients=2, batch=4)
+    summary = run(of, driver, Phase.RUN, 900, clients=2, batch_size=4)
     assert not bad & set(driver.tables._table("usertable").rows)
     assert summary.by_kind["BATCH_READ"].ok == summary.by_kind["BATCH_READ"].planned
     assert summary.by_kind["BATCH_INSERT"].unknown > 0
@@ -177,7 +177,7 @@ def test_wrong_data_is_found_in_a_batch() -> None:
     tables = loaded(dataintegrity=True)
     key = of.key(3)
     tables.update("usertable", key, {"field0": b"xxxxx"})
-    summary = run(of, Watched(tables), Phase.RUN, 500, batch=10)
+    summary = run(of, Watched(tables), Phase.RUN, 500, batch_size=10)
     assert 0 < summary.integrity_violations <= 50
     assert summary.integrity_example.startswith(key.decode())
     assert summary.by_kind["BATCH_READ"].failed == summary.integrity_violations
@@ -186,7 +186,16 @@ def test_wrong_data_is_found_in_a_batch() -> None:
 def test_a_target_is_of_records() -> None:
     clock = VirtualClock()
     driver = Watched(loaded(), clock=clock)
-    run(workload(readproportion=1, updateproportion=0), driver, Phase.RUN, 40, clock, target=10.0, clients=2, batch=5)
+    run(
+        workload(readproportion=1, updateproportion=0),
+        driver,
+        Phase.RUN,
+        40,
+        clock,
+        target_rate=10.0,
+        clients=2,
+        batch_size=5,
+    )
     begun = driver.times[0]
     assert [time - begun for time in driver.times] == [place * SECOND // 2 for place in range(8)]
 
@@ -195,7 +204,7 @@ def test_a_time_limit_ends_batches_too() -> None:
     clock = VirtualClock()
     of = workload(readproportion=1, updateproportion=0)
     driver = Watched(loaded(), clock=clock)
-    summary = run(of, driver, Phase.RUN, None, clock, target=10.0, seconds=3.2, batch=5)
+    summary = run(of, driver, Phase.RUN, None, clock, target_rate=10.0, time_limit_s=3.2, batch_size=5)
     assert summary.accounting.planned == summary.accounting.done + summary.accounting.dropped == 7
     assert summary.stopped_by == "time limit"
 
@@ -206,9 +215,9 @@ class NoBatches(ScriptedDriver):
 
 def test_who_knows_no_batches_is_refused() -> None:
     with pytest.raises(NotSupportedError, match=r"batch\.size: plain has no calls for more than one record; write 1"):
-        run(workload(), NoBatches(VirtualClock()), Phase.LOAD, 10, batch=2)
+        run(workload(), NoBatches(VirtualClock()), Phase.LOAD, 10, batch_size=2)
 
 
 def test_throughput_counts_records_as_the_target_does() -> None:
-    summary = run(workload(), Watched(), Phase.LOAD, 100, batch=7, target=50)
+    summary = run(workload(), Watched(), Phase.LOAD, 100, batch_size=7, target_rate=50)
     assert (summary.accounting.ok, summary.records, summary.throughput) == (15, 100, 50)

@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 from ycsbpy._native.workload import NEVER_NS, Schedule
 from ycsbpy.config.stages import parse_stages
 from ycsbpy.ops import Phase
-from ycsbpy.runner.pacing import make_relative_schedule
+from ycsbpy.runner.pacing import make_send_schedule
 from ycsbpy.runner.plan import PhasePlan
 
 if TYPE_CHECKING:
@@ -27,8 +27,8 @@ def times(
     rate: float | None = None, *, stages: str = "", batch: int = 1, seed: int | None = None, phase: Phase = Phase.RUN
 ) -> Schedule:
     staged = parse_stages(stages.split(",")) if stages else ()
-    schedule = make_relative_schedule(
-        PhasePlan(phase, None, target=rate, stages=staged, batch=batch, arrival_seed=seed)
+    schedule = make_send_schedule(
+        PhasePlan(phase, None, target_rate=rate, stages=staged, batch_size=batch, arrival_seed=seed)
     )
     assert schedule is not None
     return schedule

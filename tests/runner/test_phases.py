@@ -16,7 +16,7 @@ from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.summary import TOTAL, Interval, LatencyStats
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
 from ycsbpy.report.export.go_ycsb_styles import build_stats_rows
-from ycsbpy.runner.pacing import make_relative_schedule
+from ycsbpy.runner.pacing import make_send_schedule
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.stop import StopSignal
@@ -113,7 +113,7 @@ def test_waiting_counts_one_stall() -> None:
         await clock.sleep_ns(2_000)
         return OK
 
-    summary = go(clock, PhasePlan(Phase.RUN, 10_000, clients=1, target=1000), answer)
+    summary = go(clock, PhasePlan(Phase.RUN, 10_000, clients=1, target_rate=1000), answer)
     assert summary.accounting.ok == 10_000
     response = summary.series["READ"].response
     assert response is not None
@@ -139,7 +139,7 @@ def test_the_rate_is_kept_in_every_second(rate: int, clients: int) -> None:
 
     origin = clock.now_ns()
     count = min(rate * 10, 5_000)
-    summary = go(clock, PhasePlan(Phase.RUN, count, clients=clients, target=rate), answer)
+    summary = go(clock, PhasePlan(Phase.RUN, count, clients=clients, target_rate=rate), answer)
     assert summary.accounting.ok == count
     assert starts == [origin + number * SECOND // rate for number in range(count)]
     response = summary.series["READ"].response
@@ -159,10 +159,10 @@ def test_stages_start_operations_when_they_are_due(seed: int | None) -> None:
 
     watching, origin = Watching(), clock.now_ns()
     stages = parse_stages(["2s:100", "0s:0", "3s:0", "0s:50", "2s:50"])
-    plan = PhasePlan(Phase.RUN, None, clients=50, seconds=7, stages=stages, arrival_seed=seed)
-    times = make_relative_schedule(plan)
+    plan = PhasePlan(Phase.RUN, None, clients=50, time_limit_s=7, stages=stages, arrival_seed=seed)
+    times = make_send_schedule(plan)
     assert times is not None
-    plan = replace(plan, count=times.count_operations_due_before(times.end_ns))
+    plan = replace(plan, max_operations=times.count_operations_due_before(times.end_ns))
     summary = go(clock, plan, answer, observer=watching)
     assert starts == [origin + times.due_ns(number) for number in range(summary.accounting.ok)]
     assert summary.accounting.ok == summary.accounting.planned == (200 if seed is None else pytest.approx(200, abs=60))
@@ -189,7 +189,7 @@ def test_after_a_stall_operations_catch_up_as_wished(catch_up: str, in_next_seco
         return OK
 
     workload = Numbered(lambda _: OpKind.INSERT)
-    plan = PhasePlan(Phase.RUN, 6000, clients=clients, target=1000, catch_up=catch_up)
+    plan = PhasePlan(Phase.RUN, 6000, clients=clients, target_rate=1000, late_operation_policy=catch_up)
     summary = go(clock, plan, answer, workload)
     assert sum(3 * SECOND <= start < 4 * SECOND for start in starts) == pytest.approx(in_next_second, rel=0.02)
     done = summary.accounting
@@ -204,13 +204,13 @@ def test_after_a_stall_operations_catch_up_as_wished(catch_up: str, in_next_seco
 
 def test_a_short_run_is_not_faster_than_its_target() -> None:
     clock = VirtualClock()
-    summary = go(clock, PhasePlan(Phase.RUN, 10, target=10), taking(clock, MS))
+    summary = go(clock, PhasePlan(Phase.RUN, 10, target_rate=10), taking(clock, MS))
     assert summary.throughput == 10
 
 
 def test_too_few_clients_for_the_rate_show_as_waiting_and_as_dropped() -> None:
     clock = VirtualClock()
-    plan = PhasePlan(Phase.RUN, None, clients=1, target=1000, seconds=10)
+    plan = PhasePlan(Phase.RUN, None, clients=1, target_rate=1000, time_limit_s=10)
     summary = go(clock, plan, taking(clock, 2 * MS))
     assert summary.stopped_by == "time limit"
     assert summary.accounting.ok == 5000
@@ -223,7 +223,9 @@ def test_too_few_clients_for_the_rate_show_as_waiting_and_as_dropped() -> None:
 
 def test_dropped_operations_count_for_latencies_but_not_for_the_rate() -> None:
     clock, watching = VirtualClock(), Watching()
-    plan = PhasePlan(Phase.RUN, None, clients=1, target=1000, seconds=10, catch_up="none", interval=5)
+    plan = PhasePlan(
+        Phase.RUN, None, clients=1, target_rate=1000, time_limit_s=10, late_operation_policy="none", report_interval_s=5
+    )
     summary = go(clock, plan, taking(clock, 10 * MS), observer=watching)
     assert summary.accounting.dropped > 8000
     figures = [summary.glance(), *summary.glances(), *(window.glance() for window in summary.windows[:10])]
@@ -246,7 +248,7 @@ def test_a_stall_at_the_end_is_in_the_response_times() -> None:
         return OK
 
     workload = Numbered(lambda number: OpKind.UPDATE if number % 4 == 0 else OpKind.READ)
-    summary = go(clock, PhasePlan(Phase.RUN, None, clients=10, target=1000, seconds=5), answer, workload)
+    summary = go(clock, PhasePlan(Phase.RUN, None, clients=10, target_rate=1000, time_limit_s=5), answer, workload)
     dropped = summary.accounting.dropped
     assert dropped == pytest.approx(2490, abs=5)
     response = summary.series[TOTAL].response
@@ -265,7 +267,7 @@ def test_a_stall_at_the_end_is_in_the_response_times() -> None:
 @pytest.mark.parametrize("target", [None, 0.1, 1.0, 300.0])
 def test_the_time_limit_ends_a_run_on_time(target: float | None) -> None:
     clock = VirtualClock()
-    plan = PhasePlan(Phase.RUN, 10**9, clients=5, target=target, seconds=3)
+    plan = PhasePlan(Phase.RUN, 10**9, clients=5, target_rate=target, time_limit_s=3)
     summary = go(clock, plan, taking(clock, 10 * MS))
     assert summary.stopped_by == "time limit"
     assert 3 * SECOND <= summary.elapsed_ns <= 3 * SECOND + 10 * MS
@@ -336,7 +338,7 @@ def test_an_interrupt_wakes_those_who_wait_for_their_turn() -> None:
             stop.request()
         return OK
 
-    summary = go(clock, PhasePlan(Phase.RUN, 100, clients=8, target=1), answer, workload, stop=stop)
+    summary = go(clock, PhasePlan(Phase.RUN, 100, clients=8, target_rate=1), answer, workload, stop=stop)
     assert summary.accounting.ok == 4
     assert summary.accounting.not_started == 96
     assert summary.elapsed_ns == 3 * SECOND
@@ -372,7 +374,7 @@ def test_a_request_from_before_stops_the_phase_at_once() -> None:
 def test_windows_and_intervals_add_up_to_the_total(target: float | None) -> None:
     clock = VirtualClock()
     watching = Watching()
-    plan = PhasePlan(Phase.RUN, 6400, clients=5, target=target, interval=2.5)
+    plan = PhasePlan(Phase.RUN, 6400, clients=5, target_rate=target, report_interval_s=2.5)
     summary = go(clock, plan, taking(clock, 7 * MS), observer=watching)
     windows = summary.windows
     assert sum(window.series["READ"].count for window in windows if window.series) == 6400
@@ -399,7 +401,7 @@ def test_clients_go_on_if_an_interval_takes_longer_to_print_than_it_lasts() -> N
             clock.advance(15 * MS)
 
     watching = Slow()
-    summary = go(clock, PhasePlan(Phase.RUN, 20, interval=0.01), taking(clock, 2 * MS), observer=watching)
+    summary = go(clock, PhasePlan(Phase.RUN, 20, report_interval_s=0.01), taking(clock, 2 * MS), observer=watching)
     assert summary.accounting.ok == 20
     assert watching.intervals
 
@@ -413,14 +415,14 @@ def test_an_interval_that_ends_while_progress_is_shown_is_printed() -> None:
                 clock.advance(2 * SECOND)
 
     watching = Slow()
-    go(clock, PhasePlan(Phase.RUN, 200, target=10, interval=10), taking(clock, MS), observer=watching)
+    go(clock, PhasePlan(Phase.RUN, 200, target_rate=10, report_interval_s=10), taking(clock, MS), observer=watching)
     assert [round(one.end_ns / SECOND) for one in watching.intervals] == [9]
 
 
 @pytest.mark.release
 def test_a_long_run_keeps_all_windows() -> None:
     clock, watching = VirtualClock(), Watching()
-    plan = PhasePlan(Phase.RUN, None, clients=1, seconds=5000)
+    plan = PhasePlan(Phase.RUN, None, clients=1, time_limit_s=5000)
     summary = go(clock, plan, taking(clock, 10 * SECOND), observer=watching)
     assert 4999 <= len(summary.windows) <= 5001
     assert all(one.end_ns == other.start_ns for one, other in itertools.pairwise(summary.windows))

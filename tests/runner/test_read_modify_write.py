@@ -81,7 +81,7 @@ def test_dropped_read_modify_writes_are_in_the_response_times_of_both_parts() ->
             await clock.sleep_until_ns(stall_from + SECOND)
         return OK
 
-    plan = PhasePlan(Phase.RUN, None, clients=10, target=1000, seconds=2)
+    plan = PhasePlan(Phase.RUN, None, clients=10, target_rate=1000, time_limit_s=2)
     summary = go(clock, plan, answer, Numbered(lambda _: OpKind.READ_MODIFY_WRITE))
     assert summary.accounting.dropped > 900
     counted = with_inner(summary.series, summary.inner)

@@ -37,7 +37,7 @@ def run(
     retries = InsertRetryPolicy(limit, interval)
 
     stop = plan.pop("stop", None)
-    made = PhasePlan(phase=phase, count=records, insert_retries=retries, **plan)
+    made = PhasePlan(phase=phase, max_operations=records, insert_retries=retries, **plan)
     return clock.run(run_phase(made, workload, driver, clock, stop=stop)), driver
 
 
@@ -146,7 +146,7 @@ def test_threads_try_again_too() -> None:
     answers = iter([Result(Outcome.FAILED, error="no"), Result(Outcome.OK)])
     method = retries.wrap_sync(tuple(lambda _op: next(answers) for _ in OpKind))[OpKind.INSERT]
     assert method(NOTHING).outcome is Outcome.OK
-    assert retries.request_counts(1, None) == Attempts(2, {"no": 1})
+    assert retries.count_requests_and_retries(1, None) == Attempts(2, {"no": 1})
     retries.stopped.set()
     assert isinstance(retries.stopped, threading.Event)
 

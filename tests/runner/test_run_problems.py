@@ -49,7 +49,7 @@ def test_a_run_that_finds_no_records_has_failed(missing: int, fails: bool) -> No
         await clock.sleep_ns(10 * MS)
         return Result(Outcome.NOT_FOUND) if number < missing else OK
 
-    summary = go(clock, PhasePlan(Phase.RUN, 1000, clients=2, expects_all_records=True), answer, observer=told)
+    summary = go(clock, PhasePlan(Phase.RUN, 1000, clients=2, missing_records_are_errors=True), answer, observer=told)
     assert [problem.exit_code for problem in summary.problems] == [1] * fails
     if fails:
         assert f"{missing:,} of 1,000 operations found no record" in str(summary.problems[0])
@@ -65,7 +65,7 @@ def test_inserts_do_not_hide_that_reads_find_nothing() -> None:
         return Result(Outcome.NOT_FOUND) if number % 200 == 0 else OK
 
     workload = Numbered(lambda number: OpKind.READ if number % 200 == 0 else OpKind.INSERT)
-    summary = go(clock, PhasePlan(Phase.RUN, 1000, expects_all_records=True), answer, workload)
+    summary = go(clock, PhasePlan(Phase.RUN, 1000, missing_records_are_errors=True), answer, workload)
     assert "5 of 5 operations found no record" in summary.problems[0].text
 
 
@@ -80,10 +80,10 @@ def test_records_may_be_missing_where_others_delete_them() -> None:
 
 def test_a_load_that_ends_early_has_failed() -> None:
     clock = VirtualClock()
-    summary = go(clock, PhasePlan(Phase.LOAD, 500_000, clients=2, seconds=2), taking(clock, MS))
+    summary = go(clock, PhasePlan(Phase.LOAD, 500_000, clients=2, time_limit_s=2), taking(clock, MS))
     assert [problem.exit_code for problem in summary.problems] == [1]
     assert "4,000 of 500,000 records were loaded" in summary.problems[0].text
-    assert go(clock, PhasePlan(Phase.RUN, 500_000, clients=2, seconds=2), taking(clock, MS)).problems == ()
+    assert go(clock, PhasePlan(Phase.RUN, 500_000, clients=2, time_limit_s=2), taking(clock, MS)).problems == ()
 
 
 def test_failed_operations_are_a_problem_unless_they_are_allowed() -> None:
@@ -130,7 +130,7 @@ def test_a_phase_in_which_nothing_succeeds_is_ended() -> None:
         await clock.sleep_ns(20 * SECOND)
         return Result(Outcome.FAILED, error="timeout")
 
-    summary = go(clock, PhasePlan(Phase.RUN, 60_000, clients=16, give_up_after=60), answer)
+    summary = go(clock, PhasePlan(Phase.RUN, 60_000, clients=16, no_progress_timeout_s=60), answer)
     assert 64 <= summary.seconds <= 67
     assert summary.stopped_by == "no progress"
     assert "nothing succeeded for 60 s; the most frequent error: timeout" in summary.problems[0].text
@@ -140,7 +140,7 @@ def test_a_phase_in_which_nothing_succeeds_is_ended() -> None:
 
 def test_a_call_that_never_ends_is_given_up_as_well() -> None:
     clock = VirtualClock()
-    summary = go(clock, PhasePlan(Phase.RUN, 10, give_up_after=5), taking(clock, 10**6 * SECOND))
+    summary = go(clock, PhasePlan(Phase.RUN, 10, no_progress_timeout_s=5), taking(clock, 10**6 * SECOND))
     assert summary.stopped_by == "no progress"
     assert summary.seconds <= 7
 
@@ -152,13 +152,13 @@ def test_a_slow_schedule_is_no_dead_cluster() -> None:
         await clock.sleep_ns(MS)
         return Result(Outcome.FAILED, error="timeout") if number % 2 else OK
 
-    summary = go(clock, PhasePlan(Phase.RUN, 6, target=0.01, give_up_after=60), answer)
+    summary = go(clock, PhasePlan(Phase.RUN, 6, target_rate=0.01, no_progress_timeout_s=60), answer)
     assert (summary.accounting.ok, summary.stopped_by) == (3, "")
 
 
 def test_a_missed_target_says_how_many_clients_are_needed() -> None:
     clock = VirtualClock()
-    summary = go(clock, PhasePlan(Phase.RUN, 5000, clients=2, target=5000), taking(clock, 2 * MS))
+    summary = go(clock, PhasePlan(Phase.RUN, 5000, clients=2, target_rate=5000), taking(clock, 2 * MS))
     (problem,) = summary.problems
     assert (problem.title, problem.exit_code) == ("Target missed", 0)
     assert problem.text == (
@@ -171,7 +171,7 @@ def test_a_missed_target_says_how_many_clients_are_needed() -> None:
 @pytest.mark.parametrize(("block_ms", "causes"), [(9, []), (15, ["few_clients"])])
 def test_the_target_of_a_load_is_judged_by_the_real_sizes_of_its_blocks(block_ms, causes):
     """100 blocks are due in a second. Half of them have 10 records, and the others 190."""
-    clock, plan = VirtualClock(), PhasePlan(Phase.RUN, 1000, target=100)
+    clock, plan = VirtualClock(), PhasePlan(Phase.RUN, 1000, target_rate=100)
     blocks = go(clock, plan, taking(clock, block_ms * MS))
     steps = {"customers": 500 * 10, "purchases": 500 * 190}
     load = replace(blocks, target=10_000, batch=190, short_batch=500 * 180, records_by_kind=steps, problems=())
@@ -187,7 +187,7 @@ def with_loaded_records(summary, records_by_kind):
 @pytest.mark.parametrize(("block_us", "share", "is_missed"), [(10_020, 0.998, False), (20_000, 0.5, True)])
 def test_dropped_blocks_of_a_small_step_do_not_count_as_large_ones(block_us, share, is_missed):
     """100 blocks of 10 records are due in a second. The time limit comes before a step with blocks of 1,000."""
-    clock, plan = VirtualClock(), PhasePlan(Phase.RUN, 5000, target=100, seconds=10)
+    clock, plan = VirtualClock(), PhasePlan(Phase.RUN, 5000, target_rate=100, time_limit_s=10)
     blocks = go(clock, plan, taking(clock, block_us * 1000))
     loaded = with_loaded_records(replace(blocks, target=1000, batch=1000, problems=()), {"READ": 10 * blocks.records})
     assert loaded.accounting.dropped
@@ -199,7 +199,7 @@ def test_dropped_blocks_of_a_small_step_do_not_count_as_large_ones(block_us, sha
 @pytest.mark.parametrize(("block_us", "share", "is_missed"), [(10_020, 1, False), (20_000, 0.5, True)])
 def test_records_that_were_there_already_do_not_make_a_load_late(count, block_us, share, is_missed):
     """100 blocks of 10 records are due in a second. An earlier load has committed 7 records of each."""
-    clock, plan = VirtualClock(), PhasePlan(Phase.RUN, count, target=100, seconds=11)
+    clock, plan = VirtualClock(), PhasePlan(Phase.RUN, count, target_rate=100, time_limit_s=11)
     blocks = go(clock, plan, taking(clock, block_us * 1000))
     calls = {"READ": CallCounts(events={SKIPPED_RECORDS_EVENT: 7 * blocks.records})}
     continued = replace(blocks, target=1000, batch=10, problems=(), calls=calls)
@@ -216,7 +216,7 @@ def test_a_slower_step_of_a_load_does_not_show_that_the_cluster_has_become_slowe
         await clock.sleep_ns((2 if number < 200 else 20) * MS)
         return OK
 
-    one_step = go(clock, PhasePlan(Phase.LOAD, 1000, target=100), answer)
+    one_step = go(clock, PhasePlan(Phase.LOAD, 1000, target_rate=100), answer)
     steps = {"customers": Accounting(planned=200, ok=200), "purchases": Accounting(planned=800, ok=800)}
     assert (has_stall_or_slowdown(one_step), has_stall_or_slowdown(replace(one_step, by_kind=steps))) == (True, False)
 
@@ -235,7 +235,7 @@ def test_clients_that_queue_in_the_database_are_not_too_few(clients: int) -> Non
         await clock.sleep_until_ns(free_ns)
         return OK
 
-    plan = PhasePlan(Phase.RUN, None, clients=clients, target=1000, seconds=4)
+    plan = PhasePlan(Phase.RUN, None, clients=clients, target_rate=1000, time_limit_s=4)
     (problem,) = go(clock, plan, one_at_a_time, observer=told).problems
     assert "the fastest 2.0 ms, so they may queue in the cluster" in problem.text
     assert told.lines == []
@@ -248,7 +248,7 @@ def test_clients_that_compete_for_keys_are_not_too_few() -> None:
         await clock.sleep_ns(2 * MS)
         return Result(Outcome.FAILED, error="write_conflict") if number % 2 else OK
 
-    plan = PhasePlan(Phase.RUN, 3000, clients=2, target=5000, allowed_errors=AllowedErrors(percent=100))
+    plan = PhasePlan(Phase.RUN, 3000, clients=2, target_rate=5000, allowed_errors=AllowedErrors(percent=100))
     (problem,) = go(clock, plan, answer, observer=told).problems
     assert "; contention: 3,000 operations met 1,500 locks and conflicts" in problem.text
     assert told.lines == []
@@ -257,7 +257,7 @@ def test_clients_that_compete_for_keys_are_not_too_few() -> None:
 def test_too_few_clients_are_reported_after_two_seconds() -> None:
     """The rate is reached at first, so only the estimate can know."""
     clock, told = VirtualClock(), Told()
-    plan = PhasePlan(Phase.RUN, 1000, clients=4, seconds=3, stages=parse_stages(["60s:6000"]))
+    plan = PhasePlan(Phase.RUN, 1000, clients=4, time_limit_s=3, stages=parse_stages(["60s:6000"]))
     go(clock, plan, taking(clock, 2 * MS), observer=told)
     assert told.lines == [
         (
@@ -266,9 +266,14 @@ def test_too_few_clients_are_reported_after_two_seconds() -> None:
         )
     ]
     told.lines.clear()
-    go(clock, PhasePlan(Phase.RUN, 3000, clients=4, target=1000), taking(clock, 2 * MS), observer=told)
+    go(clock, PhasePlan(Phase.RUN, 3000, clients=4, target_rate=1000), taking(clock, 2 * MS), observer=told)
     assert told.lines == []
-    go(clock, PhasePlan(Phase.RUN, 3000, clients=4, target=1000, arrival_seed=1), taking(clock, 2 * MS), observer=told)
+    go(
+        clock,
+        PhasePlan(Phase.RUN, 3000, clients=4, target_rate=1000, arrival_seed=1),
+        taking(clock, 2 * MS),
+        observer=told,
+    )
     assert "random arrivals; 1,000 per second need 9" in told.lines[0]
 
 
@@ -280,7 +285,7 @@ def test_a_cluster_that_becomes_slower_is_the_limit() -> None:
         await clock.sleep_ns(20 * MS if clock.now_ns() >= slow_from else 2 * MS)
         return OK
 
-    summary = go(clock, PhasePlan(Phase.RUN, None, clients=4, target=1000, seconds=20), answer)
+    summary = go(clock, PhasePlan(Phase.RUN, None, clients=4, target_rate=1000, time_limit_s=20), answer)
     assert "the cluster was the bottleneck" in summary.problems[0].text
 
 
@@ -295,7 +300,7 @@ def test_a_target_that_is_missed_because_the_cluster_stands_still(usual_ms: int)
             await clock.sleep_ns(3 * SECOND)
         return OK
 
-    summary = go(clock, PhasePlan(Phase.RUN, None, clients=16, target=1000, seconds=5), answer)
+    summary = go(clock, PhasePlan(Phase.RUN, None, clients=16, target_rate=1000, time_limit_s=5), answer)
     assert summary.accounting.dropped > 2000
     assert "the cluster was the bottleneck" in summary.problems[0].text
 
@@ -308,7 +313,7 @@ def test_a_stall_in_the_middle_is_not_taken_for_a_slow_end() -> None:
         await clock.sleep_ns(2 * SECOND if number == 2000 else 9 * MS // 10)
         return OK
 
-    summary = go(clock, PhasePlan(Phase.RUN, 5000, target=1000), answer)
+    summary = go(clock, PhasePlan(Phase.RUN, 5000, target_rate=1000), answer)
     assert [problem.title for problem in summary.problems] == ["Target missed"]
     assert summary.target_share == pytest.approx(5 / 6.7, abs=0.01)
 
@@ -321,12 +326,12 @@ def test_a_target_that_is_kept_is_no_problem(count: int) -> None:
         await clock.sleep_ns(500 * MS if number == count - 1 else MS)  # the last one may take its time
         return OK
 
-    assert go(clock, PhasePlan(Phase.RUN, count, clients=8, target=1000), answer).problems == ()
+    assert go(clock, PhasePlan(Phase.RUN, count, clients=8, target_rate=1000), answer).problems == ()
 
 
 def test_a_running_phase_tells_its_counts_once_and_leaves_the_advice_to_the_result() -> None:
     told = Told()
-    watch = PhaseMonitor(PhasePlan(Phase.RUN, 1000, expects_all_records=True), StopSignal(), told, 0)
+    watch = PhaseMonitor(PhasePlan(Phase.RUN, 1000, missing_records_are_errors=True), StopSignal(), told, 0)
     for second in (1, 2):
         ended = Accounting(200 * second, ok=100 * second, not_found=90 * second, failed=10 * second)
         errors = [ErrorCount("READ", "FAILED", "timeout", ended.failed)]
@@ -349,7 +354,7 @@ def test_a_store_that_cannot_be_reached_is_reported_at_once_and_in_the_end() -> 
     line = "Store unreachable: store 4 at 127.0.0.1:20161 has been unreachable for 1 s; 16 operations affected"
     assert told.lines == [line]
     look(9, LostStore(5, "127.0.0.1:20162", 5 * SECOND, 1))
-    assert [problem.text for problem in watch.store_outage_problems(10 * SECOND)] == [
+    assert [problem.text for problem in watch.tikv_outage_warnings(10 * SECOND)] == [
         "store 4 at 127.0.0.1:20161 was unreachable for 8 s; 20 operations affected",
         "store 5 at 127.0.0.1:20162 has been unreachable for 5 s; 1 operation affected",
     ]

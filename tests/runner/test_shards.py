@@ -18,7 +18,7 @@ from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.execute import run_job, run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.ops import Phase, Result
-from ycsbpy.runner.common_start import PAUSE_AFTER_WARMUP_NS, CommonStart
+from ycsbpy.runner.common_start import PAUSE_AFTER_WARMUP_NS, PhaseStartBarrier
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.stop import StopSignal
@@ -79,20 +79,20 @@ def test_operations_are_due_when_they_are_in_the_whole_run() -> None:
         begun.append((number, clock.now_ns() - origin))
         return OK
 
-    summary = go(clock, PhasePlan(Phase.RUN, 10, target=10, shard=Shard(1, 3)), answer)
+    summary = go(clock, PhasePlan(Phase.RUN, 10, target_rate=10, shard=Shard(1, 3)), answer)
     assert begun == [(1, 100 * MS), (4, 400 * MS), (7, 700 * MS)]
     assert (summary.accounting.planned, summary.seconds, summary.target) == (3, 1.0, 10 / 3)
 
 
 def test_dropped_operations_are_those_of_the_shard() -> None:
     clock = VirtualClock()
-    plan = PhasePlan(Phase.RUN, None, target=1000, seconds=3, shard=Shard(0, 4))
+    plan = PhasePlan(Phase.RUN, None, target_rate=1000, time_limit_s=3, shard=Shard(0, 4))
     summary = go(clock, plan, taking(clock, 40 * MS))
     done = summary.accounting
     assert (done.planned, done.ok, done.dropped) == (750, 75, 675)
 
 
-def _starting(clock: VirtualClock, start: CommonStart, plan: PhasePlan) -> Summary:
+def _starting(clock: VirtualClock, start: PhaseStartBarrier, plan: PhasePlan) -> Summary:
     return clock.run(run_phase(plan, _reads(), Scripted(taking(clock, MS)), clock, start=start))
 
 
@@ -105,8 +105,8 @@ def _reads() -> Any:
 def test_phases_begin_at_the_common_start() -> None:
     clock = VirtualClock()
     start_ns = clock.wall_ns() + 5 * SECOND
-    start = CommonStart.at_wall_time(start_ns)
-    warmup = _starting(clock, start, PhasePlan(Phase.WARMUP, None, seconds=2))
+    start = PhaseStartBarrier.at_wall_time(start_ns)
+    warmup = _starting(clock, start, PhasePlan(Phase.WARMUP, None, time_limit_s=2))
     measured = _starting(clock, start, PhasePlan(Phase.RUN, 10))
     assert (warmup.started_wall_ns, warmup.problems) == (start_ns, ())
     assert measured.started_wall_ns == start_ns + 2 * SECOND + PAUSE_AFTER_WARMUP_NS
@@ -114,8 +114,8 @@ def test_phases_begin_at_the_common_start() -> None:
 
 def test_a_load_generator_that_misses_the_start_says_so() -> None:
     clock = VirtualClock()
-    start = CommonStart.at_wall_time(clock.wall_ns() - 5 * SECOND)
-    summary = _starting(clock, start, PhasePlan(Phase.RUN, 10, target=10))
+    start = PhaseStartBarrier.at_wall_time(clock.wall_ns() - 5 * SECOND)
+    summary = _starting(clock, start, PhasePlan(Phase.RUN, 10, target_rate=10))
     assert [problem.title for problem in summary.problems] == ["Started late"]
     assert "5.0 s after the common start" in summary.problems[0].text
     assert start.late_ns == 5 * SECOND
@@ -140,7 +140,7 @@ def perform_shards(command: Any, driver: MemoryDriver, count: int, **properties:
         for index in range(count):
             config = make_config({**VALUES, **properties, "shard": f"{index}/{count}"})
             job = Job.from_config(command, "memory", config, driver=driver)
-            jobs.append(run_job_async(job, start=CommonStart(together.ready)))
+            jobs.append(run_job_async(job, start=PhaseStartBarrier(together.ready)))
         return [document.phases[-1] for document in await asyncio.gather(*jobs)]
 
     return asyncio.run(perform_all())

@@ -17,13 +17,13 @@ from ycsbpy.runner.client_estimate import diagnose_too_few_clients
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.run_problems import (
     advice_for_cpu_bound_client,
+    cite_client_count_warning,
     find_problems,
-    refer_to_few_clients_warning,
     with_diagnosis,
 )
 from ycsbpy.testing import VirtualClock
 
-PLAN = PhasePlan(Phase.RUN, None, clients=4, target=50, seconds=8)
+PLAN = PhasePlan(Phase.RUN, None, clients=4, target_rate=50, time_limit_s=8)
 
 
 def frozen(begin_s, end_s, limit_s=10, plan=PLAN):
@@ -59,7 +59,7 @@ def test_a_silence_is_named_and_no_clients_are_advised(times, text):
 
 
 def test_each_silence_is_counted_without_a_target_too():
-    summary = frozen(2.9, 6.1, plan=PhasePlan(Phase.RUN, None, seconds=8))
+    summary = frozen(2.9, 6.1, plan=PhasePlan(Phase.RUN, None, time_limit_s=8))
     assert list(map(str, summary.problems)) == [
         "No responses: operations got no response about 3 s after the start, for at least 3 s"
     ]
@@ -87,7 +87,7 @@ STOPPED, ALIVE, UNKNOWN = "the server stopped responding", "responded to other r
 @pytest.mark.parametrize("target", [None, 50])
 @pytest.mark.long
 def test_only_a_probe_within_the_silence_tells_whether_the_server_had_stopped(probes, verdict, target):
-    summary = frozen(2.9, 6.1, plan=PhasePlan(Phase.RUN, None, target=target, seconds=8))
+    summary = frozen(2.9, 6.1, plan=PhasePlan(Phase.RUN, None, target_rate=target, time_limit_s=8))
     start_ns = summary.started_wall_ns
     sent = [
         LivenessProbe(start_ns + round(a * SECOND), start_ns + round(b * SECOND), answered) for a, b, answered in probes
@@ -117,7 +117,7 @@ def test_no_lock_is_suspected_if_another_server_has_taken_over():
 )
 @pytest.mark.long
 def test_of_several_servers_only_the_silent_ones_have_stopped(silent, verdict):
-    summary = frozen(2.9, 6.1, plan=PhasePlan(Phase.RUN, None, seconds=8))
+    summary = frozen(2.9, 6.1, plan=PhasePlan(Phase.RUN, None, time_limit_s=8))
     asked_ns = summary.started_wall_ns + 4 * SECOND
     probe = LivenessProbe(asked_ns, asked_ns + SECOND, is_answered=False, servers=3, silent=silent)
     assert (
@@ -133,7 +133,7 @@ def test_pauses_slow_operations_and_refusals_are_no_silence():
         await clock.sleep_ns(10 * MS)
         return OK if number < 10 else Result(Outcome.FAILED, error="read_only")
 
-    assert stall_warning(go(clock, replace(PLAN, target=0.25, seconds=20), taking(clock, MS))) is None
+    assert stall_warning(go(clock, replace(PLAN, target_rate=0.25, time_limit_s=20), taking(clock, MS))) is None
     assert stall_warning(go(clock, PhasePlan(Phase.RUN, 5), taking(clock, 3 * SECOND))) is None
     assert stall_warning(go(clock, PLAN, refuse)) is None
 
@@ -152,7 +152,7 @@ def test_a_busy_machine_is_shown_beside_too_few_clients():
         summary = replace(summary, client_load=ClientLoad(1, 0.1, waiting))
         (missed,) = find_problems(plan, summary)
         assert (missed.kind, missed.cause) == ("target_missed", "few_clients")
-        for text in (missed.text, refer_to_few_clients_warning(missed, summary).text):
+        for text in (missed.text, cite_client_count_warning(missed, summary).text):
             assert ("Busy machine: the client waited for a core 40% of the time" in text) == is_shown
 
 

@@ -109,7 +109,7 @@ def test_late_operations_can_be_dropped() -> None:
         clock.advance(10 * NS_PER_SECOND)
         return OK
 
-    plan = PhasePlan(Phase.RUN, 100, target=100, catch_up="none")
+    plan = PhasePlan(Phase.RUN, 100, target_rate=100, late_operation_policy="none")
     summary = asyncio.run(run_phase(plan, Numbered(), Blocking(answer), clock))
     assert (summary.accounting.ok, summary.accounting.dropped, summary.accounting.not_started) == (1, 99, 0)
 
@@ -136,7 +136,7 @@ def test_the_time_limit_ends_a_slow_schedule() -> None:
             return super().draw(phase, number)
 
     workload = Ending(OpKind.INSERT)
-    plan = PhasePlan(Phase.RUN, 1000, clients=3, target=0.01, seconds=0.05)
+    plan = PhasePlan(Phase.RUN, 1000, clients=3, target_rate=0.01, time_limit_s=0.05)
     summary = asyncio.run(run_phase(plan, workload, Blocking(lambda _: OK), clock))
     assert summary.stopped_by == "time limit"
     assert (summary.accounting.ok, summary.accounting.not_started) == (1, 999)
@@ -153,7 +153,7 @@ def test_an_interrupt_wakes_those_who_wait() -> None:
             loop.call_soon_threadsafe(stop.request)
             return OK
 
-        plan = PhasePlan(Phase.RUN, 1000, clients=4, target=0.001)
+        plan = PhasePlan(Phase.RUN, 1000, clients=4, target_rate=0.001)
         return await run_phase(plan, Numbered(), Blocking(answer), SystemClock(), stop=stop)
 
     summary = asyncio.run(main())
@@ -234,11 +234,11 @@ def test_threads_send_batches_and_look_at_what_they_bring() -> None:
     workload = CoreWorkload.from_config(make_config({**values, "readproportion": 1, "updateproportion": 0}), 1)
     driver = Batching(workload.key(42))
     again = InsertRetryPolicy(1, 0.001)
-    load = PhasePlan(Phase.LOAD, 100, 5, batch=7, insert_retries=again)
+    load = PhasePlan(Phase.LOAD, 100, 5, batch_size=7, insert_retries=again)
     loaded = asyncio.run(run_phase(load, workload, driver, SystemClock()))
     assert sorted(driver.sizes) == [2, *[7] * 14]
     assert loaded.accounting.ok == loaded.accounting.planned == 15
-    run = asyncio.run(run_phase(PhasePlan(Phase.RUN, 1000, 5, batch=7), workload, driver, SystemClock()))
+    run = asyncio.run(run_phase(PhasePlan(Phase.RUN, 1000, 5, batch_size=7), workload, driver, SystemClock()))
     assert sum(driver.sizes) == 1100
     assert 0 < run.integrity_violations == run.by_kind["BATCH_READ"].failed
     assert "user" in run.integrity_example

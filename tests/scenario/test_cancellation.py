@@ -71,4 +71,4 @@ def test_while_the_client_waits_for_its_next_operation():
             asyncio.current_task().cancel()
         return OK
 
-    assert go(VirtualClock(), PhasePlan(Phase.RUN, 10, clients=1, target=10), answer).accounting.ok == 10
+    assert go(VirtualClock(), PhasePlan(Phase.RUN, 10, clients=1, target_rate=10), answer).accounting.ok == 10

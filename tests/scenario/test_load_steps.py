@@ -13,7 +13,7 @@ from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.measure.load_steps import LoadStepSize, count_batches_for_records, count_records_in_batches
 from ycsbpy.ops import Phase
-from ycsbpy.runner.pacing import make_relative_schedule
+from ycsbpy.runner.pacing import make_send_schedule
 from ycsbpy.runner.plan import PhasePlan
 
 
@@ -209,8 +209,8 @@ def test_each_block_is_due_with_its_first_record(sizes):
         for step in steps
         for at in range(0, step.records, step.batch_size)
     ]
-    plan = PhasePlan(Phase.LOAD, sum(blocks), target=1000.0, batch=9, steps=steps)
-    times = make_relative_schedule(plan)
+    plan = PhasePlan(Phase.LOAD, sum(blocks), target_rate=1000.0, batch_size=9, load_step_sizes=steps)
+    times = make_send_schedule(plan)
     assert plan.shard_operation_count == len(blocks) == count_batches_for_records(steps, sum(blocks))
     for number in range(len(blocks)):
         assert count_records_in_batches(steps, number) == sum(blocks[:number])

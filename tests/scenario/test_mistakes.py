@@ -64,7 +64,7 @@ def _with_a_scenario(tmp_path, monkeypatch):
 )
 def test_which_failures_stop_a_phase(views, buys, message, seconds, plan, stops):
     stop = StopSignal()
-    watch = PhaseMonitor(PhasePlan(**{"phase": Phase.RUN, "count": None, **plan}), stop, NullObserver(), 0)
+    watch = PhaseMonitor(PhasePlan(**{"phase": Phase.RUN, "max_operations": None, **plan}), stop, NullObserver(), 0)
     errors = [ErrorCount("buy", "FAILED", "any", buys.failed + buys.unknown, message, is_mistake=message == TYPO)]
     for _ in range(2):
         watch.poll(seconds * 10**9, {"view": Accounting(ok=views), "buy": buys}, views + buys.done, errors)
@@ -131,7 +131,7 @@ def run_beside_slow_operations(clients, *, broken_weight=0, failing_chance=0.0, 
         await clock.sleep_ns(2500 * 10**6)
 
     workload = Job.from_config("run", "memory", load_config_with_scenario([scenario], ["seed=1"])).workload
-    return clock.run(run_phase(PhasePlan(Phase.RUN, None, clients, seconds=8), workload, MemoryDriver(), clock))
+    return clock.run(run_phase(PhasePlan(Phase.RUN, None, clients, time_limit_s=8), workload, MemoryDriver(), clock))
 
 
 @pytest.mark.parametrize("clients", [16, 300])

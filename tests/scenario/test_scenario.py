@@ -130,7 +130,7 @@ def test_latencies_count_from_the_due_time():
     async def slow(db, draw):
         await clock.sleep_until_ns(clock.now_ns() + 30_000_000)
 
-    workload, plan = load_config_with_scenario([scenario]).make_workload(1), PhasePlan(Phase.RUN, 10, target=100)
+    workload, plan = load_config_with_scenario([scenario]).make_workload(1), PhasePlan(Phase.RUN, 10, target_rate=100)
     series = clock.run(run_phase(plan, workload, ycsbpy.MemoryDriver(), clock)).series["slow"]
     assert (series.service.max_ns, series.response.max_ns) == (30_000_000, 210_000_000)
 

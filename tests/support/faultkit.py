@@ -94,7 +94,7 @@ class Load(NullObserver):
         await driver.open()
         try:
             await run_phase(PhasePlan(Phase.LOAD, self._records, clients=self.clients), workload, driver, clock)
-            plan = PhasePlan(Phase.RUN, None, self.clients, self.rate, window=WINDOW_S)
+            plan = PhasePlan(Phase.RUN, None, self.clients, self.rate, measurement_window_s=WINDOW_S)
             self.summary = await run_phase(plan, workload, driver, clock, stop=self._stop, observer=self)
         finally:
             await driver.close()

@@ -113,7 +113,7 @@ def test_operations_begin_when_they_were_recorded() -> None:
 
     times = TraceSchedule([5.0, 5.0, 5.25, 6.5], speed=2)
     summary = go(
-        clock, PhasePlan(Phase.RUN, 6, clients=3, target=times.mean_ops_per_second, trace_schedule=times), answer
+        clock, PhasePlan(Phase.RUN, 6, clients=3, target_rate=times.mean_ops_per_second, trace_schedule=times), answer
     )
     assert [(at - began[0]) // MS for at in began] == [0, 0, 125, 750, 1000, 1000]  # then it begins again
     assert times.mean_ops_per_second == 4

@@ -277,7 +277,9 @@ class _SloViolationCounter(NullObserver):
     def begin(self, started_wall_ns: int) -> None:
         """Do nothing: the counter does not need the phase's start time."""
 
-    def window(self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]) -> None:
+    def add_window_latencies(
+        self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]
+    ) -> None:
         """Count the SLO violations in one second of a trial run, and pass them to the capacity search.
 
         Stops the trial once the search has enough data. The search does not receive:
@@ -333,17 +335,17 @@ class _RateTrialRunner:
         self.clients = max(plan.clients, _MIN_CLIENTS)
         self._plan = replace(
             plan,
-            count=None,
-            interval=0.0,
+            max_operations=None,
+            report_interval_s=0.0,
             stages=(),
-            catch_up="burst",
+            late_operation_policy="burst",
             slo_abort_after_s=0.0,
             allowed_errors=AllowedErrors(percent=100),  # errors count as SLO violations instead
         )
         self._workload = self._previous_workload = request.workload
         self._driver = driver
         self._order = replace(
-            request, observer=_ProgressOnlyObserver(request.observer), sinks=MeasurementSinks(), start=None
+            request, observer=_ProgressOnlyObserver(request.observer), sinks=MeasurementSinks(), start_barrier=None
         )
         self._max_clients = max(plan.clients, _MAX_THREADS if isinstance(driver, SyncDriver) else _MAX_CLIENTS)
         self._min_service_ns = 0.0
@@ -352,7 +354,9 @@ class _RateTrialRunner:
 
     async def probe_peak_rate(self, max_rate: float | None) -> Summary:
         """Estimate peak throughput with a short run at full speed, or at ``max_rate`` if given."""
-        plan = replace(self._plan, target=max_rate, seconds=_PEAK_RATE_PROBE_S, clients=self.clients, arrival_seed=None)
+        plan = replace(
+            self._plan, target_rate=max_rate, time_limit_s=_PEAK_RATE_PROBE_S, clients=self.clients, arrival_seed=None
+        )
         return await self._run_phase(replace(self._order, plan=plan))
 
     async def run(self, step: SearchStep, counter: _SloViolationCounter) -> Summary:
@@ -364,13 +368,13 @@ class _RateTrialRunner:
             self.clients,
             min(
                 self._max_clients,
-                _CLIENT_HEADROOM_FACTOR * clients_needed(step.rate / self._plan.batch, self._min_service_ns),
+                _CLIENT_HEADROOM_FACTOR * clients_needed(step.rate / self._plan.batch_size, self._min_service_ns),
             ),
         )
         plan = replace(
             self._plan,
-            target=step.rate,
-            seconds=step.warmup_seconds + step.seconds,
+            target_rate=step.rate,
+            time_limit_s=step.warmup_seconds + step.seconds,
             clients=self.clients,
             arrival_seed=None if seed is None else seed + self._steps_started,
         )

@@ -16,7 +16,7 @@ from ycsbpy.diagnosis.common_findings import (
 from ycsbpy.diagnosis.server_metrics import MIN_SAMPLE_SIZE
 from ycsbpy.measure.diagnosis import Finding
 from ycsbpy.measure.waits import LATENCY_COMPONENT_BY_ACTIVITY, LOCK_ACTIVITIES, SessionActivity
-from ycsbpy.runner.contention import conflict_costs, count_conflict_failures
+from ycsbpy.runner.contention import count_conflict_failures, time_lost_to_conflicts
 from ycsbpy.wording import format_count, format_latency
 
 if TYPE_CHECKING:
@@ -136,10 +136,10 @@ def _describe_aborts(server: ServerMetrics) -> tuple[_ConflictType | None, list[
     run, counters = server.phase_metrics, server.counters
     lost = [
         each
-        for each in conflict_costs(run.summary)
+        for each in time_lost_to_conflicts(run.summary)
         if not run.operations_to_diagnose or each.operation in run.operations_to_diagnose
     ]
-    facts, failed = [each.text for each in lost[:1]], count_conflict_failures(run.summary)
+    facts, failed = [each.report_message for each in lost[:1]], count_conflict_failures(run.summary)
     of_statements = [counts for counts in run.summary.calls.values() if not counts.key_calls]
     ended = failed + sum(counts.repeated_transactions for counts in of_statements)
     deadlocks = round(min(ended, counters.counter_delta("deadlocks")))

@@ -34,7 +34,7 @@ from ycsbpy.measure.diagnosis import CLIENT_LATENCY_COMPONENTS, FEW_CLIENTS, SLO
 from ycsbpy.measure.problems import BUSY_MACHINE_TITLE, ProblemKind, has_problem
 from ycsbpy.measure.stalls import has_outage
 from ycsbpy.runner.client_estimate import diagnose_too_few_clients
-from ycsbpy.runner.contention import conflict_costs, count_conflict_failures, count_conflicts
+from ycsbpy.runner.contention import count_conflict_failures, count_conflicts, time_lost_to_conflicts
 from ycsbpy.runner.run_problems import advice_for_cpu_bound_client, is_client_bound
 from ycsbpy.wording import format_count, format_latency, format_seconds
 
@@ -224,7 +224,7 @@ def detect_conflicts(run: PhaseMetrics) -> Finding | None:
     met, failed = count_conflicts(run.summary), count_conflict_failures(run.summary)
     lost = [
         each
-        for each in conflict_costs(run.summary)
+        for each in time_lost_to_conflicts(run.summary)
         if not run.operations_to_diagnose or each.operation in run.operations_to_diagnose
     ]
     time = run.time_spent_on("latch", "locks")
@@ -238,7 +238,7 @@ def detect_conflicts(run: PhaseMetrics) -> Finding | None:
         else []
     )
     if lost:
-        title, evidence = "Contention", [lost[0].text, *evidence]
+        title, evidence = "Contention", [lost[0].report_message, *evidence]
     elif met:
         evidence.append(f"{run.operation_count:,} operations met {met:,} locks and conflicts")
     wasted_ns = max(run.mean_service_ns * failed, sum(each.wasted_ns for each in lost)) / run.operation_count

@@ -294,7 +294,10 @@ class SweepCase:
     def expected_duration_s(self) -> float | None:
         """The expected duration of a run, or ``None`` if it depends on the database's speed."""
         plan = phase_plans(self.job, load_first=False)[-1]
-        times = [plan.seconds, plan.count / plan.target if plan.count and plan.target else None]
+        times = [
+            plan.time_limit_s,
+            plan.max_operations / plan.target_rate if plan.max_operations and plan.target_rate else None,
+        ]
         return min(filter(None, times)) + self.job.settings.warmup_seconds if any(times) else None
 
 
@@ -552,7 +555,7 @@ def _build_validated_job(database: str, config: Config, options: SweepOptions) -
     if checked.capabilities.has_catalog and job.settings.pre_split != 1:
         checked.check_job(replace(job, command="load"), lambda _: None)
     plan = phase_plans(job, load_first=False)[-1]
-    if plan.count is None and not plan.seconds:
+    if plan.max_operations is None and not plan.time_limit_s:
         raise UsageError("this run would never end; write for example --duration 1m")
     return job
 

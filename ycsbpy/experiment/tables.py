@@ -226,7 +226,7 @@ class SweepDatabaseTables:
         await self._run_load(case, Job.from_config("load", database, config))
 
     async def _run_load(self, case: SweepCase, job: Job) -> None:
-        records = phase_plans(job, load_first=False)[-1].count or 0
+        records = phase_plans(job, load_first=False)[-1].max_operations or 0
         self._notify(f"loading {records:,} records into the {_describe_tables(case, job.workload.table)}")
         document = await self._run_job(job)
         if script_errors := keep_only_script_errors(document.headlines):

@@ -130,14 +130,16 @@ class CombinedProgress:
         self._target_rate = progress.target
         with_sum = with_total_series(series)
         for sink in (*self._request.sinks.windows, self.slos):
-            sink.window(start_ns, end_ns, with_sum, inner)
+            sink.add_window_latencies(start_ns, end_ns, with_sum, inner)
         window, verdicts = make_window(start_ns, end_ns, series, stores), self.slos.verdicts
         self.windows.append(window)
         index_windows(self.windows)
         self._request.observer.progress(
-            replace(progress, elapsed_ns=end_ns, window=window, objectives=verdicts, batch=self._request.plan.batch)
+            replace(
+                progress, elapsed_ns=end_ns, window=window, objectives=verdicts, batch=self._request.plan.batch_size
+            )
         )
-        if self._request.plan.interval:
+        if self._request.plan.report_interval_s:
             self._accumulate_for_periodic_report(end_ns, with_sum, inner, records_by_kind)
 
     def _accumulate_for_periodic_report(
@@ -157,7 +159,7 @@ class CombinedProgress:
             window_inner=added((last.window_inner, read_modify_write_series)),
             target=mean_target_rate(plan.target_rate_curve, last.start_ns, end_ns),
         )
-        if interval.seconds >= plan.interval * 0.95:
+        if interval.seconds >= plan.report_interval_s * 0.95:
             sizes = mean_batch_sizes(self._interval_records.records_since_last_call(records_by_kind), interval.window)
             self._request.observer.interval(replace(interval, block_sizes=sizes, records_by_kind=records_by_kind))
             self._interval = replace(interval, start_ns=end_ns, window={}, window_inner={})

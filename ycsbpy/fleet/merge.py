@@ -226,10 +226,10 @@ def _rebuild_plan(document: Document, merged: Summary) -> PhasePlan:
     return PhasePlan(
         Phase[merged.phase.upper()],
         None,
-        batch=merged.batch,
-        give_up_after=give_up,
+        batch_size=merged.batch,
+        no_progress_timeout_s=give_up,
         allowed_errors=allowed,
-        expects_all_records=finds_all,
+        missing_records_are_errors=finds_all,
         allowed_misses=misses,
     )
 

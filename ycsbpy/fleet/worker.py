@@ -25,7 +25,7 @@ from ycsbpy.jobs.offline_checks import check_job
 from ycsbpy.measure.progress import NullObserver, PhaseProgress
 from ycsbpy.measure.summary import Accounting, counts_from_summary
 from ycsbpy.processes.shared_limits import WORKER_COUNT, WORKERS_ON_HOST
-from ycsbpy.runner.common_start import CommonStart
+from ycsbpy.runner.common_start import PhaseStartBarrier
 from ycsbpy.runner.phase_runner import run_in_process
 from ycsbpy.runner.stop import INTERRUPT, StopSignal
 from ycsbpy.tables.records.lookup import first_unused_record
@@ -214,7 +214,7 @@ def _forward_stop(source: StopSignal, target: StopSignal) -> None:
     _request_stop(target, source.reason, is_forced=source.forced)
 
 
-class _CrossWorkerBarrier(CommonStart):
+class _CrossWorkerBarrier(PhaseStartBarrier):
     """Synchronizes the start of each phase with the other workers, through the parent process."""
 
     def __init__(self, send: Callable[[messages.MessageToParent], None]) -> None:
@@ -245,7 +245,7 @@ class _CrossWorkerBarrier(CommonStart):
     async def all_workers_ok(self, is_ok: bool) -> bool:
         return all(await self.all_gather(is_ok))
 
-    async def broadcast_from_first(self, value: Any) -> Any:
+    async def broadcast_from_first_worker(self, value: Any) -> Any:
         try:
             packed = messages.pack_with_cloudpickle(value)
         except Exception as error:  # pickling a user's object can raise anything
@@ -253,7 +253,7 @@ class _CrossWorkerBarrier(CommonStart):
         first = (await self.all_gather(packed))[0]
         return None if first is None else messages.unpack(first)
 
-    async def wait(self, plan: PhasePlan, clock: Clock) -> int:
+    async def wait_for_start_time(self, plan: PhasePlan, clock: Clock) -> int:
         response: messages.StartAt = await self._send_and_await_parent(messages.ClientsReady(plan.phase))
         self.start_ns = response.start_ns
         await clock.sleep_until_ns(self.start_ns)
@@ -284,7 +284,7 @@ class _ProgressSender(NullObserver):
         ended = sum(summary.by_kind.values(), Accounting())
         counts = replace(counts_from_summary(summary), accounting=ended, series={}, inner={}, windows=(), problems=())
         last = PhaseProgress(
-            plan.phase, done, plan.shard_operation_count, summary.elapsed_ns, plan.seconds, failed, window, counts
+            plan.phase, done, plan.shard_operation_count, summary.elapsed_ns, plan.time_limit_s, failed, window, counts
         )
         self.progress(replace(last, target=summary.target))
         return summary
@@ -295,7 +295,9 @@ class _ProgressSender(NullObserver):
             start.first_start_ns, self._late_ns = start.start_ns, start.late_ns
         self._offset_ns = start.start_ns - start.first_start_ns + start.late_ns
 
-    def window(self, _start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]) -> None:
+    def add_window_latencies(
+        self, _start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]
+    ) -> None:
         end_ns += self._offset_ns
         self._histograms = messages.WindowHistograms(
             pack_series(series), pack_series(inner), end_ns, self._late_ns, is_final_window=False

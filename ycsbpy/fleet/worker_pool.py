@@ -332,7 +332,7 @@ class WorkerPool:
         job = self._running.job
         all_settings = job.config.everything()  # the merged metrics are checked against these settings
         if job.capacity_search is not None:
-            all_settings |= {"target": str(plan.target or 0), "allowerrors": str(plan.allowed_errors), "slo": ""}
+            all_settings |= {"target": str(plan.target_rate or 0), "allowerrors": str(plan.allowed_errors), "slo": ""}
         documents = {worker.shard: self._worker_report(worker, plan, all_settings) for worker in self._workers}
         return merge_shards(documents, None if self._progress is None else self._progress.windows)
 

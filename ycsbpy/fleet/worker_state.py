@@ -12,7 +12,7 @@ from ycsbpy.fleet.packed_histograms import LatencySeriesAccumulator, with_total_
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.summary import LoadGenerator
-from ycsbpy.runner.pacing import make_relative_schedule
+from ycsbpy.runner.pacing import make_send_schedule
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -175,9 +175,9 @@ class WorkerState:
 
 def _count_due_operations(plan: PhasePlan, until_ns: int) -> int:
     """Count a worker's operations that were scheduled before ``until_ns``. Returns 0 without a target rate."""
-    if plan.seconds:
-        until_ns = min(until_ns, round(plan.seconds * NS_PER_SECOND))
-    times = make_relative_schedule(plan)
+    if plan.time_limit_s:
+        until_ns = min(until_ns, round(plan.time_limit_s * NS_PER_SECOND))
+    times = make_send_schedule(plan)
     return 0 if times is None else plan.shard.operations_in_shard(times.count_operations_due_before(until_ns))
 
 

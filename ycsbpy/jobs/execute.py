@@ -27,7 +27,7 @@ from ycsbpy.jobs.worker_parent import WorkerLauncher, connect_if_possible, prepa
 from ycsbpy.measure.progress import NullObserver, Observer, ObserverGroup
 from ycsbpy.processes.memory_limit import translate_memory_errors
 from ycsbpy.report.export.measurement_writers import MeasurementWriters, open_measurement_writers
-from ycsbpy.runner.common_start import CommonStart, format_start_time
+from ycsbpy.runner.common_start import PhaseStartBarrier, format_start_time
 from ycsbpy.runner.stop import StopSignal
 
 if TYPE_CHECKING:
@@ -72,7 +72,7 @@ async def run_job_async(
     observer: Observer | None = None,
     notify: Notify = lambda _: None,
     stop: StopSignal | None = None,
-    start: CommonStart | None = None,
+    start: PhaseStartBarrier | None = None,
     workers: WorkerLauncher | None = None,
 ) -> Document:
     """Run a job on the current event loop and return its report.
@@ -149,8 +149,8 @@ def _open_output_files(running: RunningJob, database: DatabaseUnderTest) -> Iter
         yield files
 
 
-def _scheduled_start(job: Job) -> CommonStart | None:
-    return None if job.settings.start_at_ns is None else CommonStart.at_wall_time(job.settings.start_at_ns)
+def _scheduled_start(job: Job) -> PhaseStartBarrier | None:
+    return None if job.settings.start_at_ns is None else PhaseStartBarrier.at_wall_time(job.settings.start_at_ns)
 
 
 def error_for_exit_code(document: Document) -> YcsbpyError | None:

@@ -72,7 +72,7 @@ async def run_phases(
                 await _preload_records(running, plan, workload, driver, clock)
         if job.command == "run" and not stop.reason:
             broadcast = (
-                running.synchronized_start.broadcast_from_first
+                running.synchronized_start.broadcast_from_first_worker
                 if running.is_worker and running.synchronized_start is not None
                 else None
             )
@@ -139,7 +139,7 @@ async def _preload_records(
     """Load the records that a run needs, without measuring the load."""
     load = workload._ycsbpy_for_load()  # noqa: SLF001  ours
     plan = with_load_steps(plan, load)
-    running.notify(f"loading {format_count(plan.count or 0, 'record')} first, unmeasured")
+    running.notify(f"loading {format_count(plan.max_operations or 0, 'record')} first, unmeasured")
     async with enforce_load_step_order(running, load):
         await _run_unmeasured_phase(running, plan, load, driver, clock)
     if not running.stop.reason:
@@ -214,7 +214,7 @@ async def _rewrite_lost_records(
         if not running.stop.reason:
             load = Job.from_config("load", job.database, config.with_value("seed", str(job.seed), Origin.RESUME))
             seed_value_generator(load, load.workload)
-            plan = replace(phase_plans(load, load_first=False)[-1], seconds=None, interval=0.0, slos=())
+            plan = replace(phase_plans(load, load_first=False)[-1], time_limit_s=None, report_interval_s=0.0, slos=())
             await _run_unmeasured_phase(running, plan, load.workload, driver, clock)
 
 

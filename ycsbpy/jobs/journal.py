@@ -14,7 +14,7 @@ from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.windows import added
 from ycsbpy.report.files import is_pipe_or_device
 from ycsbpy.report.storage.journal_folder import JournalFolder, journal_path_prefixes
-from ycsbpy.runner.pacing import make_relative_schedule
+from ycsbpy.runner.pacing import make_send_schedule
 from ycsbpy.runner.run_problems import SUMMARY_PROBLEM_KINDS, find_problems
 from ycsbpy.wording import format_seconds
 
@@ -83,7 +83,9 @@ class RecoveryJournal(NullObserver):
         self._started_wall_ns = started_wall_ns
         self._thread = ThreadPoolExecutor(1, "ycsbpy-journal")
 
-    def window(self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]) -> None:
+    def add_window_latencies(
+        self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]
+    ) -> None:
         """Add the latencies of one time window to the totals."""
         self._total_series, self._inner_series = added((self._total_series, series)), added((self._inner_series, inner))
 
@@ -161,7 +163,7 @@ class RecoveryJournal(NullObserver):
 def _summary_of_killed_run(plan: PhasePlan, counts: PhaseCounts) -> Summary:
     """Build the phase summary that is recovered if the process is killed: the results so far, marked as incomplete."""
     due = 0
-    if (times := plan.trace_schedule or make_relative_schedule(plan)) is not None:
+    if (times := plan.trace_schedule or make_send_schedule(plan)) is not None:
         due = plan.shard.operations_in_shard(
             times.count_operations_due_before(max(0, counts.elapsed_ns - _LATE_OPERATION_GRACE_NS))
         )

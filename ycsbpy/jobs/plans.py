@@ -10,7 +10,7 @@ from ycsbpy.config.outages import load_retry_delays, max_load_outage_seconds, ma
 from ycsbpy.config.settings import RunSettings, allows_eviction
 from ycsbpy.jobs.worker_limits import workers_unsupported_error
 from ycsbpy.ops import Phase
-from ycsbpy.runner.pacing import make_relative_schedule
+from ycsbpy.runner.pacing import make_send_schedule
 from ycsbpy.runner.plan import InsertRetryPolicy, PhasePlan
 
 if TYPE_CHECKING:
@@ -26,27 +26,27 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
     shard = settings.shard
     measured = PhasePlan(
         phase=Phase.LOAD if job.command == "load" else Phase.RUN,
-        count=settings.operations,
+        max_operations=settings.operations,
         clients=shard.operations_in_shard(settings.threadcount),
         total_client_count=0 if shard.is_unsharded else settings.threadcount,
-        allows_workers=workers_unsupported_error(job) is None
+        can_split_across_processes=workers_unsupported_error(job) is None
         and job.preload_record_count is None,  # replay has no --workers
-        target=settings.target,
-        seconds=settings.max_seconds,
-        interval=settings.interval_seconds,
-        batch=settings.batch,
+        target_rate=settings.target,
+        time_limit_s=settings.max_seconds,
+        report_interval_s=settings.interval_seconds,
+        batch_size=settings.batch,
         insert_retries=InsertRetryPolicy(settings.insert_retries, settings.insert_retry_seconds),
-        give_up_after=settings.give_up_seconds,
+        no_progress_timeout_s=settings.give_up_seconds,
         allowed_errors=settings.allowed_errors,
-        expects_all_records=job.expects_all_records_to_exist,
+        missing_records_are_errors=job.expects_all_records_to_exist,
         allowed_misses=job.config.allowed_errors("allowmisses"),
-        stops_if_empty=not (job.needs_existing_data or job.config.as_go_ycsb or allows_eviction(job.config)),
+        aborts_if_table_empty=not (job.needs_existing_data or job.config.as_go_ycsb or allows_eviction(job.config)),
         slos=tuple(one for one in job.slos if shard.is_unsharded or one.of_target or one.figure != "rate"),
         shard=shard,
         slo_abort_after_s=settings.abort_seconds,
         stages=settings.stages,
         arrival_seed=job.seed if settings.arrivals == "poisson" else None,
-        catch_up=settings.catch_up,
+        late_operation_policy=settings.catch_up,
         engine=job.config.text("engine"),
         threads=job.config.integer("native.threads"),
     )
@@ -55,33 +55,39 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
     elif settings.max_seconds or settings.stages:
         measured = replace(measured, max_outage_s=max_run_outage_seconds(job.config))
     if settings.stages:
-        times = make_relative_schedule(measured)
+        times = make_send_schedule(measured)
         assert times is not None
         length = times.end_ns / NS_PER_SECOND
         planned = times.count_operations_due_before(times.end_ns) * settings.batch
-        measured = replace(measured, count=planned, seconds=min(length, settings.max_seconds or length))
+        measured = replace(measured, max_operations=planned, time_limit_s=min(length, settings.max_seconds or length))
     plans = []
     if records := _count_records_to_preload(job, is_needed=load_first):
         load = PhasePlan(
             phase=Phase.LOAD,
-            count=records,
+            max_operations=records,
             clients=max(settings.threadcount, 16),
             insert_retries=measured.insert_retries,
-            give_up_after=measured.give_up_after,
+            no_progress_timeout_s=measured.no_progress_timeout_s,
             engine="python" if measured.engine == "python" else "auto",
         )
         plans.append(_with_load_retries(load, job))
     if settings.warmup_seconds:
-        warmup = replace(measured, phase=Phase.WARMUP, count=None, seconds=settings.warmup_seconds, interval=0.0)
+        warmup = replace(
+            measured,
+            phase=Phase.WARMUP,
+            max_operations=None,
+            time_limit_s=settings.warmup_seconds,
+            report_interval_s=0.0,
+        )
         rates = (max(stage.start, stage.end) for stage in settings.stages)
         target = next((rate for rate in rates if rate), settings.target)
-        plans.append(replace(warmup, slos=(), stages=(), target=target))
+        plans.append(replace(warmup, slos=(), stages=(), target_rate=target))
     plans.append(measured)
     return plans
 
 
 def _with_load_retries(plan: PhasePlan, job: Job) -> PhasePlan:
-    retries = replace(plan.insert_retries, backoff=load_retry_delays(job.config))
+    retries = replace(plan.insert_retries, backoff_delays_s=load_retry_delays(job.config))
     return replace(plan, insert_retries=retries, max_outage_s=max_load_outage_seconds(job.config))
 
 
@@ -92,7 +98,7 @@ def with_load_steps(plan: PhasePlan, workload: Workload) -> PhasePlan:
     """
     if (steps := workload._ycsbpy_load_steps) is None:  # noqa: SLF001  ours
         return plan
-    return replace(plan, steps=steps, count=sum(step.records for step in steps))
+    return replace(plan, load_step_sizes=steps, max_operations=sum(step.records for step in steps))
 
 
 def _count_records_to_preload(job: Job, *, is_needed: bool) -> int | None:

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.progress import Observer
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
-    from ycsbpy.runner.common_start import CommonStart
+    from ycsbpy.runner.common_start import PhaseStartBarrier
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.tables.progress.checkpoints import Checkpointer
 
@@ -46,7 +46,7 @@ class RunningJob:
     observer: Observer
     notify: Notify
     stop: StopSignal
-    synchronized_start: CommonStart | None = None
+    synchronized_start: PhaseStartBarrier | None = None
     is_worker: bool = False
     """Whether this process is a worker. If so, the parent process shows the progress."""
     phase_summaries: list[Summary] = field(default_factory=list)

@@ -140,7 +140,7 @@ class LatencyCollector:
         if self._sinks:
             series, inner = self._series_with_total(fresh), self._series_by_name(fresh_inner)
             for sink in self._sinks:
-                sink.window(self._last_window_end_ns, end, series, inner)
+                sink.add_window_latencies(self._last_window_end_ns, end, series, inner)
         window = make_window(self._last_window_end_ns, end, self._series_by_name(fresh), stores)
         self._last_window_end_ns = end
         self.windows.append(window)

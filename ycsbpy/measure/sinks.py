@@ -26,7 +26,9 @@ class WindowSink(Protocol):
     def begin(self, started_wall_ns: int) -> None:
         """Called when the phase starts, with the time in nanoseconds since 1970."""
 
-    def window(self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]) -> None:
+    def add_window_latencies(
+        self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]
+    ) -> None:
         """Called at the end of each time window with its latency histograms.
 
         Times are in nanoseconds since the phase began. ``inner`` has the latencies of the reads and updates inside

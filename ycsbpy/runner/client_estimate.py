@@ -65,23 +65,23 @@ recommend a client count."""
 _HIGH_USER_CODE_TIME_FRACTION = 0.75
 """If a scenario's own code and sleeps take this fraction of its operation time, the script counts as the bottleneck,
 rather than the database."""
-_SLOW_WRITE_EXTRA_LATENCY_NS = 4_000_000
+_SLOW_WRITE_THRESHOLD_NS = 4_000_000
 """Writes are classified as slow if their median latency exceeds that of reads by this much. That suggests a slow disk
 or replica."""
-_HIGH_WRITE_WAIT_FRACTION = 0.4
+_MAX_TIME_FRACTION_IN_SLOW_WRITES = 0.4
 """Slow writes count as the likely bottleneck if they cause more than this fraction of the total latency.
 
 In that case, adding clients may not help. ycsbpy therefore does not recommend it, unless it has server metrics for the
 writes.
 """
-_MIN_CALLS_PER_HEAVY_OPERATION = 20
+_MANY_DB_CALLS_PER_OPERATION = 20
 """The live "too few clients" warning is suppressed if the average operation makes this many database calls, or reads
 this many keys. Such large operations may be slow for other reasons."""
-_MAX_MEAN_LAG_NS = 100_000_000
-_QUEUEING_LATENCY_RATIO, _QUEUEING_LATENCY_RATIO_IF_SERVER_IDLE = 2, 6
+_MAX_MEAN_SEND_DELAY_NS = 100_000_000
+_MAX_MEDIAN_TO_MIN_LATENCY, _MAX_MEDIAN_TO_MIN_LATENCY_IF_IDLE = 2, 6
 """Requests are assumed to be queueing in the database if the median latency is at least 2 times the minimum. If the
 server's own metrics show no queue, it must be 6 times the minimum."""
-_CLIENT_MULTIPLIER_WITHOUT_TARGET = 4
+_SUGGESTED_CLIENT_COUNT_FACTOR = 4
 """Without a target rate, the advised client count is the current count times this factor."""
 
 
@@ -127,7 +127,7 @@ def diagnose_too_few_clients(
     enough = (
         max(clients_needed(rate, mean_ns), summary.clients + 1)
         if rate
-        else _CLIENT_MULTIPLIER_WITHOUT_TARGET * summary.clients
+        else _SUGGESTED_CLIENT_COUNT_FACTOR * summary.clients
     )
     evidence = _format_max_rate(summary.clients, mean_ns, records_per_call(summary))
     return Finding(FEW_CLIENTS, TOO_FEW_CLIENTS, evidence, f"Try --threads {enough}")
@@ -142,9 +142,11 @@ def has_slow_writes(summary: Summary) -> bool:
     median_ns = {kind: counts.value_at_percentile(50) for kind, counts in completed.items() if counts.total}
     writes = [kind for kind in median_ns if _is_write(summary, kind)]
     read_ns = min((ns for kind, ns in median_ns.items() if kind not in writes), default=0)
-    slow = [kind for kind in writes if median_ns[kind] - read_ns >= _SLOW_WRITE_EXTRA_LATENCY_NS]
+    slow = [kind for kind in writes if median_ns[kind] - read_ns >= _SLOW_WRITE_THRESHOLD_NS]
     waited_ns = sum((median_ns[kind] - read_ns) * completed[kind].total for kind in slow)
-    return not _is_limited_by_user_code(summary) and waited_ns > _HIGH_WRITE_WAIT_FRACTION * _total_service_ns(summary)
+    return not _is_limited_by_user_code(summary) and waited_ns > _MAX_TIME_FRACTION_IN_SLOW_WRITES * _total_service_ns(
+        summary
+    )
 
 
 def _is_write(summary: Summary, kind: str) -> bool:
@@ -172,7 +174,8 @@ def has_stall_or_slowdown(summary: Summary) -> bool:
     if summary.phase == "load" and len(summary.by_kind) > 1:  # a later step does other work than the first
         return False
     early_ns = next(
-        filter(None, map(_reliable_mean_service_ns, islice(summary.windows, _MAX_WINDOWS_TO_FIND_BASELINE))), math.inf
+        filter(None, map(_steady_state_mean_latency_ns, islice(summary.windows, _MAX_WINDOWS_TO_FIND_BASELINE))),
+        math.inf,
     )
     return mean_ns > _SLOWDOWN_LATENCY_RATIO * early_ns
 
@@ -191,7 +194,7 @@ class TooFewClientsDetector:
     def warn_if_too_few_clients(self, window: Window) -> None:
         """Warn if the latency in this measurement window shows that there are too few clients for the target rate. Only
         the first window with a reliable mean is checked."""
-        if self._has_checked or not (service_ns := _reliable_mean_service_ns(window)):
+        if self._has_checked or not (service_ns := _steady_state_mean_latency_ns(window)):
             return
         self._has_checked = True
         problem = self._detect_too_few_clients(service_ns)
@@ -201,7 +204,7 @@ class TooFewClientsDetector:
     def _detect_too_few_clients(self, service_ns: float) -> Problem | None:
         plan, shards = self._plan, self._plan.shard.count  # the user sets the clients of all load generators
         highest = max([rate for _, rate in plan.target_rate_curve], default=plan.shard_target_rate or 0.0)
-        batch = records_per_call(self._current_summary()) if plan.steps else plan.batch
+        batch = records_per_call(self._current_summary()) if plan.load_step_sizes else plan.batch_size
         rate = highest / batch
         enough = (
             f"{format_rate(highest * shards)} per second need {clients_needed(rate, service_ns) * shards:,} (--threads)"
@@ -219,19 +222,19 @@ class TooFewClientsDetector:
 
     def _would_more_clients_help(self, window: Window) -> bool:
         current_summary = self._current_summary()
-        if _may_have_other_bottleneck(current_summary):
+        if _may_have_expensive_operations(current_summary):
             return False
         service_ns = sum(part.service.sum_ns for part in window.series.values())
         if service_ns >= _HIGH_CLIENT_UTILIZATION * self._plan.clients * (window.end_ns - window.start_ns):
             return diagnose_too_few_clients(current_summary) is not None
         # With free clients, the cluster is not full yet. If operations wait all the same, the client lacks CPU time.
         waited_ns = sum(part.latencies().sum_ns for part in window.series.values()) - service_ns
-        return waited_ns < _MAX_MEAN_LAG_NS * sum(
+        return waited_ns < _MAX_MEAN_SEND_DELAY_NS * sum(
             part.count for part in window.series.values()
         ) and not describe_contention(current_summary)
 
 
-def _may_have_other_bottleneck(summary: Summary) -> bool:
+def _may_have_expensive_operations(summary: Summary) -> bool:
     """Whether a scripted workload may be slowed by locks, scans or many calls per operation, rather than by a lack of
     clients.
 
@@ -243,7 +246,7 @@ def _may_have_other_bottleneck(summary: Summary) -> bool:
     has_custom_statements = bool(counts.statements) and not counts.key_calls
     return (
         has_custom_statements
-        or max(counts.calls, counts.keys_found) >= _MIN_CALLS_PER_HEAVY_OPERATION * summary.accounting.done
+        or max(counts.calls, counts.keys_found) >= _MANY_DB_CALLS_PER_OPERATION * summary.accounting.done
     )
 
 
@@ -264,11 +267,11 @@ def _may_be_queueing_in_cluster(summary: Summary, stores: int, *, has_headroom: 
     successful = [summary.series[name].service for name in summary.by_kind if name in summary.series]
     if not successful or has_headroom is False:
         return True
-    spread = _QUEUEING_LATENCY_RATIO_IF_SERVER_IDLE if has_headroom else _QUEUEING_LATENCY_RATIO
+    spread = _MAX_MEDIAN_TO_MIN_LATENCY_IF_IDLE if has_headroom else _MAX_MEDIAN_TO_MIN_LATENCY
     return any(counts.value_at_percentile(50) >= spread * counts.min_ns for counts in successful if counts.total)
 
 
-def _reliable_mean_service_ns(window: Window) -> float:
+def _steady_state_mean_latency_ns(window: Window) -> float:
     """Return a window's mean service time, or 0 if it is unreliable: few operations, a stall, or the first window (cold
     caches)."""
     total = window.get() if window.start_ns and window.has_histograms else None

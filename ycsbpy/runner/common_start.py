@@ -15,14 +15,14 @@ if TYPE_CHECKING:
     from ycsbpy.clock import Clock
     from ycsbpy.runner.plan import PhasePlan
 
-__all__ = ["CommonStart", "format_start_time"]
+__all__ = ["PhaseStartBarrier", "format_start_time"]
 
 PAUSE_AFTER_WARMUP_NS = NS_PER_SECOND
 """The pause between a warm-up and the measured phase when several load generators run together. It gives each one time
 to finish its warm-up operations and open the next phase's connections."""
 
 
-class CommonStart:
+class PhaseStartBarrier:
     """Makes several load generators start each phase at the same moment.
 
     They only need to agree on when the first phase starts. Each then computes the same start for the next phase: the
@@ -38,7 +38,7 @@ class CommonStart:
         self._next_ns: int | None = None
 
     @classmethod
-    def at_wall_time(cls, wall_ns: int) -> CommonStart:
+    def at_wall_time(cls, wall_ns: int) -> PhaseStartBarrier:
         """Schedule all load generators to start at the given wall-clock time. The machines' clocks must be
         synchronized."""
 
@@ -55,7 +55,7 @@ class CommonStart:
         """
         return is_ok
 
-    async def broadcast_from_first(self, value: Any) -> Any:
+    async def broadcast_from_first_worker(self, value: Any) -> Any:
         """Wait for all workers, and return the first worker's ``value``, or ``None`` if that worker has ended."""
         return value
 
@@ -68,10 +68,10 @@ class CommonStart:
         """
         await self.all_workers_ok(is_ok=True)
 
-    async def wait(self, plan: PhasePlan, clock: Clock) -> int:
+    async def wait_for_start_time(self, plan: PhasePlan, clock: Clock) -> int:
         """Wait for the phase's scheduled start, and return that scheduled time."""
         start_ns = await self._get_first_start(clock) if self._next_ns is None else self._next_ns
-        self._next_ns = start_ns + round((plan.seconds or 0) * NS_PER_SECOND) + PAUSE_AFTER_WARMUP_NS
+        self._next_ns = start_ns + round((plan.time_limit_s or 0) * NS_PER_SECOND) + PAUSE_AFTER_WARMUP_NS
         await clock.sleep_until_ns(start_ns)
         return start_ns
 

@@ -54,7 +54,7 @@ class ConnectedClients:
         check_python_fallback_allowed(reason, self.workload, self.plan)
         self.python_fallback_reason = reason
         if self.pregenerator is not None:
-            self.workload = self.pregenerator.remaining_workload()
+            self.workload = self.pregenerator.workload_for_rest_of_phase()
         driver = unwrapped(self.driver)
         connect = self.workload._ycsbpy_connect(self.driver, self.plan.phase, self.plan.active_client_count)  # noqa: SLF001
         if not await self.stop.unless_requested(connect) and capabilities_of(driver).can_preconnect_clients:
@@ -65,9 +65,9 @@ class ConnectedClients:
         driver does its own networking."""
         if self.engine_adapter is None:
             return None
-        from ycsbpy.runner.engine import start_engine_as_transport
+        from ycsbpy.runner.engine import start_engine_for_network_io
 
-        return await start_engine_as_transport(
+        return await start_engine_for_network_io(
             self.engine_adapter, self.workload.table, self.stop, self.plan.active_client_count
         )
 
@@ -124,7 +124,7 @@ async def _connect_engine(
         from ycsbpy.runner.look_ahead import OperationPregenerator
 
         ahead = clients.pregenerator = OperationPregenerator(plan, workload, clients.driver, adapter, statements)
-        if prefill and (unsupported_reason := ahead.check_first_operations()):
+        if prefill and (unsupported_reason := ahead.why_engine_cannot_start()):
             return unsupported_reason
     queue = None if ahead is None else ahead.queue
     try:

@@ -15,12 +15,12 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
 
 __all__ = [
-    "ConflictCost",
-    "conflict_costs",
+    "TimeLostToConflicts",
     "conflict_fraction",
     "count_conflict_failures",
     "count_conflicts",
     "describe_contention",
+    "time_lost_to_conflicts",
 ]
 
 _MIN_CONFLICT_FRACTION = 0.1
@@ -30,13 +30,13 @@ _MIN_WASTED_TIME_FRACTION = 0.01
 _CONFLICT_ERRORS = CONFLICT_ERRORS | {"locked"}
 
 
-class ConflictCost(NamedTuple):
+class TimeLostToConflicts(NamedTuple):
     """The estimated time that one type of operation wasted on conflicts with other clients, with a message about it for
     the report."""
 
     operation: str
     wasted_ns: float
-    text: str
+    report_message: str
 
 
 def describe_contention(summary: Summary) -> str:
@@ -44,9 +44,9 @@ def describe_contention(summary: Summary) -> str:
     if summary.clients < 2:
         return ""
     all_ns = sum(part.service.sum_ns for name, part in summary.series.items() if name != TOTAL)
-    for lost in conflict_costs(summary):
+    for lost in time_lost_to_conflicts(summary):
         if lost.wasted_ns >= _MIN_WASTED_TIME_FRACTION * all_ns:
-            return lost.text
+            return lost.report_message
     conflicts, done = count_conflicts(summary), summary.accounting.done
     if conflicts >= max(_MIN_CONFLICTS_TO_REPORT, _MIN_CONFLICT_FRACTION * done):
         return f"{done:,} operations met {conflicts:,} locks and conflicts"
@@ -56,7 +56,7 @@ def describe_contention(summary: Summary) -> str:
     return ""
 
 
-def conflict_costs(summary: Summary) -> list[ConflictCost]:
+def time_lost_to_conflicts(summary: Summary) -> list[TimeLostToConflicts]:
     """Return the operations with many failed compare-and-swaps or transaction retries, the most wasteful first."""
     if summary.clients < 2:  # a single client's swaps fail on purpose, as in insert-if-absent
         return []
@@ -71,7 +71,7 @@ def conflict_costs(summary: Summary) -> list[ConflictCost]:
         ):
             if lost >= max(_MIN_CONFLICTS_TO_REPORT, _MIN_CONFLICT_FRACTION * tried):
                 text = f"{lost / tried:.0%} of {name}'s {format_count(tried, what)} {ending}"
-                found.append(ConflictCost(name, calls_ns * lost / tried, text))
+                found.append(TimeLostToConflicts(name, calls_ns * lost / tried, text))
     return sorted(found, key=lambda lost: -lost.wasted_ns)
 
 

@@ -19,7 +19,7 @@ from ycsbpy.runner.driver_calls import (
     with_custom_operation_handlers,
 )
 from ycsbpy.runner.phase_state import NOT_STARTED_RESULT, ClientsResult
-from ycsbpy.runner.python_delays import EventLoopWatch
+from ycsbpy.runner.python_delays import EventLoopDelayDetector
 from ycsbpy.runner.read_modify_write import with_read_update_timing
 from ycsbpy.scenario.client_count import override_client_count
 from ycsbpy.scenario.db import CLIENT_NUMBER
@@ -69,12 +69,15 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
             task.cancel()
 
     try:
-        with phase.stop.listening(on_stop), EventLoopWatch(lambda: phase.dispenser.operations_begun, driver) as watch:
+        with (
+            phase.stop.listening(on_stop),
+            EventLoopDelayDetector(lambda: phase.dispenser.operations_begun, driver) as watch,
+        ):
             await clients.wait_for_all(tasks)
     finally:
         if watchdog is not None:
             watchdog.cancel()
-    return ClientsResult(clients.ended_ns, client_load=watch.load, python_delay_watch=watch)
+    return ClientsResult(clients.ended_ns, client_cpu_usage=watch.load, python_delay_watch=watch)
 
 
 class _CoroutineClients(ClientLoop):
@@ -110,7 +113,7 @@ class _CoroutineClients(ClientLoop):
     async def run_client(self, number: int) -> None:
         """Run one client: take operations and call the driver until the phase ends.
 
-        ``EventLoopWatch`` looks for this function in stack traces to find where the user's code begins.
+        ``EventLoopDelayDetector`` looks for this function in stack traces to find where the user's code begins.
         """
         CLIENT_NUMBER.set(number)
         order = self._phase.workload.key_order

@@ -17,10 +17,10 @@ if TYPE_CHECKING:
 
     from ycsbpy.runner.pacing import Schedule
 
-__all__ = ["OperationDispenser", "UnstartedCounts"]
+__all__ = ["OperationDispenser", "UnsentOperationCounts"]
 
 
-class UnstartedCounts(NamedTuple):
+class UnsentOperationCounts(NamedTuple):
     """The number of operations planned for a phase, and how many of them were never sent.
 
     - ``dropped``: were due during the phase, but the clients had fallen behind.
@@ -59,7 +59,7 @@ class OperationDispenser(OperationDispenserBase):
     ) -> None:
         super().__init__(count, schedule, deadline_ns, shard, catch_up)
 
-    def count_unstarted(self) -> UnstartedCounts:
+    def count_unstarted(self) -> UnsentOperationCounts:
         """Count the operations that did not begin. Call this after the end of the phase."""
         due = self.operations_begun + self.late_operations_dropped
         if self.schedule is not None and self.stopped_by:
@@ -69,9 +69,9 @@ class OperationDispenser(OperationDispenserBase):
             if self.count is not None:
                 due = min(due, self.count)
         planned = due if self.count is None else self.count
-        return UnstartedCounts(planned, due - self.operations_begun, planned - due)
+        return UnsentOperationCounts(planned, due - self.operations_begun, planned - due)
 
-    def overdue_wait_times(self) -> Iterable[tuple[int, int]]:
+    def backlog_wait_histogram(self) -> Iterable[tuple[int, int]]:
         """Return how long the overdue, unsent operations had waited when the phase ended, as ``(wait_ns, count)``
         pairs.
 
@@ -83,4 +83,4 @@ class OperationDispenser(OperationDispenserBase):
             self.operations_begun + self.late_operations_dropped,
             self.count_unstarted().dropped - self.late_operations_dropped,
         )
-        return self.schedule.overdue_wait_times(numbers, self.stopped_at_ns)
+        return self.schedule.backlog_wait_histogram(numbers, self.stopped_at_ns)

@@ -46,7 +46,8 @@ def make_dispatch_table(driver: Driver | SyncDriver, workload: Workload) -> Disp
         workload.table, driver.read, update, driver.insert, driver.scan, driver.read_modify_write, driver.delete
     )
     return tuple(
-        _scan_with_not_found(driver, call) if kind == OpKind.SCAN else call for kind, call in enumerate(methods)
+        _treat_empty_scan_as_not_found(driver, call) if kind == OpKind.SCAN else call
+        for kind, call in enumerate(methods)
     )
 
 
@@ -70,7 +71,9 @@ def get_custom_operation_handlers(
     return custom
 
 
-def _scan_with_not_found(driver: Driver | SyncDriver, scan: Callable[[Operation], Any]) -> Callable[[Operation], Any]:
+def _treat_empty_scan_as_not_found(
+    driver: Driver | SyncDriver, scan: Callable[[Operation], Any]
+) -> Callable[[Operation], Any]:
     async def call_async(op: Operation) -> Result:
         return _not_found_if_empty(await scan(op))
 
@@ -95,10 +98,10 @@ def _make_batch_dispatch_table(driver: Driver | SyncDriver, workload: BatchedWor
     table = workload.table
 
     async def call_async(op: Operation, call: Callable[..., Awaitable[Sequence[Result]]]) -> Result:
-        return workload.record_results(op, await call(table, workload.operations_in_batch(op)))
+        return workload.save_and_combine_results(op, await call(table, workload.operations_in_batch(op)))
 
     def blocking(op: Operation, call: Callable[..., Sequence[Result]]) -> Result:
-        return workload.record_results(op, call(table, workload.operations_in_batch(op)))
+        return workload.save_and_combine_results(op, call(table, workload.operations_in_batch(op)))
 
     finish: Callable[..., Any] = call_async if isinstance(driver, Driver) else blocking
 

@@ -4,7 +4,7 @@ Python passes the plan to the engine, and reads its counters periodically. Opera
 the rare cases where the engine calls back into the database's Python adapter. The engine generates built-in workloads
 itself; Python generates other workloads ahead of time (``look_ahead.py``).
 
-Clients that run in Python can also use an engine, only to send their requests (``start_engine_as_transport``).
+Clients that run in Python can also use an engine, only to send their requests (``start_engine_for_network_io``).
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from ycsbpy.measure.summary import Attempts, ClientLoad, LostStore
 from ycsbpy.measure.windows import StoreWindow
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.blocking import run_to_completion
-from ycsbpy.runner.pacing import CATCH_UP_POLICIES, make_relative_schedule
+from ycsbpy.runner.pacing import CATCH_UP_POLICIES, make_send_schedule
 from ycsbpy.runner.phase_state import ClientsResult
 
 if TYPE_CHECKING:
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.workload.base import Workload
 
-__all__ = ["ConnectedEngine", "EngineCountsReader", "connect_native_engine", "start_engine_as_transport"]
+__all__ = ["ConnectedEngine", "EngineCountsReader", "connect_native_engine", "start_engine_for_network_io"]
 
 _CONNECT_TIMEOUT_S = 2.0
 """The longest wait for connections to open before a phase. After it, the phase starts even if some are not ready
@@ -71,7 +71,7 @@ async def connect_native_engine(
         _cancel_engine(native)
 
 
-async def start_engine_as_transport(
+async def start_engine_for_network_io(
     adapter: NativeEngineAdapter, table: str, stop: StopSignal, clients: int = 1
 ) -> EngineCountsReader | None:
     """Start a native engine that only sends the database requests of clients that run in Python.
@@ -104,7 +104,7 @@ class EngineCounts(NamedTuple):
 
     started_operations: int
     integrity_violations: int
-    violation_example: str
+    first_integrity_error: str
     errors: Sequence[tuple[int, int, str, int, str]]
     """The operation kind, outcome, name, count and an example message of each error."""
     unreachable_stores: Sequence[LostStore]
@@ -124,7 +124,7 @@ class EngineResult(NamedTuple):
     stopped.
     """
 
-    clients: ClientsResult
+    client_stats: ClientsResult
     started_operations: int
     dropped_operations: int
     stop_reason: str
@@ -228,8 +228,8 @@ class ConnectedEngine(EngineCountsReader):
 def _collect_client_stats(engine: PhaseEngine, origin_ns: int) -> ClientsResult:
     return ClientsResult(
         ended_ns=int(engine.operation_totals()["ended_ns"]) or origin_ns,
-        attempts=EngineCountsReader(engine).request_counts(),
-        client_load=ClientLoad.of(engine.thread_cpu_times()),
+        request_attempts=EngineCountsReader(engine).request_counts(),
+        client_cpu_usage=ClientLoad.of(engine.thread_cpu_times()),
     )
 
 
@@ -248,16 +248,16 @@ def _make_engine(
         threads=plan.threads,
         clients=plan.active_client_count,
         domain=int(plan.phase),
-        count=plan.count,
+        count=plan.max_operations,
         shard=(plan.shard.index, plan.shard.count),
-        schedule=make_relative_schedule(plan),
-        catch_up=CATCH_UP_POLICIES[plan.catch_up],
+        schedule=make_send_schedule(plan),
+        catch_up=CATCH_UP_POLICIES[plan.late_operation_policy],
         retries_inserts=plan.phase == Phase.LOAD and queue is None,  # a load in Python may write a key twice
-        backoff_ns=[round(pause * NS_PER_SECOND) for pause in plan.insert_retries.backoff],
+        backoff_ns=[round(pause * NS_PER_SECOND) for pause in plan.insert_retries.backoff_delays_s],
         transient=TRANSIENT_ERRORS,
         transient_from_start=ALWAYS_RETRIED_ERRORS,
-        batch_size=plan.batch,
-        recorded_as=_recorded_operation_kinds(plan.batch),
+        batch_size=plan.batch_size,
+        recorded_as=_recorded_operation_kinds(plan.batch_size),
         absent_as=len(workload.kind_names) - 1 if workload.absent_share else 0,
         samples=sinks.samples,
         samples_inner=sinks.logs_read_modify_write_steps,

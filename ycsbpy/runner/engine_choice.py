@@ -24,7 +24,7 @@ def engine_unsupported_reason(driver: DriverBase, workload: Workload, plan: Phas
     statements = workload._ycsbpy_single_statements(driver, plan.phase)  # noqa: SLF001  ours
     is_generated_in_python = workload.native_source is None and statements is None
     if is_generated_in_python and (
-        reason := _why_results_are_needed(workload) or _look_ahead_unsupported_reason(workload, plan)
+        reason := _why_workload_needs_responses(workload) or _why_cannot_pregenerate_ops(workload, plan)
     ):
         return reason
     if plan.insert_retries.max_retries:
@@ -32,11 +32,13 @@ def engine_unsupported_reason(driver: DriverBase, workload: Workload, plan: Phas
     if (adapter := engine_adapter_of(driver)) is None:
         return f"the driver is {driver.name}"
     return adapter.unsupported_reason(
-        EngineRequirements(phase_operation_names(workload, plan.phase), plan.batch, workload.strict_data is not None)
+        EngineRequirements(
+            phase_operation_names(workload, plan.phase), plan.batch_size, workload.strict_data is not None
+        )
     )
 
 
-def _why_results_are_needed(workload: Workload) -> str:
+def _why_workload_needs_responses(workload: Workload) -> str:
     """Return why a workload needs each operation's result, which the native engine cannot provide; empty if it does
     not."""
     if (own_calls := _underlying_function(workload.own_calls)) is not Workload.own_calls:
@@ -53,13 +55,13 @@ def _why_results_are_needed(workload: Workload) -> str:
     return ""
 
 
-def _look_ahead_unsupported_reason(workload: Workload, plan: PhasePlan) -> str:
+def _why_cannot_pregenerate_ops(workload: Workload, plan: PhasePlan) -> str:
     """Return why the operations cannot be generated in advance for the native engine, or an empty string."""
     if len(workload.kind_names) < len(KIND_NAMES):
         return "the workload names only some kinds of operations (kind_names)"
     if workload.appends_from and plan.phase == Phase.WARMUP:  # its last generated inserts would not be sent
         return "a warm-up must leave no gap among the workload's inserts (appends_from)"
-    if plan.batch > 1 and not workload.batches:
+    if plan.batch_size > 1 and not workload.batches:
         return "the workload generates no batches"
     return ""
 

@@ -25,8 +25,8 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.ops import Operation, OpKind
 from ycsbpy.runner.batches import generate_batch
-from ycsbpy.runner.pacing import make_relative_schedule
-from ycsbpy.runner.python_delays import SlowGeneratorDetector
+from ycsbpy.runner.pacing import make_send_schedule
+from ycsbpy.runner.python_delays import SlowOpGenerationDetector
 from ycsbpy.workload.base import Workload
 
 if TYPE_CHECKING:
@@ -46,13 +46,13 @@ MAX_QUEUE_BYTES = 4 << 20
 _OPERATIONS_TO_PRECHECK = 1000
 """The number of operations inspected before a phase. If the native engine cannot send one of them, the whole phase runs
 in Python."""
-_PREFILL_TIMEOUT_S = 0.2
+_INITIAL_QUEUE_FILL_TIMEOUT_S = 0.2
 """The time limit for filling the operation queue before a phase starts. The earlier test of whether the C++ engine
 supports the operations has the same limit."""
 _UNLIMITED_COUNT = 2**62
 
 
-class _OrderDependentInsertsError(Exception):
+class _NondeterministicInsertKeyError(Exception):
     """Raised when a workload turns out to take its insert keys from a counter. Its inserts must not be generated in
     advance, because any that stay unsent would leave gaps in the key sequence."""
 
@@ -71,23 +71,25 @@ class OperationPregenerator:
         """Create the operation queue. If ``statements`` is given, the queue holds a scenario's SQL statements instead
         of the workload's operations."""
         self._plan, self._workload = plan, workload
-        self._times = plan.trace_schedule or make_relative_schedule(plan)
+        self._times = plan.trace_schedule or make_send_schedule(plan)
         self.queue = OperationQueue(
             adapter.get_record_constraints(),
             capabilities_of(driver).data_limits,
             max_bytes=MAX_QUEUE_BYTES,
             blind_updates=bool(workload.blind_updates),
-            keeps_key_order=workload.key_order is not None and plan.batch == 1,
+            keeps_key_order=workload.key_order is not None and plan.batch_size == 1,
             has_ttls=statements is None and bool(workload.own_calls(driver, plan.phase)),  # only in a trace replay
             due_ns=None if plan.trace_schedule is None else plan.trace_schedule.due_ns,
         )
         self._count = self._count_operations_to_generate()
-        self._generate_once: Callable[[Phase, int], Any] = workload.draw if plan.batch == 1 else self._generate_batch
+        self._generate_once: Callable[[Phase, int], Any] = (
+            workload.draw if plan.batch_size == 1 else self._generate_batch
+        )
         self._generate: Callable[[Phase, int], Any] = self._generate_once
         is_trace = workload.key_order is not None  # a trace is read only once, and its keys are given
         if statements is not None:
             self._generate = statements.generate_sql_call
-        elif plan.seconds is not None and plan.engine != "native" and not is_trace:
+        elif plan.time_limit_s is not None and plan.engine != "native" and not is_trace:
             self._generate = self._generate_until_first_insert
         self._order_dependent_inserts: list[Any] = []
         """Both versions of the first insert, if generating it twice gave different keys; otherwise empty."""
@@ -95,7 +97,7 @@ class OperationPregenerator:
         self._error: Exception | None = None
         self._unsent_operations: list[Any] = []
         """Operations that were generated but that the engine will not send."""
-        self._watch = SlowGeneratorDetector(is_paced=self._times is not None)
+        self._watch = SlowOpGenerationDetector(is_paced=self._times is not None)
 
     def _count_operations_to_generate(self) -> int:
         """Return how many operations to generate for the phase.
@@ -105,21 +107,23 @@ class OperationPregenerator:
         """
         plan = self._plan
         count = _UNLIMITED_COUNT if plan.shard_operation_count is None else plan.shard_operation_count
-        if self._times is None or plan.seconds is None:
+        if self._times is None or plan.time_limit_s is None:
             return count
         return min(
             count,
-            plan.shard.operations_in_shard(self._times.count_operations_due_before(round(plan.seconds * NS_PER_SECOND)))
+            plan.shard.operations_in_shard(
+                self._times.count_operations_due_before(round(plan.time_limit_s * NS_PER_SECOND))
+            )
             + 1,
         )
 
-    def _generate_batch(self, phase: Phase, number: int) -> list[Operation]:
-        return generate_batch(self._workload, phase, number, self._plan.batch, self._plan.count)
+    def _generate_batch(self, phase: Phase, batch_index: int) -> list[Operation]:
+        return generate_batch(self._workload, phase, batch_index, self._plan.batch_size, self._plan.max_operations)
 
     # -- generating
 
     def _generate_until_first_insert(self, phase: Phase, number: int) -> Any:
-        """Generate an operation, and raise ``_OrderDependentInsertsError`` if the workload takes its insert keys from a
+        """Generate an operation, and raise ``_NondeterministicInsertKeyError`` if the workload takes its insert keys from a
         counter.
 
         To detect a counter, the phase's first insert is generated twice, and the two keys are compared.
@@ -133,9 +137,9 @@ class OperationPregenerator:
         if _inserted_keys(second) == keys:
             return first
         self._order_dependent_inserts = [first, second]
-        raise _OrderDependentInsertsError
+        raise _NondeterministicInsertKeyError
 
-    def check_first_operations(self) -> str:
+    def why_engine_cannot_start(self) -> str:
         """Check whether the native engine can send the phase's first operations. Return the reason if not, or an empty
         string if it can.
 
@@ -147,16 +151,16 @@ class OperationPregenerator:
             self._unsent_operations.append(_copy_operations(generated))
             return generated
 
-        self._generate_before_start(generate_and_keep, min(_OPERATIONS_TO_PRECHECK, self._count))
+        self._enqueue_initial_operations(generate_and_keep, min(_OPERATIONS_TO_PRECHECK, self._count))
         return self._unsupported_reason()
 
     def prefill_queue(self) -> None:
         """Fill the queue, now that the engine is connected."""
         self._unsent_operations.clear()
-        self._generate_before_start(self._generate, self._count)
+        self._enqueue_initial_operations(self._generate, self._count)
 
-    def _generate_before_start(self, generate: Callable[[Phase, int], Any], count: int) -> None:
-        until = time.monotonic() + _PREFILL_TIMEOUT_S
+    def _enqueue_initial_operations(self, generate: Callable[[Phase, int], Any], count: int) -> None:
+        until = time.monotonic() + _INITIAL_QUEUE_FILL_TIMEOUT_S
         while (
             not self._is_generation_done
             and self.queue.operations_added < count
@@ -178,7 +182,7 @@ class OperationPregenerator:
             await asyncio.wait([feeder])
         if not feeder.cancelled():
             feeder.result()
-        return ended._replace(clients=replace(ended.clients, python_delay_watch=self._watch))
+        return ended._replace(client_stats=replace(ended.client_stats, python_delay_watch=self._watch))
 
     async def _keep_queue_filled(self, state: PhaseState) -> None:
         loop, has_space = asyncio.get_running_loop(), asyncio.Event()
@@ -209,11 +213,11 @@ class OperationPregenerator:
                 generate,
                 plan.phase,
                 plan.shard.to_global_operation_numbers(queue.operations_added, count - queue.operations_added),
-                plan.batch > 1,
+                plan.batch_size > 1,
             )
-        except _OrderDependentInsertsError:
+        except _NondeterministicInsertKeyError:
             pass  # ``_unsupported_reason`` reports it
-        except Exception as error:  # noqa: BLE001  ``python_fallback_reason`` raises it, if the phase gets that far
+        except Exception as error:  # noqa: BLE001  ``why_engine_stopped_early`` raises it, if the phase gets that far
             self._error = error
         self._is_generation_done = (
             self._error is not None or bool(self._unsupported_reason()) or queue.operations_added == self._count
@@ -232,7 +236,7 @@ class OperationPregenerator:
 
     # -- after the engine has ended
 
-    def python_fallback_reason(self, state: PhaseState) -> str:
+    def why_engine_stopped_early(self, state: PhaseState) -> str:
         """Return why the C++ engine could not finish the phase, so that Python clients must take over. Return an empty
         string if the phase is over.
 
@@ -247,16 +251,16 @@ class OperationPregenerator:
             raise self._error
         return "" if _has_phase_ended(state) else self._unsupported_reason()
 
-    def remaining_workload(self) -> Workload:
+    def workload_for_rest_of_phase(self) -> Workload:
         """Return the workload for the Python clients that take over a phase from the C++ engine. It first yields the
         operations that were generated for the engine but never sent."""
         generated = self._unsent_operations
         if not generated and self.queue.unsupported_reason:
             generated = [self.queue.rejected_operation]
         generated = [*generated, *self._order_dependent_inserts]
-        if self._plan.batch > 1:
+        if self._plan.batch_size > 1:
             generated = [operation for batch in generated for operation in batch]
-        return _WorkloadWithUnsentOperations(
+        return _PartlyPregeneratedWorkload(
             self._workload, generated, generates_on_demand=bool(self._order_dependent_inserts)
         )
 
@@ -268,7 +272,7 @@ class OperationPregenerator:
         return f"operation {self._operation_number_at(self.queue.operations_added):,} {self.queue.unsupported_reason}"
 
 
-class _WorkloadWithUnsentOperations(Workload):
+class _PartlyPregeneratedWorkload(Workload):
     """Wraps a workload when a phase falls back from the native engine to Python. Operations that were generated for the
     engine but not sent are returned first."""
 

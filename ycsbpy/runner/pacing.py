@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.trace_schedule import TraceSchedule
 
-__all__ = ["CATCH_UP_POLICIES", "LATE_THRESHOLD_NS", "Schedule", "make_relative_schedule"]
+__all__ = ["CATCH_UP_POLICIES", "LATE_THRESHOLD_NS", "Schedule", "make_send_schedule"]
 
 CATCH_UP_POLICIES = {
     "burst": native.LATE_OPERATIONS_BURST,
@@ -38,24 +38,24 @@ _MAX_WAIT_TIME_BUCKETS = 1000
 _INT64_LIMIT = 2**63
 
 
-def make_relative_schedule(plan: PhasePlan) -> native.Schedule | _VariableBatchSchedule | None:
+def make_send_schedule(plan: PhasePlan) -> native.Schedule | _VariableBatchSchedule | None:
     """Return when the operations of a phase are due, counted from its start; ``None`` without a target rate."""
-    if len(plan.steps) > 1 and plan.batch > 1:
-        record_schedule = _native_schedule(replace(plan, batch=1))
+    if len(plan.load_step_sizes) > 1 and plan.batch_size > 1:
+        record_schedule = _native_schedule(replace(plan, batch_size=1))
         return None if record_schedule is None else _VariableBatchSchedule(record_schedule, plan)
     return _native_schedule(plan)
 
 
 def _native_schedule(plan: PhasePlan) -> native.Schedule | None:
     if plan.stages:
-        stages = [(stage.seconds, stage.start / plan.batch, stage.end / plan.batch) for stage in plan.stages]
+        stages = [(stage.seconds, stage.start / plan.batch_size, stage.end / plan.batch_size) for stage in plan.stages]
         return native.Schedule(stages=stages, seed=plan.arrival_seed)
-    if plan.target is None:
+    if plan.target_rate is None:
         return None
-    if not plan.target > 0:
-        raise ValueError(f"a rate has to be positive, not {plan.target}")
+    if not plan.target_rate > 0:
+        raise ValueError(f"a rate has to be positive, not {plan.target_rate}")
     # repr gives the decimal number that the user wrote, not its binary approximation
-    period = plan.batch * NS_PER_SECOND / Fraction(repr(plan.target))
+    period = plan.batch_size * NS_PER_SECOND / Fraction(repr(plan.target_rate))
     if max(period.numerator, period.denominator) >= _INT64_LIMIT:
         period = period.limit_denominator(int(_INT64_LIMIT / (period + 1)))
     return native.Schedule(period=(period.numerator, period.denominator), seed=plan.arrival_seed)
@@ -70,17 +70,19 @@ class _VariableBatchSchedule:
         self.end_ns = record_schedule.end_ns
 
     def due_ns(self, number: int) -> int:
-        return self._record_schedule.due_ns(count_records_in_batches(self._plan.steps, number))
+        return self._record_schedule.due_ns(count_records_in_batches(self._plan.load_step_sizes, number))
 
     def count_operations_due_before(self, offset_ns: int) -> int:
-        return count_batches_for_records(self._plan.steps, self._record_schedule.count_operations_due_before(offset_ns))
+        return count_batches_for_records(
+            self._plan.load_step_sizes, self._record_schedule.count_operations_due_before(offset_ns)
+        )
 
     def interarrival_ns(self, number: int) -> int:
         return self.due_ns(number) - self.due_ns(number - 1) if number else 0
 
     def rate_at(self, offset_ns: int) -> float:
         """Return the target rate at ``offset_ns``, as records per second divided by the largest batch size."""
-        return self._record_schedule.rate_at(offset_ns) / self._plan.batch
+        return self._record_schedule.rate_at(offset_ns) / self._plan.batch_size
 
 
 class Schedule:
@@ -100,14 +102,14 @@ class Schedule:
         """Count the operations that are due before ``now_ns``."""
         return self.times.count_operations_due_before(now_ns - self.start_ns)
 
-    def overdue_wait_times(self, numbers: range, end_ns: int) -> Iterator[tuple[int, int]]:
-        """Yield how long the unsent operations ``numbers`` had been overdue at ``end_ns``, as ``(wait_ns, count)``
+    def backlog_wait_histogram(self, unsent_operations: range, end_ns: int) -> Iterator[tuple[int, int]]:
+        """Yield how long the unsent operations ``unsent_operations`` had been overdue at ``end_ns``, as ``(wait_ns, count)``
         pairs, longest first.
 
         To limit the number of pairs, consecutive operations are grouped, and each group reports its longest wait.
         """
-        count = len(numbers)
+        count = len(unsent_operations)
         groups = min(count, _MAX_WAIT_TIME_BUCKETS)
         for group in range(groups):
             begin, end = count * group // groups, count * (group + 1) // groups
-            yield max(0, end_ns - self.due_ns(numbers[begin])), end - begin
+            yield max(0, end_ns - self.due_ns(unsent_operations[begin])), end - begin

@@ -19,7 +19,7 @@ from ycsbpy.runner.stop import StopSignal
 if TYPE_CHECKING:
     from ycsbpy.clock import Clock
     from ycsbpy.drivers.base import Driver, SyncDriver
-    from ycsbpy.runner.common_start import CommonStart
+    from ycsbpy.runner.common_start import PhaseStartBarrier
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.workload.base import Workload
 
@@ -38,7 +38,7 @@ class PhaseRequest:
     stop: StopSignal = field(default_factory=StopSignal)
     observer: Observer = field(default_factory=NullObserver)
     sinks: MeasurementSinks = field(default_factory=MeasurementSinks)
-    start: CommonStart | None = None
+    start_barrier: PhaseStartBarrier | None = None
     notify: Callable[[str], None] = lambda _: None
 
     def with_observer(self, observer: Observer) -> PhaseRequest:
@@ -66,6 +66,6 @@ async def run_in_process(request: PhaseRequest) -> Summary:
         stop=request.stop,
         observer=request.observer,
         sinks=request.sinks,
-        start=request.start,
+        start=request.start_barrier,
         notify=request.notify,
     )

@@ -16,7 +16,7 @@ from ycsbpy.measure.script_errors import ScriptErrorResult
 from ycsbpy.ops import OpKind, Outcome, Result
 from ycsbpy.runner.batches import BatchedWorkload, check_batch_support
 from ycsbpy.runner.dispenser import OperationDispenser
-from ycsbpy.runner.pacing import Schedule, make_relative_schedule
+from ycsbpy.runner.pacing import Schedule, make_send_schedule
 from ycsbpy.runner.retries import InsertRetries
 
 if TYPE_CHECKING:
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Attempts, ClientLoad
     from ycsbpy.ops import Operation
     from ycsbpy.runner.plan import PhasePlan
-    from ycsbpy.runner.python_delays import EventLoopWatch, GilContentionWatch, SlowGeneratorDetector
+    from ycsbpy.runner.python_delays import EventLoopDelayDetector, GilContentionWatch, SlowOpGenerationDetector
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.workload.base import Workload
 
@@ -46,9 +46,9 @@ class ClientsResult:
 
     ended_ns: int
     """When the last operation ended; the start of the phase if there was none."""
-    attempts: Attempts | None = None
-    client_load: ClientLoad | None = None
-    python_delay_watch: EventLoopWatch | SlowGeneratorDetector | GilContentionWatch | None = None
+    request_attempts: Attempts | None = None
+    client_cpu_usage: ClientLoad | None = None
+    python_delay_watch: EventLoopDelayDetector | SlowOpGenerationDetector | GilContentionWatch | None = None
     """The monitor that reports whether Python delayed the operations."""
 
 
@@ -83,10 +83,12 @@ class PhaseState:
         now_ns = clock.now_ns()
         self.origin_ns = now_ns if origin_ns is None else origin_ns
         self.started_wall_ns = clock.wall_ns() - (now_ns - self.origin_ns)
-        times = plan.trace_schedule or make_relative_schedule(plan)
+        times = plan.trace_schedule or make_send_schedule(plan)
         schedule = None if times is None else Schedule(times, self.origin_ns)
-        deadline = None if plan.seconds is None else self.origin_ns + round(plan.seconds * NS_PER_SECOND)
-        self.dispenser = OperationDispenser(plan.shard_operation_count, schedule, deadline, plan.shard, plan.catch_up)
+        deadline = None if plan.time_limit_s is None else self.origin_ns + round(plan.time_limit_s * NS_PER_SECOND)
+        self.dispenser = OperationDispenser(
+            plan.shard_operation_count, schedule, deadline, plan.shard, plan.late_operation_policy
+        )
         paced = schedule is not None
         sinks.begin(self.started_wall_ns, self.origin_ns, paced=paced)
         self.recorder: Recorder = new_latency_recorder(
@@ -102,15 +104,15 @@ class PhaseState:
         """The database call statistics of each scenario operation, by operation name."""
         self.scenario_clients: list[ClientContext] = []
         self.retries: InsertRetries | None = None
-        if plan.insert_retries.max_retries or plan.insert_retries.backoff:
+        if plan.insert_retries.max_retries or plan.insert_retries.backoff_delays_s:
             self.retries = InsertRetries(plan, workload, clock, deadline)
 
     def set_python_workload(self, workload: Workload) -> None:
         """Set the workload that the Python clients run. If batching is on, the workload's operations are grouped into
         batches."""
-        if self.plan.batch > 1 and workload._ycsbpy_load_steps is None:  # noqa: SLF001  steps form their own blocks
+        if self.plan.batch_size > 1 and workload._ycsbpy_load_steps is None:  # noqa: SLF001  steps form their own blocks
             check_batch_support(self.driver, workload)
-            workload = BatchedWorkload(workload, self.plan.batch, self.plan.count)
+            workload = BatchedWorkload(workload, self.plan.batch_size, self.plan.max_operations)
         self.workload = workload
 
     def call_counts(self) -> dict[str, CallCounts]:
@@ -127,7 +129,7 @@ class PhaseState:
         running = (client.db for client in self.scenario_clients if client.db is not None)
         return {db: names.get(db._call_counters, "") for db in running}  # noqa: SLF001  hidden from users
 
-    def give_up(self, operation: Operation, due_ns: int) -> None:
+    def record_dropped_operation(self, operation: Operation, due_ns: int) -> None:
         """Record an operation as dropped because it is too far behind schedule, along with how long it waited."""
         now_ns = self.clock.now_ns()
         self.recorder.record_unsent_operation(operation.kind, due_ns, now_ns)

@@ -46,7 +46,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.sinks import WindowSink
     from ycsbpy.measure.summary import Interval, LostStore, Summary
     from ycsbpy.measure.windows import StoreWindow
-    from ycsbpy.runner.common_start import CommonStart
+    from ycsbpy.runner.common_start import PhaseStartBarrier
     from ycsbpy.runner.connected_clients import ConnectedClients
     from ycsbpy.runner.engine import ConnectedEngine, EngineCountsReader
     from ycsbpy.runner.phase_state import ClientsResult
@@ -68,7 +68,7 @@ async def run_phase(
     stop: StopSignal | None = None,
     observer: Observer | None = None,
     sinks: MeasurementSinks | None = None,
-    start: CommonStart | None = None,
+    start: PhaseStartBarrier | None = None,
     notify: Callable[[str], None] = lambda _: None,
 ) -> Summary:
     """Run a phase until its operations are done, its time is over, or ``stop`` is requested. Return the summary.
@@ -81,7 +81,7 @@ async def run_phase(
     is_scenario_load = bool(workload._ycsbpy_load_steps)  # noqa: SLF001  it decides itself what is safe to retry
     if replaces_records and not is_scenario_load and not replaces_records(unwrapped(driver), workload.table):
         # a retry could duplicate a record
-        plan = replace(plan, insert_retries=replace(plan.insert_retries, backoff=()))
+        plan = replace(plan, insert_retries=replace(plan.insert_retries, backoff_delays_s=()))
     if start is not None:
         await stop.unless_requested(start.wait_to_connect())
     async with AsyncExitStack() as stack:
@@ -118,7 +118,7 @@ async def check_clients_connect(
 
 
 async def _wait_for_start(
-    start: CommonStart | None, plan: PhasePlan, clock: Clock, stop: StopSignal, engine: ConnectedEngine | None
+    start: PhaseStartBarrier | None, plan: PhasePlan, clock: Clock, stop: StopSignal, engine: ConnectedEngine | None
 ) -> tuple[int | None, int]:
     """Wait for the start time that all load generators share, and return ``(start_ns, late_ns)``.
 
@@ -130,7 +130,7 @@ async def _wait_for_start(
     """
     if start is None:
         return None, 0
-    begins = partial(start.wait, plan, clock)
+    begins = partial(start.wait_for_start_time, plan, clock)
     start_ns = await stop.unless_requested(begins() if engine is None else engine.keep_alive_until(begins))
     if start_ns is None:
         return None, 0
@@ -200,7 +200,7 @@ class _PhaseRun:
             with suppress(asyncio.CancelledError):
                 await ticker
         self._fetch_engine_counters()
-        self._collector.close_window(self._state.clock.now_ns(), self._dispenser.overdue_wait_times(), self._stores)
+        self._collector.close_window(self._state.clock.now_ns(), self._dispenser.backlog_wait_histogram(), self._stores)
         return self._build_summary(result)
 
     async def _run_clients(self) -> ClientsResult:
@@ -213,13 +213,13 @@ class _PhaseRun:
             ended.started_operations,
             ended.dropped_operations,
         )
-        if look_ahead is not None and (reason := look_ahead.python_fallback_reason(state)):
-            return await self._continue_in_python(reason, ended.clients)
+        if look_ahead is not None and (reason := look_ahead.why_engine_stopped_early(state)):
+            return await self._run_rest_of_phase_in_python(reason, ended.client_stats)
         if ended.stop_reason:
             state.dispenser.stop(ended.stop_reason, ended.stopped_at_ns)
-        return ended.clients
+        return ended.client_stats
 
-    async def _continue_in_python(self, reason: str, in_engine: ClientsResult) -> ClientsResult:
+    async def _run_rest_of_phase_in_python(self, reason: str, in_engine: ClientsResult) -> ClientsResult:
         """Run the rest of the phase in Python, starting after the last operation that the native engine took."""
         self._fetch_engine_counters()
         self._engine, self._counting_engine, self._engine_name = None, None, "mixed"
@@ -229,9 +229,9 @@ class _PhaseRun:
         self._state.set_python_workload(self._connected.workload)
         begun_in_engine = self._dispenser.operations_begun
         rest = await self._run_in_python()
-        attempts = rest.attempts or Attempts(self._dispenser.operations_begun - begun_in_engine)
+        attempts = rest.request_attempts or Attempts(self._dispenser.operations_begun - begun_in_engine)
         ended_ns = max(rest.ended_ns, in_engine.ended_ns)
-        return replace(rest, ended_ns=ended_ns, attempts=attempts + (in_engine.attempts or Attempts(0)))
+        return replace(rest, ended_ns=ended_ns, request_attempts=attempts + (in_engine.request_attempts or Attempts(0)))
 
     async def _run_in_python(self) -> ClientsResult:
         state = self._state
@@ -241,7 +241,7 @@ class _PhaseRun:
         return (
             result
             if self._counting_engine is None
-            else replace(result, attempts=self._counting_engine.request_counts())
+            else replace(result, request_attempts=self._counting_engine.request_counts())
         )
 
     def _fetch_engine_counters(self) -> None:
@@ -251,7 +251,7 @@ class _PhaseRun:
         counts = self._counting_engine.collect_latencies_and_counters(self._state.recorder, self._state.inner_recorder)
         if self._engine is not None:
             self._dispenser.operations_begun, checks = counts.started_operations, self._state.checks
-            checks.violations, checks.violation_example = counts.integrity_violations, counts.violation_example
+            checks.violations, checks.violation_example = counts.integrity_violations, counts.first_integrity_error
         adapter = self._connected.engine_adapter
         assert adapter is not None
         for kind, outcome, name, count, example in counts.errors:
@@ -267,8 +267,8 @@ class _PhaseRun:
 
     async def _report_periodically(self) -> None:
         """Close each measurement window and reporting interval on schedule, until cancelled."""
-        window = round(self._plan.window * NS_PER_SECOND)
-        interval = round(self._plan.interval * NS_PER_SECOND)
+        window = round(self._plan.measurement_window_s * NS_PER_SECOND)
+        interval = round(self._plan.report_interval_s * NS_PER_SECOND)
         next_window = self._state.origin_ns + window
         next_interval = self._state.origin_ns + interval if interval else None
         while True:
@@ -306,15 +306,15 @@ class _PhaseRun:
                 ended=self._state.recorder.operation_count,
                 planned=self._plan.shard_operation_count,
                 elapsed_ns=now - self._state.origin_ns,
-                seconds=self._plan.seconds,
+                seconds=self._plan.time_limit_s,
                 errors=len(self._state.errors),
                 window=window,
                 counts=counts,
                 target=self._target_rate_at(middle),
                 objectives=self._slo_monitor.verdicts,
                 lost_stores=tuple(self._lost_stores),
-                batch=self._plan.batch,
-                steps=self._plan.steps,
+                batch=self._plan.batch_size,
+                steps=self._plan.load_step_sizes,
                 records_in_window=self._window_records.records_since_last_call(counts.records_by_kind),
                 keys=tuple(self._sampled_keys),
             )
@@ -328,7 +328,7 @@ class _PhaseRun:
         schedule = self._dispenser.schedule
         if schedule is None:
             return None
-        return schedule.times.rate_at(offset_ns) * self._plan.batch / self._plan.shard.count
+        return schedule.times.rate_at(offset_ns) * self._plan.batch_size / self._plan.shard.count
 
     def _end_ns(self, last_ended_ns: int) -> int:
         """Return the phase's end time: when its last operation ended, but no earlier than the end of its schedule.
@@ -348,10 +348,10 @@ class _PhaseRun:
         plan, schedule = self._plan, self._dispenser.schedule
         if self._dispenser.stopped_at_ns:
             return self._dispenser.stopped_at_ns - self._state.origin_ns
-        if schedule is None or plan.count is None:
+        if schedule is None or plan.max_operations is None:
             return 0
-        if plan.target and plan.arrival_seed is None and plan.trace_schedule is None:
-            return round(plan.count / plan.target * NS_PER_SECOND)
+        if plan.target_rate and plan.arrival_seed is None and plan.trace_schedule is None:
+            return round(plan.max_operations / plan.target_rate * NS_PER_SECOND)
         return min(schedule.times.due_ns(plan.total_operation_count), schedule.times.end_ns)
 
     def _has_variable_rate(self) -> bool:
@@ -365,10 +365,10 @@ class _PhaseRun:
         For example, 97 records in batches of 10 leave 3 slots unused.
         """
         plan = self._plan
-        if plan.count is None or self._dispenser.operations_begun != plan.shard_operation_count:
+        if plan.max_operations is None or self._dispenser.operations_begun != plan.shard_operation_count:
             return 0
-        last = -(-plan.count // plan.batch) - 1
-        return (last + 1) * plan.batch - plan.count if last % plan.shard.count == plan.shard.index else 0
+        last = -(-plan.max_operations // plan.batch_size) - 1
+        return (last + 1) * plan.batch_size - plan.max_operations if last % plan.shard.count == plan.shard.index else 0
 
     def _snapshot_counters(self) -> PhaseCounts:
         """Return the phase's counters so far, without the histograms."""
@@ -385,7 +385,9 @@ class _PhaseRun:
             errors=state.errors.counts(),
             integrity_violations=state.checks.violations,
             integrity_example=state.checks.violation_example,
-            attempts=attempts if state.retries is None else state.retries.request_counts(ended.done, attempts),
+            attempts=attempts
+            if state.retries is None
+            else state.retries.count_requests_and_retries(ended.done, attempts),
             times={kind: dict(sums) for kind, sums in self._latency_breakdown.items()},
             calls={**state.call_counts(), **self._calls_in_engine},
             records_by_kind=self._record_counts_by_load_step(),
@@ -415,8 +417,10 @@ class _PhaseRun:
             scheduled_ns=self._schedule_duration_ns() if self._has_variable_rate() else 0,
             accounting=accounting,
             stopped_by=self._dispenser.stopped_by,
-            attempts=result.attempts if retries is None else retries.request_counts(accounting.done, result.attempts),
-            client_load=result.client_load,
+            attempts=result.request_attempts
+            if retries is None
+            else retries.count_requests_and_retries(accounting.done, result.request_attempts),
+            client_load=result.client_cpu_usage,
             short_batch=self._unused_slots_in_last_batch(),
             stores={} if self._counting_engine is None else self._counting_engine.store_addresses(),
         )
@@ -428,7 +432,7 @@ class _PhaseRun:
                 summary = replace(summary, problems=(delayed,))
         summary = replace(summary, objectives=tuple(one.judge(summary) for one in self._plan.slos))
         seen = [
-            *self._monitor.store_outage_problems(self._state.clock.now_ns()),
+            *self._monitor.tikv_outage_warnings(self._state.clock.now_ns()),
             *self._collector.time_series_warnings(),
         ]
         seen += connection_log().problems()

@@ -28,7 +28,7 @@ class InsertRetryPolicy:
 
     max_retries: int = 0
     retry_interval_s: float = 3.0
-    backoff: tuple[float, ...] = ()
+    backoff_delays_s: tuple[float, ...] = ()
     """The pauses in seconds before the first, second, … retry of a transient error in a load. Further retries reuse the
     last pause.
 
@@ -40,67 +40,67 @@ class InsertRetryPolicy:
 class PhasePlan:
     """The settings of one phase: a load, a warm-up or a run.
 
-    - ``count``: the number of operations; with ``None``, only ``seconds`` limits the phase.
-    - ``target``: the operations per second; ``None`` for as fast as possible.
-    - ``stages``: a rate that changes over time, used instead of ``target``.
+    - ``max_operations``: the number of operations; with ``None``, only ``time_limit_s`` limits the phase.
+    - ``target_rate``: the operations per second; ``None`` for as fast as possible.
+    - ``stages``: a rate that changes over time, used instead of ``target_rate``.
     - ``arrival_seed``: if set, operations arrive at random times.
-    - ``catch_up``: the policy for late operations; see ``OperationDispenser``.
-    - ``interval``: the seconds between interval reports; 0 for none.
-    - ``window``: the seconds between points of the time series.
-    - ``batch``: the records per operation. Above 1, ``count`` and ``target`` count records.
-    - ``give_up_after``: the seconds without a successful operation that end the phase; 0 means never.
+    - ``late_operation_policy``: the policy for late operations; see ``OperationDispenser``.
+    - ``report_interval_s``: the seconds between interval reports; 0 for none.
+    - ``measurement_window_s``: the seconds between points of the time series.
+    - ``batch_size``: the records per operation. Above 1, ``max_operations`` and ``target_rate`` count records.
+    - ``no_progress_timeout_s``: the seconds without a successful operation that end the phase; 0 means never.
     - ``allowed_errors``: how many operations may fail.
-    - ``expects_all_records``: whether every record that is read must exist.
+    - ``missing_records_are_errors``: whether every record that is read must exist.
 
-    If several load generators share the phase, ``count`` and ``target`` are totals, while ``clients`` is for this
+    If several load generators share the phase, ``max_operations`` and ``target_rate`` are totals, while ``clients`` is for this
     ``shard``.
     """
 
     phase: Phase
-    count: int | None
+    max_operations: int | None
     clients: int = 1
-    target: float | None = None
-    seconds: float | None = None
-    interval: float = 0.0
-    window: float = 1.0
-    batch: int = 1
+    target_rate: float | None = None
+    time_limit_s: float | None = None
+    report_interval_s: float = 0.0
+    measurement_window_s: float = 1.0
+    batch_size: int = 1
     insert_retries: InsertRetryPolicy = InsertRetryPolicy()
-    give_up_after: float = 0.0
+    no_progress_timeout_s: float = 0.0
     allowed_errors: AllowedErrors = field(default_factory=AllowedErrors)
-    expects_all_records: bool = False
+    missing_records_are_errors: bool = False
     slos: tuple[Objective, ...] = ()
     shard: Shard = UNSHARDED
     slo_abort_after_s: float = 0.0
     """The phase is aborted after missing an SLO for this many seconds; 0 means never."""
     stages: tuple[Stage, ...] = ()
     arrival_seed: int | None = None
-    catch_up: str = "burst"
+    late_operation_policy: str = "burst"
     trace_schedule: TraceSchedule | None = None
-    """When the operations of a replayed trace are due. ``target`` is then their average rate."""
+    """When the operations of a replayed trace are due. ``target_rate`` is then their average rate."""
     allowed_misses: AllowedErrors = field(default_factory=lambda: AllowedErrors(percent=1))
     """How many operations may find no record before the run counts as invalid. Applies only with
-    ``expects_all_records``."""
+    ``missing_records_are_errors``."""
     engine: str = "auto"
     """Where the clients run: ``native``, ``python`` or ``auto``."""
     threads: int = 0
     """The native engine's thread count; 0 means automatic."""
-    allows_workers: bool = True
+    can_split_across_processes: bool = True
     """Whether this phase could be split with ``--workers``. Used only to choose the advice when the client is the
     bottleneck."""
     total_client_count: int = 0
     """The total client count of all shards; 0 if the phase is not sharded."""
-    steps: tuple[LoadStepSize, ...] = ()
+    load_step_sizes: tuple[LoadStepSize, ...] = ()
     """The record count and batch size for each ``@scenario.load`` function of a scripted workload; empty for other
-    phases. If set, ``count`` is the total record count and ``batch`` is the largest batch size."""
-    stops_if_empty: bool = False
+    phases. If set, ``max_operations`` is the total record count and ``batch_size`` is the largest batch size."""
+    aborts_if_table_empty: bool = False
     """Whether to abort the phase if the table appears to be empty, because all lookups so far returned "not found".
-    Applies only with ``expects_all_records``."""
+    Applies only with ``missing_records_are_errors``."""
     starts_with_empty_table: bool = False
     """Whether the run starts without records, and so can only find those that it inserts."""
     max_outage_s: float | None = None
     """How many seconds to wait for a database that stops working in mid-phase, before the phase is aborted.
 
-    This replaces the usual timeout, ``give_up_after``, once an operation has succeeded. It does not apply to a load
+    This replaces the usual timeout, ``no_progress_timeout_s``, once an operation has succeeded. It does not apply to a load
     that has had a permanent error.
     """
 
@@ -112,7 +112,7 @@ class PhasePlan:
             clients=self.clients,
             target=self.shard_target_rate,
             targets=self.target_rate_curve,
-            batch=self.batch,
+            batch=self.batch_size,
         )
         return summary_from_counts(planned)
 
@@ -131,20 +131,20 @@ class PhasePlan:
     @property
     def shard_operation_count(self) -> int | None:
         """The number of operations that this load generator does; ``None`` for no limit."""
-        return None if self.count is None else self.shard.operations_in_shard(self.total_operation_count)
+        return None if self.max_operations is None else self.shard.operations_in_shard(self.total_operation_count)
 
     @property
     def total_operation_count(self) -> int:
         """The planned number of operations across all load generators; 0 if the phase is limited only by time."""
-        if self.steps:
-            return sum(step.batch_count for step in self.steps)
-        return -(-(self.count or 0) // self.batch)
+        if self.load_step_sizes:
+            return sum(step.batch_count for step in self.load_step_sizes)
+        return -(-(self.max_operations or 0) // self.batch_size)
 
     @property
     def shard_target_rate(self) -> float | None:
         """The target rate for this process: the overall rate divided by the number of load generators. For a varying
         rate, this is the average."""
-        whole = mean_rate(self.stages) if self.stages else self.target
+        whole = mean_rate(self.stages) if self.stages else self.target_rate
         return None if whole is None else whole / self.shard.count
 
     @property

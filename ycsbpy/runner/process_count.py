@@ -57,13 +57,15 @@ def useful_process_count(plan: PhasePlan, driver: DriverBase) -> int:
 
 
 def _process_limits_for_plan(plan: PhasePlan) -> Iterator[int]:
-    seconds = plan.seconds or math.inf
-    if highest_rate := max((rate for _, rate in plan.target_rate_curve), default=plan.target):
+    seconds = plan.time_limit_s or math.inf
+    if highest_rate := max((rate for _, rate in plan.target_rate_curve), default=plan.target_rate):
         yield math.ceil(highest_rate / _OPS_PER_SECOND_PER_PROCESS)
-        if plan.count is not None:
-            seconds = min(seconds, plan.count / highest_rate)
-    elif plan.count is not None:
-        yield plan.count // (_MIN_OPERATIONS_PER_PROCESS if plan.batch == 1 else _MIN_BATCHED_RECORDS_PER_PROCESS)
+        if plan.max_operations is not None:
+            seconds = min(seconds, plan.max_operations / highest_rate)
+    elif plan.max_operations is not None:
+        yield plan.max_operations // (
+            _MIN_OPERATIONS_PER_PROCESS if plan.batch_size == 1 else _MIN_BATCHED_RECORDS_PER_PROCESS
+        )
     if seconds < _MIN_MULTIPROCESS_DURATION_S:
         yield 1
 
@@ -72,10 +74,10 @@ def python_bottleneck_advice(plan: PhasePlan, driver: DriverBase) -> str:
     """Return advice for the user when Python was the bottleneck of a phase."""
     if not plan.shard.is_unsharded:
         return _scaling_advice_for_sharded_run(plan.shard.count)
-    if not plan.allows_workers:
+    if not plan.can_split_across_processes:
         return "lower the load, because --workers cannot divide this kind of run"
     if max_auto_processes(driver) == 1:
-        return _advice_without_free_cores()
+        return _too_few_cores_advice()
     if plan.clients == 1:
         return f"use more processes with --workers auto, which needs at least --threads {2 * _MIN_CLIENTS_PER_PROCESS}"
     if driver.keeps_data and useful_process_count(plan, driver) > 1:
@@ -83,7 +85,7 @@ def python_bottleneck_advice(plan: PhasePlan, driver: DriverBase) -> str:
     return "use more processes with --workers N (--workers auto would take only one here)"
 
 
-def _advice_without_free_cores() -> str:
+def _too_few_cores_advice() -> str:
     if max_processes() == 1:
         return "use a machine with more cores, and --workers auto"
     return "use a machine that the server does not share, or more processes with --workers N"

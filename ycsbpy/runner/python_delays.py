@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.engine_adapter import NativeEngineAdapter
 
-__all__ = ["EventLoopWatch", "GilContentionWatch", "SlowGeneratorDetector", "detect_thread_saturation"]
+__all__ = ["EventLoopDelayDetector", "GilContentionWatch", "SlowOpGenerationDetector", "detect_thread_saturation"]
 
 _SAMPLE_INTERVAL_S = 0.02
 _MIN_REPORTED_DELAY_NS = 200_000_000
@@ -42,13 +42,13 @@ _MAX_STALLED_TIME_FRACTION = 0.01
 _SATURATED_CPU_UTILIZATION = 0.75
 """The CPU utilization at which the Python thread counts as saturated. By queueing theory, waiting time is then three
 times the processing time: 0.75 / (1 - 0.75)."""
-_HIGH_RESPONSE_WAIT_FRACTION = 0.2
+_HIGH_PYTHON_SHARE_OF_LATENCY = 0.2
 """The fraction of the latency spent waiting for the Python thread that counts as high.
 
 With waits this long, the overload warning needs only half of ``_SATURATED_CPU_UTILIZATION``, because bursts of
 responses can queue even at moderate CPU use.
 """
-_NEGLIGIBLE_RESPONSE_WAIT_FRACTION = 0.05
+_LOW_PYTHON_SHARE_OF_LATENCY = 0.05
 """The fraction of the latency spent waiting for the Python thread that counts as negligible.
 
 Below it, there is no overload warning even at high CPU use, which may just come from frequent wake-ups.
@@ -64,7 +64,7 @@ _MODULES_CALLING_USER_CODE = ("ycsbpy.scenario.", "ycsbpy.runner.coroutines")
 """The ycsbpy modules that call the user's code. They mark where that code begins in a stack sample."""
 
 
-class EventLoopWatch:
+class EventLoopDelayDetector:
     """Detects whether a blocked or CPU-bound event loop inflates the measured latencies.
 
     Use it as a context manager on the event loop's thread. The callback ``begun`` returns the number of operations
@@ -81,14 +81,16 @@ class EventLoopWatch:
         self._stopped = threading.Event()
 
     def __enter__(self) -> Self:
-        self._before = _thread_times()
+        self._before = _clock_cpu_and_runqueue_ns()
         self._response_wait_ns = -_response_wait_ns(self._adapter)
         self._thread = threading.Thread(target=self._sample_stacks, args=(threading.get_ident(),), daemon=True)
         self._thread.start()
         return self
 
     def __exit__(self, *_: object) -> None:
-        self._elapsed_ns, cpu, waited = (now - then for now, then in zip(_thread_times(), self._before, strict=True))
+        self._elapsed_ns, cpu, waited = (
+            now - then for now, then in zip(_clock_cpu_and_runqueue_ns(), self._before, strict=True)
+        )
         self._asleep_ns = self._elapsed_ns - cpu - waited
         self._response_wait_ns += _response_wait_ns(self._adapter)
         if self._has_server:  # otherwise the database itself may be what keeps the thread busy
@@ -154,7 +156,7 @@ class GilContentionWatch:
 
     def on_thread_exit(self) -> None:
         """Record the calling thread's CPU time. Each client thread calls this before it exits."""
-        self._exit_times.append(_thread_times())
+        self._exit_times.append(_clock_cpu_and_runqueue_ns())
 
     def detect_python_delay(self, service_ns: int, advice: str) -> Problem | None:
         """Return a problem if GIL contention delayed the operations."""
@@ -170,16 +172,16 @@ class GilContentionWatch:
 
     def _sample_gil_waits(self) -> None:
         while not self._stopped.is_set():
-            waited_before = _thread_times()[2]
+            waited_before = _clock_cpu_and_runqueue_ns()[2]
             due_ns = time.monotonic_ns() + _SAMPLE_INTERVAL_S * 1e9
             time.sleep(_SAMPLE_INTERVAL_S)
             late_ns = time.monotonic_ns() - due_ns
             self._samples += 1
-            if late_ns - (_thread_times()[2] - waited_before) > _MIN_GIL_WAIT_NS:
+            if late_ns - (_clock_cpu_and_runqueue_ns()[2] - waited_before) > _MIN_GIL_WAIT_NS:
                 self._gil_waits += 1
 
 
-class SlowGeneratorDetector:
+class SlowOpGenerationDetector:
     """Detects whether Python generates operations too slowly for the native engine. Use it as a context manager on the
     generating thread."""
 
@@ -191,10 +193,10 @@ class SlowGeneratorDetector:
         self._elapsed_ns = self._without_cpu_ns = 0
 
     def __enter__(self) -> None:
-        self._before = _thread_times()
+        self._before = _clock_cpu_and_runqueue_ns()
 
     def __exit__(self, *_: object) -> None:
-        times = zip(_thread_times(), self._before, strict=True)
+        times = zip(_clock_cpu_and_runqueue_ns(), self._before, strict=True)
         self._elapsed_ns, _cpu_ns, self._without_cpu_ns = (now - then for now, then in times)
 
     def detect_python_delay(self, service_ns: int, advice: str) -> Problem | None:
@@ -220,8 +222,8 @@ def detect_thread_saturation(
     ``wait_fraction`` is the fraction of the latency that responses spent waiting for the thread, or 0 if unknown. If
     the thread mostly waited for a CPU, the warning blames the busy machine.
     """
-    waited = wait_fraction >= _HIGH_RESPONSE_WAIT_FRACTION and load.cpu >= load.waiting / 2
-    if 0 < wait_fraction < _NEGLIGIBLE_RESPONSE_WAIT_FRACTION or load.cpu < (
+    waited = wait_fraction >= _HIGH_PYTHON_SHARE_OF_LATENCY and load.cpu >= load.waiting / 2
+    if 0 < wait_fraction < _LOW_PYTHON_SHARE_OF_LATENCY or load.cpu < (
         _SATURATED_CPU_UTILIZATION / 2 if waited else _SATURATED_CPU_UTILIZATION
     ) * (1 - load.waiting):
         return None
@@ -268,7 +270,7 @@ def _module_name(frame: FrameType) -> str:
     return str(frame.f_globals.get("__name__"))
 
 
-def _thread_times() -> tuple[int, int, int]:
+def _clock_cpu_and_runqueue_ns() -> tuple[int, int, int]:
     """Return the monotonic time, this thread's CPU time, and its run-queue wait (Linux only), in nanoseconds."""
     try:
         waited = int(Path("/proc/thread-self/schedstat").read_bytes().split()[1])

@@ -29,7 +29,7 @@ def with_read_update_timing(methods: DispatchTable, phase: PhaseState) -> Dispat
     The times go to ``phase.inner_recorder``. If the driver reads and writes in one call, the table is unchanged.
     """
     driver = phase.driver
-    if not modifies_in_two_calls(driver) or phase.plan.batch > 1:
+    if not modifies_in_two_calls(driver) or phase.plan.batch_size > 1:
         return methods
     modify = (
         _async_read_modify_write(driver, phase)

@@ -49,7 +49,7 @@ class InsertRetries:
     def __init__(self, plan: PhasePlan, workload: Workload, clock: Clock, deadline_ns: int | None = None) -> None:
         self._is_load = plan.phase == Phase.LOAD
         self._limit = plan.insert_retries.max_retries
-        self._pauses_s = plan.insert_retries.backoff or (plan.insert_retries.retry_interval_s,)
+        self._pauses_s = plan.insert_retries.backoff_delays_s or (plan.insert_retries.retry_interval_s,)
         self._workload = workload
         self._custom_kinds: Collection[int] = ()
         self._transient = ALWAYS_RETRIED_ERRORS
@@ -61,7 +61,7 @@ class InsertRetries:
         self.stopped = threading.Event()
         """Set when the phase stops. It ends all pauses and prevents further retries."""
 
-    def request_counts(self, operations: int, engine_attempts: Attempts | None) -> Attempts | None:
+    def count_requests_and_retries(self, operations: int, engine_attempts: Attempts | None) -> Attempts | None:
         """Return the phase's request counts, including retries. ``engine_attempts`` has the native engine's counts, if
         it sent the requests."""
         if not self._limit and not self._failed:
@@ -72,11 +72,11 @@ class InsertRetries:
         """Wrap async driver methods with retries. ``custom_kinds`` are the operation kinds that the workload implements
         itself."""
         self._custom_kinds = custom_kinds
-        return self._wrap_methods(methods, self._retry_async)
+        return self._wrap_methods(methods, self._add_retries_to_async_call)
 
     def wrap_sync(self, methods: DispatchTable) -> DispatchTable:
         """Wrap blocking driver methods with retries."""
-        return self._wrap_methods(methods, self._retry_sync)
+        return self._wrap_methods(methods, self._add_retries_to_blocking_call)
 
     def _wrap_methods(self, methods: DispatchTable, wrap: Callable[[Callable[[Operation], Any]], Any]) -> DispatchTable:
         if not self._limit:
@@ -86,7 +86,7 @@ class InsertRetries:
         )  # includes custom steps
         return tuple(wrap(method) if kind in inserts else method for kind, method in enumerate(methods))
 
-    def _retry_async(self, insert: Callable[[Operation], Any]) -> Callable[[Operation], Any]:
+    def _add_retries_to_async_call(self, insert: Callable[[Operation], Any]) -> Callable[[Operation], Any]:
         async def insert_with_retries(op: Operation) -> Result:
             result, retries, had_unknown_outcome = require_result(await insert(op)), 0, False
             while self._should_retry(op, result, retries):
@@ -103,7 +103,7 @@ class InsertRetries:
 
         return insert_with_retries
 
-    def _retry_sync(self, insert: Callable[[Operation], Any]) -> Callable[[Operation], Any]:
+    def _add_retries_to_blocking_call(self, insert: Callable[[Operation], Any]) -> Callable[[Operation], Any]:
         def insert_with_retries(op: Operation) -> Result:
             result, retries, had_unknown_outcome = require_result(insert(op)), 0, False
             while self._should_retry(op, result, retries) and not self.stopped.wait(self._retry_delay_s(retries)):

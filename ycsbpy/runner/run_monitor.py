@@ -13,14 +13,14 @@ from ycsbpy.measure.summary import Accounting, LostStore
 from ycsbpy.ops import Phase
 from ycsbpy.runner.run_problems import (
     MIN_FAILURES_TO_ASSUME_BROKEN,
-    count_misses_if_table_empty,
     describe_top_retried_error,
     failed_operations_problem,
     missing_records_problem,
+    not_found_count_if_no_hits,
     stall_timeout_s,
     suspected_script_errors,
 )
-from ycsbpy.runner.script_error_watch import ScriptErrorWatch
+from ycsbpy.runner.script_error_watch import BrokenScriptDetector
 from ycsbpy.runner.stop import INTERRUPT, MISSING_RECORDS, MISTAKE, NO_PROGRESS
 from ycsbpy.wording import format_count
 
@@ -43,7 +43,7 @@ MIN_OPERATIONS_FOR_MISS_CHECK = 100
 STALL_THRESHOLD_NS = 2 * NS_PER_SECOND
 """How long a phase may go without a successful operation before ycsbpy checks for unreachable TiKV stores."""
 
-LOW_RATE_MIN_FAILURES, LOW_RATE_MIN_MISSES, LOWER_STOP_THRESHOLDS_AFTER_NS = 3, 10, 3 * NS_PER_SECOND
+FAILURES_TO_ABORT_SLOW_RUN, MISSING_RECORDS_TO_ABORT_SLOW_RUN, LOWER_STOP_THRESHOLDS_AFTER_NS = 3, 10, 3 * NS_PER_SECOND
 """The limits for aborting a slow phase in which nothing works: after 3 seconds, 3 errors in the user's script or 10
 missing records are enough.
 
@@ -73,7 +73,7 @@ class PhaseMonitor:
         self._stop = stop
         self._observer = observer
         self._reported_kinds: set[str] = set()
-        self._script_errors = ScriptErrorWatch(in_flight, is_load=plan.phase == Phase.LOAD)
+        self._script_errors = BrokenScriptDetector(in_flight, is_load=plan.phase == Phase.LOAD)
         self._stores = _StoreOutages(observer)
         self._probe = None if unreachable is None else _ReachabilityProbe(unreachable)
         self._began_ns = self._last_success_ns = self._last_poll_ns = now_ns
@@ -96,7 +96,7 @@ class PhaseMonitor:
         """
         ended = sum(by_kind.values(), Accounting())
         use_low_rate_limits = now_ns - self._began_ns >= LOWER_STOP_THRESHOLDS_AFTER_NS
-        if self._plan.stops_if_empty and self._is_table_empty(
+        if self._plan.aborts_if_table_empty and self._is_table_empty(
             by_kind, started_operations - ended.done, use_low_rate_limits=use_low_rate_limits
         ):
             self._stop_once(MISSING_RECORDS)
@@ -107,7 +107,7 @@ class PhaseMonitor:
             if self._script_errors.should_stop(
                 failures,
                 started_operations,
-                LOW_RATE_MIN_FAILURES if use_low_rate_limits else MIN_FAILURES_TO_ASSUME_BROKEN,
+                FAILURES_TO_ABORT_SLOW_RUN if use_low_rate_limits else MIN_FAILURES_TO_ASSUME_BROKEN,
             ):
                 self._stop_once(MISTAKE)
         else:
@@ -116,10 +116,15 @@ class PhaseMonitor:
         self._stores.update(now_ns, [*self._probe_unreachable_stores(), *lost])
         plan = self._plan
         limit_ns = stall_timeout_s(plan, ended, errors) * NS_PER_SECOND
-        if plan.seconds and now_ns - self._began_ns > (plan.seconds + plan.give_up_after) * NS_PER_SECOND:
-            limit_ns = limit_ns or plan.give_up_after * NS_PER_SECOND  # a driver may never end its last operations
         if (
-            plan.insert_retries.backoff
+            plan.time_limit_s
+            and now_ns - self._began_ns > (plan.time_limit_s + plan.no_progress_timeout_s) * NS_PER_SECOND
+        ):
+            limit_ns = (
+                limit_ns or plan.no_progress_timeout_s * NS_PER_SECOND
+            )  # a driver may never end its last operations
+        if (
+            plan.insert_retries.backoff_delays_s
             and self._stalled_ns >= STALL_THRESHOLD_NS
             and (why := describe_top_retried_error(attempts))
         ):
@@ -132,16 +137,16 @@ class PhaseMonitor:
         if limit_ns and self._stalled_ns >= limit_ns:
             self._stop.request(NO_PROGRESS)  # the next call repeats this, which interrupts operations in flight
 
-    def store_outage_problems(self, now_ns: int) -> list[Problem]:
+    def tikv_outage_warnings(self, now_ns: int) -> list[Problem]:
         """Return a warning for each period in which a TiKV store was unreachable during the phase."""
         return self._stores.problems(now_ns)
 
     def _is_table_empty(self, by_kind: Mapping[str, Accounting], in_flight: int, *, use_low_rate_limits: bool) -> bool:
         min_misses = max(
-            in_flight, LOW_RATE_MIN_MISSES if use_low_rate_limits else MIN_OPERATIONS_FOR_MISS_CHECK
+            in_flight, MISSING_RECORDS_TO_ABORT_SLOW_RUN if use_low_rate_limits else MIN_OPERATIONS_FOR_MISS_CHECK
         )  # a hit may take longer than a miss
         return (
-            count_misses_if_table_empty(self._plan, by_kind) >= min_misses
+            not_found_count_if_no_hits(self._plan, by_kind) >= min_misses
             and missing_records_problem(self._plan, by_kind) is not None
         )
 

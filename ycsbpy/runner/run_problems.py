@@ -61,11 +61,10 @@ __all__ = [
     "MIN_FAILURES_TO_ASSUME_BROKEN",
     "SUMMARY_PROBLEM_KINDS",
     "advice_for_cpu_bound_client",
+    "cite_client_count_warning",
     "commonest_error",
-    "count_misses_if_table_empty",
     "describe_top_error",
     "describe_top_retried_error",
-    "drop_more_clients_advice",
     "failed_operations_problem",
     "find_problems",
     "find_script_errors",
@@ -74,10 +73,11 @@ __all__ = [
     "missed_target_problem",
     "missing_records_problem",
     "non_insert_counts",
-    "refer_to_few_clients_warning",
+    "not_found_count_if_no_hits",
     "stall_timeout_s",
     "suspected_script_errors",
     "with_diagnosis",
+    "without_client_count_advice",
 ]
 
 SUMMARY_PROBLEM_KINDS = (
@@ -128,7 +128,7 @@ _MAX_EXCEPTION_CHARS = 160
 MIN_FAILURES_TO_ASSUME_BROKEN = 10
 """The number of failures without any success after which an operation counts as broken."""
 
-PYTHON_BOUND_UTILIZATION = 0.9
+PYTHON_CPU_SATURATION_THRESHOLD = 0.9
 """The fraction of one core above which Python clients are CPU-bound, because they share one interpreter."""
 
 
@@ -196,7 +196,7 @@ def missing_records_problem(
     """Return a problem if too many reads found no record. ``is_running`` gives the short text for a phase that is
     still running."""
     lookups = non_insert_counts(by_kind)
-    if not plan.expects_all_records or plan.allowed_misses.allows(lookups.not_found, lookups.done):
+    if not plan.missing_records_are_errors or plan.allowed_misses.allows(lookups.not_found, lookups.done):
         return None
     counts = f"{lookups.not_found:,} of {lookups.done:,} operations"
     if is_running:
@@ -204,7 +204,7 @@ def missing_records_problem(
     missed = {kind.removeprefix("BATCH_") for kind, outcomes in by_kind.items() if outcomes.not_found}
     on_purpose = _NOT_FOUND_HINT_BY_OPERATION.get(missed.pop(), "") if len(missed) == 1 else ""
     other_keys = "recordcount is too large, or it was loaded with another insertorder, keyprefix or profile"
-    if count_misses_if_table_empty(plan, by_kind):
+    if not_found_count_if_no_hits(plan, by_kind):
         reason = f"load the table first, with ycsbpy load; if it has records, perhaps {other_keys}"
     else:
         reason = (
@@ -215,7 +215,7 @@ def missing_records_problem(
     return make_problem(ProblemKind.RECORDS_NOT_FOUND, text, RunError.exit_code)
 
 
-def count_misses_if_table_empty(plan: PhasePlan, by_kind: Mapping[str, Accounting]) -> int:
+def not_found_count_if_no_hits(plan: PhasePlan, by_kind: Mapping[str, Accounting]) -> int:
     """Return the number of not-found results if they suggest that the table is empty, and otherwise 0.
 
     Operations that never return not-found, such as blind updates, are ignored.
@@ -358,7 +358,7 @@ def stall_timeout_s(plan: PhasePlan, outcomes: Accounting, errors: Sequence[Erro
         or not outcomes.ok + outcomes.not_found
         or (plan.phase == Phase.LOAD and has_permanent_error)
     ):
-        return plan.give_up_after
+        return plan.no_progress_timeout_s
     return plan.max_outage_s
 
 
@@ -373,7 +373,7 @@ def _early_stop_problem(plan: PhasePlan, summary: Summary, live_problems: Sequen
         symptoms = (ProblemKind.CONNECTIONS_LOST, ProblemKind.CONNECTIONS_RENEWED, ProblemKind.SERVER_LEFT_OUT)
         causes = [problem for problem in live_problems if problem.kind not in symptoms]
         why = f"; {causes[0].text}" if causes else describe_top_error(summary.errors, summary.calls)
-        limit_s = stall_timeout_s(plan, outcomes, summary.errors) or plan.give_up_after
+        limit_s = stall_timeout_s(plan, outcomes, summary.errors) or plan.no_progress_timeout_s
         text = (
             f"nothing succeeded for {limit_s:g} s{why or describe_top_retried_error(summary.attempts)}; "
             "see --give-up-after"
@@ -386,7 +386,7 @@ def _early_stop_problem(plan: PhasePlan, summary: Summary, live_problems: Sequen
         )
         return make_problem(ProblemKind.LOAD_INCOMPLETE, text, RunError.exit_code)
     if summary.stopped_by and plan.phase == Phase.LOAD:
-        records = "records" if plan.batch == 1 else "batches of records"
+        records = "records" if plan.batch_size == 1 else "batches of records"
         why = "the time limit (maxexecutiontime)" if summary.stopped_by == "time limit" else "the load was stopped"
         text = f"{outcomes.ok:,} of {outcomes.planned:,} {records} were loaded before {why}"
         if summary.records_by_kind:
@@ -414,7 +414,7 @@ def with_diagnosis(summary: Summary, diagnosis: Diagnosis) -> Summary:
     return replace(diagnosed, problems=problems)
 
 
-def drop_more_clients_advice(summary: Summary, reason: str) -> Summary:
+def without_client_count_advice(summary: Summary, reason: str) -> Summary:
     """Return the summary without its "too few clients" advice. If the target rate was missed, ``reason`` becomes the
     explanation instead."""
     problems = tuple(
@@ -427,7 +427,7 @@ def drop_more_clients_advice(summary: Summary, reason: str) -> Summary:
     return replace(summary, problems=problems, diagnosis=diagnosis)
 
 
-def refer_to_few_clients_warning(missed: Problem, summary: Summary) -> Problem:
+def cite_client_count_warning(missed: Problem, summary: Summary) -> Problem:
     """Reword a "target missed" problem so that it refers to the earlier warning about too few clients."""
     if missed.cause == ProblemCause.FEW_CLIENTS:
         reason = f"see the warning about the clients above{_format_cpu_wait_notice(summary)}"
@@ -475,7 +475,7 @@ def is_client_bound(summary: Summary) -> bool:
         return True
     clients = [(one.load, one.cpu) for one in summary.load_generators]
     clients = clients or [(summary.client_load, summary.cpu_ns / max(1, summary.elapsed_ns))]
-    return any(load.is_limit if load is not None else cpu >= PYTHON_BOUND_UTILIZATION for load, cpu in clients)
+    return any(load.is_limit if load is not None else cpu >= PYTHON_CPU_SATURATION_THRESHOLD for load, cpu in clients)
 
 
 def advice_for_cpu_bound_client(summary: Summary) -> str:
@@ -530,10 +530,10 @@ def _explain_missed_target(summary: Summary, late_ns: float) -> tuple[ProblemCau
         return ProblemCause.SENT_LATE, f"this client sent late, not because of the cluster: {why}"
     if evidence := describe_contention(summary):
         return ProblemCause.CONTENTION, f"contention: {evidence}, and more clients would compete more"
-    return _blame_clients_or_cluster(summary, latencies)
+    return _diagnose_low_throughput(summary, latencies)
 
 
-def _blame_clients_or_cluster(summary: Summary, latencies: Sequence[LatencyCounts]) -> tuple[ProblemCause, str]:
+def _diagnose_low_throughput(summary: Summary, latencies: Sequence[LatencyCounts]) -> tuple[ProblemCause, str]:
     """Decide whether the target rate was missed because of too few clients or because of a slow database. Return
     ``(cause, explanation)``.
 

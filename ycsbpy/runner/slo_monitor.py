@@ -43,12 +43,14 @@ class SloMonitor:
     def begin(self, started_wall_ns: int) -> None:
         """Do nothing. ``WindowSink`` requires this method."""
 
-    def window(self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]) -> None:
+    def add_window_latencies(
+        self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]
+    ) -> None:
         """Evaluate the SLOs on one time window, and abort the phase if they have been missed for too long."""
         seconds = (end_ns - start_ns) / NS_PER_SECOND
         if seconds <= 0:
             return
-        batch = mean_planned_batch_size(series, self._plan.steps, self._plan.batch)
+        batch = mean_planned_batch_size(series, self._plan.load_step_sizes, self._plan.batch_size)
         found = series[TOTAL].count * batch if TOTAL in series else 0
         done = count_responses(series) * batch
         target = self._target_at((start_ns + end_ns) // 2)

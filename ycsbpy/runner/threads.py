@@ -173,7 +173,7 @@ class _ThreadClient:
                     intended = dispenser.schedule.due_ns(number)
                     begins = dispenser.allowed_start_ns(number, intended, now_ns())
                 if begins is None:
-                    phase.give_up(operation, intended)
+                    phase.record_dropped_operation(operation, intended)
                     workload.completed(phase_kind, operation, NOT_STARTED_RESULT)
                     continue
                 self._sleep_until(shared, begins)

@@ -195,7 +195,7 @@ def _format_job(name: str, job: Job | UsageError) -> str:
         return f"{name:<8} not possible: {job}"
     settings = job.settings
     count = "operations without limit" if settings.operations is None else f"{settings.operations:,} operations"
-    if steps := phase_plans(job, load_first=False)[-1].steps:
+    if steps := phase_plans(job, load_first=False)[-1].load_step_sizes:
         count = format_count(sum(step.records for step in steps), "record")
     if settings.stages:
         length = sum(stage.seconds for stage in settings.stages)

@@ -24,7 +24,7 @@ from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
-from ycsbpy.runner.pacing import make_relative_schedule
+from ycsbpy.runner.pacing import make_send_schedule
 from ycsbpy.workload.trace import generate_trace_lines
 
 if TYPE_CHECKING:
@@ -74,11 +74,11 @@ def trace(arguments: BenchArguments, phase: str, first: int, count: int) -> None
     if job.settings.seed is None:
         echo.notify(f"--seed {job.seed} repeats these operations")
     plan = phase_plans(job, load_first=False)[-1]
-    times = make_relative_schedule(plan)
+    times = make_send_schedule(plan)
     if (
         plan.arrival_seed is not None
-        and plan.target
-        and first > (max_first := int(plan.target * _MAX_START_OFFSET_S / plan.batch))
+        and plan.target_rate
+        and first > (max_first := int(plan.target_rate * _MAX_START_OFFSET_S / plan.batch_size))
     ):
         raise UsageError(
             f"--from: the limit at this rate is {max_first}, because random times depend on all earlier ones"

@@ -53,7 +53,7 @@ class _HdrLogWriter:
     def begin(self, started_wall_ns: int) -> None:
         self._started_ns = started_wall_ns
 
-    def window(
+    def add_window_latencies(
         self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series] = _NO_SERIES
     ) -> None:
         self._pool.submit(self._write, start_ns, end_ns, series)
@@ -119,10 +119,10 @@ class PerSeriesHdrLogs(_HdrLogWriter):
         self._files: dict[str, TextIO] = {}
         check_output_folder_exists(prefix)
 
-    def window(
+    def add_window_latencies(
         self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series] = _NO_SERIES
     ) -> None:
-        super().window(start_ns, end_ns, with_inner(series, inner))
+        super().add_window_latencies(start_ns, end_ns, with_inner(series, inner))
 
     def _write_line(self, name: str, line: str) -> None:
         name = to_java_ycsb_series_name(name)

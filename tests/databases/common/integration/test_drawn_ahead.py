@@ -30,7 +30,7 @@ CONFIGURED = ["field0", "field1", "field2"]
 def _trial_of_20(monkeypatch):
     """However busy the machine is, the trial has 20 operations."""
     monkeypatch.setattr(look_ahead, "_OPERATIONS_TO_PRECHECK", 20)
-    monkeypatch.setattr(look_ahead, "_PREFILL_TIMEOUT_S", 60)
+    monkeypatch.setattr(look_ahead, "_INITIAL_QUEUE_FILL_TIMEOUT_S", 60)
 
 
 class Drawing(ycsbpy.Workload):

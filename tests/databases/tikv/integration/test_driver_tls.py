@@ -60,7 +60,7 @@ async def used(cluster: ScriptedCluster, name: str = "python", **properties: Any
         await driver.open()
         assert (await driver.insert("usertable", b"user1", {"field0": b"v"})).outcome is Outcome.OK
         assert (await driver.read("usertable", b"user1", None)).row == {"field0": b"v"}
-        plan = PhasePlan(phase=Phase.LOAD, count=50, clients=4)
+        plan = PhasePlan(phase=Phase.LOAD, max_operations=50, clients=4)
         summary = await run_phase(plan, CoreWorkload.from_config(config, 7), driver, clock)
         assert summary.accounting == Accounting(planned=50, ok=50)
         assert len(cluster.data) == 51

@@ -26,8 +26,8 @@ from ycsbpy.measure.sinks import MeasurementSinks
 from ycsbpy.measure.summary import Accounting, Attempts, LatencyStats
 from ycsbpy.ops import Operation, OpKind, Phase
 from ycsbpy.report.export.raw_latencies import RawLatencyWriter
-from ycsbpy.runner.common_start import CommonStart
-from ycsbpy.runner.pacing import make_relative_schedule
+from ycsbpy.runner.common_start import PhaseStartBarrier
+from ycsbpy.runner.pacing import make_send_schedule
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.stop import StopSignal
@@ -73,7 +73,7 @@ class Rig:
         clock = SystemClock()
         try:
             return await run_phase(
-                PhasePlan(phase=phase, count=count, **{"clients": 8, **plan}),
+                PhasePlan(phase=phase, max_operations=count, **{"clients": 8, **plan}),
                 self.workload,
                 driver,
                 clock,
@@ -374,7 +374,7 @@ def test_the_time_limit_ends_it() -> None:
             cluster.data.update(loaded())
             for target in (None, 50.0):
                 rig = Rig(cluster, readproportion=1)
-                summary = await rig.run(Phase.RUN, 10**6, clients=4, seconds=1.0, target=target)
+                summary = await rig.run(Phase.RUN, 10**6, clients=4, time_limit_s=1.0, target_rate=target)
                 assert summary.accounting.adds_up
                 assert summary.stopped_by == "time limit"
                 assert summary.accounting.ok > 0
@@ -386,7 +386,7 @@ def test_a_rate_is_kept_and_both_latencies_are_there() -> None:
     async def test() -> None:
         async with ScriptedCluster() as cluster:
             cluster.data.update(loaded())
-            summary = await Rig(cluster, readproportion=1).run(Phase.RUN, 100, clients=8, target=400.0)
+            summary = await Rig(cluster, readproportion=1).run(Phase.RUN, 100, clients=8, target_rate=400.0)
             assert summary.accounting == Accounting(planned=100, ok=100)
             series = summary.series["READ"]
             assert series.response is not None
@@ -417,7 +417,7 @@ def test_waiting_counts_one_stall(tmp_path: Path) -> None:
             cluster.on_request = stand_still
             rig = Rig(cluster, readproportion=1, tikv_timeout=30)
             summary = await rig.run(
-                Phase.RUN, count, clients=16, target=1e6 / period_us, sinks=MeasurementSinks(raw.queue)
+                Phase.RUN, count, clients=16, target_rate=1e6 / period_us, sinks=MeasurementSinks(raw.queue)
             )
         raw.close()
         return summary
@@ -440,8 +440,8 @@ def test_waiting_counts_one_stall(tmp_path: Path) -> None:
 
 def test_the_engine_has_the_schedule_of_the_python_runners_and_drops_late_operations(tmp_path: Path) -> None:
     """Poisson arrivals at a rising rate, and a store that stands still for 0.3 s."""
-    load: dict[str, Any] = {"stages": parse_stages(["1s:2000"]), "arrival_seed": SEED, "catch_up": "none"}
-    times = make_relative_schedule(PhasePlan(Phase.RUN, None, **load))
+    load: dict[str, Any] = {"stages": parse_stages(["1s:2000"]), "arrival_seed": SEED, "late_operation_policy": "none"}
+    times = make_send_schedule(PhasePlan(Phase.RUN, None, **load))
     assert times is not None
     count = times.count_operations_due_before(times.end_ns)
 
@@ -601,15 +601,15 @@ def test_the_clock_starts_when_the_regions_are_known() -> None:
                 answered.append(time.time_ns())
 
             cluster.on_scan = slowly
-            summary = await Rig(cluster, readproportion=1).run(target=1000.0)
+            summary = await Rig(cluster, readproportion=1).run(target_rate=1000.0)
             assert summary.accounting.ok == RECORDS
             assert 0 < answered[0] <= summary.started_wall_ns
 
     run(test())
 
 
-@pytest.mark.parametrize("start", [None, CommonStart.at_wall_time(0)])
-def test_a_stop_ends_the_preparation(start: CommonStart | None) -> None:
+@pytest.mark.parametrize("start", [None, PhaseStartBarrier.at_wall_time(0)])
+def test_a_stop_ends_the_preparation(start: PhaseStartBarrier | None) -> None:
     async def test() -> None:
         async with ScriptedCluster() as cluster:
             stop = StopSignal()
@@ -661,7 +661,9 @@ def test_every_operation_is_put_down(tmp_path: Path) -> None:
         async with ScriptedCluster() as cluster:
             rig = Rig(cluster, updateproportion=0.5, readproportion=0.5, native_threads=2, tikv_conncount=2)
             cluster.data.update(dict(list(loaded().items())[: RECORDS // 2]))
-            summary = await rig.run(Phase.RUN, 10_000, clients=16, target=50_000, sinks=MeasurementSinks(raw.queue))
+            summary = await rig.run(
+                Phase.RUN, 10_000, clients=16, target_rate=50_000, sinks=MeasurementSinks(raw.queue)
+            )
         raw.close()
         lines = read_csv(tmp_path / "raw.csv")
         assert len(lines) == summary.accounting.done == 10_000

@@ -15,7 +15,7 @@ from ycsbpy.clock import SystemClock
 from ycsbpy.config import make_config
 from ycsbpy.databases.tikv.native_driver import TikvNativeDriver
 from ycsbpy.ops import OpKind, Outcome, Phase
-from ycsbpy.runner.common_start import CommonStart
+from ycsbpy.runner.common_start import PhaseStartBarrier
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.workload.core import CoreWorkload
@@ -89,8 +89,8 @@ def test_pings_are_answered_while_the_phase_waits_for_its_start() -> None:
             await store.start()
             await cluster.relays[1].stop()
             cluster.relays[1] = store  # type: ignore[assignment]  # PD names it from now on
-            start = CommonStart.at_wall_time(clock.wall_ns() + 3_000_000_000)
-            plan = PhasePlan(phase=Phase.RUN, count=COUNT, clients=CLIENTS)
+            start = PhaseStartBarrier.at_wall_time(clock.wall_ns() + 3_000_000_000)
+            plan = PhasePlan(phase=Phase.RUN, max_operations=COUNT, clients=CLIENTS)
             summary = await run_phase(plan, CoreWorkload.from_config(config, 7), driver, clock, start=start)
             await driver.close()
             clock.close()

@@ -46,7 +46,7 @@ async def used(cluster: ScriptedCluster, phase: Phase, during: Callable[[], None
     during()
     clock = SystemClock()
     try:
-        plan = PhasePlan(phase=phase, count=RECORDS, clients=4)
+        plan = PhasePlan(phase=phase, max_operations=RECORDS, clients=4)
         return await run_phase(plan, CoreWorkload.from_config(config, 7), driver, clock)
     finally:
         clock.close()
