@@ -194,7 +194,7 @@ cdef class DbHandleBase:
         cdef _MeasuredDbCall call = self.track_call(awaitable, category, subject, writes)
         call.counts = self.call_counters().counters_for_method(name)
         if call.counts.needs_locations:
-            call.counts.needs_locations = self._record_call_site(call.counts.places, call.counts.count)
+            call.counts.needs_locations = self._save_caller_location(call.counts.places, call.counts.count)
         return call
 
     cdef _MeasuredDbCall track_call(self, awaitable, CallCategory category, subject, int writes):
@@ -439,7 +439,7 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
         self.state = BACKING_OFF
         self.failed_ns = monotonic_ns()
         seconds = (self.failed_ns - self.began_ns) / 1e9
-        return self.delegate_to(self.db._prepare_retry(error, self.conflicts, seconds))
+        return self.delegate_to(self.db._roll_back_and_back_off(error, self.conflicts, seconds))
 
     cdef int publish_event_counts(self) except -1:
         if self.db._txn_event_counts is not None:

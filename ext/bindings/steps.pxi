@@ -45,10 +45,10 @@ cdef class ScenarioFunctionCaller:
         self.call_counters = CallCounters()
         self._function = function
         self._table = table
-        self._access = table.access
+        self._access = table.backend
         self._source = source
         self._mode = mode
-        self._has_sessions = table.has_sessions
+        self._has_sessions = table.has_session_per_client
         self._db_type = db_type
         self._client = client
         self._done = done

@@ -23,7 +23,7 @@ from ycsbpy.report.page.sweep_report import sweep_report
 from ycsbpy.report.sweep.server_comparison import compare_servers, server_comparison_table
 from ycsbpy.report.sweep.variants import SweepRunResult, Variant
 from ycsbpy.report.sweep_result import SweepResult, with_server_names
-from ycsbpy.scenario.builtin_identity import BUILTIN_IDENTITIES, CHECKSUM_PROPERTY
+from ycsbpy.scenario.builtin_identity import BUILTIN_SCENARIO_VERSIONS, CHECKSUM_PROPERTY
 from ycsbpy.statistics.comparison import Estimate
 from ycsbpy.wording import format_rate
 
@@ -261,7 +261,7 @@ def test_an_earlier_report_names_unused_settings_in_a_warning():
 
 
 def test_runs_with_the_earlier_statements_of_a_model_are_not_ranked():
-    tpcc = BUILTIN_IDENTITIES["tpcc"]
+    tpcc = BUILTIN_SCENARIO_VERSIONS["tpcc"]
     old, new = (
         report(1, {CHECKSUM_PROPERTY: tpcc.legacy_checksum_0_6}, sql_scenario=""),
         report(2, {CHECKSUM_PROPERTY: tpcc.checksum}),
@@ -275,7 +275,7 @@ def test_runs_with_the_earlier_statements_of_a_model_are_not_ranked():
 
 
 def test_a_sweep_warns_of_tables_that_an_earlier_release_has_loaded():
-    old = {CHECKSUM_PROPERTY: BUILTIN_IDENTITIES["oltp"].checksum}
+    old = {CHECKSUM_PROPERTY: BUILTIN_SCENARIO_VERSIONS["oltp"].checksum}
     runs = variant(report(1, old), database=OLD), variant(report(1, old | {"index_first": "false"}), database=NEW)
     (problem,) = SweepResult(runs).problems
     assert (problem.kind, problem.text.split()[-1]) == (ProblemKind.UNEQUAL_RUNS, "index_first")

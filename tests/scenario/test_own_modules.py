@@ -6,7 +6,7 @@ import pytest
 
 import ycsbpy
 from ycsbpy.errors import UsageError
-from ycsbpy.scenario.script import Script, load_scenario
+from ycsbpy.scenario.script import ScenarioSourceFile, load_scenario
 
 SHOP = """
 import ycsbpy
@@ -64,7 +64,7 @@ def test_a_worker_runs_each_scenario_with_its_own_modules(tmp_path):
 
 
 def test_a_scenario_leaves_the_path_of_the_program_as_it_was(tmp_path):
-    Script.read(write(tmp_path / "v1", 1))
+    ScenarioSourceFile.read(write(tmp_path / "v1", 1))
     assert str(tmp_path / "v1") not in sys.path
 
 
@@ -97,7 +97,7 @@ def test_a_changed_module_is_run_again_and_changes_the_checksum(tmp_path):
     scripts = []
     for size in (1, 2):
         ycsbpy.run(file := write(tmp_path / "v", size), **SMALL)
-        scripts.append(Script.read(file))
+        scripts.append(ScenarioSourceFile.read(file))
     assert (tmp_path / "seen").read_text() == "12"
     assert scripts[0].checksum != scripts[1].checksum
     with pytest.raises(UsageError, match="the modules beside it have changed"):

@@ -2,7 +2,7 @@
 
 import pytest
 
-from ycsbpy.scenario.script import Script
+from ycsbpy.scenario.script import ScenarioSourceFile
 from ycsbpy.scenario.source_literals import literals_checksum
 
 FILES = {
@@ -36,7 +36,7 @@ def checksum(folder, old="", new=""):
     folder.mkdir()
     for name, text in FILES.items():
         (folder / name).write_text(text.replace(old, new))
-    return literals_checksum(Script.read(str(folder / "shop.py")).load_fresh_copy().schema_steps.values())
+    return literals_checksum(ScenarioSourceFile.read(str(folder / "shop.py")).load_fresh_copy().schema_steps.values())
 
 
 @pytest.mark.parametrize(

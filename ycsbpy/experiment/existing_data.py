@@ -118,7 +118,7 @@ def _may_use_externally_loaded_tables(case: SweepCase, config: Config, state: Sw
         parsed = (CreatedObjects.parse(text, name) for name, text in metadata.items())
         return not any(entry and case.hardcoded_table_names & entry.tables.keys() for entry in parsed)
 
-    can_find_size = isinstance(config, ScenarioConfig) and config.can_detect_table_size
+    can_find_size = isinstance(config, ScenarioConfig) and config.has_table_size_callback
     return can_find_size and query_table(case.database, config, None, have_no_owner, False)
 
 

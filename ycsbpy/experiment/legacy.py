@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.masking import legacy_mask_property_value
 from ycsbpy.experiment.plan import checksum
 from ycsbpy.scenario.config import ScenarioConfig
-from ycsbpy.scenario.script import Script
+from ycsbpy.scenario.script import ScenarioSourceFile
 from ycsbpy.tables.metadata.manifest import is_set_by_user
 
 if TYPE_CHECKING:
@@ -80,7 +80,7 @@ def _oldest_legacy_settings_checksum(plan: SweepPlan, case: SweepCase) -> str:
     config, scenario_checksum = case.config, None
     if case.scenario_identity is not None:
         scenario_checksum = case.scenario_identity.checksum
-    elif isinstance(config, ScenarioConfig) and isinstance(config.source, Script):
+    elif isinstance(config, ScenarioConfig) and isinstance(config.source, ScenarioSourceFile):
         scenario_checksum = replace(config.source, modules_checksum="").checksum
     settings = {name: legacy_mask_property_value(name, text) for name, text in case.non_default_settings.items()}
     return plan.checksum_from_settings(replace(case, secret_fingerprints=()), settings, scenario_checksum)

@@ -31,7 +31,7 @@ from ycsbpy.jobs.offline_checks import check_job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
 from ycsbpy.report.sweep.variants import WORKLOAD_SETTING_NAME, variant_name
-from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY, BuiltinScenarioIdentity, find_builtin_identity
+from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY, BuiltinScenarioVersion, builtin_scenario_version
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.definition import Scenario
 from ycsbpy.scenario.workers_property import WORKERS_PROPERTY, workers_setting
@@ -165,10 +165,10 @@ class SweepCase:
         return self.job.database
 
     @property
-    def scenario_identity(self) -> BuiltinScenarioIdentity | None:
+    def scenario_identity(self) -> BuiltinScenarioVersion | None:
         """Version information about the built-in benchmark script in use, such as its source checksum; ``None`` for
         other workloads."""
-        return find_builtin_identity(self.config.source) if isinstance(self.config, ScenarioConfig) else None
+        return builtin_scenario_version(self.config.source) if isinstance(self.config, ScenarioConfig) else None
 
     @property
     def non_default_settings(self) -> dict[str, str]:

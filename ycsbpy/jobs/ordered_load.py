@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.scenario.load import ScenarioLoad
+    from ycsbpy.scenario.load import ScenarioDataLoader
     from ycsbpy.scenario.step_order import LoadStepBarrier
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
@@ -59,14 +59,14 @@ async def enforce_load_step_order(running: RunningJob, workload: Workload) -> As
             await opening
 
 
-async def _start_load_steps_in_order(running: RunningJob, load: ScenarioLoad, order: LoadStepBarrier) -> None:
+async def _start_load_steps_in_order(running: RunningJob, load: ScenarioDataLoader, order: LoadStepBarrier) -> None:
     await order.wait_for_clients()
     try:
-        for kind, size in zip(load.step_operation_kinds, load.sizes, strict=True):
+        for kind, size in zip(load.operation_type_ids, load.sizes, strict=True):
             if running.job.command == "load":
                 running.notify(f"{size.name}: {format_count(size.records, 'record')} …")
-            is_complete = await order.run_step(kind)
-            if kind == load.step_operation_kinds[-1]:
+            is_complete = await order.release_step_and_wait(kind)
+            if kind == load.operation_type_ids[-1]:
                 return
             is_in_doubt = running.checkpointer is not None and running.checkpointer.may_have_lost_records
             if (

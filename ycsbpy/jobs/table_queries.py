@@ -117,7 +117,7 @@ def must_fetch_table_metadata(database: str, config: Config, driver: DriverBase 
 
     These settings come from metadata that the load stored, or from measuring the existing tables.
     """
-    can_find_size = isinstance(config, LoadConfig) and config.can_detect_table_size
+    can_find_size = isinstance(config, LoadConfig) and config.has_table_size_callback
     return uses_table_metadata(database, config.without("ignoremanifest") if can_find_size else config, driver)
 
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.measure.statement_progress import report_elapsed_time, run_concurrently
 from ycsbpy.scenario.hooks import call_hook_with_db, unmeasured_db
-from ycsbpy.scenario.traits import arguments_per_hook_call
+from ycsbpy.scenario.traits import after_load_call_arguments
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -35,6 +35,6 @@ async def call_after_load(config: LoadConfig, driver: DriverBase, notify: Callab
     for name, step in scenario._after_load_steps.items():
         title = f"after the load: {name}"
         notify(f"{title} …")
-        calls = [partial(call, step, *item) for item in arguments_per_hook_call(step, scenario, config)]
+        calls = [partial(call, step, *item) for item in after_load_call_arguments(step, scenario, config)]
         with report_elapsed_time(notify, f"{title},", _FIRST_PROGRESS_DELAY_S):
             await run_concurrently(calls, config.integer("threadcount"), notify, title)

@@ -29,14 +29,14 @@ if TYPE_CHECKING:
     from ycsbpy._native.workload import Draw
     from ycsbpy.drivers.scenario_tables import CommittedBatchLog
     from ycsbpy.scenario.db import Db, TableHandle
-    from ycsbpy.scenario.definition import Function, Step
+    from ycsbpy.scenario.definition import AsyncUserFunction, Step
 
 __all__ = ["BatchLoader", "batch_size_for"]
 
 _MAX_BATCH_RECORDS = 1000
 _MIN_BATCHES_PER_LOAD = 256
 _TXN_SIZE_DIVISOR_ON_CONFLICT = 8
-_CLEAN_TXNS_BEFORE_DOUBLING = 100
+_COMMITS_BEFORE_TXN_SIZE_DOUBLES = 100
 """A load makes its transactions smaller after a conflict. After this many conflict-free transactions, it doubles their
 size again."""
 _MAX_TXN_SIZE_HALVINGS = 4
@@ -62,7 +62,7 @@ class _BulkInsertSession(Protocol):
     async def flush_buffered_inserts(self) -> None: ...
 
 
-def _with_merged_inserts(load_batch: Function) -> Function:
+def _with_merged_inserts(load_batch: AsyncUserFunction) -> AsyncUserFunction:
     """Wrap a batch-loading function so that its inserts are combined, if the session supports that."""
 
     async def with_merged_inserts(db: Db, draw: Draw) -> None:
@@ -82,7 +82,7 @@ class _BatchRetryState:
 
     last_txn_first_record: int
     """The first record of the batch's latest transaction."""
-    count: int = 0
+    attempt_count: int = 0
 
 
 @dataclass(slots=True)
@@ -93,7 +93,7 @@ class BatchLoader:
     record_range: range
     batch_size: int
     seed: int
-    step_first_record: int
+    record_number_offset: int
     """The offset of this load step's records within the whole load. For example, it is 100 if the earlier steps load
     100 records. Committed batches are logged with this offset added."""
     committed_batch_log: CommittedBatchLog | None
@@ -110,7 +110,7 @@ class BatchLoader:
     def __post_init__(self) -> None:
         self.max_transaction_records = self.batch_size
 
-    def make_executor(self, step: Step, function: Function, table: TableHandle) -> StepExecutor:
+    def make_executor(self, step: Step, function: AsyncUserFunction, table: TableHandle) -> StepExecutor:
         """Return an executor that loads one batch per operation. It calls the user's ``function`` once for each record
         in the batch."""
         source = OperationRngFactory(self.seed, Phase.LOAD)
@@ -121,7 +121,7 @@ class BatchLoader:
         async def in_transactions(db: Db, draw: Draw) -> None:
             await self.before_batch()
             attempts = self._attempts_by_batch.setdefault(draw.number, _BatchRetryState(draw.number))
-            retries, attempts.count = attempts.count, attempts.count + 1
+            retries, attempts.attempt_count = attempts.attempt_count, attempts.attempt_count + 1
             batch, log, max_records = (
                 self._record_range_of_batch(draw.number),
                 self.committed_batch_log,
@@ -129,7 +129,7 @@ class BatchLoader:
             )
             if retries and log is not None:
                 log = await db._measure_db_request(
-                    self._reload_log_after_txn_ends(db._session, log, attempts.last_txn_first_record)
+                    self._wait_and_read_committed_batches(db._session, log, attempts.last_txn_first_record)
                 )
                 max_records = max(1, self.batch_size >> min(retries, _MAX_TXN_SIZE_HALVINGS))
             for missing in self._uncommitted_ranges(batch, log):
@@ -155,40 +155,45 @@ class BatchLoader:
                     await load_record(db, number)
                 raise_unhandled_errors(db)
 
-        if table.has_sessions and table.access.merges_inserts:
+        if table.has_session_per_client and table.backend.merges_inserts:
             mode = {**table.transaction_options(step.transaction or True), "is_block": True}
-            load_batch: Function = in_transactions
+            load_batch: AsyncUserFunction = in_transactions
         else:
             load_batch = _with_merged_inserts(one_by_one)
         return StepExecutor(replace(step, transaction=False), load_batch, table, self.seed, Phase.LOAD)
 
     async def _attempt_transaction(
-        self, function: Function, source: OperationRngFactory, records: range, earlier_attempts: Iterator[int], db: Db
+        self,
+        function: AsyncUserFunction,
+        source: OperationRngFactory,
+        records: range,
+        earlier_attempts: Iterator[int],
+        db: Db,
     ) -> int:
         """Load as many of ``records`` as fit in the current transaction, and return their number."""
         self._txns_since_conflict += 1
         if next(earlier_attempts):
             self._txns_since_conflict = 0
             self.max_transaction_records = max(1, self.max_transaction_records // _TXN_SIZE_DIVISOR_ON_CONFLICT)
-        elif self._txns_since_conflict % _CLEAN_TXNS_BEFORE_DOUBLING == 0:
+        elif self._txns_since_conflict % _COMMITS_BEFORE_TXN_SIZE_DOUBLES == 0:
             self.max_transaction_records = min(self.batch_size, 2 * self.max_transaction_records)
         transaction = db._session
         try:
             if self.committed_batch_log is not None:
                 transaction.sql(
-                    *self.committed_batch_log.sql_to_log_batch_start(self.step_first_record + records.start)
+                    *self.committed_batch_log.sql_to_log_batch_start(self.record_number_offset + records.start)
                 ).close()
                 transaction.end_record()
             count = await LoadFunctionLoop(db, function, source, records, self)
             await db._measure_db_request(
-                self._flush_and_log_records(transaction, _shift_range(records[:count], self.step_first_record))
+                self._flush_and_save_progress(transaction, _shift_range(records[:count], self.record_number_offset))
             )
         except Exception as error:
             transaction.attach_source_line(db._unhandled_db_error or error)
             raise
         return count
 
-    async def _flush_and_log_records(self, transaction: Any, records: range) -> None:
+    async def _flush_and_save_progress(self, transaction: Any, records: range) -> None:
         """Send the buffered inserts, and log in the same transaction which records they cover, so that a resumed load
         can skip those records."""
         await transaction.flush_inserts()
@@ -201,18 +206,20 @@ class BatchLoader:
     def _record_range_of_batch(self, first: int) -> range:
         return range(first, min(first + self.batch_size, self.record_range.stop))
 
-    async def _reload_log_after_txn_ends(self, session: Any, log: CommittedBatchLog, first: int) -> CommittedBatchLog:
+    async def _wait_and_read_committed_batches(
+        self, session: Any, log: CommittedBatchLog, first_record: int
+    ) -> CommittedBatchLog:
         """Find out which batches are committed, after a transaction has failed on the client side.
 
         The server may still commit that transaction, so this method first waits for it to end, and only then rereads
         the table of committed batches.
 
-        The wait uses a row lock. The failed transaction began by inserting the key ``first`` into that table, so
+        The wait uses a row lock. The failed transaction began by inserting the key ``first_record`` into that table, so
         inserting the same key blocks until it ends. This second insert is rolled back.
         """
         transaction = session.begin()
         try:
-            await transaction.sql(*log.sql_to_log_batch_start(self.step_first_record + first))
+            await transaction.sql(*log.sql_to_log_batch_start(self.record_number_offset + first_record))
         except StatementError as error:
             if not match_expected_error(error, frozenset({"duplicate_key"})):
                 raise
@@ -232,8 +239,8 @@ class BatchLoader:
         if log is None:
             return [batch]
         return [
-            _shift_range(run, -self.step_first_record)
-            for run in log.unloaded_ranges(_shift_range(batch, self.step_first_record))
+            _shift_range(run, -self.record_number_offset)
+            for run in log.unloaded_ranges(_shift_range(batch, self.record_number_offset))
         ]
 
 

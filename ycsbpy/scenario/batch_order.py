@@ -10,13 +10,13 @@ from __future__ import annotations
 import itertools
 import math
 
-__all__ = ["StripedBatchOrder"]
+__all__ = ["RoundRobinBatchOrder"]
 
-_MAX_KEY_RANGE_STRIPES = 512
+_MAX_KEY_SPACE_PARTITIONS = 512
 _GOLDEN_RATIO = 0.618
 
 
-class StripedBatchOrder:
+class RoundRobinBatchOrder:
     """Reorders a load's ``count`` batches so that concurrent writes are spread over the key space.
 
     The key space is cut into contiguous ranges, and batches are taken from them round-robin.
@@ -32,7 +32,7 @@ class StripedBatchOrder:
         self._group = shards if keeps_shards else 1
         """The number of consecutive batches that stay together."""
         groups, owners = count // self._group, shards // self._group
-        self._stripes = owners * max(1, min(_MAX_KEY_RANGE_STRIPES, math.isqrt(groups)) // owners)
+        self._stripes = owners * max(1, min(_MAX_KEY_SPACE_PARTITIONS, math.isqrt(groups)) // owners)
         self._stripe_length = groups // self._stripes
         # With this step, even the first few batches are spread over the whole key space.
         steps = itertools.count(round(self._stripes * _GOLDEN_RATIO))

@@ -16,37 +16,37 @@ from ycsbpy.config.builtin_workloads import builtin_scenario_paths
 
 if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Scenario
-    from ycsbpy.scenario.script import Script
+    from ycsbpy.scenario.script import ScenarioSourceFile
 
 __all__ = [
-    "BUILTIN_IDENTITIES",
+    "BUILTIN_SCENARIO_VERSIONS",
     "CHECKSUM_PROPERTY",
-    "BuiltinScenarioIdentity",
+    "BuiltinScenarioVersion",
+    "builtin_scenario_version",
     "find_builtin_by_checksum",
-    "find_builtin_identity",
 ]
 
 CHECKSUM_PROPERTY = "scenario.checksum"
 """The name of the property that identifies the scenario in a stored result."""
 
 
-class BuiltinScenarioIdentity(NamedTuple):
+class BuiltinScenarioVersion(NamedTuple):
     """Version information for a built-in scenario, used to recognise its saved results and loaded tables across ycsbpy
     releases."""
 
     checksum: str
     """The fixed id under which this scenario's results are saved. Change it when the scenario starts to send different
     requests. Until 0.5.0, it was computed from the source file."""
-    manifest_parameters: tuple[str, ...] = ()
+    parameters_in_all_releases: tuple[str, ...] = ()
     """The names of the load parameters that every ycsbpy release has saved in this benchmark's table metadata.
 
-    Do not add newer parameters. If old metadata lacks one, ycsbpy assumes its value in ``legacy_parameter_values``, or
+    Do not add newer parameters. If old metadata lacks one, ycsbpy assumes its value in ``defaults_in_legacy_releases``, or
     else its default.
     """
     legacy_checksum_0_4: str = ""
     """The checksum of this benchmark's source file in ycsbpy 0.4.0, so that results from that release are recognised as
     comparable. Empty if no such alias is needed."""
-    legacy_parameter_values: tuple[tuple[str, str], ...] = ()
+    defaults_in_legacy_releases: tuple[tuple[str, str], ...] = ()
     """The ``(parameter, value)`` pairs to assume for tables and results from older ycsbpy releases, which did not have
     these parameters yet."""
     legacy_checksum_0_6: str = ""
@@ -54,41 +54,45 @@ class BuiltinScenarioIdentity(NamedTuple):
     runs that 0.6.0 began be resumed, with a warning."""
 
 
-BUILTIN_IDENTITIES = {
-    "economy": BuiltinScenarioIdentity("4d80243a", ("balance",)),
-    "filesystem": BuiltinScenarioIdentity("621efdea", ("directories",)),
-    "indexed": BuiltinScenarioIdentity("151839fe"),
-    "leaderboard": BuiltinScenarioIdentity("2b402e60"),
-    "oltp": BuiltinScenarioIdentity(
+BUILTIN_SCENARIO_VERSIONS = {
+    "economy": BuiltinScenarioVersion("4d80243a", ("balance",)),
+    "filesystem": BuiltinScenarioVersion("621efdea", ("directories",)),
+    "indexed": BuiltinScenarioVersion("151839fe"),
+    "leaderboard": BuiltinScenarioVersion("2b402e60"),
+    "oltp": BuiltinScenarioVersion(
         "e0d34c9f",
         ("tables",),
         legacy_checksum_0_4="8fcf0ee2",
-        legacy_parameter_values=(
+        defaults_in_legacy_releases=(
             ("auto_inc", "false"),
             ("index_first", "true"),
             ("parallel_tables", "false"),
             ("rows_in_turn", "1000"),
         ),
     ),
-    "sessions": BuiltinScenarioIdentity("afee23d9", ("lifetime", "size")),
-    "tpcb": BuiltinScenarioIdentity(
-        "8f6f8ff2", legacy_checksum_0_4="c1bbaeab", legacy_parameter_values=(("index_first", "true"),)
+    "sessions": BuiltinScenarioVersion("afee23d9", ("lifetime", "size")),
+    "tpcb": BuiltinScenarioVersion(
+        "8f6f8ff2", legacy_checksum_0_4="c1bbaeab", defaults_in_legacy_releases=(("index_first", "true"),)
     ),
-    "tpcc": BuiltinScenarioIdentity("c3a9e517", ("customers", "items", "warehouses"), legacy_checksum_0_6="7451d53a"),
+    "tpcc": BuiltinScenarioVersion("c3a9e517", ("customers", "items", "warehouses"), legacy_checksum_0_6="7451d53a"),
 }
 
 
-def find_builtin_identity(source: Script | Scenario) -> BuiltinScenarioIdentity | None:
-    """Return the ``BuiltinScenarioIdentity`` of a built-in scenario. Return ``None`` for a user's scenario, even if it
+def builtin_scenario_version(source: ScenarioSourceFile | Scenario) -> BuiltinScenarioVersion | None:
+    """Return the ``BuiltinScenarioVersion`` of a built-in scenario. Return ``None`` for a user's scenario, even if it
     is a copy of a built-in file."""
     path = Path(getattr(source, "path", ""))
-    if path.stem in BUILTIN_IDENTITIES and builtin_scenario_paths().get(path.stem) == path:
-        return BUILTIN_IDENTITIES[path.stem]
+    if path.stem in BUILTIN_SCENARIO_VERSIONS and builtin_scenario_paths().get(path.stem) == path:
+        return BUILTIN_SCENARIO_VERSIONS[path.stem]
     return None
 
 
 def find_builtin_by_checksum(checksum: str) -> str | None:
     """Return the name of the built-in benchmark, such as ``tpcc``, that produced a saved result. ``checksum`` is the
     result's script checksum. Return ``None`` if no built-in benchmark matches."""
-    names = (name for name, each in BUILTIN_IDENTITIES.items() if checksum in (each.checksum, each.legacy_checksum_0_4))
+    names = (
+        name
+        for name, each in BUILTIN_SCENARIO_VERSIONS.items()
+        if checksum in (each.checksum, each.legacy_checksum_0_4)
+    )
     return next(names, None) if checksum else None

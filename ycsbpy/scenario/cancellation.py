@@ -6,9 +6,9 @@ import asyncio
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from ycsbpy.scenario.definition import Function
+    from ycsbpy.scenario.definition import AsyncUserFunction
 
-__all__ = ["fail_on_inner_cancellation"]
+__all__ = ["fail_if_awaited_task_cancelled"]
 
 
 class CancelledError(Exception):
@@ -16,7 +16,7 @@ class CancelledError(Exception):
     current operation, and the client keeps running."""
 
 
-def fail_on_inner_cancellation(function: Function) -> Function:
+def fail_if_awaited_task_cancelled(function: AsyncUserFunction) -> AsyncUserFunction:
     """Wrap a user's coroutine function, converting a stray ``asyncio.CancelledError`` to an ordinary exception.
 
     A stray error comes from awaiting some other task that was cancelled. Cancelling the calling task itself works as

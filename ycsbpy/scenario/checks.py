@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, DataIntegrityError, RunError, YcsbpyError
 from ycsbpy.measure.statement_progress import report_elapsed_time
-from ycsbpy.scenario.db import Db, is_script_error, result_if_database_failed
+from ycsbpy.scenario.db import Db, db_error_as_operation_result, is_script_error
 from ycsbpy.scenario.hooks import call_and_check_db_errors, unmeasured_db
 from ycsbpy.scenario.step_executor import bind_parameters, exception_text
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.scenario.definition import Function, Scenario
+    from ycsbpy.scenario.definition import AsyncUserFunction, Scenario
 
 __all__ = ["run_checks"]
 
@@ -48,7 +48,7 @@ async def run_checks(scenario: Scenario, config: Config, driver: DriverBase, not
             errors.append(DataIntegrityError(f"the table {printable(config.text('table'))} is empty; load it first"))
             break
         except (Exception, SystemExit) as error:  # noqa: BLE001  the other checks still run
-            if (failure := result_if_database_failed(db)) and not is_script_error(db):
+            if (failure := db_error_as_operation_result(db)) and not is_script_error(db):
                 errors.append(ClusterError(f"{name} could not read the data: {failure.detail or failure.error}"))
             elif isinstance(error, AssertionError):
                 errors.append(DataIntegrityError(f"{name} does not hold: {exception_text(step, error)}"))
@@ -75,21 +75,21 @@ class _EmptyTableError(Exception):
     """The scenario's table has no keys."""
 
 
-async def _run_check_on_nonempty_table(db: Db, check: Function) -> object:
+async def _run_check_on_nonempty_table(db: Db, check: AsyncUserFunction) -> object:
     """Run a user-defined consistency check and return its result.
 
     Raises ``_EmptyTableError`` if the key-value table is empty, because a pass would prove nothing. If the database
     also has SQL or commands, the check may not use that table at all. In that case the table is inspected afterwards,
     and only if the check used it.
     """
-    if not db._table.has_sessions:  # noqa: SLF001  hidden from users
+    if not db._table.has_session_per_client:  # noqa: SLF001  hidden from users
         await _raise_if_table_empty(db)
         return await call_and_check_db_errors(db, check)
     try:
         return await call_and_check_db_errors(db, check)
     finally:
         is_cancelled = isinstance(sys.exception(), asyncio.CancelledError)
-        if db._session.has_used_key_value_api and not is_cancelled and not result_if_database_failed(db):  # noqa: SLF001
+        if db._session.has_used_key_value_api and not is_cancelled and not db_error_as_operation_result(db):  # noqa: SLF001
             await _raise_if_table_empty(db)
 
 

@@ -16,17 +16,17 @@ from ycsbpy.config.values import Kind, format_value, printable
 from ycsbpy.errors import PropertyError, UsageError
 from ycsbpy.scenario import traits
 from ycsbpy.scenario.builtin_identity import (
-    BUILTIN_IDENTITIES,
+    BUILTIN_SCENARIO_VERSIONS,
     CHECKSUM_PROPERTY,
+    builtin_scenario_version,
     find_builtin_by_checksum,
-    find_builtin_identity,
 )
 from ycsbpy.scenario.definition import DEFAULT_TXN_RETRIES, Step, validate_transaction_mode, validate_weight
 from ycsbpy.scenario.load_config import LoadConfig
-from ycsbpy.scenario.script import Script, check_no_script_is_loading, load_scenario
+from ycsbpy.scenario.script import ScenarioSourceFile, check_no_script_is_loading, load_scenario
 from ycsbpy.scenario.signatures import check_signature
 from ycsbpy.scenario.step_executor import bind_parameters, call_with_scenario_parameters
-from ycsbpy.scenario.workers_property import AUTO_WORKERS, WORKERS_PROPERTY, workers_property, workers_setting
+from ycsbpy.scenario.workers_property import AUTO_WORKERS, WORKERS_PROPERTY, make_worker_count_property, workers_setting
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -63,20 +63,24 @@ class ScenarioConfig(LoadConfig):
 
     @property
     def scenario(self) -> Scenario:
-        return self.adapt_scenario(self._declared_scenario)
+        return self.apply_settings_to_scenario(self._declared_scenario)
 
     @property
     def _declared_scenario(self) -> Scenario:
-        return load_scenario(self.source) if isinstance(self.source, Script) else self.source
+        return load_scenario(self.source) if isinstance(self.source, ScenarioSourceFile) else self.source
 
-    def _after_load_item_providers(self) -> list[Step]:
+    def _after_load_argument_callbacks(self) -> list[Step]:
         """Return the ``for_each=`` callbacks of all ``after_load`` functions that the script declares.
 
         Such a callback lists items, such as table names, and the ``after_load`` function runs once per item.
         """
-        return [step._for_each for step in self._declared_scenario._after_load_steps.values() if step._for_each]  # noqa: SLF001  ours
+        return [
+            step._argument_values_callback
+            for step in self._declared_scenario._after_load_steps.values()
+            if step._argument_values_callback
+        ]  # noqa: SLF001  ours
 
-    def adapt_scenario(self, scenario: Scenario) -> Scenario:
+    def apply_settings_to_scenario(self, scenario: Scenario) -> Scenario:
         return _with_computed_transaction_modes(traits.without_unused_steps(scenario, self), self)
 
     def is_example(self, name: str) -> bool:
@@ -87,9 +91,9 @@ class ScenarioConfig(LoadConfig):
         hooks = (
             *scenario.schema_steps.values(),
             *scenario._after_load_steps.values(),  # noqa: SLF001  ours
-            *self._after_load_item_providers(),
+            *self._after_load_argument_callbacks(),
         )
-        names = scenario._argument_names([*scenario.load_steps, *_row_count_and_table_callbacks(scenario), *hooks])  # noqa: SLF001  ours
+        names = scenario._argument_names([*scenario.load_steps, *_callbacks_defining_data_size(scenario), *hooks])  # noqa: SLF001  ours
         return [name for name in names if name in scenario.parameters]
 
     def schema_properties(self) -> Sequence[str]:
@@ -99,20 +103,20 @@ class ScenarioConfig(LoadConfig):
         return [name for name in self.table_properties() if name not in load_arguments]
 
     def legacy_table_properties(self) -> Mapping[str, str]:
-        if (identity := find_builtin_identity(self.source)) is None:
+        if (identity := builtin_scenario_version(self.source)) is None:
             return {}
-        added = (name for name in self.table_properties() if name not in identity.manifest_parameters)
-        earlier = dict(identity.legacy_parameter_values)
+        added = (name for name in self.table_properties() if name not in identity.parameters_in_all_releases)
+        earlier = dict(identity.defaults_in_legacy_releases)
         return {name: earlier.get(name, self.properties[name].default or "") for name in added}
 
     def parameters_by_usage(self) -> Mapping[str, list[str]]:
         scenario = self.scenario
         operations = scenario.operations.values()
         idle = [*scenario.checks.values(), *(step for step in operations if not self.number(f"weight.{step.name}"))]
-        steps = [step for step in (*scenario.steps, *_row_count_and_table_callbacks(scenario)) if step not in idle]
-        choices = [*(step.weight_function for step in operations), *(step._transaction_function for step in steps)]  # noqa: SLF001  ours
-        used = scenario._argument_names([*steps, *filter(None, choices), *self._after_load_item_providers()])  # noqa: SLF001  ours
-        load_inputs = scenario._argument_names([*scenario.load_steps, *_row_count_and_table_callbacks(scenario)])  # noqa: SLF001  ours
+        steps = [step for step in (*scenario.steps, *_callbacks_defining_data_size(scenario)) if step not in idle]
+        choices = [*(step.weight_function for step in operations), *(step._transaction_mode_callback for step in steps)]  # noqa: SLF001  ours
+        used = scenario._argument_names([*steps, *filter(None, choices), *self._after_load_argument_callbacks()])  # noqa: SLF001  ours
+        load_inputs = scenario._argument_names([*scenario.load_steps, *_callbacks_defining_data_size(scenario)])  # noqa: SLF001  ours
         return {
             "load_parameters": [name for name in scenario.parameters if name in load_inputs],
             "unused_parameters": [name for name in scenario.parameters if name not in used],
@@ -122,11 +126,11 @@ class ScenarioConfig(LoadConfig):
         return self.scenario._subset_parameters  # noqa: SLF001  ours
 
     def check_drop_allowed(self) -> None:
-        if name := traits.external_tables_parameter(self.scenario, self):
+        if name := traits.param_selecting_existing_tables(self.scenario, self):
             raise self.error(name, "ycsbpy never drops tables that another tool has prepared; use that tool's cleanup")
 
     def for_command(self, command: Command) -> Config:
-        if command == "load" and (name := traits.external_tables_parameter(self.scenario, self)):
+        if command == "load" and (name := traits.param_selecting_existing_tables(self.scenario, self)):
             raise self.error(name, "is for tables that another tool has prepared; leave it out to load ycsbpy's own")
         config = traits.adjust_for_partial_load(self) if command == "load" else self
         assert isinstance(config, ScenarioConfig)
@@ -163,14 +167,14 @@ class ScenarioConfig(LoadConfig):
         return config
 
     def make_workload(self, seed: int) -> ScenarioWorkload:
-        from ycsbpy.scenario.load import ScenarioLoad
+        from ycsbpy.scenario.load import ScenarioDataLoader
         from ycsbpy.scenario.workload import ScenarioWorkload
 
-        kind = ScenarioLoad if self.is_load else ScenarioWorkload
+        kind = ScenarioDataLoader if self.is_load else ScenarioWorkload
         return kind(self.scenario, self, seed)
 
 
-def _row_count_and_table_callbacks(scenario: Scenario) -> list[Step]:
+def _callbacks_defining_data_size(scenario: Scenario) -> list[Step]:
     """Return the scenario's callbacks that compute record counts (``count=``) and table names (``tables=``) from its
     parameters."""
     functions = [*(step.count for step in scenario.load_steps), scenario._tables_function]  # noqa: SLF001  ours
@@ -192,22 +196,22 @@ def load_config_with_scenario(
     check_no_script_is_loading()
     if len(named) > 1:
         raise UsageError(f"a command runs one scenario, not {' and '.join(map(str, named))}")
-    source = Script.read(named[0]) if isinstance(named[0], str) else named[0]
-    scenario = load_scenario(source) if isinstance(source, Script) else source
+    source = ScenarioSourceFile.read(named[0]) if isinstance(named[0], str) else named[0]
+    scenario = load_scenario(source) if isinstance(source, ScenarioSourceFile) else source
     extra = [*extra, *_scenario_properties(scenario, _checksum_of(source))]
     if all(entry.name != WORKERS_PROPERTY for entry in extra):
-        extra.append(workers_property(is_stateless=scenario._traits.is_stateless))  # noqa: SLF001  ours
+        extra.append(make_worker_count_property(is_stateless=scenario._traits.has_stateless_operations))  # noqa: SLF001  ours
     config = _with_scenario_defaults(load_config(others, *more, extra=extra, **options), scenario, extra)
     if named[0] in OLTP_TEST_BY_SYSBENCH_NAME and config.rank("test") < Rank.OPTION:
         test = Setting(OLTP_TEST_BY_SYSBENCH_NAME[str(named[0])], f"-P {named[0]}", Rank.OPTION)
         config = replace(config, settings={**config.settings, "test": test})
-    if name := traits.external_tables_parameter(scenario, config):
+    if name := traits.param_selecting_existing_tables(scenario, config):
         config = config.with_value("ignoremanifest", "true", name)
     _validate_config(config, scenario)
-    config = _with_computed_weights(config, scenario)
+    config = _with_computed_operation_mix(config, scenario)
     settings = {**config.settings, "workload": Setting(f"scenario {scenario.name}", scenario.name, Rank.FILE)}
     warnings = (*config.warnings, *_config_warnings(config, scenario))
-    read = (*config.files, source.path) if isinstance(source, Script) else config.files
+    read = (*config.files, source.path) if isinstance(source, ScenarioSourceFile) else config.files
     config = replace(config, settings=settings, warnings=warnings, files=read)
     return ScenarioConfig(**{each.name: getattr(config, each.name) for each in fields(Config)}, source=source)
 
@@ -224,22 +228,23 @@ def upgrade_legacy_settings(settings: Mapping[str, str]) -> dict[str, str]:
     """
     if (builtin := find_builtin_by_checksum(settings.get(CHECKSUM_PROPERTY, ""))) is None:
         return dict(settings)
-    checksum = BUILTIN_IDENTITIES[builtin].checksum
+    checksum = BUILTIN_SCENARIO_VERSIONS[builtin].checksum
     defaults = {
-        entry.name: entry.default or "" for entry in _scenario_properties(load_scenario(Script.read(builtin)), checksum)
+        entry.name: entry.default or ""
+        for entry in _scenario_properties(load_scenario(ScenarioSourceFile.read(builtin)), checksum)
     }
     return {
         **defaults,
-        **dict(BUILTIN_IDENTITIES[builtin].legacy_parameter_values),
+        **dict(BUILTIN_SCENARIO_VERSIONS[builtin].defaults_in_legacy_releases),
         **settings,
         CHECKSUM_PROPERTY: checksum,
     }
 
 
-def _checksum_of(source: Script | Scenario) -> str | None:
-    if (identity := find_builtin_identity(source)) is not None:
+def _checksum_of(source: ScenarioSourceFile | Scenario) -> str | None:
+    if (identity := builtin_scenario_version(source)) is not None:
         return identity.checksum
-    return source.checksum if isinstance(source, Script) else None
+    return source.checksum if isinstance(source, ScenarioSourceFile) else None
 
 
 def _scenario_properties(scenario: Scenario, checksum: str | None) -> list[Property]:
@@ -290,7 +295,7 @@ def _with_scenario_defaults(config: Config, scenario: Scenario, extra: Sequence[
     return replace(config, settings={**config.settings, **settings})
 
 
-def _with_computed_weights(config: Config, scenario: Scenario) -> Config:
+def _with_computed_operation_mix(config: Config, scenario: Scenario) -> Config:
     """Return the configuration with each operation's relative frequency (``weight.NAME``) filled in, where the script
     computes it with a callback. Values that the user set are kept."""
     weights = {}
@@ -310,7 +315,7 @@ def _with_computed_transaction_modes(scenario: Scenario, config: Config) -> Scen
             step, transaction=validate_transaction_mode(call_with_scenario_parameters(function, scenario, config), name)
         )
         for name, step in scenario.operations.items()
-        if (function := step._transaction_function) is not None  # noqa: SLF001  ours
+        if (function := step._transaction_mode_callback) is not None  # noqa: SLF001  ours
     }
     if chosen:
         scenario = copy(scenario)
@@ -328,15 +333,15 @@ def _validate_config(config: Config, scenario: Scenario) -> None:
         raise config.error(WORKERS_PROPERTY, f'"{printable(workers)}" is neither a number nor auto')
     if scenario.atomic and config.text("tikv.type") != "raw":
         raise config.error("tikv.type", "is txn, but atomic=True and compare-and-swap are only for raw data")
-    scenario._check_derived_names()  # noqa: SLF001  ours
+    scenario._check_argument_name_clashes()  # noqa: SLF001  ours
     for step in scenario.steps:
         check_signature(step, scenario)
-    for step in (*scenario.steps, *_row_count_and_table_callbacks(scenario)):
+    for step in (*scenario.steps, *_callbacks_defining_data_size(scenario)):
         bind_parameters(step, scenario, config)
 
 
 def _config_warnings(config: Config, scenario: Scenario) -> list[str]:
-    arguments = set(scenario._argument_names([*scenario.steps, *_row_count_and_table_callbacks(scenario)]))  # noqa: SLF001  ours
+    arguments = set(scenario._argument_names([*scenario.steps, *_callbacks_defining_data_size(scenario)]))  # noqa: SLF001  ours
     used = _SUPPORTED_PROPERTIES | arguments
     has_custom_counts = scenario.load_steps and all(step.count is not None for step in scenario.load_steps)
     if has_custom_counts and "recordcount" not in arguments and config.origin("recordcount") is not Origin.SCENARIO:
@@ -351,7 +356,7 @@ def _config_warnings(config: Config, scenario: Scenario) -> list[str]:
     if unused:
         text = f"the scenario does not use {', '.join(unused)}"
         warnings.append(no_effect_warning(unused, "the scenario does not use it", text))
-    if scenario._traits.external_table_parameters and config.text("table") != scenario.properties["table"]:  # noqa: SLF001  ours
+    if scenario._traits.params_selecting_existing_tables and config.text("table") != scenario.properties["table"]:  # noqa: SLF001  ours
         warnings.append(f"--table names only the scenario's metadata; {traits.table_selection_advice(scenario)}")
     if scenario.schema_steps and not scenario.loads_in_blocks:
         warnings.append(

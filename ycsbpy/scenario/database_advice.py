@@ -15,28 +15,28 @@ from ycsbpy.scenario.simulation import DryRun
 if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.scenario.definition import Scenario
-    from ycsbpy.scenario.script import Script
+    from ycsbpy.scenario.script import ScenarioSourceFile
 
 __all__ = ["suggest_compatible_databases"]
 
 _SQL_NAME_AND_EXAMPLE_URL = "PostgreSQL or MySQL", "postgres://USER@HOST/DATABASE"
 _REDIS_NAME_AND_EXAMPLE_URL = "Redis", "redis://HOST"
 _MONGODB_NAME_AND_EXAMPLE_URL = "MongoDB", "mongodb://HOST/DATABASE"
-_GENERIC_ADVICE = "it needs PostgreSQL, MySQL, Redis or MongoDB"
+_SUPPORTED_DATABASES_HINT = "it needs PostgreSQL, MySQL, Redis or MongoDB"
 
 
-def suggest_compatible_databases(script: Script | None, config: Config) -> str:
+def suggest_compatible_databases(script: ScenarioSourceFile | None, config: Config) -> str:
     """Return advice that names the databases that can run the scenario, with an example command line.
 
     The scenario's file is imported again and dry-run, and its first statement or command determines the databases. If
     there is no file (``script`` is ``None``), the advice is generic.
     """
     if script is None:
-        return _GENERIC_ADVICE
+        return _SUPPORTED_DATABASES_HINT
     scenario = script.load_fresh_copy()
     suitable = _find_suitable_database(scenario, config)
     if suitable is None:
-        return _GENERIC_ADVICE
+        return _SUPPORTED_DATABASES_HINT
     databases, url = suitable
     builtin_names = {path: name for name, path in builtin_scenario_paths().items()}
     file = builtin_names.get(Path(script.path)) or shlex.quote(script.path.removeprefix(f"{Path.cwd()}/"))

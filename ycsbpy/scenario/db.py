@@ -36,10 +36,10 @@ __all__ = [
     "Db",
     "MissingAwaitError",
     "TableHandle",
+    "db_error_as_operation_result",
     "is_expected_outcome",
     "is_script_error",
     "raise_unhandled_errors",
-    "result_if_database_failed",
 ]
 
 ResultT = TypeVar("ResultT")
@@ -65,18 +65,18 @@ class MissingAwaitError(UsageError):
 class TableHandle:
     """The database backend and transaction settings behind a ``Db``, the object on which user scripts make their calls.
 
-    - ``access``: the backend. It is a ``SessionFactory`` if ``has_sessions``, and otherwise a key-value client.
-    - ``has_sessions``: whether each client has its own database session.
+    - ``backend``: the backend. It is a ``SessionFactory`` if ``has_session_per_client``, and otherwise a key-value client.
+    - ``has_session_per_client``: whether each client has its own database session.
     - ``max_retries``, ``timeout_s``: the limits on retrying a transaction.
     """
 
-    access: Any
+    backend: Any
     is_raw_kv_mode: bool
     has_transactions: bool
     pessimistic: bool
     max_retries: int
     timeout_s: float
-    has_sessions: bool = False
+    has_session_per_client: bool = False
     database: str = ""
     is_dry_run: bool = False
     expected_errors: frozenset[str] = frozenset()
@@ -87,11 +87,11 @@ class TableHandle:
         """Return the keyword arguments for beginning a transaction. ``requested`` is ``True``, ``"optimistic"``,
         ``"pessimistic"`` or an isolation level."""
         pessimistic = self.pessimistic if requested is True else requested == "pessimistic"
-        if self.has_sessions:
+        if self.has_session_per_client:
             isolation = "" if requested is True else requested
-            self.access.check_isolation_supported(isolation)
+            self.backend.check_isolation_supported(isolation)
             mode: dict[str, object] = {"pessimistic": pessimistic, "isolation": isolation}
-            if self.access.transactions_survive_errors and self.expected_errors - {ROLLBACK_COUNTER_NAME}:
+            if self.backend.transactions_survive_errors and self.expected_errors - {ROLLBACK_COUNTER_NAME}:
                 mode["is_expected"] = partial(match_expected_error, expected=self.expected_errors)
             return mode
         if requested in ISOLATION_LEVELS and not self.is_dry_run:
@@ -233,14 +233,14 @@ class Db(DbHandleBase):
 
     # -- called by the native part
 
-    def _record_call_site(self, locations: set[str], count: int) -> bool:
+    def _save_caller_location(self, locations: set[str], calls_so_far: int) -> bool:
         """Add the file and line of the current database call to ``locations``, for the report.
 
-        Only the first ``MAX_CALL_SITE_SAMPLES`` calls are sampled. ``count`` is the number of calls so far, and the
+        Only the first ``MAX_CALL_SITE_SAMPLES`` calls are sampled. ``calls_so_far`` is the number of calls so far, and the
         result is whether to keep sampling.
         """
         record_call_site(locations)
-        return count < MAX_CALL_SITE_SAMPLES
+        return calls_so_far < MAX_CALL_SITE_SAMPLES
 
     def _sql_unsupported_error(self) -> NotSupportedError:
         return NotSupportedError(f"{self._table.database} has no SQL; db.sql needs PostgreSQL or MySQL")
@@ -248,7 +248,7 @@ class Db(DbHandleBase):
     def _record_failure(self, error: BaseException, writes: int) -> None:
         if isinstance(error, asyncio.CancelledError):
             error = DatabaseCallError(Outcome.FAILED, "cancelled", "the scenario gave up a call")
-            if self._table.has_sessions:
+            if self._table.has_session_per_client:
                 self._session.abandon_call()
         elif isinstance(error, Rollback) or (
             isinstance(error, DatabaseCallError) and error.result.outcome is Outcome.FAILED
@@ -266,14 +266,14 @@ class Db(DbHandleBase):
     def _raise_unhandled_errors(self) -> None:
         raise_unhandled_errors(self)
 
-    async def _prepare_retry(self, error: BaseException, conflicts: int, seconds: float) -> None:
+    async def _roll_back_and_back_off(self, error: BaseException, conflicts: int, elapsed_s: float) -> None:
         """Roll back after an exception, then back off before a retry. Raises the error if there will be no retry."""
         if (
-            self._table.has_sessions
+            self._table.has_session_per_client
             and hasattr(self._session, "roll_back_and_explain_failure")
             and _is_intended_rollback(self, error)
         ):
-            await _roll_back_and_verify(self, error)
+            await _roll_back_fully_or_raise(self, error)
         elif isinstance(error, Exception | asyncio.CancelledError | SystemExit):
             await self._session.rollback()
         if not isinstance(error, Exception):
@@ -288,7 +288,7 @@ class Db(DbHandleBase):
         failure = _unexpected_failure(self) or error  # the function may have wrapped it, as a TaskGroup does
         if not isinstance(failure, DatabaseCallError):
             raise error
-        if not await _back_off(self._table, failure, conflicts, seconds):
+        if not await _back_off(self._table, failure, conflicts, elapsed_s):
             raise failure from None
 
     async def _retry_statement(self, error: DatabaseCallError, text: str, values: tuple[object, ...]) -> object:
@@ -346,7 +346,7 @@ def _is_intended_rollback(db: Db, error: BaseException) -> bool:
     return all(isinstance(leaf, Rollback) or _is_expected_error(db, leaf) for leaf in flatten_exceptions(error))
 
 
-async def _roll_back_and_verify(db: Db, error: BaseException) -> None:
+async def _roll_back_fully_or_raise(db: Db, error: BaseException) -> None:
     """Roll back an SQL transaction, and raise ``UsageError`` if the server could not undo all changes. The operation
     then fails even if the scenario's code catches the exception."""
     if reason := await db._session.roll_back_and_explain_failure():
@@ -394,7 +394,7 @@ async def _run_without_rollback_support(work: Awaitable[ResultT]) -> ResultT:
         raise UsageError(NOTHING_TO_ROLL_BACK_MESSAGE) from None
 
 
-def result_if_database_failed(db: Db, error: DatabaseCallError | None = None) -> Result | None:
+def db_error_as_operation_result(db: Db, error: DatabaseCallError | None = None) -> Result | None:
     """Return the result to record for an operation whose database call failed, or ``None`` if no call failed.
 
     The result describes ``error`` if given, or else the first error on ``db``. Its outcome is ``UNKNOWN`` if any of the
@@ -403,7 +403,7 @@ def result_if_database_failed(db: Db, error: DatabaseCallError | None = None) ->
     failure = error or db._unhandled_db_error
     if failure is None:
         return None
-    has_written = db._writes_possibly_applied > 0 or (db._table.has_sessions and db._session.has_committed)
+    has_written = db._writes_possibly_applied > 0 or (db._table.has_session_per_client and db._session.has_committed)
     return failure.result._replace(outcome=Outcome.UNKNOWN) if has_written else failure.result
 
 

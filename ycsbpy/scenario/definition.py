@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 __all__ = [
     "DEFAULT_TXN_RETRIES",
     "MAX_RECORDS_PER_LOAD_STEP",
-    "Function",
+    "AsyncUserFunction",
     "Scenario",
     "Step",
     "validate_table_names",
@@ -33,11 +33,11 @@ __all__ = [
     "validate_weight",
 ]
 
-Function = Callable[..., Coroutine[Any, Any, Any]]
-Count = int | Callable[..., int]
-Weight = float | Callable[..., float]
-Decorated = TypeVar("Decorated", bound=Function)
-Mode = (
+AsyncUserFunction = Callable[..., Coroutine[Any, Any, Any]]
+RecordCountOrCallback = int | Callable[..., int]
+OperationWeight = float | Callable[..., float]
+Decorated = TypeVar("Decorated", bound=AsyncUserFunction)
+TransactionMode = (
     bool | Literal["optimistic", "pessimistic", "read uncommitted", "read committed", "repeatable read", "serializable"]
 )
 
@@ -62,9 +62,9 @@ class Step:
     """
 
     name: str
-    function: Function
+    function: AsyncUserFunction
     arguments: tuple[inspect.Parameter, ...]
-    transaction: Mode = False
+    transaction: TransactionMode = False
     weight: float = 1
     expected: frozenset[str] = frozenset()
     count: int | Step | None = None
@@ -75,24 +75,24 @@ class Step:
     weight_function: Step | None = None
     """A function that computes the operation's weight from the scenario's parameters. If set, ``weight`` is the weight
     for the default parameter values."""
-    _transaction_function: Step | None = None
+    _transaction_mode_callback: Step | None = None
     """A callback that decides, from the script's parameters, whether the operation runs in a transaction, and with
     which isolation level or locking mode."""
-    _for_each: Step | None = None
+    _argument_values_callback: Step | None = None
     """A callback that lists items, such as table names. The ``after_load`` hook is called once for each item."""
 
 
 @dataclass(frozen=True, slots=True)
-class Traits:
+class ScenarioOptions:
     """Optional information that helps ycsbpy run a scripted workload, such as its batch sizes and key ranges.
     ``Scenario.traits`` documents the fields."""
 
-    is_stateless: bool = False
-    external_table_parameters: Sequence[str] = ()
+    has_stateless_operations: bool = False
+    params_selecting_existing_tables: Sequence[str] = ()
     table_size_detector: Step | None = None
     key_ranges_function: Step | None = None
     batch_sizes: Mapping[str, int] = field(default_factory=dict)
-    partial_load_overrides: Mapping[str, bool | float | str] = field(default_factory=dict)
+    settings_for_partial_load: Mapping[str, bool | float | str] = field(default_factory=dict)
     inserting_operations: Collection[str] | None = None
     deleting_operations: Collection[str] = ()
     tpmc_operation: str = ""
@@ -158,7 +158,7 @@ class Scenario:
         self._connect_steps: dict[str, Step] = {}
         self._drop_steps: dict[str, Step] = {}
         self._transactions = transactions
-        self._traits = Traits()
+        self._traits = ScenarioOptions()
 
     def __repr__(self) -> str:
         return f"<scenario {self.name}: {', '.join(self.operations) or 'no operations'}>"
@@ -168,7 +168,7 @@ class Scenario:
         """Whether the scenario uses transactions: it was created with ``transactions=True``, or one of its functions
         has the ``transaction`` option."""
         steps = (*self.load_steps, *self.operations.values())
-        return self._transactions or any(step.transaction or step._transaction_function for step in steps)  # noqa: SLF001  ours
+        return self._transactions or any(step.transaction or step._transaction_mode_callback for step in steps)  # noqa: SLF001  ours
 
     @property
     def loads_in_blocks(self) -> bool:
@@ -268,9 +268,9 @@ class Scenario:
         if name in self._argument_names([step]):
             raise UsageError(f"{name} cannot be derived from itself")
         self._derived[name] = step
-        self._check_derived_names()
+        self._check_argument_name_clashes()
 
-    def _check_derived_names(self) -> None:
+    def _check_argument_name_clashes(self) -> None:
         for name in self._derived:
             if name in self.parameters or name in self.lookups:
                 raise UsageError(f"{name} is a parameter or a function of before_run, so it cannot also be derived")
@@ -293,18 +293,18 @@ class Scenario:
         self,
         /,
         *,
-        weight: Weight = 1,
-        transaction: Mode | Callable[..., Mode] = False,
+        weight: OperationWeight = 1,
+        transaction: TransactionMode | Callable[..., TransactionMode] = False,
         name: str = "",
         expect: Sequence[str] = (),
     ) -> Callable[[Decorated], Decorated]: ...
     def operation(
         self,
-        function: Function | None = None,
+        function: AsyncUserFunction | None = None,
         /,
         *,
-        weight: Weight = 1,
-        transaction: Mode | Callable[..., Mode] = False,
+        weight: OperationWeight = 1,
+        transaction: TransactionMode | Callable[..., TransactionMode] = False,
         name: str = "",
         expect: Sequence[str] = (),
     ) -> Callable[..., Any]:
@@ -324,7 +324,7 @@ class Scenario:
         the function does not catch such an error, the operation ends and its transaction is rolled back.
         """
 
-        def add(function: Function) -> Function:
+        def add(function: AsyncUserFunction) -> AsyncUserFunction:
             step = _make_step(function, ("db", "draw"), name, transaction=False)
             _check_name(step.name, "an operation")
             step = self._with_transaction_mode(self._with_weight(step, weight), transaction)
@@ -338,19 +338,19 @@ class Scenario:
 
         return add if function is None else add(function)
 
-    def _with_weight(self, step: Step, weight: Weight) -> Step:
+    def _with_weight(self, step: Step, weight: OperationWeight) -> Step:
         if not callable(weight):
             return replace(step, weight=validate_weight(weight, step.name))
         function = _wrap_parameter_callback(f"the weight of {step.name}", weight)
         default_value = validate_weight(self._call_with_defaults(function), step.name)
         return replace(step, weight=default_value, weight_function=function)
 
-    def _with_transaction_mode(self, step: Step, transaction: Mode | Callable[..., Mode]) -> Step:
+    def _with_transaction_mode(self, step: Step, transaction: TransactionMode | Callable[..., TransactionMode]) -> Step:
         if not callable(transaction):
             return replace(step, transaction=validate_transaction_mode(transaction, step.name))
         function = _wrap_parameter_callback(f"the transaction of {step.name}", transaction)
         default_value = validate_transaction_mode(self._call_with_defaults(function), step.name)
-        return replace(step, transaction=default_value, _transaction_function=function)
+        return replace(step, transaction=default_value, _transaction_mode_callback=function)
 
     def _call_with_defaults(self, function: Step) -> object:
         defaults = {}
@@ -364,9 +364,16 @@ class Scenario:
     @overload
     def load(self, function: Decorated, /) -> Decorated: ...
     @overload
-    def load(self, /, *, transaction: Mode = False, count: Count | None = None) -> Callable[[Decorated], Decorated]: ...
     def load(
-        self, function: Function | None = None, /, *, transaction: Mode = False, count: Count | None = None
+        self, /, *, transaction: TransactionMode = False, count: RecordCountOrCallback | None = None
+    ) -> Callable[[Decorated], Decorated]: ...
+    def load(
+        self,
+        function: AsyncUserFunction | None = None,
+        /,
+        *,
+        transaction: TransactionMode = False,
+        count: RecordCountOrCallback | None = None,
     ) -> Callable[..., Any]:
         """Declare a function that writes the initial data. Decorate ``async def NAME(db, draw)``.
 
@@ -378,7 +385,7 @@ class Scenario:
         recordcount // 10``. Several load functions run one after another.
         """
 
-        def add(function: Function) -> Function:
+        def add(function: AsyncUserFunction) -> AsyncUserFunction:
             step = _make_step(function, ("db", "draw"), "", transaction)
             _check_name(step.name, "a load step")
             if step.name.upper() == TOTAL:
@@ -395,7 +402,7 @@ class Scenario:
     @overload
     def after_load(self, /, *, for_each: Callable[..., Iterable[object]]) -> Callable[[Decorated], Decorated]: ...
     def after_load(
-        self, function: Function | None = None, /, *, for_each: Callable[..., Iterable[object]] | None = None
+        self, function: AsyncUserFunction | None = None, /, *, for_each: Callable[..., Iterable[object]] | None = None
     ) -> Callable[..., Any]:
         """Declare a function that runs after the data is loaded, for example to build indexes.
 
@@ -407,9 +414,12 @@ class Scenario:
         ``min(threadcount, 16)`` items are processed in parallel.
         """
 
-        def add(function: Function) -> Function:
+        def add(function: AsyncUserFunction) -> AsyncUserFunction:
             step = _make_step(function, ("db",) if for_each is None else ("db", "item"), "", transaction=False)
-            _add_step(self._after_load_steps, replace(step, _for_each=_wrap_optional_function("for_each", for_each)))
+            _add_step(
+                self._after_load_steps,
+                replace(step, _argument_values_callback=_wrap_optional_function("for_each", for_each)),
+            )
             return function
 
         return add if function is None else add(function)
@@ -424,7 +434,7 @@ class Scenario:
     def before_run(self, function: Decorated, /) -> Decorated: ...
     @overload
     def before_run(self, /, *, writes: bool = False) -> Callable[[Decorated], Decorated]: ...
-    def before_run(self, function: Function | None = None, /, *, writes: bool = False) -> Callable[..., Any]:
+    def before_run(self, function: AsyncUserFunction | None = None, /, *, writes: bool = False) -> Callable[..., Any]:
         """Declare a hook that fetches data for the operations, such as the ids of customers.
 
         Decorate ``async def NAME(db)``, which is called before the measurement starts. Its result is passed to each
@@ -434,7 +444,7 @@ class Scenario:
         the read-only hooks, and only once per run, regardless of the number of workers.
         """
 
-        def add(function: Function) -> Function:
+        def add(function: AsyncUserFunction) -> AsyncUserFunction:
             step = replace(_make_step(function, ("db",), "", transaction=False), writes=writes)
             if step.name in self.parameters or find_property(step.name.lower()) is not None:
                 raise UsageError(f"{step.name} is a parameter or a property already; choose another name")
@@ -464,7 +474,7 @@ class Scenario:
     def check(self, function: Decorated, /) -> Decorated: ...
     @overload
     def check(self, /) -> Callable[[Decorated], Decorated]: ...
-    def check(self, function: Function | None = None, /) -> Callable[..., Any]:
+    def check(self, function: AsyncUserFunction | None = None, /) -> Callable[..., Any]:
         """Declare a consistency check by decorating ``async def NAME(db)``. The function reads the data and asserts
         their invariants. It may return a short message to show if the check passes. The commands ``verify data``, ``run
         --check`` and ``chaos`` run the checks."""
@@ -478,7 +488,7 @@ class Scenario:
         *,
         stateless: bool = False,
         external: Sequence[str] = (),
-        find_size: Function | None = None,
+        find_size: AsyncUserFunction | None = None,
         key_ranges: Callable[..., Mapping[str, Sequence[int]]] | None = None,
         batch_sizes: Mapping[str, int] | None = None,
         partial_load: Mapping[str, bool | float | str] | None = None,
@@ -531,15 +541,15 @@ class Scenario:
                 raise UsageError(f"traits: no {noun} {unknown[0]!r:.50} was declared before this line")
         if not all(isinstance(size, int) and size > 0 for size in batch_sizes.values()):
             raise UsageError("traits: each of batch_sizes must be a whole number, 1 or more")
-        self._traits = Traits(
-            is_stateless=stateless,
-            external_table_parameters=external,
+        self._traits = ScenarioOptions(
+            has_stateless_operations=stateless,
+            params_selecting_existing_tables=external,
             table_size_detector=None
             if find_size is None
             else _make_step(find_size, ("db", "given"), "", transaction=False),
             key_ranges_function=_wrap_optional_function("key_ranges", key_ranges),
             batch_sizes=batch_sizes,
-            partial_load_overrides=partial_load,
+            settings_for_partial_load=partial_load,
             inserting_operations=growing,
             deleting_operations=shrinking,
             tpmc_operation=tpmc,
@@ -547,7 +557,9 @@ class Scenario:
         )
 
 
-def _make_step(function: Function, positional: tuple[str, ...], name: str, transaction: Mode) -> Step:
+def _make_step(
+    function: AsyncUserFunction, positional: tuple[str, ...], name: str, transaction: TransactionMode
+) -> Step:
     if not callable(function):
         raise UsageError(f"{function!r:.40} is not a function; name the decorator's arguments, as in weight=20")
     name = name or str(getattr(function, "__name__", ""))
@@ -558,7 +570,7 @@ def _make_step(function: Function, positional: tuple[str, ...], name: str, trans
     return Step(name, function, tuple(named), validate_transaction_mode(transaction, name))
 
 
-def validate_transaction_mode(transaction: object, name: str) -> Mode:
+def validate_transaction_mode(transaction: object, name: str) -> TransactionMode:
     """Return a decorator's ``transaction=`` argument unchanged, or raise ``UsageError`` if it is not a bool, a locking
     mode or an isolation level."""
     if transaction not in (False, True, "optimistic", "pessimistic", *ISOLATION_LEVELS):
@@ -566,7 +578,7 @@ def validate_transaction_mode(transaction: object, name: str) -> Mode:
             f'{name}: transaction must be True, "optimistic", "pessimistic" or an isolation level such as '
             f'"serializable", not {transaction!r:.40}'
         )
-    return cast("Mode", transaction)
+    return cast("TransactionMode", transaction)
 
 
 def validate_weight(weight: object, name: str) -> float:
@@ -576,7 +588,7 @@ def validate_weight(weight: object, name: str) -> float:
     return float(weight)
 
 
-def _parse_record_count(count: Count | None, name: str) -> int | Step | None:
+def _parse_record_count(count: RecordCountOrCallback | None, name: str) -> int | Step | None:
     if count is None or (isinstance(count, int) and 0 <= count <= MAX_RECORDS_PER_LOAD_STEP):
         return count
     if not callable(count) or inspect.iscoroutinefunction(count):
@@ -592,7 +604,7 @@ def _wrap_parameter_callback(name: str, function: Callable[..., object]) -> Step
     be called with the configured values."""
     arguments = inspect.signature(function).parameters.values()
     named = (one for one in arguments if one.kind not in (one.VAR_POSITIONAL, one.VAR_KEYWORD))
-    return Step(name, cast("Function", function), tuple(named))
+    return Step(name, cast("AsyncUserFunction", function), tuple(named))
 
 
 def _wrap_optional_function(name: str, function: Callable[..., object] | None) -> Step | None:

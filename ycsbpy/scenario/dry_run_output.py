@@ -10,7 +10,7 @@ from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.config.values import printable
 from ycsbpy.errors import RunError
 from ycsbpy.ops import Outcome, Phase, Result
-from ycsbpy.scenario.simulation import ALL_DATABASE_APIS, DryRun, may_have_failed_without_server
+from ycsbpy.scenario.simulation import ALL_DATABASE_APIS, DryRun, failure_may_be_dry_run_artifact
 from ycsbpy.scenario.step_executor import table_names
 from ycsbpy.wording import format_count
 
@@ -87,7 +87,7 @@ def _simulate_load(
     pairs."""
     max_records = _MAX_LOADED_RECORDS if is_for_run or config.has_sequential_steps else _MAX_SHOWN_OPERATIONS
     parts, lacks_records = [], False
-    for numbered in config.load_step_ranges():
+    for numbered in config.record_ranges_per_load_step():
         step, numbers = numbered.step, numbered.to_step_relative_range(records)
         done = dry_run.simulate(step, Phase.LOAD, numbers[:_MAX_SHOWN_OPERATIONS])
         if len(done) < len(numbers) and any(one.written_pairs for one in done) and not done[-1].result.outcome:
@@ -104,7 +104,7 @@ def _simulate_load(
 
 def _ignore_missing_data_failure(operation: SimulatedOperation) -> SimulatedOperation:
     """Clear an operation's failure if it may be due to records that the dry run did not load."""
-    if may_have_failed_without_server(operation):
+    if failure_may_be_dry_run_artifact(operation):
         return operation._replace(result=Result(Outcome.OK), needs_real_server=True)
     return operation
 
@@ -123,7 +123,7 @@ def _format_header(
     for name, parameter in scenario.parameters.items():
         yield f"-p       {name}={config.everything()[name]}  {parameter.meaning}".rstrip()
     if config.has_sequential_steps:
-        for step, numbers in config.load_step_ranges():
+        for step, numbers in config.record_ranges_per_load_step():
             yield f"step     {step.name}, {format_count(len(numbers), 'record')}"
     if scenario.checks:
         yield f"checks   {', '.join(scenario.checks)}"

@@ -12,8 +12,8 @@ from ycsbpy.config.values import printable
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.drivers.sessions import READ_ONLY_HOOK_MESSAGE
 from ycsbpy.errors import ClusterError, RunError, UsageError
-from ycsbpy.scenario.cancellation import fail_on_inner_cancellation
-from ycsbpy.scenario.db import Db, TableHandle, is_script_error, raise_unhandled_errors, result_if_database_failed
+from ycsbpy.scenario.cancellation import fail_if_awaited_task_cancelled
+from ycsbpy.scenario.db import Db, TableHandle, db_error_as_operation_result, is_script_error, raise_unhandled_errors
 from ycsbpy.scenario.missing_awaits import detect_missing_awaits
 from ycsbpy.scenario.step_executor import bind_parameters, exception_text, make_table_handle
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.sessions import Session
-    from ycsbpy.scenario.definition import Function, Scenario, Step
+    from ycsbpy.scenario.definition import AsyncUserFunction, Scenario, Step
 
 __all__ = ["call_and_check_db_errors", "call_hook", "call_hook_with_db", "connect_clients", "unmeasured_db"]
 
@@ -34,26 +34,26 @@ def unmeasured_db(
 ) -> Iterator[Db]:
     """Provide a ``db`` for a hook or check, whose calls are not measured."""
     table = replace(make_table_handle(scenario, config, driver), pessimistic=False)
-    if not table.has_sessions:
-        access = _ReadOnlyKeyValueProxy(table.access) if only_reads else table.access
-        yield db_type(replace(table, access=access), access)
+    if not table.has_session_per_client:
+        access = _ReadOnlyKeyValueProxy(table.backend) if only_reads else table.backend
+        yield db_type(replace(table, backend=access), access)
         return
-    sessions = table.access.copy_for_setup_and_checks(only_reads=only_reads)
+    sessions = table.backend.copy_for_setup_and_checks(only_reads=only_reads)
     session = sessions.session()
     try:
-        yield db_type(replace(table, access=sessions, timeout_s=sessions.call_timeout_s), session)
+        yield db_type(replace(table, backend=sessions, timeout_s=sessions.call_timeout_s), session)
     finally:
         session.release()
 
 
-async def call_and_check_db_errors(db: Db, function: Function, *arguments: object) -> Any:
+async def call_and_check_db_errors(db: Db, function: AsyncUserFunction, *arguments: object) -> Any:
     """Call ``function(db, *arguments)`` and return its result. Raises an error if the function swallowed a failed
     database call or did not await a call."""
     with detect_missing_awaits() as client:
         client.db = db
-        result = await fail_on_inner_cancellation(function)(db, *arguments)
+        result = await fail_if_awaited_task_cancelled(function)(db, *arguments)
     raise_unhandled_errors(db)
-    if db._table.has_sessions:  # noqa: SLF001  hidden from users
+    if db._table.has_session_per_client:  # noqa: SLF001  hidden from users
         db._session.raise_if_transaction_open()  # noqa: SLF001
     return result
 
@@ -66,7 +66,7 @@ async def call_hook(step: Step, scenario: Scenario, config: Config, driver: Driv
     """
     with unmeasured_db(scenario, config, driver, only_reads=only_reads) as db:
         result = await call_hook_with_db(db, step, scenario, config)
-    setting = getattr(db._table.access, "first_session_change", "")  # noqa: SLF001  only SQL servers have it
+    setting = getattr(db._table.backend, "first_session_change", "")  # noqa: SLF001  only SQL servers have it
     if setting and step in scenario.lookups.values():
         connection_log().setting_before_run = printable(sanitize_keys_and_values(" ".join(setting.split())), 80)
     return result
@@ -82,7 +82,7 @@ async def call_hook_with_db(db: Db, step: Step, scenario: Scenario, config: Conf
     except ClusterError as error:  # a query of the guard has failed
         raise ClusterError(f"{step.name} has failed: {error}") from error
     except (Exception, SystemExit) as error:
-        if (failure := result_if_database_failed(db)) and not is_script_error(db):
+        if (failure := db_error_as_operation_result(db)) and not is_script_error(db):
             raise ClusterError(f"{step.name} has failed: {failure.detail or failure.error}") from error
         raise RunError(f"{step.name} has failed: {exception_text(step, error)}") from error
 
@@ -93,9 +93,9 @@ async def connect_clients(scenario: Scenario, config: Config, table: TableHandle
     Raises ``ClusterError`` if the database fails, and ``RunError`` for a script error.
     """
     steps = tuple(scenario._connect_steps.values())  # noqa: SLF001  hidden from users
-    table.access.set_on_connect(_OnConnectHookRunner(steps, scenario, config, table) if steps else None)
+    table.backend.set_on_connect(_OnConnectHookRunner(steps, scenario, config, table) if steps else None)
     try:
-        await table.access.connect(clients)
+        await table.backend.connect(clients)
     except ClusterError as error:
         cause = error.__cause__
         while isinstance(cause, ClusterError):
@@ -127,12 +127,12 @@ class _OnConnectHookRunner:
 class _ReadOnlyKeyValueProxy:
     """A table access wrapper that rejects writes and forwards all other calls."""
 
-    wrapped_access: Any
+    wrapped_backend: Any
 
     def begin(self, *, pessimistic: bool) -> _ReadOnlyKeyValueProxy:
-        return _ReadOnlyKeyValueProxy(self.wrapped_access.begin())
+        return _ReadOnlyKeyValueProxy(self.wrapped_backend.begin())
 
     def __getattr__(self, name: str) -> Any:
         if name.startswith(("put", "delete", "compare")):
             raise UsageError(READ_ONLY_HOOK_MESSAGE)
-        return getattr(self.wrapped_access, name)
+        return getattr(self.wrapped_backend, name)

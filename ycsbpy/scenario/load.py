@@ -18,7 +18,7 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.measure.load_steps import LoadStepSize, count_records_in_batches
 from ycsbpy.ops import Operation, Outcome, Phase
 from ycsbpy.scenario.batch_loader import BatchLoader
-from ycsbpy.scenario.batch_order import StripedBatchOrder
+from ycsbpy.scenario.batch_order import RoundRobinBatchOrder
 from ycsbpy.scenario.idempotent_db import RetrySafeTableHandle
 from ycsbpy.scenario.step_executor import StepExecutor, bind_parameters, make_table_handle
 from ycsbpy.scenario.step_order import LoadStepBarrier
@@ -31,13 +31,13 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.scenario_tables import CommittedBatchLog, ScenarioTableManager
     from ycsbpy.ops import Result
     from ycsbpy.scenario.db import TableHandle
-    from ycsbpy.scenario.definition import Function, Scenario, Step
+    from ycsbpy.scenario.definition import AsyncUserFunction, Scenario, Step
     from ycsbpy.scenario.load_config import LoadConfig
 
-__all__ = ["ScenarioLoad"]
+__all__ = ["ScenarioDataLoader"]
 
-_BATCHES_PER_LOG_COMPACTION = 1000
-_LOG_COMPACTION_TIMEOUT_S = 30.0
+_PROGRESS_LOG_COMPACTION_BATCHES = 1000
+_PROGRESS_LOG_COMPACTION_TIMEOUT_S = 30.0
 
 
 @dataclass(slots=True)
@@ -46,7 +46,7 @@ class _LoadStepTask:
 
     step: Step
     operation_kind: int
-    step_first_record: int
+    record_number_offset: int
     """The offset of this step's records within the whole load. For example, it is 100 if the earlier steps load 100
     records."""
     records_to_load: range
@@ -55,7 +55,7 @@ class _LoadStepTask:
     """The sequence numbers of the operations that write these records, counted from the start of the whole load."""
     loaded_records: int = 0
     """The number of records that the step has written successfully."""
-    batch_order: StripedBatchOrder | None = None
+    batch_order: RoundRobinBatchOrder | None = None
     """The order in which the step's batches are sent; ``None`` for key order."""
 
 
@@ -66,7 +66,7 @@ class _RecordLoader(StepExecutor):
     calls are therefore rejected, so that no write is applied twice.
     """
 
-    def __init__(self, step: Step, function: Function, table: TableHandle, seed: int) -> None:
+    def __init__(self, step: Step, function: AsyncUserFunction, table: TableHandle, seed: int) -> None:
         super().__init__(step, function, table, seed, Phase.LOAD)
         self._idempotent = StepExecutor(
             step, function, RetrySafeTableHandle.from_table(table, lambda _: False), seed, Phase.LOAD
@@ -86,7 +86,7 @@ class _RecordLoader(StepExecutor):
         return result
 
 
-class ScenarioLoad(ScenarioWorkload):
+class ScenarioDataLoader(ScenarioWorkload):
     """The workload that writes a scenario's initial data, by calling its ``@scenario.load`` functions.
 
     ``Operation.number`` is the first record that an operation writes. Each function's records are numbered from 0.
@@ -122,11 +122,11 @@ class ScenarioLoad(ScenarioWorkload):
             self.key_order = self.order = LoadStepBarrier(shares)
 
     def _plan_load_steps(self) -> list[_LoadStepTask]:
-        steps = self.config.load_step_ranges()
+        steps = self.config.record_ranges_per_load_step()
         tasks, first_operation = [], 0
         for kind, numbered in enumerate(steps, len(self.kind_names) - len(steps)):
             if records := numbered.to_step_relative_range(self.records):
-                batch_size = self.config.batch_size_of(numbered)
+                batch_size = self.config.batch_size_for_step(numbered)
                 operations = range(first_operation, first_operation + len(records[::batch_size]))
                 tasks.append(
                     _LoadStepTask(numbered.step, kind, numbered.record_numbers.start, records, batch_size, operations)
@@ -135,7 +135,7 @@ class ScenarioLoad(ScenarioWorkload):
         return tasks
 
     @property
-    def step_operation_kinds(self) -> list[int]:
+    def operation_type_ids(self) -> list[int]:
         """The operation type id (``Operation.kind``) of each ``@scenario.load`` function that has records to write, in
         execution order."""
         return list(self._by_kind)
@@ -187,7 +187,7 @@ class ScenarioLoad(ScenarioWorkload):
 
     async def _compact_log_if_due(self) -> None:
         self._started_batches += 1
-        if self._started_batches % max(1, _BATCHES_PER_LOG_COMPACTION // self._shard.count) == 0:
+        if self._started_batches % max(1, _PROGRESS_LOG_COMPACTION_BATCHES // self._shard.count) == 0:
             await self.compact_batch_log()
 
     async def compact_batch_log(self) -> None:
@@ -197,7 +197,7 @@ class ScenarioLoad(ScenarioWorkload):
         """
         if self._committed_batch_log is not None and self._shard.index == 0:
             with suppress(ClusterError, TimeoutError):
-                async with asyncio.timeout(_LOG_COMPACTION_TIMEOUT_S):
+                async with asyncio.timeout(_PROGRESS_LOG_COMPACTION_TIMEOUT_S):
                     await self._committed_batch_log.compact()
 
     def _count_new_records(self, task: _LoadStepTask, first_record: int) -> int:
@@ -209,7 +209,7 @@ class ScenarioLoad(ScenarioWorkload):
             map(
                 len,
                 self._committed_batch_log.unloaded_ranges(
-                    range(task.step_first_record + first_record, task.step_first_record + end)
+                    range(task.record_number_offset + first_record, task.record_number_offset + end)
                 ),
             )
         )
@@ -221,7 +221,7 @@ class ScenarioLoad(ScenarioWorkload):
         """Return the record number from which this process's load could be resumed: it has written all of its records
         below that number. Records are numbered consecutively across all load steps."""
         return self.records.start + count_records_in_batches(
-            self.sizes, self._operation_count_to_checkpoint(self._first_unfinished_operation() - self._shard.index)
+            self.sizes, self._ops_to_skip_on_resume(self._first_unfinished_operation() - self._shard.index)
         )
 
     def _count_leading_successful_operations(self) -> int:
@@ -229,12 +229,12 @@ class ScenarioLoad(ScenarioWorkload):
 
         These are the operations, in key order, before the first one that failed or is unfinished.
         """
-        return self._shard.operations_in_shard(self._operation_count_to_checkpoint(self._first_unfinished_operation()))
+        return self._shard.operations_in_shard(self._ops_to_skip_on_resume(self._first_unfinished_operation()))
 
     def _first_unfinished_operation(self) -> int:
         return int(min(*self._in_flight.values(), self._next_operation, self._first_failed))
 
-    def _operation_count_to_checkpoint(self, operations: int) -> int:
+    def _ops_to_skip_on_resume(self, operations: int) -> int:
         """Return how many operations ``--resume`` may skip, given that the first ``operations`` have succeeded.
 
         Normally it may skip them all. But if the current load function writes out of key order, a count does not
@@ -275,7 +275,7 @@ class ScenarioLoad(ScenarioWorkload):
                 not self.config.has_sequential_steps
             )  # each shard of such a load checks and resumes its own batches
             for task in self._tasks:
-                task.batch_order = StripedBatchOrder(
+                task.batch_order = RoundRobinBatchOrder(
                     len(task.operation_numbers), self._shard.count, keeps_shards=keeps_shards
                 )
 
@@ -285,7 +285,7 @@ class ScenarioLoad(ScenarioWorkload):
             table = RetrySafeTableHandle.from_table(table, self._is_idempotent)
         calls: dict[int, Callable[[Operation], Awaitable[Result]]] = {}
         for task in self._tasks:
-            counted = replace(table, access=table.access.copy_for_operation_type(task.operation_kind))
+            counted = replace(table, backend=table.backend.copy_for_operation_type(task.operation_kind))
             function = bind_parameters(task.step, self.scenario, self.config)
             seed = self.scenario._step_seed(task.step, self.seed)  # noqa: SLF001  hidden from users
             if self.scenario.loads_in_blocks:
@@ -293,7 +293,7 @@ class ScenarioLoad(ScenarioWorkload):
                     task.records_to_load,
                     task.batch_size,
                     seed,
-                    task.step_first_record,
+                    task.record_number_offset,
                     self._committed_batch_log,
                     self._compact_log_if_due,
                 )

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.scenario.load_steps import LoadStepRange
-    from ycsbpy.scenario.script import Script
+    from ycsbpy.scenario.script import ScenarioSourceFile
 
 __all__ = ["LoadConfig"]
 
@@ -35,7 +35,7 @@ class LoadConfig(ConfigWithWorkload):
     package.
     """
 
-    source: Script | Scenario
+    source: ScenarioSourceFile | Scenario
     is_load: bool = False
 
     @property
@@ -43,19 +43,19 @@ class LoadConfig(ConfigWithWorkload):
     def scenario(self) -> Scenario: ...
 
     @abstractmethod
-    def adapt_scenario(self, scenario: Scenario) -> Scenario:
+    def apply_settings_to_scenario(self, scenario: Scenario) -> Scenario:
         """Return the scenario adapted to this configuration.
 
         - Load steps and hooks that need not run are removed.
         - If a ``transaction=`` option is a function of parameters, it is evaluated.
         """
 
-    def load_step_ranges(self) -> list[LoadStepRange]:
+    def record_ranges_per_load_step(self) -> list[LoadStepRange]:
         """Return each ``@scenario.load`` function with the range of record numbers that it writes. Raises
         ``UsageError`` if a user's callback for a record count fails."""
-        from ycsbpy.scenario.load_steps import load_step_ranges
+        from ycsbpy.scenario.load_steps import record_ranges_per_load_step
 
-        return load_step_ranges(self.scenario, self)
+        return record_ranges_per_load_step(self.scenario, self)
 
     @property
     def has_after_load_hooks(self) -> bool:
@@ -78,7 +78,7 @@ class LoadConfig(ConfigWithWorkload):
 
     def default_batch_size(self) -> int:
         """Return the default ``batch.size``, which is the largest batch size among the load steps."""
-        largest = max(map(self._base_batch_size_of_step, self.load_step_ranges()))
+        largest = max(map(self._base_batch_size_of_step, self.record_ranges_per_load_step()))
         if not self._declared_batch_sizes():
             return largest
         clients = min(
@@ -86,7 +86,7 @@ class LoadConfig(ConfigWithWorkload):
         )
         return max(1, largest * _MAX_CLIENTS_AT_FULL_BATCH_SIZE // clients)
 
-    def batch_size_of(self, numbered: LoadStepRange) -> int:
+    def batch_size_for_step(self, load_step: LoadStepRange) -> int:
         """Return the number of records per batch for one load step.
 
         - If the user set ``batch.size``, every step uses that value.
@@ -96,13 +96,13 @@ class LoadConfig(ConfigWithWorkload):
         size = self.integer("batch.size")
         if self.has_explicit_batch_size():
             return size
-        largest = max(map(self._base_batch_size_of_step, self.load_step_ranges()))
-        return max(1, self._base_batch_size_of_step(numbered) * size // largest)
+        largest = max(map(self._base_batch_size_of_step, self.record_ranges_per_load_step()))
+        return max(1, self._base_batch_size_of_step(load_step) * size // largest)
 
-    def _base_batch_size_of_step(self, numbered: LoadStepRange) -> int:
+    def _base_batch_size_of_step(self, load_step: LoadStepRange) -> int:
         from ycsbpy.scenario.batch_loader import batch_size_for
 
-        return self._declared_batch_sizes().get(numbered.step.name) or batch_size_for(len(numbered.record_numbers))
+        return self._declared_batch_sizes().get(load_step.step.name) or batch_size_for(len(load_step.record_numbers))
 
     def _declared_batch_sizes(self) -> Mapping[str, int]:
         """Return the batch sizes that the script recommends, keyed by the name of the load function.
@@ -113,7 +113,7 @@ class LoadConfig(ConfigWithWorkload):
         return {} if self.setting_that_limits_load_range() else self.scenario._traits.batch_sizes  # noqa: SLF001  ours
 
     @property
-    def can_detect_table_size(self) -> bool:
+    def has_table_size_callback(self) -> bool:
         """Whether the scenario has a ``find_size`` function, which queries the size of existing tables when ycsbpy has
         no metadata for them."""
         return self.scenario._traits.table_size_detector is not None  # noqa: SLF001  ours
@@ -127,14 +127,14 @@ class LoadConfig(ConfigWithWorkload):
     def _format_record_number(self, number: int) -> str:
         if not self.has_sequential_steps:
             return super()._format_record_number(number)
-        for step, numbers in self.load_step_ranges():
+        for step, numbers in self.record_ranges_per_load_step():
             if number in numbers:
                 index = number - numbers.start
                 return f"record {index:,} of {step.name}" if index else f"the first missing record of {step.name}"
         return "after_load"
 
     def _total_records_to_load(self) -> int:
-        if not (steps := self.load_step_ranges()):
+        if not (steps := self.record_ranges_per_load_step()):
             return super()._total_records_to_load()
         return steps[-1].record_numbers.stop + int(self.has_after_load_hooks)
 

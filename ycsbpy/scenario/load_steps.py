@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.scenario.definition import Scenario, Step
 
-__all__ = ["LoadStepRange", "load_step_ranges"]
+__all__ = ["LoadStepRange", "record_ranges_per_load_step"]
 
 
 class LoadStepRange(NamedTuple):
@@ -36,7 +36,7 @@ class LoadStepRange(NamedTuple):
         return range(len(self.record_numbers))[max(0, wanted.start - first) : max(0, wanted.stop - first)]
 
 
-def load_step_ranges(scenario: Scenario, config: Config) -> list[LoadStepRange]:
+def record_ranges_per_load_step(scenario: Scenario, config: Config) -> list[LoadStepRange]:
     """Return each ``@scenario.load`` function with the range of record numbers that it writes. Raises ``UsageError`` if
     a user's callback for a record count fails."""
     steps, first = [], 0

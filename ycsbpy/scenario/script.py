@@ -21,10 +21,10 @@ from ycsbpy.scenario.definition import Scenario
 from ycsbpy.scenario.module_isolation import ScenarioModules
 
 if TYPE_CHECKING:
-    from ycsbpy.scenario.definition import Function
+    from ycsbpy.scenario.definition import AsyncUserFunction
 
 __all__ = [
-    "Script",
+    "ScenarioSourceFile",
     "check_no_script_is_loading",
     "format_error_with_location",
     "load_scenario",
@@ -36,7 +36,7 @@ _MAX_SCRIPT_BYTES = 16 << 20
 
 
 @dataclass(frozen=True, slots=True)
-class Script:
+class ScenarioSourceFile:
     """The path and source code of a scenario's file, in a form that can be sent to workers."""
 
     path: str
@@ -45,7 +45,7 @@ class Script:
     """The checksum of the modules that the script imports from its folder."""
 
     @classmethod
-    def read(cls, name: str) -> Script:
+    def read(cls, name: str) -> ScenarioSourceFile:
         """Read a scenario file or a built-in scenario, and execute it unless an identical version is cached. Raises
         ``UsageError``."""
         builtin_paths = builtin_scenario_paths()
@@ -101,7 +101,7 @@ def check_no_script_is_loading() -> None:
         )
 
 
-def load_scenario(script: Script) -> Scenario:
+def load_scenario(script: ScenarioSourceFile) -> Scenario:
     """Return the scenario that a script defines, and make its local modules importable.
 
     As with an import, the script is executed only once. Raises ``UsageError``.
@@ -122,7 +122,7 @@ def load_scenario(script: Script) -> Scenario:
 def _execute_script(file: str, source: bytes) -> _LoadedScript:
     """Execute a scenario's file as a new module that can import from its folder. Raises ``UsageError`` on failure."""
     path = Path(file)
-    module, modules = ModuleType(f"scenario_{Script(file, source).checksum}"), ScenarioModules(path.parent)
+    module, modules = ModuleType(f"scenario_{ScenarioSourceFile(file, source).checksum}"), ScenarioModules(path.parent)
     module.__file__ = file
     restore_gc_for_user_code()
     loading = _is_executing_script.set(True)
@@ -143,13 +143,13 @@ def _execute_script(file: str, source: bytes) -> _LoadedScript:
     return _LoadedScript(found.pop(), modules)
 
 
-def source_file_of(function: Function) -> str:
+def source_file_of(function: AsyncUserFunction) -> str:
     """Return the path of the file that defines a function; empty if there is none."""
     code = getattr(inspect.unwrap(function), "__code__", None)
     return code.co_filename if code else ""
 
 
-def source_location_of(function: Function) -> str:
+def source_location_of(function: AsyncUserFunction) -> str:
     """Return where a function is defined, such as ``files.py:12``."""
     code = getattr(inspect.unwrap(function), "__code__", None)
     return f"{Path(code.co_filename).name}:{code.co_firstlineno}" if code else repr(function)

@@ -18,8 +18,8 @@ if TYPE_CHECKING:
 
 __all__ = ["DatabaseCallSettings", "scenario_warnings", "unused_tikv_defaults"]
 
-_PROPERTIES_EXEMPT_FROM_WARNING = ("tikv.pd",)
-_KEY_VALUE_PROPERTIES = ("tikv.pessimistic",)
+_SILENTLY_IGNORED_TIKV_SETTINGS = ("tikv.pd",)
+_TIKV_SETTINGS_FOR_ANY_KV_STORE = ("tikv.pessimistic",)
 """The properties that, despite their ``tikv.`` prefix, apply to key-value calls on every database."""
 
 
@@ -78,9 +78,9 @@ def unused_tikv_defaults(scenario: Scenario, config: Config, capabilities: Capab
 
 def _ignored_tikv_properties(scenario: Scenario, config: Config, capabilities: Capabilities) -> Iterator[str]:
     """Yield the TiKV properties that are set but that this database ignores."""
-    honoured = {*_PROPERTIES_EXEMPT_FROM_WARNING}
+    honoured = {*_SILENTLY_IGNORED_TIKV_SETTINGS}
     if "keys" in capabilities.scenario_apis and not scenario._has_tables:  # noqa: SLF001  ours
-        honoured.update(_KEY_VALUE_PROPERTIES)
+        honoured.update(_TIKV_SETTINGS_FOR_ANY_KV_STORE)
     if capabilities.scenario_apis == {"keys"}:
         honoured.add("tikv.type")
     for name in config.settings:

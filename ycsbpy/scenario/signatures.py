@@ -38,8 +38,8 @@ def check_signature(step: Step, scenario: Scenario) -> None:
     if any(argument.kind is argument.VAR_POSITIONAL for argument in arguments[:1]):
         return
     for role, argument in zip(roles, arguments, strict=False):
-        if _is_misplaced_argument(argument, role, scenario):
-            further = [each.name for each in arguments if _is_misplaced_argument(each, role, scenario)]
+        if _is_argument_in_wrong_position(argument, role, scenario):
+            further = [each.name for each in arguments if _is_argument_in_wrong_position(each, role, scenario)]
             names = dict.fromkeys([*roles, *further, *(each.name for each in step.arguments)])
             function = getattr(step.function, "__name__", step.name)
             raise UsageError(
@@ -48,11 +48,13 @@ def check_signature(step: Step, scenario: Scenario) -> None:
             )
 
 
-def _is_misplaced_argument(argument: inspect.Parameter, role: str, scenario: Scenario) -> bool:
+def _is_argument_in_wrong_position(argument: inspect.Parameter, expected_name: str, scenario: Scenario) -> bool:
     name = argument.name
     if argument.kind in (argument.KEYWORD_ONLY, argument.VAR_KEYWORD):
         return True
-    if name == role or (role == "db" and name in _DB_ARGUMENT_ALIASES and name not in scenario.parameters):
+    if name == expected_name or (
+        expected_name == "db" and name in _DB_ARGUMENT_ALIASES and name not in scenario.parameters
+    ):
         return False
     declared = (*scenario.parameters, *scenario.lookups, *scenario._derived)  # noqa: SLF001  ours
     is_filled_by_name = name in declared or find_property(name) is not None

@@ -21,7 +21,7 @@ from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Operation, Outcome, Phase, Result, error_name_for_exception
 from ycsbpy.scenario.missing_awaits import detect_missing_awaits
 from ycsbpy.scenario.step_executor import StepExecutor, bind_parameters, make_table_handle
-from ycsbpy.scenario.traits import arguments_per_hook_call
+from ycsbpy.scenario.traits import after_load_call_arguments
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
     CommandCheck = Callable[[tuple[object, ...]], list[str] | None]
 
-__all__ = ["ALL_DATABASE_APIS", "DryRun", "RecordedCall", "SimulatedOperation", "may_have_failed_without_server"]
+__all__ = ["ALL_DATABASE_APIS", "DryRun", "RecordedCall", "SimulatedOperation", "failure_may_be_dry_run_artifact"]
 
 _MAX_SIMULATION_S = 2.0
 _MAX_WRITTEN_BYTES = 1 << 26
@@ -80,7 +80,7 @@ class SimulatedOperation(NamedTuple):
         return pairs
 
 
-def may_have_failed_without_server(operation: SimulatedOperation) -> bool:
+def failure_may_be_dry_run_artifact(operation: SimulatedOperation) -> bool:
     """Whether an operation's failure in a dry run may be caused by the simulated database, rather than by a bug in the
     scenario."""
     return bool(operation.result.outcome and operation.calls) and operation.result.error not in _DEFINITE_SCRIPT_ERRORS
@@ -102,13 +102,13 @@ class DryRun:
         self._scenario, self._config, self._seed = scenario, config, seed
         self._calls: list[RecordedCall] = []
         table = make_table_handle(scenario, config, MemoryDriver())
-        recording = _CallRecordingProxy(table.access, self._calls, table.is_raw_kv_mode, calls, check_command)
+        recording = _CallRecordingProxy(table.backend, self._calls, table.is_raw_kv_mode, calls, check_command)
         has_server_apis = any(call in calls for call in _APIS_NEEDING_REAL_SERVER)
         # Only pure key-value databases have raw data. For an unknown database, assume what the scenario can run on.
         may_be_raw = scenario.has_transactions if calls == ALL_DATABASE_APIS else not has_server_apis
         is_raw = table.is_raw_kv_mode and may_be_raw
         self._table = replace(
-            table, access=recording, is_raw_kv_mode=is_raw, database="this database", is_dry_run=has_server_apis
+            table, backend=recording, is_raw_kv_mode=is_raw, database="this database", is_dry_run=has_server_apis
         )
         self._loads_in_transactions = scenario.loads_in_blocks and "sql" in calls
 
@@ -124,7 +124,7 @@ class DryRun:
 
         @wraps(step.function)
         async def function(db: object, _draw: object, **parameters: object) -> None:
-            for item in arguments_per_hook_call(step, self._scenario, self._config):
+            for item in after_load_call_arguments(step, self._scenario, self._config):
                 await step.function(db, *item, **parameters)
 
         (done,) = self.simulate(replace(step, function=function), Phase.LOAD, [0])
@@ -143,7 +143,7 @@ class DryRun:
         function = bind_parameters(step, self._scenario, self._config)
         seed = self._scenario._step_seed(step, self._seed)  # noqa: SLF001  hidden from users
         is_batch = self._loads_in_transactions and step in self._scenario.load_steps
-        table = replace(self._table, access=replace(self._table.access, is_in_load_batch=is_batch))
+        table = replace(self._table, backend=replace(self._table.backend, is_in_load_batch=is_batch))
         executor = StepExecutor(step, function, table, seed, phase)
         has_lookups = any(argument.name in self._scenario.lookups for argument in step.arguments)
         done, size, deadline = [], 0, time.monotonic() + _MAX_SIMULATION_S
@@ -172,11 +172,11 @@ class _CallRecordingProxy:
     """Forwards database calls to the in-memory table and records them. Rejects calls that the real database would not
     support."""
 
-    wrapped_access: Any
+    wrapped_backend: Any
     calls: list[RecordedCall]
     is_raw_kv_mode: bool
     supported_apis: Collection[str]
-    check_command: CommandCheck | None
+    command_validator: CommandCheck | None
     is_pessimistic: bool = False
     is_in_load_batch: bool = False
     """Whether the simulated calls are part of a bulk load's transaction. If so, ``Db.transaction`` joins that
@@ -185,7 +185,7 @@ class _CallRecordingProxy:
     def begin(self, *, pessimistic: bool) -> _CallRecordingProxy:
         self.calls.append(RecordedCall("begin", (), {"pessimistic": pessimistic}))
         return replace(
-            self, wrapped_access=self.wrapped_access.begin(pessimistic=pessimistic), is_pessimistic=pessimistic
+            self, wrapped_backend=self.wrapped_backend.begin(pessimistic=pessimistic), is_pessimistic=pessimistic
         )
 
     def __getattr__(self, name: str) -> Any:
@@ -203,9 +203,9 @@ class _CallRecordingProxy:
         return partial(self._record_server_call, name)
 
     async def _record_server_call(self, name: str, *arguments: Any) -> Rows | None:
-        if name == "command" and self.check_command is not None:
-            self.check_command(*arguments)
-        script = self.check_command(arguments) if name == "sql" and self.check_command is not None else None
+        if name == "command" and self.command_validator is not None:
+            self.command_validator(*arguments)
+        script = self.command_validator(arguments) if name == "sql" and self.command_validator is not None else None
         if script is None:
             self.calls.append(RecordedCall(name, arguments, {}))
         else:
@@ -219,7 +219,7 @@ class _CallRecordingProxy:
             raise unsupported_call_error("swap" if name == "compare_and_swap" else "ttl")
         if name.endswith("_many"):
             arguments = (dict(arguments[0].items()) if name == "put_many" else list(arguments[0]),)
-        response = await getattr(self.wrapped_access, name)(*arguments, **options)
+        response = await getattr(self.wrapped_backend, name)(*arguments, **options)
         options["lock"] = options.pop("to_write", False) and self.is_pessimistic
         self.calls.append(
             RecordedCall(name, arguments, options, response.copy() if isinstance(response, dict | list) else response)

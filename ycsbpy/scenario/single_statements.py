@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 from ycsbpy._native.channels import Rows
 from ycsbpy.drivers.call_sites import record_call_site
 from ycsbpy.drivers.engine_adapter import SingleStatementOperation
-from ycsbpy.scenario.builtin_identity import find_builtin_identity
+from ycsbpy.scenario.builtin_identity import builtin_scenario_version
 from ycsbpy.scenario.definition import DEFAULT_TXN_RETRIES
 from ycsbpy.scenario.step_executor import bind_parameters, result_of_exception
 
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.workload import OperationRngFactory
     from ycsbpy.drivers.engine_adapter import SqlCall
     from ycsbpy.ops import Phase
-    from ycsbpy.scenario.definition import Function, Scenario, Step
+    from ycsbpy.scenario.definition import AsyncUserFunction, Scenario, Step
     from ycsbpy.scenario.load_config import LoadConfig
 
 __all__ = ["SINGLE_STATEMENT_OPERATIONS", "make_single_statement_operation"]
@@ -42,7 +42,7 @@ def make_single_statement_operation(
 ) -> SingleStatementOperation | None:
     """Convert a built-in operation that sends exactly one SQL statement, such as ``point_select``, to a form that the
     C++ engine can run. Return ``None`` for any other operation."""
-    if find_builtin_identity(config.source) is None or step.name not in SINGLE_STATEMENT_OPERATIONS.get(
+    if builtin_scenario_version(config.source) is None or step.name not in SINGLE_STATEMENT_OPERATIONS.get(
         scenario.name, ()
     ):
         return None
@@ -87,7 +87,7 @@ class _StatementCapturingDb:
 
     _captured_statement: SqlCall
 
-    def __init__(self, function: Function, source: OperationRngFactory) -> None:
+    def __init__(self, function: AsyncUserFunction, source: OperationRngFactory) -> None:
         self._function, self._draw_of = function, source.rng_for_operation
         self._one_row = Rows([()])
         self._one_row.changed = 1

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from ycsbpy._native.channels import Rows
 from ycsbpy._native.workload import OperationRngFactory
 from ycsbpy.ops import Phase
-from ycsbpy.scenario.builtin_identity import BUILTIN_IDENTITIES
+from ycsbpy.scenario.builtin_identity import BUILTIN_SCENARIO_VERSIONS
 from ycsbpy.scenario.expected import Rollback
 
 if TYPE_CHECKING:
@@ -21,14 +21,14 @@ if TYPE_CHECKING:
 
     from ycsbpy._native.workload import Draw
     from ycsbpy.drivers.sessions import ExampleStatement
-    from ycsbpy.scenario.definition import Function
+    from ycsbpy.scenario.definition import AsyncUserFunction
 
 __all__ = ["SCENARIOS_IGNORING_ROW_VALUES", "find_statements"]
 
-SCENARIOS_IGNORING_ROW_VALUES = (BUILTIN_IDENTITIES["oltp"], BUILTIN_IDENTITIES["tpcb"])
+SCENARIOS_IGNORING_ROW_VALUES = (BUILTIN_SCENARIO_VERSIONS["oltp"], BUILTIN_SCENARIO_VERSIONS["tpcb"])
 """The built-in scenarios that only count result rows, so that column values need not be converted to Python objects."""
 
-_MAX_REPEAT_CALLS_PER_STATEMENT = 40
+_SIMULATED_CALLS_PER_STATEMENT = 40
 """Controls when the search for SQL statements to prepare gives up.
 
 For example, after finding 3 distinct statements, the search ends once 3 * 40 simulated calls in a row have brought no
@@ -50,7 +50,7 @@ next, or the types of its parameters.
 """
 
 
-async def find_statements(operations: Iterable[Function]) -> list[ExampleStatement]:
+async def find_statements(operations: Iterable[AsyncUserFunction]) -> list[ExampleStatement]:
     """Discover the SQL statements to prepare, by running the operations against a fake database.
 
     Returns one example of each statement for each combination of bind value types and list lengths.
@@ -63,7 +63,7 @@ async def find_statements(operations: Iterable[Function]) -> list[ExampleStateme
             for number in range(_MAX_CALLS):
                 with suppress(Rollback):
                     await operation(db, source.rng_for_operation(number))
-                if db.calls_since_new_statement >= _MAX_REPEAT_CALLS_PER_STATEMENT * len(db.examples):
+                if db.calls_since_new_statement >= _SIMULATED_CALLS_PER_STATEMENT * len(db.examples):
                     break
         examples |= db.examples
     return list(examples.values())
@@ -78,14 +78,14 @@ class _RecordingDb:
         self.calls_since_new_statement = 0
         """The number of calls since the last new statement was found."""
 
-    def count(self, _name: str) -> None:
+    def count(self, _event_name: str) -> None:
         pass
 
     async def sql(self, text: str, *values: object) -> Rows:
         self.calls_since_new_statement += 1
         if self.calls_since_new_statement > _MAX_CALLS or len(self.examples) == _MAX_STATEMENTS:
             raise OverflowError("the search for statements has ended")
-        if (key := (text, *map(_bind_value_signature, values))) not in self.examples:
+        if (key := (text, *map(_parameter_type_or_list_length, values))) not in self.examples:
             self.examples[key], self.calls_since_new_statement = (text, values), 0
         rows = Rows()
         if text.startswith("SELECT"):
@@ -108,7 +108,7 @@ class _RecordingDb:
         return [start + row[len(start) :] for start in starts]
 
 
-def _bind_value_signature(value: object) -> object:
+def _parameter_type_or_list_length(value: object) -> object:
     """Return a bind value's type, or its length if it is a list. Calls that differ in this respect may need separate
     prepared statements or type lookups."""
     if isinstance(value, list):

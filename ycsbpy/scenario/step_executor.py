@@ -15,15 +15,15 @@ from ycsbpy.drivers.sessions import SessionFactory, StatementError
 from ycsbpy.errors import NotSupportedError, UsageError, did_you_mean
 from ycsbpy.measure.script_errors import ScriptErrorResult
 from ycsbpy.ops import Outcome, Phase, Result, error_name_for_exception
-from ycsbpy.scenario.cancellation import fail_on_inner_cancellation
+from ycsbpy.scenario.cancellation import fail_if_awaited_task_cancelled
 from ycsbpy.scenario.client_count import TOTAL_CLIENT_COUNT
 from ycsbpy.scenario.db import (
     Db,
     MissingAwaitError,
     TableHandle,
+    db_error_as_operation_result,
     is_expected_outcome,
     is_script_error,
-    result_if_database_failed,
 )
 from ycsbpy.scenario.definition import validate_table_names
 from ycsbpy.scenario.expected import NOTHING_TO_ROLL_BACK_MESSAGE, ROLLBACK_COUNTER_NAME, Rollback
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.scenario.definition import Function, Scenario, Step
+    from ycsbpy.scenario.definition import AsyncUserFunction, Scenario, Step
 
 __all__ = [
     "StepExecutor",
@@ -74,12 +74,12 @@ def make_table_handle(scenario: Scenario, config: Config, driver: DriverBase) ->
     if not isinstance(access, SessionFactory):
         return table
     access.has_scenario_tables = scenario._has_tables  # noqa: SLF001  ours
-    return replace(table, timeout_s=access.call_timeout_s, has_sessions=True)
+    return replace(table, timeout_s=access.call_timeout_s, has_session_per_client=True)
 
 
 def bind_parameters(
     step: Step, scenario: Scenario, config: Config, before_run_results: Mapping[str, object] | None = None
-) -> Function:
+) -> AsyncUserFunction:
     """Return a user's function with the configured values bound to its named arguments, such as ``recordcount``.
 
     ``before_run_results`` has the return values of the ``before_run`` functions, if they have run. Raises
@@ -139,14 +139,14 @@ class StepExecutor(ScenarioFunctionCaller):
     """Runs one of a scenario's functions as a benchmark operation, and counts its database calls. The scenario's
     parameters must already be bound to ``function``."""
 
-    def __init__(self, step: Step, function: Function, table: TableHandle, seed: int, phase: Phase) -> None:
+    def __init__(self, step: Step, function: AsyncUserFunction, table: TableHandle, seed: int, phase: Phase) -> None:
         self._step = step
         if phase != Phase.LOAD:
             table = replace(table, expected_errors=step.expected | {ROLLBACK_COUNTER_NAME})
         self._is_transaction = bool(step.transaction) and not table.is_raw_kv_mode
         mode = table.transaction_options(step.transaction) if self._is_transaction else None
         db_type = IdempotentDb if isinstance(table, RetrySafeTableHandle) else Db
-        function = fail_on_inner_cancellation(function)
+        function = fail_if_awaited_task_cancelled(function)
         super().__init__(
             function,
             table,
@@ -156,15 +156,15 @@ class StepExecutor(ScenarioFunctionCaller):
             client=CURRENT_CLIENT,
             done=_OK_RESULT,
         )
-        if table.has_sessions:
-            self.call_counters.statements = table.access.statement_counters
+        if table.has_session_per_client:
+            self.call_counters.statements = table.backend.statement_counters
 
     def _result_of_error(self, db: Db, error: BaseException) -> Result:
         """Convert an exception from a scenario's function to the operation's result. Called from Cython."""
         if is_expected_outcome(db, error):
             return _OK_RESULT
         transaction_error = error if self._is_transaction and isinstance(error, DatabaseCallError) else None
-        failure = result_if_database_failed(db, transaction_error)
+        failure = db_error_as_operation_result(db, transaction_error)
         if failure is None:
             return result_of_exception(self._step, error)
         if is_script_error(db, transaction_error):

@@ -38,7 +38,7 @@ class LoadStepBarrier(KeyOrder):
 
     def place(self) -> KeyOrderSlot:
         self._has_clients.set()
-        return _LoadStepWaiter(self)
+        return _LoadBarrierClientHandle(self)
 
     def record_completion(self, kind: int, *, is_ok: bool) -> None:
         """Count one operation as finished or abandoned. ``kind`` is the id of the ``@scenario.load`` function that it
@@ -51,11 +51,11 @@ class LoadStepBarrier(KeyOrder):
     async def wait_for_clients(self) -> None:
         await self._has_clients.wait()
 
-    async def run_step(self, kind: int) -> bool:
+    async def release_step_and_wait(self, step_id: int) -> bool:
         """Let the clients start a load step, and wait until it finishes. Return whether all operations succeeded."""
-        self.step_started[kind].set()
-        if self._remaining[kind]:
-            await self._ended[kind].wait()
+        self.step_started[step_id].set()
+        if self._remaining[step_id]:
+            await self._ended[step_id].wait()
         return not self._has_failure
 
     def release_waiting_clients(self) -> None:
@@ -64,7 +64,7 @@ class LoadStepBarrier(KeyOrder):
             event.set()
 
 
-class _LoadStepWaiter(KeyOrderSlot):
+class _LoadBarrierClientHandle(KeyOrderSlot):
     def __init__(self, order: LoadStepBarrier) -> None:
         super().__init__(order)
         self._opened = order.step_started

@@ -10,7 +10,7 @@ from ycsbpy.config.origins import Origin
 from ycsbpy.config.values import format_value
 from ycsbpy.errors import RunError
 from ycsbpy.scenario.hooks import call_hook_with_db, unmeasured_db
-from ycsbpy.scenario.traits import external_tables_parameter
+from ycsbpy.scenario.traits import param_selecting_existing_tables
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
@@ -37,7 +37,7 @@ async def with_detected_table_size(config: LoadConfig, driver: DriverBase) -> Co
         with unmeasured_db(scenario, config, driver, only_reads=True) as db:
             found = await call_hook_with_db(db, step, scenario, config, given)
     except RunError as error:
-        if name := external_tables_parameter(scenario, config):
+        if name := param_selecting_existing_tables(scenario, config):
             raise RunError(f"{name}: the tables cannot be used: {error}") from error
         return config  # the command itself reports that the scenario's tables are missing
     values = {name: format_value(value) for name, value in found.items() if name not in given}

@@ -23,44 +23,47 @@ if TYPE_CHECKING:
 
 __all__ = [
     "adjust_for_partial_load",
-    "arguments_per_hook_call",
-    "external_tables_parameter",
-    "key_ranges",
-    "partial_load_parameters",
+    "after_load_call_arguments",
+    "max_primary_key_by_table",
+    "param_selecting_existing_tables",
+    "params_changed_for_partial_load",
     "table_selection_advice",
     "validation_warnings",
     "without_unused_steps",
 ]
 
 
-def external_tables_parameter(scenario: Scenario, config: Config) -> str:
+def param_selecting_existing_tables(scenario: Scenario, config: Config) -> str:
     """Return the name of the parameter that points the scenario at tables created by another tool, such as sysbench.
     Return an empty string if no such parameter is set."""
-    return next((name for name in scenario._traits.external_table_parameters if not config.is_default(name)), "")
+    return next((name for name in scenario._traits.params_selecting_existing_tables if not config.is_default(name)), "")
 
 
 def table_selection_advice(scenario: Scenario) -> str:
     """Return a hint for a user who wants a scenario to use different tables. It names the ``-p`` parameters that select
     them, if there are any."""
-    parameters = (scenario.parameters[name] for name in scenario._traits.external_table_parameters)
+    parameters = (scenario.parameters[name] for name in scenario._traits.params_selecting_existing_tables)
     flags = " or ".join(f"-p {each.name}={each.choices[-1] if each.choices else '…'}" for each in parameters)
     return f"for another tool's tables, write {flags}" if flags else "the scenario's statements name its tables"
 
 
-def arguments_per_hook_call(step: Step, scenario: Scenario, config: Config) -> Sequence[tuple[object, ...]]:
+def after_load_call_arguments(step: Step, scenario: Scenario, config: Config) -> Sequence[tuple[object, ...]]:
     """Return the extra arguments for each call of an ``after_load`` hook.
 
     If the hook's ``for_each`` callback lists ``a`` and ``b``, the result is ``[(a,), (b,)]``. A hook without
     ``for_each`` is called once, so the result is ``[()]``.
     """
-    if step._for_each is None:
+    if step._argument_values_callback is None:
         return [()]
     return [
-        (item,) for item in cast("Iterable[object]", call_with_scenario_parameters(step._for_each, scenario, config))
+        (item,)
+        for item in cast(
+            "Iterable[object]", call_with_scenario_parameters(step._argument_values_callback, scenario, config)
+        )
     ]
 
 
-def key_ranges(config: LoadConfig) -> Mapping[str, Sequence[int]]:
+def max_primary_key_by_table(config: LoadConfig) -> Mapping[str, Sequence[int]]:
     """Return the primary key ranges that the scenario declares, by table. Raises ``UsageError`` for a table that is not
     in ``tables=``."""
     scenario = config.scenario
@@ -79,13 +82,13 @@ def without_unused_steps(scenario: Scenario, config: Config) -> Scenario:
       removed.
     - An ``after_load`` function that runs once per item (``for_each=``) is removed if there are no items.
     """
-    if external_tables_parameter(scenario, config):
+    if param_selecting_existing_tables(scenario, config):
         scenario = copy(scenario)
         scenario.schema_steps, scenario._load_steps, scenario._after_load_steps = {}, {}, {}
     needed = {
         name: step
         for name, step in scenario._after_load_steps.items()
-        if arguments_per_hook_call(step, scenario, config)
+        if after_load_call_arguments(step, scenario, config)
     }
     if len(needed) < len(scenario._after_load_steps):
         scenario = copy(scenario)
@@ -102,7 +105,7 @@ def adjust_for_partial_load(config: LoadConfig) -> Config:
     """
     if not config.setting_that_limits_load_range() or not config.has_sequential_steps or config.is_resumed_load():
         return config
-    declared = config.scenario._traits.partial_load_overrides
+    declared = config.scenario._traits.settings_for_partial_load
     values = {name: format_value(value) for name, value in declared.items() if not config.was_set(name)}
     adapted: Config = config
     for name, text in values.items():
@@ -111,7 +114,7 @@ def adjust_for_partial_load(config: LoadConfig) -> Config:
     return adapted.with_warning(f"a load in parts uses {used}; to keep the defaults, load with --workers")
 
 
-def partial_load_parameters(config: Config) -> list[str]:
+def params_changed_for_partial_load(config: Config) -> list[str]:
     """Return the names of the parameters that ycsbpy overrode because this command loads only a subset of the records,
     as with ``--shard``.
 

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from types import CodeType
 
-    from ycsbpy.scenario.definition import Function
+    from ycsbpy.scenario.definition import AsyncUserFunction
 
 __all__ = ["find_missing_await_location"]
 
@@ -24,7 +24,7 @@ _DB_METHODS = (
 _FunctionNode = ast.FunctionDef | ast.AsyncFunctionDef
 
 
-def find_missing_await_location(function: Function) -> tuple[str, int] | None:
+def find_missing_await_location(function: AsyncUserFunction) -> tuple[str, int] | None:
     """Return the file and line of the first unawaited ``db`` call in a function, or in its helpers in the same file."""
     code = getattr(inspect.unwrap(function), "__code__", None)
     return None if code is None else _find_unawaited_call(code)

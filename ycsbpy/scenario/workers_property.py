@@ -10,7 +10,7 @@ from ycsbpy.config.values import Kind
 if TYPE_CHECKING:
     from ycsbpy.config import Config
 
-__all__ = ["AUTO_WORKERS", "WORKERS_PROPERTY", "workers_property", "workers_setting"]
+__all__ = ["AUTO_WORKERS", "WORKERS_PROPERTY", "make_worker_count_property", "workers_setting"]
 
 AUTO_WORKERS = "auto"
 WORKERS_PROPERTY = "workers"
@@ -26,7 +26,7 @@ class _WorkersProperty(Property):
     __slots__ = ()
 
 
-def workers_property(*, is_stateless: bool) -> Property:
+def make_worker_count_property(*, is_stateless: bool) -> Property:
     """Create the ``workers`` property, which sets the number of processes that run a scenario.
 
     The default is ``auto`` for a stateless scenario. For any other it is 1, because the scenario may rely on global

@@ -13,12 +13,12 @@ from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import KIND_NAMES, Phase, error_name_for_exception
-from ycsbpy.scenario.builtin_identity import find_builtin_identity
+from ycsbpy.scenario.builtin_identity import builtin_scenario_version
 from ycsbpy.scenario.checks import run_checks
 from ycsbpy.scenario.database_advice import suggest_compatible_databases
 from ycsbpy.scenario.dry_run_output import dry_run_lines
 from ycsbpy.scenario.hooks import call_hook, connect_clients
-from ycsbpy.scenario.script import Script
+from ycsbpy.scenario.script import ScenarioSourceFile
 from ycsbpy.scenario.simulation import ALL_DATABASE_APIS, DryRun
 from ycsbpy.scenario.single_statements import make_single_statement_operation
 from ycsbpy.scenario.statement_discovery import SCENARIOS_IGNORING_ROW_VALUES, find_statements
@@ -40,15 +40,15 @@ if TYPE_CHECKING:
 __all__ = ["ScenarioWorkload"]
 
 _FIRST_CUSTOM_OPERATION_KIND = len(KIND_NAMES)
-_KEY_SAMPLE_RECORDS = 20_000
-_SIZE_SAMPLE_RECORDS = 200
+_RECORDS_SAMPLED_FOR_PRESPLIT = 20_000
+_RECORDS_SAMPLED_FOR_DATA_SIZE = 200
 
 
 class ScenarioWorkload(OperationChooser, Workload):
     """Adapts a scenario (a workload scripted in Python) to the ``Workload`` interface, so that the runner can execute
     it.
 
-    Each of the script's functions gets its own operation type id, ``Operation.kind``. The subclass ``ScenarioLoad``
+    Each of the script's functions gets its own operation type id, ``Operation.kind``. The subclass ``ScenarioDataLoader``
     implements loading.
     """
 
@@ -57,12 +57,12 @@ class ScenarioWorkload(OperationChooser, Workload):
     _supported_apis = ALL_DATABASE_APIS
     """The kinds of calls that the target database supports: ``keys`` (key-value), ``sql`` or ``command``. All are
     assumed until the driver is known."""
-    _check_command: CommandCheck | None = None
+    _command_validator: CommandCheck | None = None
 
     def __init__(self, scenario: Scenario, config: LoadConfig, seed: int) -> None:
         self.scenario, self.config, self.seed = scenario, config, seed
-        self.script = config.source if isinstance(config.source, Script) else None
-        self._identity = find_builtin_identity(config.source)
+        self.script = config.source if isinstance(config.source, ScenarioSourceFile) else None
+        self._identity = builtin_scenario_version(config.source)
         self.table = config.text("table")
         self.tables = table_names(scenario, config)
         self.weights = {name: config.number(f"weight.{name}") for name in scenario.operations}
@@ -88,9 +88,9 @@ class ScenarioWorkload(OperationChooser, Workload):
         table = make_table_handle(self.scenario, self.config, driver)
         calls = {}
         for kind, step in enumerate(self.scenario.operations.values(), _FIRST_CUSTOM_OPERATION_KIND):
-            counted = replace(table, access=table.access.copy_for_operation_type(kind))
-            if table.has_sessions:
-                counted.access.skips_row_decoding = self._identity in SCENARIOS_IGNORING_ROW_VALUES
+            counted = replace(table, backend=table.backend.copy_for_operation_type(kind))
+            if table.has_session_per_client:
+                counted.backend.skips_row_decoding = self._identity in SCENARIOS_IGNORING_ROW_VALUES
             function = bind_parameters(step, self.scenario, self.config, self._before_run_results)
             calls[kind] = StepExecutor(step, function, counted, self.seed, phase).execute
         return calls
@@ -126,16 +126,16 @@ class ScenarioWorkload(OperationChooser, Workload):
     async def _ycsbpy_connect(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
         await self._ycsbpy_before_phase(driver, phase)
         table = make_table_handle(self.scenario, self.config, driver)
-        if table.has_sessions:
+        if table.has_session_per_client:
             await connect_clients(self.scenario, self.config, table, clients)
-            await self._check_table_name_resolution(driver, table.access)
-            if phase != Phase.LOAD and self.tables and self.scenario._traits.is_stateless:  # noqa: SLF001  ours
+            await self._check_table_name_resolution(driver, table.backend)
+            if phase != Phase.LOAD and self.tables and self.scenario._traits.has_stateless_operations:  # noqa: SLF001  ours
                 steps = [self.scenario.operations[name] for name in self.operation_names(phase)]
                 functions = [
                     bind_parameters(step, self.scenario, self.config, self._before_run_results) for step in steps
                 ]
-                await table.access.prepare_statements(partial(find_statements, functions))
-        return table.has_sessions
+                await table.backend.prepare_statements(partial(find_statements, functions))
+        return table.has_session_per_client
 
     async def _check_table_name_resolution(self, driver: DriverBase, clients: SessionFactory) -> None:
         """Raise ``UsageError`` if an ``on_connect`` hook redirects table names away from the loaded tables, for example
@@ -158,7 +158,7 @@ class ScenarioWorkload(OperationChooser, Workload):
             raise NotSupportedError(f"the driver {driver.name} has no key-value API, which scenarios need")
         self._supported_apis = capabilities_of(driver).scenario_apis
         if check_command := capabilities_of(driver).validate_sql_or_command:
-            self._check_command = partial(check_command, driver)
+            self._command_validator = partial(check_command, driver)
         if self.tables and capabilities_of(driver).scenario_tables is not None:
             self._supported_apis -= {"keys"}
         if self.tables and capabilities_of(driver).scenario_tables is None and driver.keeps_data:
@@ -176,7 +176,7 @@ class ScenarioWorkload(OperationChooser, Workload):
         if self.script is None:
             return
         dry_run = DryRun(
-            self._scenario_for_simulation, self.config, self.seed, self._supported_apis, self._check_command
+            self._scenario_for_simulation, self.config, self.seed, self._supported_apis, self._command_validator
         )
         for done in dry_run.simulate_load_sample():
             if done.result.error == error_name_for_exception("NotSupportedError"):
@@ -188,7 +188,7 @@ class ScenarioWorkload(OperationChooser, Workload):
     def dry_run(self, commands: Collection[str]) -> Iterable[str]:
         yield f"scenario {self.script.path if self.script else self.scenario.name}"
         yield from dry_run_lines(
-            self.scenario, self.config, self, self.records, commands, self._supported_apis, self._check_command
+            self.scenario, self.config, self, self.records, commands, self._supported_apis, self._command_validator
         )
 
     def with_seed(self, seed: int) -> Self:
@@ -208,17 +208,23 @@ class ScenarioWorkload(OperationChooser, Workload):
 
         The dry run needs the scenario's source file. Without a file, the result is False.
         """
-        return any(operation.written_pairs for operation in self._small_load_sample)
+        return any(operation.written_pairs for operation in self._simulated_load_operations)
 
     def load_keys(self) -> Sequence[bytes]:
         return list(
-            {key for operation in self._simulate_load_sample(_KEY_SAMPLE_RECORDS) for key in operation.written_pairs}
+            {
+                key
+                for operation in self._simulate_load_sample(_RECORDS_SAMPLED_FOR_PRESPLIT)
+                for key in operation.written_pairs
+            }
         )
 
     def load_bytes(self) -> int:
         total = 0
-        for numbered in self.config.load_step_ranges():
-            sample = [operation for operation in self._small_load_sample if operation.name == numbered.step.name]
+        for numbered in self.config.record_ranges_per_load_step():
+            sample = [
+                operation for operation in self._simulated_load_operations if operation.name == numbered.step.name
+            ]
             pairs = {key: value for operation in sample for key, value in operation.written_pairs.items()}
             size = sum(len(self.table) + 1 + len(key) + len(value) for key, value in pairs.items())
             total += size * len(numbered.to_step_relative_range(self.records)) // max(1, len(sample))
@@ -226,13 +232,13 @@ class ScenarioWorkload(OperationChooser, Workload):
 
     def sets_ttl(self, phase: Phase) -> bool:
         return phase is Phase.LOAD and any(
-            call.options.get("ttl") for each in self._small_load_sample for call in each.calls
+            call.options.get("ttl") for each in self._simulated_load_operations for call in each.calls
         )
 
     @cached_property
-    def _small_load_sample(self) -> list[SimulatedOperation]:
+    def _simulated_load_operations(self) -> list[SimulatedOperation]:
         return (
-            self._simulate_load_sample(_SIZE_SAMPLE_RECORDS) if self.script else []
+            self._simulate_load_sample(_RECORDS_SAMPLED_FOR_DATA_SIZE) if self.script else []
         )  # see ``_scenario_for_simulation``
 
     @cached_property
@@ -243,14 +249,14 @@ class ScenarioWorkload(OperationChooser, Workload):
         A scenario without a source file cannot be copied, so the original is returned. Simulate that only if
         unavoidable, as for ``--pre-split``.
         """
-        return self.config.adapt_scenario(self.script.load_fresh_copy()) if self.script else self.scenario
+        return self.config.apply_settings_to_scenario(self.script.load_fresh_copy()) if self.script else self.scenario
 
     def _simulate_load_sample(self, max_records: int) -> list[SimulatedOperation]:
         """Simulate loading about ``max_records`` randomly chosen records. Each ``@scenario.load`` function is sampled
         in proportion to its record count, and at least once."""
         dry_run, sample = DryRun(self._scenario_for_simulation, self.config, self.seed), []
         for step, numbered in zip(
-            self._scenario_for_simulation.load_steps, self.config.load_step_ranges(), strict=True
+            self._scenario_for_simulation.load_steps, self.config.record_ranges_per_load_step(), strict=True
         ):
             records = numbered.to_step_relative_range(self.records)
             count = min(len(records), max(1, max_records * len(records) // max(1, len(self.records))))

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.report.named_document import differing_settings
-from ycsbpy.scenario.builtin_identity import BUILTIN_IDENTITIES, CHECKSUM_PROPERTY
-from ycsbpy.scenario.script import Script, load_scenario
+from ycsbpy.scenario.builtin_identity import BUILTIN_SCENARIO_VERSIONS, CHECKSUM_PROPERTY
+from ycsbpy.scenario.script import ScenarioSourceFile, load_scenario
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -24,10 +24,10 @@ def workload_defining_parameters(document: Document) -> tuple[str, ...]:
     """
     names = set(document.environment.get("load_parameters", ()))
     scenario = document.everything.get("workload", "").removeprefix("scenario ")
-    if scenario in BUILTIN_IDENTITIES:
-        names.update(load_scenario(Script.read(scenario)).parameters)
+    if scenario in BUILTIN_SCENARIO_VERSIONS:
+        names.update(load_scenario(ScenarioSourceFile.read(scenario)).parameters)
         names -= dict(
-            BUILTIN_IDENTITIES[scenario].legacy_parameter_values
+            BUILTIN_SCENARIO_VERSIONS[scenario].defaults_in_legacy_releases
         ).keys()  # these only affect how the same rows are loaded
     return tuple(sorted(names))
 
@@ -40,7 +40,7 @@ def changed_statement_warnings(settings: Sequence[Mapping[str, str]]) -> list[st
     checksums = {each.get(CHECKSUM_PROPERTY) for each in settings}
     return [
         f"{scenario} sent other statements before ycsbpy 0.7.0, which changes the results; repeat the earlier runs"
-        for scenario, identity in BUILTIN_IDENTITIES.items()
+        for scenario, identity in BUILTIN_SCENARIO_VERSIONS.items()
         if identity.legacy_checksum_0_6 and {identity.checksum, identity.legacy_checksum_0_6} <= checksums
     ]
 
@@ -51,8 +51,10 @@ def dataset_mismatch_warnings(settings: Sequence[Mapping[str, str]], varied: Col
     ``settings`` has the properties of each run. The properties in ``varied`` differ on purpose, and are ignored.
     """
     warnings = []
-    for scenario, identity in BUILTIN_IDENTITIES.items():
-        load_parameters = {*identity.manifest_parameters, *dict(identity.legacy_parameter_values)} - {*varied}
+    for scenario, identity in BUILTIN_SCENARIO_VERSIONS.items():
+        load_parameters = {*identity.parameters_in_all_releases, *dict(identity.defaults_in_legacy_releases)} - {
+            *varied
+        }
         found = differing_settings([each for each in settings if each.get(CHECKSUM_PROPERTY) == identity.checksum])
         if names := ", ".join(name for name in found if name in load_parameters):
             warnings.append(f"the tables of {scenario} were loaded with different {names}")

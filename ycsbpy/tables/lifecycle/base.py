@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.capabilities import Capabilities, PlannedJob
     from ycsbpy.drivers.catalog import Selection
-    from ycsbpy.scenario.load import ScenarioLoad
+    from ycsbpy.scenario.load import ScenarioDataLoader
     from ycsbpy.tables.job_view import Broadcast, JobView
     from ycsbpy.tables.scenarios.resume_point import ResumePoint
 
@@ -46,7 +46,7 @@ class DataLifecycle:
     Such a load counts as complete only if the database has logged every batch as committed, or if no failover occurred
     that could have lost writes.
     """
-    multi_step_load: ScenarioLoad | None = None
+    multi_step_load: ScenarioDataLoader | None = None
     """The scenario's load workload if it consists of sequential steps, such as one per table; otherwise ``None``. All
     workers must finish a step before the next begins."""
 

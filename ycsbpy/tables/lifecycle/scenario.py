@@ -17,10 +17,10 @@ from ycsbpy.scenario.after_load import call_after_load
 from ycsbpy.scenario.before_drop import drop_with_hooks
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.hooks import call_hook
-from ycsbpy.scenario.load import ScenarioLoad
+from ycsbpy.scenario.load import ScenarioDataLoader
 from ycsbpy.scenario.settings import scenario_warnings, unused_tikv_defaults
 from ycsbpy.scenario.table_size import with_detected_table_size
-from ycsbpy.scenario.traits import key_ranges, partial_load_parameters, table_selection_advice
+from ycsbpy.scenario.traits import max_primary_key_by_table, params_changed_for_partial_load, table_selection_advice
 from ycsbpy.tables.lifecycle.base import DataLifecycle
 from ycsbpy.tables.metadata.created_objects import CreatedObjects
 from ycsbpy.tables.metadata.manifest import CREATED_OBJECTS_KEY, DROP_IN_PROGRESS_KEY, MANIFEST_METADATA_KEY
@@ -76,7 +76,7 @@ class ScenarioLifecycle(DataLifecycle):
         self._workload, self._scenario, self._config = workload, workload.scenario, workload.config
         self.declared_tables = workload.tables
         self.runs_custom_ddl = bool(self._scenario.schema_steps) or self._config.has_after_load_hooks
-        if isinstance(workload, ScenarioLoad) and workload.config.has_sequential_steps:
+        if isinstance(workload, ScenarioDataLoader) and workload.config.has_sequential_steps:
             self.multi_step_load = workload
 
     def add_workload_details(self, intent: PlannedJob) -> PlannedJob:
@@ -97,7 +97,7 @@ class ScenarioLifecycle(DataLifecycle):
         return unused_tikv_defaults(self._scenario, self._config, capabilities_of(driver or driver_class(database)))
 
     def pre_split_key_ranges(self) -> Mapping[str, Sequence[int]]:
-        return key_ranges(self._config) if self._workload.needs_load else {}
+        return max_primary_key_by_table(self._config) if self._workload.needs_load else {}
 
     def open_table(self, driver: DriverBase, config: Config, name: str = "") -> Table | None:
         """Return a ``Table`` object for checking and dropping a benchmark script's data.
@@ -183,7 +183,7 @@ class ScenarioLifecycle(DataLifecycle):
             earlier = await read_table_state(
                 table, job.config, range(job.config.integer("insertstart")), inspect_tables=False
             )
-            implied = partial_load_parameters(job.config) if earlier.status is LoadStatus.COMPLETE else ()
+            implied = params_changed_for_partial_load(job.config) if earlier.status is LoadStatus.COMPLETE else ()
             table.manifest.check_same_schema(job.config, except_for=implied)
 
     async def _read_state_and_check_owner(self, table: Table, config: Config) -> TableLoadState:
@@ -349,7 +349,7 @@ class ScenarioLifecycle(DataLifecycle):
                 await update_emptied_marker(table)
                 if table.is_lost and MANIFEST_METADATA_KEY in table.last_known_metadata:
                     await _mark_table_as_damaged(table)
-                if isinstance(self._workload, ScenarioLoad):
+                if isinstance(self._workload, ScenarioDataLoader):
                     await self._workload.compact_batch_log()
 
     def not_loaded_text(self, table: Table, *, is_empty: bool) -> str:

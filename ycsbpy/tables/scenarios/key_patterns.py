@@ -11,7 +11,7 @@ from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from ycsbpy.ops import Phase
-from ycsbpy.scenario.script import Script
+from ycsbpy.scenario.script import ScenarioSourceFile
 from ycsbpy.scenario.simulation import DryRun
 
 if TYPE_CHECKING:
@@ -43,7 +43,7 @@ def make_scenario_key_matcher(config: ScenarioConfig, *, load_only: bool = False
     patterns = [_common_prefix_regex(keys) for keys in kinds.values()]
     if None in patterns:
         return None
-    if isinstance(config.source, Script):  # a rare branch may write keys such as b"refund/%d"
+    if isinstance(config.source, ScenarioSourceFile):  # a rare branch may write keys such as b"refund/%d"
         literals = re.findall(rb"""\bb["'](%s)""" % _WORD_AND_SEPARATOR_PATTERN.pattern, config.source.source)
         patterns += map(re.escape, literals)
     matches = re.compile(b"|".join(filter(None, patterns)), re.DOTALL).match
@@ -54,7 +54,7 @@ def _sample_keys(config: ScenarioConfig, *, load_only: bool) -> set[bytes]:
     scenario = config.scenario
     dry_run = DryRun(scenario, config, 0)
     done = [*map(dry_run.simulate_hook, scenario.schema_steps.values())]
-    for step, numbers in config.load_step_ranges():
+    for step, numbers in config.record_ranges_per_load_step():
         done += dry_run.simulate(step, Phase.LOAD, range(min(_DRY_RUN_CALLS_PER_FUNCTION, len(numbers))))
     done += map(dry_run.simulate_hook, scenario._after_load_steps.values())  # noqa: SLF001  hidden from users
     if not load_only:

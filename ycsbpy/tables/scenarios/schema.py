@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.scenario_tables import DdlHookKind
 from ycsbpy.errors import ClusterError, RunError, UsageError
-from ycsbpy.scenario.builtin_identity import find_builtin_identity
+from ycsbpy.scenario.builtin_identity import builtin_scenario_version
 from ycsbpy.scenario.source_literals import collect_literals, literals_checksum
 from ycsbpy.tables.metadata.created_objects import SchemaCreationState
 from ycsbpy.tables.metadata.kept_objects import KeepOnDropReason
@@ -189,7 +189,7 @@ def hooks_changed_since_load(created_objects: CreatedObjects, config: LoadConfig
 def _hook_checksums(config: LoadConfig) -> dict[str, str]:
     """Return checksums of the ``schema`` and ``after_load`` hooks, to detect later edits. Built-in scenarios get none,
     because an upgrade may change their source."""
-    if find_builtin_identity(config.source) is not None:
+    if builtin_scenario_version(config.source) is not None:
         return {}
     functions = {"schema": config.scenario.schema_steps, "after_load": config.scenario._after_load_steps}  # noqa: SLF001
     return {name: literals_checksum(steps.values()) for name, steps in functions.items()}

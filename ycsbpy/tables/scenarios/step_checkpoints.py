@@ -18,7 +18,7 @@ from ycsbpy.tables.scenarios.resume_point import reload_advice
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ycsbpy.scenario.load import ScenarioLoad
+    from ycsbpy.scenario.load import ScenarioDataLoader
     from ycsbpy.scenario.load_config import LoadConfig
     from ycsbpy.tables.metadata.load_parts import ShardLoadRange
     from ycsbpy.tables.table import Table
@@ -37,10 +37,10 @@ class MultiStepLoadCheckpointer(Checkpointer):
 
     is_multi_step_load = True
 
-    def __init__(self, table: Table, load: ScenarioLoad) -> None:
+    def __init__(self, table: Table, load: ScenarioDataLoader) -> None:
         super().__init__(table, load.config, load)
         self._load = load
-        self._end_of_records = load.config.load_step_ranges()[-1].record_numbers.stop
+        self._end_of_records = load.config.record_ranges_per_load_step()[-1].record_numbers.stop
 
     async def store_initial_checkpoint(
         self, seed: int, notify: Callable[[str], None], warn: Callable[[str], None]
@@ -88,7 +88,7 @@ class MultiStepLoadCheckpointer(Checkpointer):
 
 
 def _record_counts_by_load_step(config: LoadConfig) -> list[list[str | int]]:
-    return [[numbered.step.name, len(numbered.record_numbers)] for numbered in config.load_step_ranges()]
+    return [[numbered.step.name, len(numbered.record_numbers)] for numbered in config.record_ranges_per_load_step()]
 
 
 def check_load_steps_unchanged(table: Table, config: LoadConfig) -> None:

@@ -17,8 +17,8 @@ from shared_servers import on
 
 import ycsbpy
 from ycsbpy.config.builtin_workloads import builtin_scenario_paths
-from ycsbpy.scenario.builtin_identity import BUILTIN_IDENTITIES
-from ycsbpy.scenario.script import Script
+from ycsbpy.scenario.builtin_identity import BUILTIN_SCENARIO_VERSIONS
+from ycsbpy.scenario.script import ScenarioSourceFile
 
 WORK = json.loads((Path(__file__).parents[3] / "released" / "model-work.json").read_text())
 MEMORY = SimpleNamespace(database="memory", properties={})
@@ -63,8 +63,8 @@ class RecordingDb:
 
 def recording_scenario(path, calls):
     """A copy of a model whose clock stands still, and whose operations note their calls."""
-    scenario = Script.read(path).load_fresh_copy()
-    scenario._traits = replace(scenario._traits, is_stateless=False)
+    scenario = ScenarioSourceFile.read(path).load_fresh_copy()
+    scenario._traits = replace(scenario._traits, has_stateless_operations=False)
 
     def recording(step):
         @functools.wraps(step.function)
@@ -98,10 +98,10 @@ def digest_of_work(server, path, sizes):
 
 
 def assert_work_is_as_declared(server, model):
-    """If this fails, give the model a new checksum in ``BUILTIN_IDENTITIES``, and add its work to
+    """If this fails, give the model a new checksum in ``BUILTIN_SCENARIO_VERSIONS``, and add its work to
     ``model-work.json``."""
-    recorded = WORK[f"{model} {BUILTIN_IDENTITIES[model].checksum}"]
-    scenario = Script.read(model).load_fresh_copy()
+    recorded = WORK[f"{model} {BUILTIN_SCENARIO_VERSIONS[model].checksum}"]
+    scenario = ScenarioSourceFile.read(model).load_fresh_copy()
     defaults = {name: parameter.default for name, parameter in scenario.parameters.items()}
     defaults |= {f"weight.{name}": f"{step.weight:g}" for name, step in scenario.operations.items()}
     defaults |= {name: str(value) for name, value in scenario.properties.items()}
@@ -113,7 +113,7 @@ def assert_work_is_as_declared(server, model):
 
 
 def test_each_model_has_an_identity_and_a_test():
-    assert builtin_scenario_paths().keys() == BUILTIN_IDENTITIES.keys() == {name.split()[0] for name in WORK}
+    assert builtin_scenario_paths().keys() == BUILTIN_SCENARIO_VERSIONS.keys() == {name.split()[0] for name in WORK}
 
 
 @pytest.mark.parametrize("model", ["economy", "filesystem", "indexed", "sessions"])
@@ -135,6 +135,6 @@ def test_the_work_of_the_model_for_redis(server):
 @pytest.mark.parametrize(("addition", "is_same"), [("# a comment", True), (OTHER_LOAD, False)], ids=["file", "work"])
 def test_the_digest_changes_with_the_work_and_not_with_the_file(tmp_path, addition, is_same):
     (tmp_path / "changed.py").write_text(builtin_scenario_paths()["economy"].read_text() + addition)
-    [recorded] = WORK[f"economy {BUILTIN_IDENTITIES['economy'].checksum}"]["runs"]
+    [recorded] = WORK[f"economy {BUILTIN_SCENARIO_VERSIONS['economy'].checksum}"]["runs"]
     digest = digest_of_work(MEMORY, str(tmp_path / "changed.py"), recorded["properties"])
     assert (digest == recorded["digest"]) is is_same

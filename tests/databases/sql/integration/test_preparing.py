@@ -11,7 +11,7 @@ from slow_proxy import Proxy
 
 import ycsbpy
 from ycsbpy.databases.sql.statements.postgres_types import ParameterTypes
-from ycsbpy.scenario.script import Script
+from ycsbpy.scenario.script import ScenarioSourceFile
 
 CLIENTS = 3
 SIZES = {
@@ -96,7 +96,7 @@ def test_preparing_ends_at_a_connections_share_of_the_servers_limit(server, scen
 def test_rows_that_are_not_converted_are_counted_like_those_of_a_copied_scenario(server, scenario):
     built_in, copied = (
         run(server, each, test="read_only", seed=1, **SIZES[scenario]).calls["read_only"]
-        for each in (scenario, Script.read(scenario).load_fresh_copy())
+        for each in (scenario, ScenarioSourceFile.read(scenario).load_fresh_copy())
     )
     assert built_in.keys_found == copied.keys_found > 14
     assert built_in.bytes_read == copied.bytes_read
