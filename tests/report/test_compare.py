@@ -27,7 +27,7 @@ from ycsbpy.report.document import Document, read_document, write_document
 from ycsbpy.report.export.comparison_formats import comparison_json, comparison_markdown, format_comparison_text
 from ycsbpy.report.export.junit import comparison_junit, write_junit
 from ycsbpy.runner.plan import PhasePlan
-from ycsbpy.statistics.comparison import Change, Speed
+from ycsbpy.statistics.comparison import MetricChange, PerformanceVerdict
 from ycsbpy.testing import VirtualClock
 
 if TYPE_CHECKING:
@@ -83,8 +83,10 @@ def test_a_slower_run_is_called_slower(folder: Path) -> None:
     assert "Regression: READ.p50 +30% (--fail-on 'p50 +10%')" in text
 
 
-@pytest.mark.parametrize(("old", "new", "speed"), [("old", "bad", Speed.SLOWER), ("bad", "old", Speed.FASTER)])
-def test_every_figure_has_the_right_direction(folder: Path, old: str, new: str, speed: Speed) -> None:
+@pytest.mark.parametrize(
+    ("old", "new", "speed"), [("old", "bad", PerformanceVerdict.SLOWER), ("bad", "old", PerformanceVerdict.FASTER)]
+)
+def test_every_figure_has_the_right_direction(folder: Path, old: str, new: str, speed: PerformanceVerdict) -> None:
     found = compare_reports.compare(folder / f"{old}.json", folder / f"{new}.json")
     assert {row.change.speed for row in found.rows + found.overall} == {speed}
 
@@ -106,7 +108,10 @@ def test_one_bad_run_fails_the_gate(folder: Path, old: list[str]) -> None:
 def test_all_changes_are_percentages() -> None:
     texts = [format_percent_change(each) for each in (-0.001, 0.5, 1.5, 620.2, -0.996, -0.99999)]
     assert texts == ["+0%", "+50%", "+150%", "+62,020%", "-99.6%", "-99.9%"]
-    assert format_confidence_interval(Change(27, 4, 1 / 27 - 1, -0.24, 0.5, Speed.FASTER)) == "-96% to -24%"
+    assert (
+        format_confidence_interval(MetricChange(27, 4, 1 / 27 - 1, -0.24, 0.5, PerformanceVerdict.FASTER))
+        == "-96% to -24%"
+    )
 
 
 def test_labels_stay_text_and_fit(tmp_path: Path) -> None:

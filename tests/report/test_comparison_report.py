@@ -10,14 +10,14 @@ from reportkit import data_of
 from ycsbpy.measure.problems import Problem
 from ycsbpy.report.compare_documents import Comparison, ComparisonRow
 from ycsbpy.report.page.comparison_report import comparison_report
-from ycsbpy.statistics.comparison import Change, Speed
+from ycsbpy.statistics.comparison import MetricChange, PerformanceVerdict
 
 MS = 1e6
 ROWS = (
-    ComparisonRow("TOTAL", None, Change(12_000, 11_950, -0.02, 0.01, 0.02, Speed.SAME)),
-    ComparisonRow("READ", 50.0, Change(1.1 * MS, 1.12 * MS, -0.01, 0.04, 0.03, Speed.SAME)),
-    ComparisonRow("READ", 99.0, Change(4.1 * MS, 4.6 * MS, 0.07, 0.18, 0.08, Speed.SLOWER)),
-    ComparisonRow("READ", 99.9, Change(12 * MS, 13 * MS, -1, math.inf, math.inf, Speed.UNKNOWN)),
+    ComparisonRow("TOTAL", None, MetricChange(12_000, 11_950, -0.02, 0.01, 0.02, PerformanceVerdict.SAME)),
+    ComparisonRow("READ", 50.0, MetricChange(1.1 * MS, 1.12 * MS, -0.01, 0.04, 0.03, PerformanceVerdict.SAME)),
+    ComparisonRow("READ", 99.0, MetricChange(4.1 * MS, 4.6 * MS, 0.07, 0.18, 0.08, PerformanceVerdict.SLOWER)),
+    ComparisonRow("READ", 99.9, MetricChange(12 * MS, 13 * MS, -1, math.inf, math.inf, PerformanceVerdict.UNKNOWN)),
 )
 
 
@@ -29,7 +29,7 @@ def test_what_got_slower_comes_first() -> None:
 
 
 def test_many_changes_stand_below_a_short_heading() -> None:
-    slower = next(row for row in ROWS if row.change.speed is Speed.SLOWER)
+    slower = next(row for row in ROWS if row.change.speed is PerformanceVerdict.SLOWER)
     html = comparison_report(Comparison(("old.json",), ("new.json",), (slower,) * 5))
     assert '<h1 class="bad">new.json: slower</h1>' in html
     assert f'<li class="bad">new.json: slower ({", ".join(["READ.p99 +12%"] * 5)})</li>' in html

@@ -36,7 +36,7 @@ def search_on(
         is_over = False
         while not is_over:
             late = late_shares(step.rate, next(seconds))
-            is_over = search.add_second([(round(step.rate), round(share * step.rate)) for share in late])
+            is_over = search.add_one_second_sample([(round(step.rate), round(share * step.rate)) for share in late])
     return search.result()
 
 
@@ -47,8 +47,8 @@ def steep(capacity: float, allowed: float = 0.01) -> Cluster:
 
 def test_finds_the_highest_rate() -> None:
     right, other = search_on(steep(20_000)), search_on(steep(18_000))
-    assert right.end_reason is SearchEndReason.CONFIRMED
-    assert right.low < 20_000 < right.high
+    assert right.end_reason is SearchEndReason.FINAL_RATE_SUSTAINED
+    assert right.rate_lower_bound < 20_000 < right.rate_upper_bound
     assert abs(right.rate / 20_000 - 1) < 0.03
     assert abs(other.rate / 20_000 - 1) > 0.03  # the check can fail
     assert not right.stalled_seconds
@@ -65,14 +65,14 @@ def test_starts_lower_if_the_first_rate_is_too_high() -> None:
 
 def test_says_if_the_lowest_rate_is_too_high() -> None:
     answer = search_on(lambda _rate, _second: [0.5])
-    assert (answer.end_reason, answer.rate) == (SearchEndReason.MISSED_AT_LOWEST_RATE, 0)
+    assert (answer.end_reason, answer.rate) == (SearchEndReason.SLO_VIOLATED_AT_LOWEST_RATE, 0)
 
 
 def test_ends_if_no_rate_is_too_high() -> None:
     answer = search_on(lambda _rate, _second: [0])
     assert answer.end_reason is SearchEndReason.STOPPED
     assert answer.rate > 1000
-    assert math.isinf(answer.high)
+    assert math.isinf(answer.rate_upper_bound)
 
 
 def test_a_short_search_reaches_the_limit_of_a_slow_cluster() -> None:
@@ -116,13 +116,13 @@ def test_an_interrupted_search_returns_its_best_result(steps: int) -> None:
     answer = search_on(steep(20_000), most_steps=steps)
     assert answer.end_reason is SearchEndReason.STOPPED
     assert answer.rate == pytest.approx({0: 0, 2: 2000, 7: 20_000}[steps], rel=0.1)
-    assert math.isinf(answer.high) == (steps == 2)
+    assert math.isinf(answer.rate_upper_bound) == (steps == 2)
 
 
 def test_an_interruption_after_a_first_rate_that_is_much_too_high() -> None:
     """It misses the objective at 30,000, and meets it at 3,000."""
     answer = search_on(steep(4_000), first_rate=30_000, most_steps=2)
-    assert (answer.rate, answer.low, answer.high) == (3_000, 3_000, 30_000)
+    assert (answer.rate, answer.rate_lower_bound, answer.rate_upper_bound) == (3_000, 3_000, 30_000)
     assert search_on(steep(4_000), first_rate=30_000, most_steps=1).rate == 0
 
 

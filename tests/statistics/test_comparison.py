@@ -9,17 +9,17 @@ import pytest
 from simulated_runs import simulated_run
 
 from ycsbpy.statistics.comparison import (
-    RATE,
+    THROUGHPUT_METRIC_KEY,
     Estimate,
-    Speed,
+    PerformanceVerdict,
+    bonferroni_significance_level,
     combine_estimates,
     compare,
     estimate_run_metrics,
-    significance_level,
 )
 from ycsbpy.statistics.student_t import critical_value
 
-LEVEL = significance_level(1)
+LEVEL = bonferroni_significance_level(1)
 DESIGNS = [(1, 1), (2, 1), (3, 1), (10, 1), (3, 3)]
 NOISES = {
     "calm": ({}, 0.03),
@@ -71,32 +71,36 @@ def test_error_rates_of_the_gate(noise: str) -> None:
     assert min(min(slower) for _, *slower in shares.values()) >= 0.95
 
 
-@pytest.mark.parametrize("figure", [RATE, 50.0])
+@pytest.mark.parametrize("figure", [THROUGHPUT_METRIC_KEY, 50.0])
 def test_three_steady_runs_of_each_build_show_ten_percent(figure) -> None:
     rng = random.Random(1)
     old, same, slower = (runs(rng, 3, figure, slower=by) for by in (0, 0, 0.1))
-    assert compare(old, slower, LEVEL, more_is_faster=figure == RATE).speed is Speed.SLOWER
-    assert compare(slower, old, LEVEL, more_is_faster=figure == RATE).speed is Speed.FASTER
-    assert compare(old, same, LEVEL).speed is Speed.SAME
-    assert compare(old[:1], same[:1], LEVEL).speed is Speed.UNKNOWN
+    assert (
+        compare(old, slower, LEVEL, more_is_faster=figure == THROUGHPUT_METRIC_KEY).speed is PerformanceVerdict.SLOWER
+    )
+    assert (
+        compare(slower, old, LEVEL, more_is_faster=figure == THROUGHPUT_METRIC_KEY).speed is PerformanceVerdict.FASTER
+    )
+    assert compare(old, same, LEVEL).speed is PerformanceVerdict.SAME
+    assert compare(old[:1], same[:1], LEVEL).speed is PerformanceVerdict.UNKNOWN
 
 
 def test_runs_that_differ_from_each_other_are_inconclusive() -> None:
     old, new = ([Estimate(value, 0.005) for value in side] for side in ((0, 0.1, 0.2), (0.05, 0.15, 0.25)))
-    assert compare(old[:1], new[2:], LEVEL).speed is Speed.SLOWER
-    assert compare(old, new, LEVEL).speed is Speed.UNKNOWN
+    assert compare(old[:1], new[2:], LEVEL).speed is PerformanceVerdict.SLOWER
+    assert compare(old, new, LEVEL).speed is PerformanceVerdict.UNKNOWN
 
 
 def test_a_run_with_a_stall_hides_nothing_and_is_not_hidden() -> None:
     steady, stalled = [Estimate(0.0, 0.01)] * 3, Estimate(4.0, 2.0)
     assert compare([*steady[:2], stalled], [Estimate(math.log(5), 0.01)], LEVEL).low > 2
-    assert compare(steady, [*steady, stalled], LEVEL).speed is Speed.UNKNOWN
+    assert compare(steady, [*steady, stalled], LEVEL).speed is PerformanceVerdict.UNKNOWN
 
 
 def test_a_handful_of_operations_proves_nothing() -> None:
     rng = random.Random(1)
     old, new = (runs(rng, 1, seconds=5, rate=2 * (1 + by), slower=by) for by in (0, 4))
-    assert compare(old, new, LEVEL).speed is Speed.UNKNOWN
+    assert compare(old, new, LEVEL).speed is PerformanceVerdict.UNKNOWN
 
 
 def test_more_runs_narrow_the_figure_of_a_build() -> None:

@@ -11,7 +11,7 @@ import pytest
 
 from ycsbpy.report.sweep.server_comparison import compare_servers
 from ycsbpy.report.sweep.variants import SweepRunResult, Variant
-from ycsbpy.statistics.comparison import RATE, TIME_SEGMENTS_PER_RUN, IntervalEstimate, estimate_mean
+from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, TIME_SEGMENTS_PER_RUN, IntervalEstimate, estimate_mean
 
 
 class Noise(NamedTuple):
@@ -52,7 +52,7 @@ def report(rng, rows, noise=STEADY, drop=0.0, repeat=3):
         planted = math.log1p(-drop) if (row, server) == (0, "new") else 0
         p95 = run(rng, 3 * spreads[row], -level)._replace(spread=0.11)
         points[row, server].append(
-            SweepRunResult("", figures={RATE: run(rng, spreads[row], level + planted), "p95": p95})
+            SweepRunResult("", figures={THROUGHPUT_METRIC_KEY: run(rng, spreads[row], level + planted), "p95": p95})
         )
     return compare_servers([Variant({"database": db, "test": str(row)}, tuple(points[row, db])) for row, db in points])
 
@@ -102,8 +102,8 @@ def test_equal_servers_rarely_differ(noise):
 def test_the_detectable_drop_and_the_advised_repetitions_hold(rows):
     rng, noise = random.Random(2), Noise(lambda *_: 0.03)
     changes = [report(rng, rows, noise)[0].metric_change for _ in range(50)]
-    drop = 1 - 1 / median(each.detectable_factor for each in changes)
-    repeat = math.ceil(median(each.runs_to_show(0.05) for each in changes))
+    drop = 1 - 1 / median(each.min_detectable_change_ratio for each in changes)
+    repeat = math.ceil(median(each.runs_needed_to_detect(0.05) for each in changes))
     shares = (
         share_found(200, rows, noise=noise, drop=drop),
         share_found(200, rows, noise=noise, drop=0.05, repeat=repeat),

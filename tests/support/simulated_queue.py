@@ -35,7 +35,7 @@ class SimulatedQueue:
             seconds = self._run(step.rate)
             for _ in range(step.warmup_seconds):
                 next(seconds)
-            while not search.add_second([next(seconds)]):
+            while not search.add_one_second_sample([next(seconds)]):
                 pass
         return search.result()
 

@@ -8,7 +8,7 @@ from bisect import bisect_right
 from itertools import accumulate, pairwise
 from typing import TYPE_CHECKING
 
-from ycsbpy.statistics.comparison import RunTimeSeries
+from ycsbpy.statistics.comparison import BenchmarkTimeSeries
 
 if TYPE_CHECKING:
     import random
@@ -39,7 +39,7 @@ def simulated_run(
     wander: float = 0.05,
     stalls: float = 0.0,
     slow_share: float = 0.0,
-) -> RunTimeSeries:
+) -> BenchmarkTimeSeries:
     """``correlation`` is that of neighbouring seconds. All operations take longer by the share ``slower``. In the share
     ``stalls`` of the seconds, a fifth of the operations take 13 times as long; ``slow_share`` of them always do."""
     windows, level = [], rng.gauss(0, wander)
@@ -55,7 +55,7 @@ def simulated_run(
     def percentile_ns(rank: float) -> int:
         return round(math.exp(_interpolated(rank / 100 * whole[-1], whole, _EDGES)) * _MEDIAN_NS)
 
-    return RunTimeSeries(windows, [float(window.total) for window in windows], percentile_ns)
+    return BenchmarkTimeSeries(windows, [float(window.total) for window in windows], percentile_ns)
 
 
 def _below(z: float) -> float:

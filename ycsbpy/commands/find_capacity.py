@@ -297,7 +297,7 @@ class _SloViolationCounter(NullObserver):
         self.measurements.read_modify_write_series = added((self.measurements.read_modify_write_series, inner))
         if not counts_as_full_second and not any(part.violation_count for part in late):
             return
-        is_over = self._search.add_second([(part.operation_count, part.violation_count) for part in late])
+        is_over = self._search.add_one_second_sample([(part.operation_count, part.violation_count) for part in late])
         if is_over and not self.stop.reason:  # a second request would interrupt the operations in flight
             self.stop.request("the search")
 
@@ -374,7 +374,7 @@ class _RateTrialRunner:
         plan = replace(
             self._plan,
             target_rate=step.rate,
-            time_limit_s=step.warmup_seconds + step.seconds,
+            time_limit_s=step.warmup_seconds + step.max_measurement_seconds,
             clients=self.clients,
             arrival_seed=None if seed is None else seed + self._steps_started,
         )
@@ -543,21 +543,21 @@ class RateSearch:
         clients: int,
         nearest: _RateTrialMeasurements,
     ) -> Capacity:
-        if estimate.end_reason is SearchEndReason.MISSED_AT_LOWEST_RATE:
+        if estimate.end_reason is SearchEndReason.SLO_VIOLATED_AT_LOWEST_RATE:
             limit = CapacityLimitReason.TOO_STRICT
         elif estimate.end_reason is SearchEndReason.MAX_RATE_REACHED:
             limit = CapacityLimitReason.MAX_RATE
         slo = self._slos[estimate.limiting_slo_index]
         return Capacity(
             rate=estimate.rate,
-            low=estimate.low,
-            high=None if math.isinf(estimate.high) else estimate.high,
+            low=estimate.rate_lower_bound,
+            high=None if math.isinf(estimate.rate_upper_bound) else estimate.rate_upper_bound,
             limit=limit,
             objectives=tuple(map(str, self._slos)),
             objective=str(slo),
             kind=_choose_slo_to_display(self._slos, estimate.limiting_slo_index).kind,
             points=self._latency_curve_points(estimate.limiting_slo_index, nearest),
-            held=estimate.end_reason in (SearchEndReason.CONFIRMED, SearchEndReason.MAX_RATE_REACHED),
+            held=estimate.end_reason in (SearchEndReason.FINAL_RATE_SUSTAINED, SearchEndReason.MAX_RATE_REACHED),
             stalls=estimate.stalled_seconds,
             clients=clients,
             client_rate=client_rate,
@@ -690,7 +690,7 @@ def _search_result_problems(
     elif capacity.limit is CapacityLimitReason.CLIENT:
         yield _client_bottleneck_problem(last)
     elif capacity.limit is CapacityLimitReason.CLUSTER:
-        if estimate.end_reason is SearchEndReason.NOT_CONFIRMED:
+        if estimate.end_reason is SearchEndReason.FINAL_RATE_NOT_SUSTAINED:
             text = "the last target rate that was tested at length missed the SLOs"
             yield make_problem(ProblemKind.NOT_HELD, f"{text}; {longer} gives more time")
         if estimate.stalled_seconds:
@@ -698,8 +698,8 @@ def _search_result_problems(
             text = f"{stalls} with stalls decided the result, so another search can differ a lot"
             yield make_problem(ProblemKind.RARE_STALLS, f"{text}; {longer} averages over more of them")
         elif (
-            estimate.end_reason is not SearchEndReason.NOT_CONFIRMED
-            and estimate.high / estimate.low > _MAX_UPPER_TO_LOWER_BOUND_RATIO
+            estimate.end_reason is not SearchEndReason.FINAL_RATE_NOT_SUSTAINED
+            and estimate.rate_upper_bound / estimate.rate_lower_bound > _MAX_UPPER_TO_LOWER_BOUND_RATIO
         ):
             yield make_problem(
                 ProblemKind.WIDE_INTERVAL, f"the time was too short to narrow it down; {longer} gives more time"

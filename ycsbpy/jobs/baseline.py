@@ -24,7 +24,7 @@ from ycsbpy.report.export.comparison_formats import format_comparison_text
 from ycsbpy.report.storage.overwrite_checks import LabelledFile, is_same_file, label_files
 from ycsbpy.report.storage.report_sources import keep_only_folders, read_reports
 from ycsbpy.runner.run_problems import without_client_count_advice
-from ycsbpy.statistics.comparison import Speed
+from ycsbpy.statistics.comparison import PerformanceVerdict
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -101,7 +101,7 @@ class Baseline:
 
         That is the case if the baseline was faster with the same number of clients or fewer.
         """
-        is_slower = comparison.behind or any(row.change.speed is Speed.SLOWER for row in comparison.rows)
+        is_slower = comparison.behind or any(row.change.speed is PerformanceVerdict.SLOWER for row in comparison.rows)
         if not is_slower or any(each.measured_phase.clients > document.phases[-1].clients for each in self.runs):
             return document
         *earlier, run = document.phases

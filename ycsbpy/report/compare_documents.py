@@ -42,7 +42,13 @@ from ycsbpy.report.formatting.durability import (
 )
 from ycsbpy.report.legacy import legacy_redis_warnings
 from ycsbpy.report.named_document import NamedReport, differing_settings, fill_default_session_variables
-from ycsbpy.statistics.comparison import EQUIVALENCE_MARGIN, THROUGHPUT_SIGNIFICANCE, Speed, compare, significance_level
+from ycsbpy.statistics.comparison import (
+    EQUIVALENCE_MARGIN,
+    THROUGHPUT_P_VALUE_THRESHOLD,
+    PerformanceVerdict,
+    bonferroni_significance_level,
+    compare,
+)
 from ycsbpy.wording import format_rate, format_seconds
 
 if TYPE_CHECKING:
@@ -62,7 +68,7 @@ _LATENCY_SIGNIFICANCE_LEVEL = 0.02
 """The accepted probability that a comparison reports any latency change that is only noise.
 
 Each latency metric is tested at this level divided by the number of metrics (Bonferroni's correction). Metrics with a
-``--fail-on`` condition use ``significance_level`` instead.
+``--fail-on`` condition use ``bonferroni_significance_level`` instead.
 """
 _RECOMMENDED_DURATION_S = 120
 _MAX_ADVISED_RUNS = 30
@@ -232,9 +238,9 @@ def _compare_metrics(
     )
     metrics = [(TOTAL, None), *((kind, percentile) for kind in kinds for percentile in percentiles)]
     gated = [metric for metric in metrics if any(each.applies_to_metric(*metric) for each in conditions)]
-    gate_level = rate_level = latency_level = significance_level(len(kinds), len(gated))
+    gate_level = rate_level = latency_level = bonferroni_significance_level(len(kinds), len(gated))
     if min(len(old), len(new)) > 1:  # for a single run, stricter levels would only magnify the assumed noise
-        rate_level = gate_level if (TOTAL, None) in gated else THROUGHPUT_SIGNIFICANCE
+        rate_level = gate_level if (TOTAL, None) in gated else THROUGHPUT_P_VALUE_THRESHOLD
         latency_level = _LATENCY_SIGNIFICANCE_LEVEL / len(metrics)
     rows = [_compare_throughput(TOTAL, old, new, rate_level, conditions)]
     for kind in kinds:
@@ -285,7 +291,9 @@ def _compare_capacities(
     if not before:
         raise UsageError(f"{old[0].name}: this search found no rate, so there is nothing to compare with")
     return (
-        [_compare_throughput(CAPACITY_METRIC_NAME, before, after, significance_level(1), conditions)] if after else []
+        [_compare_throughput(CAPACITY_METRIC_NAME, before, after, bonferroni_significance_level(1), conditions)]
+        if after
+        else []
     )
 
 
@@ -429,7 +437,7 @@ def _describe_most_changed_statement(
     To avoid reporting noise, return an empty string if the statement's change is small. The minimum is a factor of 1.1
     if ``rows`` shows a significant change in throughput or latency, and a factor of 2 if it shows none.
     """
-    is_proven = any(row.change.speed in (Speed.SLOWER, Speed.FASTER) for row in rows)
+    is_proven = any(row.change.speed in (PerformanceVerdict.SLOWER, PerformanceVerdict.FASTER) for row in rows)
     before = DatabaseCallTotals.from_runs("before", (each.measured_phase for each in old if each.has_metrics))
     now = DatabaseCallTotals.from_runs("now", (each.measured_phase for each in new if each.has_metrics))
     return describe_largest_change([before, now], min_factor=1.1 if is_proven else 2)
@@ -453,10 +461,10 @@ def _advice_for_inconclusive(
             if each.result == "inconclusive"
         ]
     else:
-        goals = [(row, EQUIVALENCE_MARGIN) for row in rows if row.change.speed is Speed.UNKNOWN]
+        goals = [(row, EQUIVALENCE_MARGIN) for row in rows if row.change.speed is PerformanceVerdict.UNKNOWN]
     if not goals:
         return
-    needed_runs = [row.change.runs_to_show(fraction) for row, fraction in goals]
+    needed_runs = [row.change.runs_needed_to_detect(fraction) for row, fraction in goals]
     runs = max(needed_runs) if conditions else min(needed_runs)
     row, fraction = goals[needed_runs.index(runs)]
     goal = f"to tell whether {row.name} changed by {100 * fraction:g}%"
@@ -470,7 +478,7 @@ def _advice_for_inconclusive(
     else:
         yield f"{goal}, take longer runs on a quieter cluster"
         if row.change.noise < 1:
-            least = format_percent_change(row.change.shown_by(5)).removeprefix("+")
+            least = format_percent_change(row.change.min_detectable_change(5)).removeprefix("+")
             yield f"{row.name} varies so much that even 5 runs of each build could miss a change below {least}"
     shortest = min(each.measured_phase.seconds for each in (*old, *new))
     if shortest < 0.9 * _RECOMMENDED_DURATION_S and row.name != CAPACITY_METRIC_NAME:

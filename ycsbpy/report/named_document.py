@@ -20,10 +20,10 @@ from ycsbpy.ops import TOTAL
 from ycsbpy.scenario.config import upgrade_legacy_settings
 from ycsbpy.statistics.comparison import (
     MAX_RUN_TO_RUN_STDDEV,
-    RATE,
+    THROUGHPUT_METRIC_KEY,
     TIME_SEGMENTS_PER_RUN,
+    BenchmarkTimeSeries,
     Estimate,
-    RunTimeSeries,
     estimate_mean,
     estimate_run_metrics,
 )
@@ -173,7 +173,7 @@ class NamedReport:
         if run.target and (run.target_share or 0.0) > 0.98:
             is_random = self.document.everything.get("arrivals") == "poisson"
             return Estimate(value, responses**-0.5 if is_random else 0.0, _RATE_LIMITED_THROUGHPUT_STDDEV)
-        return self.estimate_percentiles(TOTAL, (), 0.05)[RATE]._replace(value=value)
+        return self.estimate_percentiles(TOTAL, (), 0.05)[THROUGHPUT_METRIC_KEY]._replace(value=value)
 
     def estimate_overall_metrics(self, significance_level: float, *, service: bool = False) -> dict[str, Estimate]:
         """Estimate the metrics of all operations together, each with its standard error.
@@ -207,11 +207,13 @@ class NamedReport:
         parts = [(segment.get(kind), segment.seconds) for segment in self.time_segments]
         if not any(part for part, _ in parts):
             return estimate_run_metrics(
-                RunTimeSeries([whole], [self.measured_phase.throughput], percentile_ns), percentiles, significance_level
+                BenchmarkTimeSeries([whole], [self.measured_phase.throughput], percentile_ns),
+                percentiles,
+                significance_level,
             )
         windows = [part.latencies(service=service) if part else CoarseCounts() for part, _ in parts]
         rates = [part.count / seconds if part else 0.0 for part, seconds in parts]
-        return estimate_run_metrics(RunTimeSeries(windows, rates, percentile_ns), percentiles, significance_level)
+        return estimate_run_metrics(BenchmarkTimeSeries(windows, rates, percentile_ns), percentiles, significance_level)
 
 
 def fill_default_session_variables(settings: Sequence[Mapping[str, str]]) -> list[dict[str, str]]:

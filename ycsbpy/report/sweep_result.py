@@ -59,7 +59,7 @@ from ycsbpy.report.sweep.variants import (
     get_run_environment,
 )
 from ycsbpy.report.sweep.winner import WinnerDecision, pick_winners, ranking_metric, select_client_limited_variants
-from ycsbpy.statistics.comparison import RATE, Speed, compare
+from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, PerformanceVerdict, compare
 from ycsbpy.wording import format_count, format_latency, format_rate
 
 if TYPE_CHECKING:
@@ -147,7 +147,7 @@ class SweepResult:
             notes += filter(
                 None, [describe_largest_change([_sum_database_calls(row) for row in self.rows], min_factor=1.5)]
             )
-        runs = [count for row in self.rows if (count := len(row.metric_estimates_per_run(RATE)))]
+        runs = [count for row in self.rows if (count := len(row.metric_estimates_per_run(THROUGHPUT_METRIC_KEY)))]
         if runs and (detectable := self._describe_detectable_change(min(runs))):
             notes.append(detectable)
         if runs and (assumed := too_few_runs_warning(min(runs))):
@@ -229,7 +229,7 @@ class SweepResult:
         return "\n\n".join("\n".join(part) for part in parts if part)
 
     def _describe_detectable_change(self, runs: int) -> str:
-        is_paced = ranking_metric(self.rows) != RATE  # then the throughput is just the target
+        is_paced = ranking_metric(self.rows) != THROUGHPUT_METRIC_KEY  # then the throughput is just the target
         if not self._server_comparisons:
             changes = [change for each in self._winner_decisions for change in each.inconclusive_comparisons]
             return describe_detectable_change(changes, runs, "p99" if is_paced else "")
@@ -316,10 +316,10 @@ class SweepResult:
         if len(points) < 2 or not self.points[-1].figures:
             return
         words = []
-        for name in (RATE, "p99"):
+        for name in (THROUGHPUT_METRIC_KEY, "p99"):
             *old, new = (point.figures[name] for point in points)
-            change = compare(old, [new], 0.025, more_is_faster=name == RATE)
-            if change.speed in (Speed.FASTER, Speed.SLOWER):
+            change = compare(old, [new], 0.025, more_is_faster=name == THROUGHPUT_METRIC_KEY)
+            if change.speed in (PerformanceVerdict.FASTER, PerformanceVerdict.SLOWER):
                 words.append(f"{change.speed.value} ({name} {format_percent_change(change.change)})")
         yield f"The last run against the {len(points) - 1} before it: {', '.join(words) or 'no change is proven'}"
 
@@ -463,7 +463,7 @@ def _variant_table_row(row: Variant) -> list[str]:
         state = "failed" if failed == len(row.points) else f"{failed} failed"
     if not row.figures:
         return [name, runs, "-", "", "-", "-", state or "not run"]
-    rate = row.figures[RATE]
+    rate = row.figures[THROUGHPUT_METRIC_KEY]
     half = (rate.high - rate.low) / 2 / rate.value
     width = f"±{max(half, 0.01):.0%}" if half < 1 else "±?"
     if rate.low and math.isinf(half):
@@ -493,9 +493,9 @@ def _metric_columns(row: Variant, names: Collection[str]) -> dict[str, object]:
     record: dict[str, object] = {}
     for name in (name for name in names if name in row.figures):
         metric = row.figures[name]
-        unit, size = ("", 1.0) if name == RATE or name in THROUGHPUT_TITLES else ("_ms", 1e6)
+        unit, size = ("", 1.0) if name == THROUGHPUT_METRIC_KEY or name in THROUGHPUT_TITLES else ("_ms", 1e6)
         values = {"": metric.value}
-        if name in (RATE, "p99"):
+        if name in (THROUGHPUT_METRIC_KEY, "p99"):
             values |= {"_low": metric.low, "_high": metric.high}
         for end, value in values.items():
             record[f"{name}{end}{unit}"] = float(f"{value / size:.6g}") if 0 < value < math.inf else None

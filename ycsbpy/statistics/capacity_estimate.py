@@ -19,32 +19,32 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-__all__ = ["CapacityEstimator", "CapacityQuantiles", "SloCountsAtTargetRate"]
+__all__ = ["CapacityEstimator", "CapacityQuantiles", "MeasurementsAtTargetRate"]
 
-_CANDIDATE_SLO_MISS_SLOPES = [0.3 * 500 ** (position / 17) for position in range(18)]
-_FINE_GRID_STEP, _COARSE_GRID_STEP = 0.003, 0.015
+_POWER_LAW_EXPONENTS_TO_TRY = [0.3 * 500 ** (position / 17) for position in range(18)]
+_FINE_CAPACITY_RESOLUTION, _COARSE_CAPACITY_RESOLUTION = 0.003, 0.015
 """The spacing of the candidate capacities that the estimator tries, on a natural log scale (0.003 is 0.3 %).
 
 A coarse pass finds the plausible range, and a fine pass searches within that range.
 """
 _LOG_LIKELIHOOD_CUTOFF = 12.0
 """A candidate capacity is discarded if its log-likelihood is this far below that of the best candidate."""
-_MAX_LOG_SLO_MISS_RATIO = 3.0
+_LN_OF_MAX_SLO_VIOLATION_RATIO = 3.0
 """Limits how much a request rate far from the capacity can influence the capacity estimate.
 
 The estimator fits a curve to the number of SLO violations at each rate. The curve is valid only near the capacity, so
 it is clamped to between 1/20 and 20 times the allowed number. This constant is the natural logarithm of that factor.
 """
-_DEFAULT_SLO_MISS_BURST_SIZE = 20.0
+_DEFAULT_SLO_VIOLATIONS_PER_BURST = 20.0
 
 
 @dataclass(slots=True)
-class SloCountsAtTargetRate:
+class MeasurementsAtTargetRate:
     """The per-second counts measured at one target rate: all operations, and those that missed the SLO."""
 
     rate: float
-    operations: list[int] = field(default_factory=list)
-    slo_misses: list[int] = field(default_factory=list)
+    operations_per_second: list[int] = field(default_factory=list)
+    slo_violations_per_second: list[int] = field(default_factory=list)
 
 
 class CapacityQuantiles(NamedTuple):
@@ -55,23 +55,23 @@ class CapacityQuantiles(NamedTuple):
     - ``conservative_rate``: a slightly lower estimate (the 35 % quantile), which is more likely to meet the SLO.
     """
 
-    low: float
+    rate_lower_bound: float
     conservative_rate: float
     median: float
-    high: float
+    rate_upper_bound: float
 
 
 class _RateObservation(NamedTuple):
     """The measurement at one tested rate, as input for the capacity model.
 
-    ``slo_misses`` operations missed the SLO, which permits ``allowed_misses``. ``log_miss_ratio`` is ``log(slo_misses /
+    ``slo_violations`` operations missed the SLO, which permits ``allowed_slo_violations``. ``ln_of_slo_violation_ratio`` is ``log(slo_misses /
     allowed_misses)``.
     """
 
     log_rate: float
-    allowed_misses: float
-    slo_misses: float
-    log_miss_ratio: float
+    allowed_slo_violations: float
+    slo_violations: float
+    ln_of_slo_violation_ratio: float
 
 
 class CapacityEstimator:
@@ -82,41 +82,44 @@ class CapacityEstimator:
 
     def __init__(self, allowed_fraction: float) -> None:
         self.allowed_fraction = allowed_fraction
-        self.steps: list[SloCountsAtTargetRate] = []
-        self._miss_burst_size = _DEFAULT_SLO_MISS_BURST_SIZE
+        self.steps: list[MeasurementsAtTargetRate] = []
+        self._slo_violations_per_burst = _DEFAULT_SLO_VIOLATIONS_PER_BURST
 
     @property
-    def lowest_missed_rate(self) -> float:
+    def lowest_rate_violating_slo(self) -> float:
         """The lowest rate that missed the SLO every time it was tested; infinite if there is none."""
-        met = {step.rate for step in self.steps if self.slo_miss_ratio(step) <= 1}
+        met = {step.rate for step in self.steps if self.slo_violation_ratio(step) <= 1}
         return min((step.rate for step in self.steps if step.rate not in met), default=math.inf)
 
-    def slo_miss_ratio(self, step: SloCountsAtTargetRate) -> float:
+    def slo_violation_ratio(self, step: MeasurementsAtTargetRate) -> float:
         """Return how many operations missed the SLO at a tested rate, divided by the number that the SLO allows."""
-        return sum(step.slo_misses) / max(self.allowed_fraction * sum(step.operations), 1e-9)
+        return sum(step.slo_violations_per_second) / max(self.allowed_fraction * sum(step.operations_per_second), 1e-9)
 
-    def is_conclusive(self, step: SloCountsAtTargetRate) -> bool:
+    def is_conclusive(self, step: MeasurementsAtTargetRate) -> bool:
         """Whether the counts so far show that the tested rate is far above or below the capacity, so measuring can
         stop."""
-        late, allowed = sum(step.slo_misses), self.allowed_fraction * sum(step.operations)
-        return late > 4 * max(allowed, self._miss_burst_size) or (
-            late < allowed / 4 and allowed > 6 * self._miss_burst_size
+        late, allowed = sum(step.slo_violations_per_second), self.allowed_fraction * sum(step.operations_per_second)
+        return late > 4 * max(allowed, self._slo_violations_per_burst) or (
+            late < allowed / 4 and allowed > 6 * self._slo_violations_per_burst
         )
 
     def estimate(self) -> CapacityQuantiles:
         """Estimate the capacity, the rate above which the SLO is missed, from all measurements so far."""
-        self._miss_burst_size = self._estimate_miss_burst_size()
+        self._slo_violations_per_burst = self._estimate_slo_violations_per_burst()
         evidence = [self._to_observation(step) for step in self.steps]
         highest = max(step.rate for step in self.steps)
-        start, end = math.log(min(self.lowest_missed_rate, highest) / 2), math.log(highest) + 0.2
+        start, end = math.log(min(self.lowest_rate_violating_slo, highest) / 2), math.log(highest) + 0.2
         rough = {
             log_capacity: self._log_likelihoods(evidence, log_capacity)
-            for log_capacity in _evenly_spaced_values(start, end, _COARSE_GRID_STEP)
+            for log_capacity in _evenly_spaced_values(start, end, _COARSE_CAPACITY_RESOLUTION)
         }
         best = max(map(max, rough.values()))
         plausible = [log_capacity for log_capacity, fits in rough.items() if max(fits) > best - _LOG_LIKELIHOOD_CUTOFF]
-        start, end = max(start, min(plausible) - _COARSE_GRID_STEP), min(end, max(plausible) + _COARSE_GRID_STEP)
-        grid = _evenly_spaced_values(start, end, max(_FINE_GRID_STEP, (end - start) / 100))
+        start, end = (
+            max(start, min(plausible) - _COARSE_CAPACITY_RESOLUTION),
+            min(end, max(plausible) + _COARSE_CAPACITY_RESOLUTION),
+        )
+        grid = _evenly_spaced_values(start, end, max(_FINE_CAPACITY_RESOLUTION, (end - start) / 100))
         fits = [self._log_likelihoods(evidence, log_capacity) for log_capacity in grid]
         best = max(map(max, fits))
         weights = [sum(math.exp(fit - best) for fit in row) for row in fits]
@@ -124,13 +127,13 @@ class CapacityEstimator:
         points = (_interpolate(part * sum(weights), below, grid) for part in (0.025, 0.35, 0.5, 0.975))
         return CapacityQuantiles(*map(math.exp, points))
 
-    def _to_observation(self, step: SloCountsAtTargetRate) -> _RateObservation:
-        allowed = max(self.allowed_fraction * sum(step.operations), 1e-9)
-        late = min(sum(step.slo_misses), allowed * math.exp(_MAX_LOG_SLO_MISS_RATIO))
+    def _to_observation(self, step: MeasurementsAtTargetRate) -> _RateObservation:
+        allowed = max(self.allowed_fraction * sum(step.operations_per_second), 1e-9)
+        late = min(sum(step.slo_violations_per_second), allowed * math.exp(_LN_OF_MAX_SLO_VIOLATION_RATIO))
         return _RateObservation(math.log(step.rate), allowed, late, math.log(max(late, 1e-9) / allowed))
 
     def _log_likelihoods(self, steps: Sequence[_RateObservation], log_capacity: float) -> list[float]:
-        return [self._log_likelihood(steps, log_capacity, slope) for slope in _CANDIDATE_SLO_MISS_SLOPES]
+        return [self._log_likelihood(steps, log_capacity, slope) for slope in _POWER_LAW_EXPONENTS_TO_TRY]
 
     def _log_likelihood(self, steps: Sequence[_RateObservation], log_capacity: float, slope: float) -> float:
         """Return how well a candidate capacity explains the measured SLO misses, as a log-likelihood.
@@ -144,28 +147,30 @@ class CapacityEstimator:
         """
         fit = 0.0
         for log_rate, allowed, late, log_excess in steps:
-            reach = min(max(slope * (log_rate - log_capacity), -_MAX_LOG_SLO_MISS_RATIO), _MAX_LOG_SLO_MISS_RATIO)
+            reach = min(
+                max(slope * (log_rate - log_capacity), -_LN_OF_MAX_SLO_VIOLATION_RATIO), _LN_OF_MAX_SLO_VIOLATION_RATIO
+            )
             expected = allowed * math.exp(reach)
             deviance = max(2 * (late * (log_excess - reach) - late + expected), 0.0)
-            doubt = 1 + ((0.3 * reach) ** 2 + (0.003 * slope) ** 2) * expected / self._miss_burst_size
-            fit -= 0.5 * math.log(doubt) + 3 * math.log1p(deviance / (5 * self._miss_burst_size * doubt))
+            doubt = 1 + ((0.3 * reach) ** 2 + (0.003 * slope) ** 2) * expected / self._slo_violations_per_burst
+            fit -= 0.5 * math.log(doubt) + 3 * math.log1p(deviance / (5 * self._slo_violations_per_burst * doubt))
         return fit
 
-    def _estimate_miss_burst_size(self) -> float:
+    def _estimate_slo_violations_per_burst(self) -> float:
         """Estimate how many SLO misses typically occur together, from the tested rates near the capacity.
 
         The estimate is the variance-to-mean ratio of the misses per second. Bursts can last longer than a second, so
         five-second periods are examined too.
         """
-        near = [step for step in self.steps if 1 / 20 < self.slo_miss_ratio(step) < 3]
-        sizes = [_miss_variance_to_mean_ratio(near, seconds) for seconds in (1, 5)]
+        near = [step for step in self.steps if 1 / 20 < self.slo_violation_ratio(step) < 3]
+        sizes = [_burstiness_of_slo_violations(near, seconds) for seconds in (1, 5)]
         longest = (
             20 * self.allowed_fraction * self.steps[-1].rate
         )  # otherwise one long burst would void all other steps
-        return min(max(sizes), max(longest, _DEFAULT_SLO_MISS_BURST_SIZE)) or _DEFAULT_SLO_MISS_BURST_SIZE
+        return min(max(sizes), max(longest, _DEFAULT_SLO_VIOLATIONS_PER_BURST)) or _DEFAULT_SLO_VIOLATIONS_PER_BURST
 
 
-def _miss_variance_to_mean_ratio(steps: Sequence[SloCountsAtTargetRate], seconds: int) -> float:
+def _burstiness_of_slo_violations(steps: Sequence[MeasurementsAtTargetRate], seconds: int) -> float:
     """Measure how bursty SLO misses are, as the variance-to-mean ratio of their counts per period of ``seconds``.
 
     Independent misses give 1. Return 0 if there are too few periods, or no misses.
@@ -174,8 +179,8 @@ def _miss_variance_to_mean_ratio(steps: Sequence[SloCountsAtTargetRate], seconds
     freedom = 0
     for step in steps:
         late, operations = (
-            list(_sum_per_period(step.slo_misses, seconds)),
-            list(_sum_per_period(step.operations, seconds)),
+            list(_sum_per_period(step.slo_violations_per_second, seconds)),
+            list(_sum_per_period(step.operations_per_second, seconds)),
         )
         if len(late) < 2:
             continue

@@ -29,7 +29,7 @@ from enum import Enum
 from itertools import accumulate
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.statistics.capacity_estimate import CapacityEstimator, SloCountsAtTargetRate
+from ycsbpy.statistics.capacity_estimate import CapacityEstimator, MeasurementsAtTargetRate
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -41,7 +41,7 @@ __all__ = ["CapacitySearch", "SearchEndReason", "SearchResult", "SearchStep"]
 _DEFAULT_TIME_BUDGET_S = 180
 """The default time budget of a capacity search, in seconds. Nearly all searches end within it."""
 _REFINEMENT_STEP_DURATION_S, _CONFIRMATION_STEP_DURATION_S, _REFINE_BUDGET_S = 10, 30, 115
-_RATE_DOUBLING_TIMEOUT_S = 2 * _DEFAULT_TIME_BUDGET_S
+_MAX_RAMP_UP_DURATION_S = 2 * _DEFAULT_TIME_BUDGET_S
 """The time limit for the first stage of a capacity search, which doubles the rate until an SLO is missed.
 
 The limit is generous, because a slow cluster needs long to complete enough operations at each rate.
@@ -49,34 +49,34 @@ The limit is generous, because a slow cluster needs long to complete enough oper
 _MIN_STEP_DURATION_S = 3
 _SIMILAR_RATE_TOLERANCE, _MIN_SECONDS_TESTED_NEAR_CAPACITY = 0.03, 15
 """A capacity estimate counts as precise only after 15 seconds were measured at rates within 3 % of it."""
-_CONCLUSIVE_SLO_MISS_RATIO = 10
+_CONCLUSIVE_SLO_VIOLATION_RATIO = 10
 """A rate that had this many times the allowed number of SLO misses is rejected without a second test."""
 _STALL_CHECK_THRESHOLD_S = 10
-_STALL_CHECK_RATE_FACTOR, _STALL_CHECK_STEP_S = 0.85, 20
+_RETEST_AT_FRACTION_OF_CAPACITY, _STALL_CHECK_STEP_S = 0.85, 20
 
 
 class SearchStep(NamedTuple):
     """The instructions for testing one ``rate`` in a capacity search.
 
     - ``warmup_seconds``: how long to run before measuring.
-    - ``seconds``: the maximum time to measure. The test ends sooner if an SLO is clearly missed.
-    - ``min_seconds``: the time after which the test may end if all SLOs are clearly met.
+    - ``max_measurement_seconds``: the maximum time to measure. The test ends sooner if an SLO is clearly missed.
+    - ``min_measurement_seconds``: the time after which the test may end if all SLOs are clearly met.
     """
 
     rate: float
     warmup_seconds: int
-    seconds: int
-    min_seconds: int = _MIN_STEP_DURATION_S
+    max_measurement_seconds: int
+    min_measurement_seconds: int = _MIN_STEP_DURATION_S
 
 
 class SearchEndReason(Enum):
     """The reason why a capacity search ended."""
 
-    CONFIRMED = "held"
+    FINAL_RATE_SUSTAINED = "held"
     """The search found the capacity, and a final half-minute test at that request rate met the SLOs."""
-    NOT_CONFIRMED = "not held"
+    FINAL_RATE_NOT_SUSTAINED = "not held"
     """Time ran out, and the sustained test of the final rate missed an SLO."""
-    MISSED_AT_LOWEST_RATE = "too low"
+    SLO_VIOLATED_AT_LOWEST_RATE = "too low"
     """Even the lowest rate missed an SLO."""
     MAX_RATE_REACHED = "at most"
     """The highest allowed rate met the SLOs for half a minute."""
@@ -99,8 +99,8 @@ class SearchResult:
     """
 
     rate: float
-    low: float
-    high: float
+    rate_lower_bound: float
+    rate_upper_bound: float
     end_reason: SearchEndReason
     limiting_slo_index: int = 0
     stalled_seconds: int = 0
@@ -133,11 +133,11 @@ class CapacitySearch:
         self._result: SearchResult | None = None
         self._steps = self._generate_steps(min(first_rate, max_rate))
         self._step: SearchStep | None = None
-        self._counts: list[SloCountsAtTargetRate] = []
+        self._counts: list[MeasurementsAtTargetRate] = []
 
     def next_step(self) -> SearchStep | None:
         """Return the next step, or ``None`` if the search has ended."""
-        self._pass_counts_to_estimators()
+        self._update_capacity_estimators()
         self._step = next(self._steps, None)
         self.restart_current_step()
         return self._step
@@ -145,37 +145,37 @@ class CapacitySearch:
     def restart_current_step(self) -> None:
         """Discard the current step's counts, so that the step can run again."""
         rate = self._step.rate if self._step else 0.0
-        self._counts = [SloCountsAtTargetRate(rate) for _ in self._estimators]
+        self._counts = [MeasurementsAtTargetRate(rate) for _ in self._estimators]
 
     def discard_failed_steps_above(self, rate: float) -> None:
         """Discard the measurements that were taken at request rates above ``rate`` and violated an SLO."""
         estimators = self._estimators
         for number in reversed(range(len(estimators[0].steps))):
-            is_missed = any(estimator.slo_miss_ratio(estimator.steps[number]) > 1 for estimator in estimators)
+            is_missed = any(estimator.slo_violation_ratio(estimator.steps[number]) > 1 for estimator in estimators)
             if is_missed and estimators[0].steps[number].rate > rate:
                 for estimator in estimators:
                     del estimator.steps[number]
 
-    def add_second(self, counts: Sequence[tuple[int, int]]) -> bool:
+    def add_one_second_sample(self, ops_and_violations_per_slo: Sequence[tuple[int, int]]) -> bool:
         """Record one second of measurements, and return whether the current rate has been measured long enough.
 
-        ``counts`` has a pair for each SLO: the number of operations, and how many of them missed the SLO.
+        ``ops_and_violations_per_slo`` has a pair for each SLO: the number of operations, and how many of them missed the SLO.
         """
         assert self._step is not None
-        for step, (operations, late) in zip(self._counts, counts, strict=True):
-            step.operations.append(operations)
-            step.slo_misses.append(late)
-        seconds = len(self._counts[0].slo_misses)
-        is_missed, is_met = self._slo_missed_and_met_flags()
+        for step, (operations, late) in zip(self._counts, ops_and_violations_per_slo, strict=True):
+            step.operations_per_second.append(operations)
+            step.slo_violations_per_second.append(late)
+        seconds = len(self._counts[0].slo_violations_per_second)
+        is_missed, is_met = self._evaluate_slos_at_current_rate()
         return (
-            seconds >= self._step.seconds
+            seconds >= self._step.max_measurement_seconds
             or (is_missed and seconds >= _MIN_STEP_DURATION_S)
-            or (is_met and seconds >= self._step.min_seconds)
+            or (is_met and seconds >= self._step.min_measurement_seconds)
         )
 
     def result(self) -> SearchResult:
         """Return the result. If the search has not ended, this ends it with the best result so far."""
-        self._pass_counts_to_estimators()
+        self._update_capacity_estimators()
         self._steps = iter(())
         if self._result is None:
             self._result = self._result_so_far()
@@ -190,7 +190,7 @@ class CapacitySearch:
             yield from self._probe_rate(rate)
             if self._lowest_rate_violating_any_slo() <= rate:
                 self._result = SearchResult(
-                    0, 0, 0, SearchEndReason.MISSED_AT_LOWEST_RATE, self._most_violated_slo_index()
+                    0, 0, 0, SearchEndReason.SLO_VIOLATED_AT_LOWEST_RATE, self._most_violated_slo_index()
                 )
                 return
         while min(rate * 2, self._max_rate) < self._lowest_rate_violating_any_slo():
@@ -201,10 +201,10 @@ class CapacitySearch:
                     self._scale_to_time_budget(_CONFIRMATION_STEP_DURATION_S),
                     self._scale_to_time_budget(_CONFIRMATION_STEP_DURATION_S),
                 )
-                if self._worst_slo_miss_ratio() <= 1:
+                if self._worst_slo_violation_ratio() <= 1:
                     self._result = SearchResult(rate, rate, math.inf, SearchEndReason.MAX_RATE_REACHED)
                     return
-            if self._elapsed_s > self._scale_to_time_budget(_RATE_DOUBLING_TIMEOUT_S):
+            if self._elapsed_s > self._scale_to_time_budget(_MAX_RAMP_UP_DURATION_S):
                 return
             if rate < self._max_rate:
                 rate = min(rate * 2, self._max_rate)
@@ -214,12 +214,14 @@ class CapacitySearch:
     def _refine_estimate(self, rate: float) -> Iterator[SearchStep]:
         while True:
             slo_index, at = self._estimate_capacity()
-            is_narrow = at.high / at.low < 1 + 2 * self._tolerance and self._seconds_measured_near_rate(
-                at.median
-            ) >= self._scale_to_time_budget(_MIN_SECONDS_TESTED_NEAR_CAPACITY)
+            is_narrow = (
+                at.rate_upper_bound / at.rate_lower_bound < 1 + 2 * self._tolerance
+                and self._seconds_measured_near_rate(at.median)
+                >= self._scale_to_time_budget(_MIN_SECONDS_TESTED_NEAR_CAPACITY)
+            )
             in_time = self._elapsed_s <= self._scale_to_time_budget(_REFINE_BUDGET_S)
             if in_time and not is_narrow:
-                is_far = abs(math.log(at.median / rate)) > 0.05 or self._worst_slo_miss_ratio() > 3
+                is_far = abs(math.log(at.median / rate)) > 0.05 or self._worst_slo_violation_ratio() > 3
                 rate = min(at.median, self._max_rate)
                 yield SearchStep(rate, 2 if is_far else 1, self._scale_to_time_budget(_REFINEMENT_STEP_DURATION_S))
                 continue
@@ -230,26 +232,26 @@ class CapacitySearch:
                 self._scale_to_time_budget(_CONFIRMATION_STEP_DURATION_S),
                 self._scale_to_time_budget(_CONFIRMATION_STEP_DURATION_S),
             )
-            held = self._worst_slo_miss_ratio() <= 1
+            held = self._worst_slo_violation_ratio() <= 1
             if held or not in_time:
                 break
         slo_index, at = self._estimate_capacity()
         self._result = SearchResult(
             rate if held else min(rate, at.conservative_rate),
-            at.low,
-            at.high,
-            SearchEndReason.CONFIRMED if held else SearchEndReason.NOT_CONFIRMED,
+            at.rate_lower_bound,
+            at.rate_upper_bound,
+            SearchEndReason.FINAL_RATE_SUSTAINED if held else SearchEndReason.FINAL_RATE_NOT_SUSTAINED,
             slo_index,
         )
-        seconds = self._count_seconds_with_most_misses(slo_index, rate)
+        seconds = self._total_latency_spike_seconds(slo_index, rate)
         if seconds < _STALL_CHECK_THRESHOLD_S:
             yield SearchStep(
-                rate * _STALL_CHECK_RATE_FACTOR,
+                rate * _RETEST_AT_FRACTION_OF_CAPACITY,
                 1,
                 self._scale_to_time_budget(_STALL_CHECK_STEP_S),
                 self._scale_to_time_budget(_STALL_CHECK_STEP_S),
             )
-            if self._estimators[slo_index].slo_miss_ratio(self._estimators[slo_index].steps[-1]) > 1 / 4:
+            if self._estimators[slo_index].slo_violation_ratio(self._estimators[slo_index].steps[-1]) > 1 / 4:
                 self._result = replace(self._result, stalled_seconds=seconds)
 
     def _scale_to_time_budget(self, seconds: int) -> int:
@@ -266,7 +268,7 @@ class CapacitySearch:
         needed = 10 / min(estimator.allowed_fraction for estimator in self._estimators) / rate
         step = SearchStep(rate, 2, min(self._scale_to_time_budget(30), max(5, round(needed))))
         yield step
-        if 1 < self._worst_slo_miss_ratio() < _CONCLUSIVE_SLO_MISS_RATIO:
+        if 1 < self._worst_slo_violation_ratio() < _CONCLUSIVE_SLO_VIOLATION_RATIO:
             yield step
 
     def _estimate_capacity(self) -> tuple[int, CapacityQuantiles]:
@@ -274,7 +276,9 @@ class CapacitySearch:
 
         Only SLOs that some tested rate has violated are considered.
         """
-        missed = [index for index, estimator in enumerate(self._estimators) if estimator.lowest_missed_rate < math.inf]
+        missed = [
+            index for index, estimator in enumerate(self._estimators) if estimator.lowest_rate_violating_slo < math.inf
+        ]
         estimates = [(index, self._estimators[index].estimate()) for index in missed]
         return min(estimates, key=lambda estimate: estimate[1].median)
 
@@ -286,59 +290,63 @@ class CapacitySearch:
         if missed < math.inf:
             slo_index, at = self._estimate_capacity()
             return SearchResult(
-                min(at.conservative_rate, self._max_rate), at.low, at.high, SearchEndReason.STOPPED, slo_index
+                min(at.conservative_rate, self._max_rate),
+                at.rate_lower_bound,
+                at.rate_upper_bound,
+                SearchEndReason.STOPPED,
+                slo_index,
             )
         return SearchResult(met, met, math.inf if met else 0, SearchEndReason.STOPPED)
 
     # ---- the current step
 
-    def _pass_counts_to_estimators(self) -> None:
+    def _update_capacity_estimators(self) -> None:
         """Add the measurements taken at the current request rate, if any, to each SLO's capacity estimator."""
-        if self._step is not None and self._counts[0].slo_misses:
+        if self._step is not None and self._counts[0].slo_violations_per_second:
             for estimator, counts in zip(self._estimators, self._counts, strict=True):
                 estimator.steps.append(counts)
-            self._elapsed_s += self._step.warmup_seconds + len(self._counts[0].slo_misses)
+            self._elapsed_s += self._step.warmup_seconds + len(self._counts[0].slo_violations_per_second)
             self.restart_current_step()
 
-    def _slo_missed_and_met_flags(self) -> tuple[bool, bool]:
+    def _evaluate_slos_at_current_rate(self) -> tuple[bool, bool]:
         """Return two flags for the rate being measured: (an SLO is clearly missed, all SLOs are clearly met)."""
         pairs = list(zip(self._estimators, self._counts, strict=True))
         clear = [estimator.is_conclusive(counts) for estimator, counts in pairs]
-        missed = [estimator.slo_miss_ratio(counts) > 1 for estimator, counts in pairs]
+        missed = [estimator.slo_violation_ratio(counts) > 1 for estimator, counts in pairs]
         return any(map(min, clear, missed)), all(clear) and not any(missed)
 
-    def _worst_slo_miss_ratio(self) -> float:
+    def _worst_slo_violation_ratio(self) -> float:
         """Return actual misses divided by allowed misses at the last tested rate, for the SLO with the highest ratio.
 
         A value above 1 means that the rate missed an SLO.
         """
-        return max(estimator.slo_miss_ratio(estimator.steps[-1]) for estimator in self._estimators)
+        return max(estimator.slo_violation_ratio(estimator.steps[-1]) for estimator in self._estimators)
 
     def _most_violated_slo_index(self) -> int:
-        excesses = [estimator.slo_miss_ratio(estimator.steps[-1]) for estimator in self._estimators]
+        excesses = [estimator.slo_violation_ratio(estimator.steps[-1]) for estimator in self._estimators]
         return excesses.index(max(excesses))
 
     def _lowest_rate_violating_any_slo(self) -> float:
-        return min(estimator.lowest_missed_rate for estimator in self._estimators)
+        return min(estimator.lowest_rate_violating_slo for estimator in self._estimators)
 
     def _seconds_measured_near_rate(self, rate: float) -> int:
         """Return the number of seconds that were measured at about this rate."""
-        return len(self._slo_misses_near_rate(0, rate))
+        return len(self._slo_violations_near_rate(0, rate))
 
-    def _count_seconds_with_most_misses(self, slo_index: int, rate: float) -> int:
+    def _total_latency_spike_seconds(self, slo_index: int, rate: float) -> int:
         """Measure how concentrated in time the SLO violations near ``rate`` are.
 
         Return how many of the worst seconds together contain 80 % of the violations. A small number suggests occasional
         stalls rather than saturation.
         """
-        late = sorted(self._slo_misses_near_rate(slo_index, rate), reverse=True)
+        late = sorted(self._slo_violations_near_rate(slo_index, rate), reverse=True)
         return sum(before < 0.8 * sum(late) for before in accumulate(late, initial=0))
 
-    def _slo_misses_near_rate(self, slo_index: int, rate: float) -> list[int]:
+    def _slo_violations_near_rate(self, slo_index: int, rate: float) -> list[int]:
         steps = self._estimators[slo_index].steps
         return [
             late
             for step in steps
             if abs(math.log(step.rate / rate)) < _SIMILAR_RATE_TOLERANCE
-            for late in step.slo_misses
+            for late in step.slo_violations_per_second
         ]

@@ -6,7 +6,7 @@ Metrics are compared on a natural log scale. The test allows for two sources of 
   Single operations are not independent samples, because slow ones come in bursts.
 - *Spread* is the standard deviation between runs, caused by changing conditions. Two or three runs are too few to
   measure it, so ``compare`` combines them with a Bayesian prior. In a sweep, the runs with other settings also
-  contribute (see ``PooledNoise``).
+  contribute (see ``PooledRunToRunVariance``).
 
 ``docs/compare.md`` states the assumptions for users.
 """
@@ -30,31 +30,31 @@ __all__ = [
     "EQUIVALENCE_MARGIN",
     "MAX_RUN_TO_RUN_STDDEV",
     "MIN_TIME_SEGMENTS",
-    "RATE",
-    "THROUGHPUT_SIGNIFICANCE",
+    "THROUGHPUT_METRIC_KEY",
+    "THROUGHPUT_P_VALUE_THRESHOLD",
     "TIME_SEGMENTS_PER_RUN",
-    "Change",
+    "BenchmarkTimeSeries",
     "Estimate",
     "IntervalEstimate",
+    "MetricChange",
     "MetricKey",
-    "PooledNoise",
-    "RunTimeSeries",
-    "Speed",
+    "PerformanceVerdict",
+    "PooledRunToRunVariance",
     "WindowHistogram",
+    "bonferroni_significance_level",
     "combine_estimates",
     "compare",
     "estimate_mean",
     "estimate_run_metrics",
-    "significance_level",
 ]
 
-RATE = "rate"
+THROUGHPUT_METRIC_KEY = "rate"
 MetricKey = str | float
-"""Identifies a compared metric: ``RATE``, or a percentile from 0 to 100."""
+"""Identifies a compared metric: ``THROUGHPUT_METRIC_KEY``, or a percentile from 0 to 100."""
 
 EQUIVALENCE_MARGIN = 0.1
 """The verdict is "no difference" only if the relative change is known to be smaller than this."""
-THROUGHPUT_SIGNIFICANCE = 0.02
+THROUGHPUT_P_VALUE_THRESHOLD = 0.02
 """The significance level for throughput: the accepted probability that a report shows a change that is only noise.
 
 A report's total budget for false positives is 5 %. Throughput gets 2 %, which leaves 3 % for latencies and for
@@ -62,7 +62,7 @@ unmodelled noise.
 """
 TIME_SEGMENTS_PER_RUN, MIN_TIME_SEGMENTS = 20, 5
 _MIN_OPERATIONS_TO_ESTIMATE = 20
-_ASSUMED_SLOW_OPERATIONS_PER_BURST = 10
+_ASSUMED_OPS_PER_LATENCY_SPIKE = 10
 """How many slow operations are assumed to occur together, if a run is too short to measure this.
 
 Bursts increase the standard error of a percentile.
@@ -93,7 +93,7 @@ class WindowHistogram(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
-class RunTimeSeries:
+class BenchmarkTimeSeries:
     """The time series of one run, from which its metrics and their standard errors are estimated.
 
     - ``windows``: the latency histogram of each time window. Histograms of response times include the operations that
@@ -130,7 +130,7 @@ class IntervalEstimate(NamedTuple):
     high: float
 
 
-class Speed(Enum):
+class PerformanceVerdict(Enum):
     """How the new runs compare with the old ones."""
 
     FASTER = "faster"
@@ -142,7 +142,7 @@ class Speed(Enum):
 
 
 @dataclass(frozen=True, slots=True)
-class Change:
+class MetricChange:
     """The change of a metric from the old runs to the new ones.
 
     - ``change``: the relative change; 0.05 if the metric rose by 5 %.
@@ -155,54 +155,62 @@ class Change:
     low: float
     high: float
     noise: float
-    speed: Speed
-    _level: float = field(default=0.05, repr=False)
+    speed: PerformanceVerdict
+    _significance_level: float = field(default=0.05, repr=False)
 
     @property
     def change(self) -> float:
         return self.new / self.old - 1
 
     @property
-    def detectable_factor(self) -> float:
+    def min_detectable_change_ratio(self) -> float:
         """The smallest true difference that these runs could detect with 80 % probability, as a factor (1.1 is 10
         %)."""
         if self.low <= -1:
             return math.inf
-        return math.pow((1 + self.high) / (1 + self.low), (1 + _POWER_Z_SCORE / _critical_z(self._level)) / 2)
+        return math.pow(
+            (1 + self.high) / (1 + self.low), (1 + _POWER_Z_SCORE / _critical_z(self._significance_level)) / 2
+        )
 
-    def runs_to_show(self, share: float) -> float:
+    def runs_needed_to_detect(self, relative_change: float) -> float:
         """Estimate how many runs are needed, both before and after a code change, to detect a relative difference of
-        ``share`` (0.05 is 5 %).
+        ``relative_change`` (0.05 is 5 %).
 
         This is the usual sample size formula for 80 % power. It adds Guenther's correction, ``z**2 / 4``, because the
         variance is estimated from the same runs.
         """
-        z = _critical_z(self._level)
-        return 2 * ((z + _POWER_Z_SCORE) * self.noise / math.log1p(share)) ** 2 + z**2 / 4 if share > 0 else math.inf
+        z = _critical_z(self._significance_level)
+        return (
+            2 * ((z + _POWER_Z_SCORE) * self.noise / math.log1p(relative_change)) ** 2 + z**2 / 4
+            if relative_change > 0
+            else math.inf
+        )
 
-    def shown_by(self, runs: int) -> float:
+    def min_detectable_change(self, runs: int) -> float:
         """Estimate the smallest relative change that would be detected with 80 % probability, if the old and the new
         version were each benchmarked ``runs`` times."""
-        return math.expm1((_critical_z(self._level) + _POWER_Z_SCORE) * self.noise * math.sqrt(2 / runs))
+        return math.expm1((_critical_z(self._significance_level) + _POWER_Z_SCORE) * self.noise * math.sqrt(2 / runs))
 
 
-def significance_level(kinds: int, gated: int = 0) -> float:
+def bonferroni_significance_level(operation_type_count: int, one_sided_test_count: int = 0) -> float:
     """Return the two-sided significance level for each compared metric.
 
     More tests give more false positives, so 5 % is divided by the number of tests (Bonferroni's correction). That
     number is the larger of:
 
-    - ``kinds``, the number of operation types.
-    - Half of ``gated``, the number of metrics that ``--fail-on`` checks. Each counts as half a test, because it can
+    - ``operation_type_count``, the number of operation types.
+    - Half of ``one_sided_test_count``, the number of metrics that ``--fail-on`` checks. Each counts as half a test, because it can
       fail in only one direction.
     """
-    return 0.05 / max(kinds, gated / 2, 1)
+    return 0.05 / max(operation_type_count, one_sided_test_count / 2, 1)
 
 
 # ---- one run
 
 
-def estimate_run_metrics(run: RunTimeSeries, percentiles: Sequence[float], level: float) -> dict[MetricKey, Estimate]:
+def estimate_run_metrics(
+    run: BenchmarkTimeSeries, percentiles: Sequence[float], level: float
+) -> dict[MetricKey, Estimate]:
     """Estimate a run's throughput and latency percentiles, each with its standard error.
 
     A percentile's standard error is derived from its confidence interval at the significance ``level``.
@@ -210,7 +218,9 @@ def estimate_run_metrics(run: RunTimeSeries, percentiles: Sequence[float], level
     count = min(TIME_SEGMENTS_PER_RUN, len(run.windows))
     parts = [slice(*ends) for ends in pairwise(len(run.windows) * segment // count for segment in range(count + 1))]
     segments = _RunSegments([run.windows[part] for part in parts], run.percentile_ns)
-    metrics: dict[MetricKey, Estimate] = {RATE: estimate_mean([fmean(run.rates[part]) for part in parts])}
+    metrics: dict[MetricKey, Estimate] = {
+        THROUGHPUT_METRIC_KEY: estimate_mean([fmean(run.rates[part]) for part in parts])
+    }
     metrics.update({percentile: segments.estimate_percentile(percentile, level) for percentile in percentiles})
     if segments.total < _MIN_OPERATIONS_TO_ESTIMATE:
         return {metric: estimate._replace(error=math.inf) for metric, estimate in metrics.items()}
@@ -253,9 +263,9 @@ class _RunSegments:
         t = critical_value(level, len(self._segments) - 1) if self._has_enough_segments else z
         lowest = percentile
         for _ in range(2):  # the fraction above the lower rank varies more, especially with a single stall
-            lowest = max(0.0, min(lowest, percentile - 100 * t * self._tail_fraction_standard_error(lowest)))
-        value = self._log_latency_at_percentile(percentile)
-        error = (value - self._log_latency_at_percentile(lowest)) / z
+            lowest = max(0.0, min(lowest, percentile - 100 * t * self._standard_error_of_percentile_rank(lowest)))
+        value = self._ln_of_percentile_latency(percentile)
+        error = (value - self._ln_of_percentile_latency(lowest)) / z
         if percentile <= 50:
             return Estimate(value, error, math.hypot(_BASE_RUN_TO_RUN_STDDEV, self._stddev_of_log_medians()))
         # An uncertain tail comes from disturbances, which differ from run to run.
@@ -263,7 +273,7 @@ class _RunSegments:
             value, error, math.hypot(_BASE_TAIL_LATENCY_STDDEV, 1.5 * self._stddev_of_log_medians(), 3 * error)
         )
 
-    def _tail_fraction_standard_error(self, percentile: float) -> float:
+    def _standard_error_of_percentile_rank(self, percentile: float) -> float:
         """Return the standard error of a measured percentile's rank, as a fraction.
 
         For example, 0.002 for the p99 means that the measured latency is really the 99 ± 0.2th percentile.
@@ -271,7 +281,7 @@ class _RunSegments:
         share = 1 - percentile / 100
         by_chance = math.sqrt(self.total * share * (1 - share) + 1) / max(self.total, 1)
         if not self._has_enough_segments:
-            return max(math.sqrt(_ASSUMED_SLOW_OPERATIONS_PER_BURST) * by_chance, min(share / 4, 0.02))
+            return max(math.sqrt(_ASSUMED_OPS_PER_LATENCY_SPIKE) * by_chance, min(share / 4, 0.02))
         below = self._counts_below_percentile(percentile)
         usual = sum(below) / self.total
         squares = sum((part - usual * total) ** 2 for part, total in zip(below, self._totals, strict=True))
@@ -285,20 +295,20 @@ class _RunSegments:
         if not self._has_enough_segments:
             return MAX_RUN_TO_RUN_STDDEV / 2
         shares = (part / total for part, total in zip(self._counts_below_percentile(50), self._totals, strict=True))
-        return stdev(self._log_latency_at_percentile(100 * min(max(share, 0.1), 0.9)) for share in shares)
+        return stdev(self._ln_of_percentile_latency(100 * min(max(share, 0.1), 0.9)) for share in shares)
 
     def _counts_below_percentile(self, percentile: float) -> list[int]:
         value_ns = self._percentile_ns(percentile)
         return [sum(window.at_or_below(value_ns) for window in segment) for segment in self._segments]
 
-    def _log_latency_at_percentile(self, percentile: float) -> float:
+    def _ln_of_percentile_latency(self, percentile: float) -> float:
         return math.log(max(self._percentile_ns(percentile), 1))
 
 
 # ---- several runs
 
 
-class PooledNoise:
+class PooledRunToRunVariance:
     """Estimates how much a metric varies between repeated runs, by pooling the runs of many benchmark configurations.
 
     A single configuration has too few runs for a reliable estimate.
@@ -316,18 +326,18 @@ class PooledNoise:
                 likelihoods.append(
                     normalize_log_weights(
                         sum(side.log_likelihood for side in case)
-                        for case in _fit_candidate_stddevs(run_groups).values()
+                        for case in _group_means_by_assumed_stddev(run_groups).values()
                     )
                 )
         self._prior = RunToRunStddevPrior(likelihoods)
 
-    def noise_prior_for(self, run_groups: Sequence[Sequence[Estimate]]) -> list[float]:
+    def predict_stddev_distribution(self, run_groups: Sequence[Sequence[Estimate]]) -> list[float]:
         """Predict how much the results in ``run_groups`` vary between runs, judging only by the other benchmark
         configurations.
 
         Return a Bayesian prior: one probability for each possible noise level in ``STDDEV_MULTIPLIERS``.
         """
-        return self._prior.probabilities_excluding_tests(
+        return self._prior.predict_from_other_benchmarks(
             {self._row_of[key] for key in map(_run_group_key, run_groups) if key in self._row_of}
         )
 
@@ -339,14 +349,16 @@ def compare(
     *,
     more_is_faster: bool = False,
     margin: float = EQUIVALENCE_MARGIN,
-    shared: PooledNoise | None = None,
-) -> Change:
+    shared: PooledRunToRunVariance | None = None,
+) -> MetricChange:
     """Compare one metric between old and new runs at the significance ``level``. Set ``more_is_faster`` for rates."""
     plain = [fmean(run.value for run in side) for side in (old, new)]
     old, new = _runs_with_finite_standard_error(old), _runs_with_finite_standard_error(new)
     if not old or not new:
-        return Change(math.exp(plain[0]), math.exp(plain[1]), -1.0, math.inf, math.inf, Speed.UNKNOWN)
-    cases, weights = _fit_and_weight_candidate_stddevs((old, new), shared)
+        return MetricChange(
+            math.exp(plain[0]), math.exp(plain[1]), -1.0, math.inf, math.inf, PerformanceVerdict.UNKNOWN
+        )
+    cases, weights = _posterior_of_group_means((old, new), shared)
     before, after = (fmean([side.mean for side in each], weights) for each in zip(*cases, strict=True))
     below = _interval_half_width(
         [new_fit.standard_error_of_difference(old_fit) for old_fit, new_fit in cases], weights, level
@@ -360,17 +372,19 @@ def compare(
     if low <= 0 <= high:
         # A run with a stall has little weight. It proves nothing, but must not be overlooked either.
         low, high = min(low, plain[1] - plain[0]), max(high, plain[1] - plain[0])
-        speed = Speed.SAME if max(-math.expm1(low), math.expm1(high)) <= margin else Speed.UNKNOWN
+        speed = (
+            PerformanceVerdict.SAME if max(-math.expm1(low), math.expm1(high)) <= margin else PerformanceVerdict.UNKNOWN
+        )
     else:
-        speed = Speed.FASTER if (low > 0) == more_is_faster else Speed.SLOWER
-    return Change(math.exp(before), math.exp(after), math.expm1(low), math.expm1(high), noise, speed, level)
+        speed = PerformanceVerdict.FASTER if (low > 0) == more_is_faster else PerformanceVerdict.SLOWER
+    return MetricChange(math.exp(before), math.exp(after), math.expm1(low), math.expm1(high), noise, speed, level)
 
 
 def combine_estimates(runs: Sequence[Estimate], level: float = 0.05) -> IntervalEstimate:
     """Combine the estimates of one or more runs into a single value with an interval."""
     if not _runs_with_finite_standard_error(runs):
         return IntervalEstimate(math.exp(fmean(run.value for run in runs)), 0.0, math.inf)
-    cases, weights = _fit_and_weight_candidate_stddevs((_runs_with_finite_standard_error(runs),))
+    cases, weights = _posterior_of_group_means((_runs_with_finite_standard_error(runs),))
     value = math.exp(fmean([side.mean for (side,) in cases], weights))
     factor = math.exp(_interval_half_width([math.sqrt(side.variance) for (side,) in cases], weights, level))
     return IntervalEstimate(value, value / factor, math.inf if any(run.at_least for run in runs) else value * factor)
@@ -419,7 +433,7 @@ def _run_group_key(runs: Sequence[Estimate]) -> tuple[float, ...]:
     return tuple(run.value for run in runs)
 
 
-def _fit_candidate_stddevs(run_groups: Sequence[Sequence[Estimate]]) -> dict[float, list[_RunGroupMean]]:
+def _group_means_by_assumed_stddev(run_groups: Sequence[Sequence[Estimate]]) -> dict[float, list[_RunGroupMean]]:
     """Compute the weighted mean of each group of runs.
 
     The weights depend on the standard deviation between runs, which is unknown, so a range of guesses is tried. Return
@@ -432,8 +446,8 @@ def _fit_candidate_stddevs(run_groups: Sequence[Sequence[Estimate]]) -> dict[flo
     }
 
 
-def _fit_and_weight_candidate_stddevs(
-    run_groups: Sequence[Sequence[Estimate]], shared: PooledNoise | None = None
+def _posterior_of_group_means(
+    run_groups: Sequence[Sequence[Estimate]], shared: PooledRunToRunVariance | None = None
 ) -> tuple[list[list[_RunGroupMean]], list[float]]:
     """Compute the possible means of each group of runs, and how probable they are.
 
@@ -445,7 +459,10 @@ def _fit_and_weight_candidate_stddevs(
 
     ``shared`` improves the probabilities with data from other benchmark configurations.
     """
-    fits, prior = _fit_candidate_stddevs(run_groups), (shared or PooledNoise([run_groups])).noise_prior_for(run_groups)
+    fits, prior = (
+        _group_means_by_assumed_stddev(run_groups),
+        (shared or PooledRunToRunVariance([run_groups])).predict_stddev_distribution(run_groups),
+    )
     weights = normalize_log_weights(
         math.log(probability)
         - math.log1p((spread / MAX_RUN_TO_RUN_STDDEV) ** 4)

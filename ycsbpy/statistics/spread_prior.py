@@ -36,25 +36,25 @@ class _NoiseDistributionShape(NamedTuple):
     - ``log_noise_stddev``: how much the rest differ from each other, on a log scale (0.15 is about 15 %).
     """
 
-    probability: float
+    prior_probability: float
     log_noise_stddev: float
     outlier_fraction: float
 
 
-_LOG_STDDEV_MULTIPLIERS = tuple(step / 4 for step in range(-14, 19))
-STDDEV_MULTIPLIERS = tuple(map(math.exp, _LOG_STDDEV_MULTIPLIERS))
+_LN_OF_STDDEV_MULTIPLIERS = tuple(step / 4 for step in range(-14, 19))
+STDDEV_MULTIPLIERS = tuple(map(math.exp, _LN_OF_STDDEV_MULTIPLIERS))
 _DISTRIBUTION_SHAPES = (
     _NoiseDistributionShape(0.6, 0.15, 0.02),
     _NoiseDistributionShape(0.2, 0.15, 0.25),
     _NoiseDistributionShape(0.2, 0.5, 0.1),
 )
-_CANDIDATE_NOISE_MODELS = tuple(product(_LOG_STDDEV_MULTIPLIERS, _DISTRIBUTION_SHAPES))
-_LOG_NOISE_PRIOR_STDDEV = 0.65
+_CANDIDATE_NOISE_MODELS = tuple(product(_LN_OF_STDDEV_MULTIPLIERS, _DISTRIBUTION_SHAPES))
+_LOGNORMAL_PRIOR_SIGMA = 0.65
 """How far the actual run-to-run noise may be from the expected noise, as the standard deviation of their log ratio.
 
 With this value, the actual noise is between half and twice the expected noise in about two of three cases.
 """
-_OUTLIER_LOG_NOISE_STDDEV = 1.0
+_LOGNORMAL_SIGMA_FOR_OUTLIERS = 1.0
 
 
 class RunToRunStddevPrior:
@@ -70,14 +70,14 @@ class RunToRunStddevPrior:
             [math.log(_dot_product(row, each)) for each in _candidate_noise_distributions()] for row in rows
         ]
         # More noise than expected shifts the prior at once. Less noise does not, because runs may agree by chance.
-        centre = max(0.0, median_high([_LOG_STDDEV_MULTIPLIERS[row.index(max(row))] for row in rows] or [0.0]))
+        centre = max(0.0, median_high([_LN_OF_STDDEV_MULTIPLIERS[row.index(max(row))] for row in rows] or [0.0]))
         assumed = [
-            math.log(shape.probability) + _normal_log_density(typical, centre, _LOG_NOISE_PRIOR_STDDEV)
+            math.log(shape.prior_probability) + _normal_log_density(typical, centre, _LOGNORMAL_PRIOR_SIGMA)
             for typical, shape in _CANDIDATE_NOISE_MODELS
         ]
         self._total = [sum(terms) for terms in zip(assumed, *self._evidence, strict=True)]
 
-    def probabilities_excluding_tests(self, indexes: Collection[int]) -> list[float]:
+    def predict_from_other_benchmarks(self, indexes: Collection[int]) -> list[float]:
         """Predict how noisy the benchmarks at ``indexes`` are, using only the results of the other benchmarks.
 
         Return one probability for each noise level in ``STDDEV_MULTIPLIERS``. The benchmarks' own results are excluded
@@ -107,10 +107,10 @@ def _candidate_noise_distributions() -> list[list[float]]:
     distributions = []
     for typical, shape in _CANDIDATE_NOISE_MODELS:
         ordinary = normalize_log_weights(
-            _normal_log_density(at, typical, shape.log_noise_stddev) for at in _LOG_STDDEV_MULTIPLIERS
+            _normal_log_density(at, typical, shape.log_noise_stddev) for at in _LN_OF_STDDEV_MULTIPLIERS
         )
         outlier = normalize_log_weights(
-            _normal_log_density(at, max(typical, 0), _OUTLIER_LOG_NOISE_STDDEV) for at in _LOG_STDDEV_MULTIPLIERS
+            _normal_log_density(at, max(typical, 0), _LOGNORMAL_SIGMA_FOR_OUTLIERS) for at in _LN_OF_STDDEV_MULTIPLIERS
         )
         shares = (1 - shape.outlier_fraction, shape.outlier_fraction)
         distributions.append([_dot_product(shares, pair) for pair in zip(ordinary, outlier, strict=True)])

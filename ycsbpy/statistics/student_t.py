@@ -14,17 +14,19 @@ def critical_value(level: float, degrees_of_freedom: int) -> float:
     low, high = 0.0, math.pi / 2
     for _ in range(60):
         angle = (low + high) / 2
-        low, high = (angle, high) if 1 - _central_probability(angle, degrees_of_freedom) > level else (low, angle)
+        low, high = (angle, high) if 1 - _cdf_of_absolute_t(angle, degrees_of_freedom) > level else (low, angle)
     return math.sqrt(degrees_of_freedom) * math.tan(low)
 
 
-def _central_probability(angle: float, degrees_of_freedom: int) -> float:
+def _cdf_of_absolute_t(arctan_of_scaled_t: float, degrees_of_freedom: int) -> float:
     """Return the probability that ``|t| < sqrt(degrees_of_freedom) * tan(angle)`` under Student's t distribution."""
-    cosine, odd = math.cos(angle), degrees_of_freedom % 2
+    cosine, odd = math.cos(arctan_of_scaled_t), degrees_of_freedom % 2
     term = total = cosine if odd else 1.0
     for step in range(2 + odd, degrees_of_freedom, 2):
         term *= cosine**2 * (step - 1) / step
         total += term
     if not odd:
-        return math.sin(angle) * total
-    return 2 / math.pi * (angle + (math.sin(angle) * total if degrees_of_freedom > 1 else 0.0))
+        return math.sin(arctan_of_scaled_t) * total
+    return (
+        2 / math.pi * (arctan_of_scaled_t + (math.sin(arctan_of_scaled_t) * total if degrees_of_freedom > 1 else 0.0))
+    )

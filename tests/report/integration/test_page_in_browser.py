@@ -16,7 +16,7 @@ from ycsbpy.experiment.library import sweep
 from ycsbpy.report.compare_documents import Comparison, ComparisonRow
 from ycsbpy.report.page.comparison_report import comparison_report
 from ycsbpy.report.page.run_report import write_html_report
-from ycsbpy.statistics.comparison import Change, Speed
+from ycsbpy.statistics.comparison import MetricChange, PerformanceVerdict
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -130,8 +130,8 @@ def test_the_highest_rate_is_written_on_the_side_of_the_lower_ones(document: Doc
 @pytest.fixture
 def comparison(tmp_path: Path) -> str:
     changes = (
-        Change(4.1e6, 46e9, 8000, 15_000, 0.08, Speed.SLOWER),
-        Change(12e6, 13e6, -1, math.inf, math.inf, Speed.UNKNOWN),
+        MetricChange(4.1e6, 46e9, 8000, 15_000, 0.08, PerformanceVerdict.SLOWER),
+        MetricChange(12e6, 13e6, -1, math.inf, math.inf, PerformanceVerdict.UNKNOWN),
     )
     rows = tuple(ComparisonRow("READ", rank, change) for rank, change in zip((99.0, 99.9), changes, strict=True))
     path = tmp_path / "comparison.html"

@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.ops import TOTAL
-from ycsbpy.statistics.comparison import RATE, Speed
+from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, PerformanceVerdict
 
 if TYPE_CHECKING:
-    from ycsbpy.statistics.comparison import Change
+    from ycsbpy.statistics.comparison import MetricChange
 
 __all__ = [
     "CAPACITY_METRIC_NAME",
@@ -33,7 +33,13 @@ _FAIL_ON_PATTERN = re.compile(
     r"(?P<name>rate|capacity|([^\W\d]\w*\.)?p[1-9][0-9]?(\.[0-9]{1,4})?)"
     r"\s*(?P<sign>[+-])\s*(?P<share>[0-9]{1,6}(\.[0-9]+)?)\s*%"
 )
-_UNIT_BY_METRIC = {RATE: "1/s", CAPACITY_METRIC_NAME: "1/s", "tps": "1/s", "qps": "1/s", "tpmc": "1/min"}
+_UNIT_BY_METRIC = {
+    THROUGHPUT_METRIC_KEY: "1/s",
+    CAPACITY_METRIC_NAME: "1/s",
+    "tps": "1/s",
+    "qps": "1/s",
+    "tpmc": "1/min",
+}
 _MAX_CONFIDENCE_BOUNDS_RATIO = 100
 """A confidence interval is too wide to show if its upper bound is more than this many times its lower bound."""
 
@@ -51,13 +57,13 @@ class ComparisonRow:
 
     kind: str
     rank: float | None
-    change: Change
+    change: MetricChange
 
     @property
     def name(self) -> str:
         """The metric's name, as in SLOs: ``rate``, ``capacity`` or ``READ.p99``."""
         if self.rank is None:
-            return RATE if self.kind == TOTAL else self.kind
+            return THROUGHPUT_METRIC_KEY if self.kind == TOTAL else self.kind
         return f"{self.kind}.p{self.rank:g}"
 
     @property
@@ -81,7 +87,7 @@ class RegressionThreshold:
     def parse(cls, text: str) -> RegressionThreshold:
         """Parse a ``--fail-on`` argument, such as ``READ.p99 +5%``. Raises ``UsageError`` if it is invalid."""
         match = _FAIL_ON_PATTERN.fullmatch(text.strip())
-        if match is None or (match["sign"] == "-") != (match["name"] in (RATE, CAPACITY_METRIC_NAME)):
+        if match is None or (match["sign"] == "-") != (match["name"] in (THROUGHPUT_METRIC_KEY, CAPACITY_METRIC_NAME)):
             examples = '"p99 +5%", "READ.p99 +5%" or "rate -5%"'
             raise UsageError(f'"{printable(text)}" is not a condition for --fail-on; write for example {examples}')
         return cls(match["name"], float(match["share"]) / 100)
@@ -92,7 +98,7 @@ class RegressionThreshold:
     @property
     def percentile(self) -> float | None:
         """The latency percentile to check, such as 99 for ``p99 +5%``; ``None`` for a throughput threshold."""
-        if self.name in (RATE, CAPACITY_METRIC_NAME):
+        if self.name in (THROUGHPUT_METRIC_KEY, CAPACITY_METRIC_NAME):
             return None
         _, _, digits = self.name.rpartition("p")
         return float(digits)
@@ -100,7 +106,7 @@ class RegressionThreshold:
     def applies_to_metric(self, kind: str, rank: float | None) -> bool:
         """Whether the condition applies to this operation and percentile."""
         if rank is None:
-            return self.name in (RATE, kind)
+            return self.name in (THROUGHPUT_METRIC_KEY, kind)
         condition_kind, _, _ = self.name.rpartition(".p")
         return rank == self.percentile and condition_kind.upper() in ("", kind.upper())
 
@@ -133,7 +139,7 @@ def format_percent_change(change: float) -> str:
     return f"{change:+z,.0%}"
 
 
-def format_confidence_interval(change: Change) -> str:
+def format_confidence_interval(change: MetricChange) -> str:
     """Format a metric change's confidence interval, such as ``-4% to +2%``; empty if it is too wide to be useful."""
     low, high = change.low, change.high
     if 1 + high > _MAX_CONFIDENCE_BOUNDS_RATIO * (1 + low):
@@ -146,7 +152,7 @@ def format_confidence_interval(change: Change) -> str:
     )
 
 
-def format_largest_plausible_change(*changes: Change) -> str:
+def format_largest_plausible_change(*changes: MetricChange) -> str:
     """Format the largest change, up or down, that any of the confidence intervals allows.
 
     For example, an interval from -4 % to +2 % gives ``4%``.
@@ -154,10 +160,14 @@ def format_largest_plausible_change(*changes: Change) -> str:
     return f"{max(0.01, *(max(-each.low, each.high) for each in changes)):.0%}"
 
 
-def format_change_verdict(change: Change) -> str:
+def format_change_verdict(change: MetricChange) -> str:
     """Describe a metric's change in a word, such as ``faster`` or ``slower``.
 
     An unchanged metric is shown with its measurement uncertainty, such as ``within ±3%``, because a small difference
     may still exist.
     """
-    return f"within ±{format_largest_plausible_change(change)}" if change.speed is Speed.SAME else change.speed.value
+    return (
+        f"within ±{format_largest_plausible_change(change)}"
+        if change.speed is PerformanceVerdict.SAME
+        else change.speed.value
+    )

@@ -16,7 +16,7 @@ from ycsbpy.report.comparison.rows import (
     format_percent_change,
 )
 from ycsbpy.report.formatting.text_table import format_text_table, wrap_text
-from ycsbpy.statistics.comparison import Speed
+from ycsbpy.statistics.comparison import PerformanceVerdict
 from ycsbpy.wording import format_latency, format_rate
 
 if TYPE_CHECKING:
@@ -49,7 +49,7 @@ class ComparisonConclusion(NamedTuple):
     """One conclusion of a comparison, such as ``new.json: slower (READ p99 +20%)``."""
 
     summary: str
-    verdict: Speed
+    verdict: PerformanceVerdict
     changed_metrics: str = ""
 
     @property
@@ -133,24 +133,26 @@ def _metric_change_to_json(row: ComparisonRow) -> dict[str, Any]:
 def comparison_conclusions(comparison: Comparison) -> Iterator[ComparisonConclusion]:
     """Yield sentences on what failed, got slower or got faster in the new runs, each with its verdict."""
     worse = [*comparison.failed, *comparison.behind]
-    yield from (ComparisonConclusion(str(problem), Speed.SLOWER) for problem in worse)
+    yield from (ComparisonConclusion(str(problem), PerformanceVerdict.SLOWER) for problem in worse)
     new = comparison.new
     _, new_label = comparison.labels
     names = new_label or (", ".join(new) if len(new) < 3 else f"{len(new)} new runs")
-    rows = {speed: [row for row in comparison.rows if row.change.speed is speed] for speed in Speed}
-    for speed in (Speed.SLOWER, Speed.FASTER):
+    rows = {speed: [row for row in comparison.rows if row.change.speed is speed] for speed in PerformanceVerdict}
+    for speed in (PerformanceVerdict.SLOWER, PerformanceVerdict.FASTER):
         if not rows[speed]:  # otherwise the overall rows would only repeat the change
             rows[speed] = [row for row in comparison.overall if row.change.speed is speed]
         if metrics := ", ".join(f"{row.name} {format_percent_change(row.change.change)}" for row in rows[speed]):
             yield ComparisonConclusion(f"{names}: {speed.value}", speed, metrics)
-    if worse or rows[Speed.SLOWER] or rows[Speed.FASTER]:
+    if worse or rows[PerformanceVerdict.SLOWER] or rows[PerformanceVerdict.FASTER]:
         return
-    if rows[Speed.UNKNOWN]:
-        yield ComparisonConclusion(f"{names}: inconclusive (no change is proven, but there may be one)", Speed.UNKNOWN)
+    if rows[PerformanceVerdict.UNKNOWN]:
+        yield ComparisonConclusion(
+            f"{names}: inconclusive (no change is proven, but there may be one)", PerformanceVerdict.UNKNOWN
+        )
     else:
         yield ComparisonConclusion(
             f"{names}: no difference above {format_largest_plausible_change(*(row.change for row in comparison.rows))}",
-            Speed.SAME,
+            PerformanceVerdict.SAME,
         )
 
 
@@ -183,7 +185,7 @@ def format_comparison_row(row: ComparisonRow) -> Sequence[str]:
     old, new = format_latency(change.old), format_latency(change.new)
     if row.unit != "ns":
         old, new = (format_rate(value) + row.unit.removeprefix("1") for value in (change.old, change.new))
-    is_proven = change.speed in (Speed.SLOWER, Speed.FASTER)
+    is_proven = change.speed in (PerformanceVerdict.SLOWER, PerformanceVerdict.FASTER)
     proven_change = format_percent_change(change.change) if is_proven else ""
     return (
         THROUGHPUT_TITLES.get(row.name, row.name),

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.named_document import NamedReport
-    from ycsbpy.statistics.comparison import Change
+    from ycsbpy.statistics.comparison import MetricChange
 
 __all__ = [
     "ClientEngineInfo",
@@ -137,7 +137,7 @@ def too_few_runs_warning(runs: int) -> str:
     return f"with {basis} on an assumption about how much runs differ"
 
 
-def describe_detectable_change(changes: Iterable[Change], runs: int, latency: str = "") -> str:
+def describe_detectable_change(changes: Iterable[MetricChange], runs: int, latency: str = "") -> str:
     """Return a sentence on how large a regression must be for these runs to detect it.
 
     The sentence also estimates the repetitions needed to detect a regression of 5 %.
@@ -147,10 +147,13 @@ def describe_detectable_change(changes: Iterable[Change], runs: int, latency: st
     - ``latency``: the percentile that ``changes`` refer to, such as ``p95``; empty for throughput.
     """
     unproven = [each for each in changes if each.low <= 0 <= each.high]
-    if not (bounded := [each for each in unproven if math.isfinite(each.detectable_factor)]):
+    if not (bounded := [each for each in unproven if math.isfinite(each.min_detectable_change_ratio)]):
         is_short = any(math.isinf(each.noise) for each in unproven)
         return "these runs have too few operations to detect any change" if is_short else ""
-    sizes = sorted(each.detectable_factor - 1 if latency else 1 - 1 / each.detectable_factor for each in bounded)
+    sizes = sorted(
+        each.min_detectable_change_ratio - 1 if latency else 1 - 1 / each.min_detectable_change_ratio
+        for each in bounded
+    )
     best, worst = (f"{math.ceil(100 * size):,}%" for size in (sizes[0], sizes[-1]))
     regression = f"rise in {latency}" if latency else "drop in throughput"
     text = f"the smallest {regression} that these runs could detect is {best}"
@@ -158,7 +161,7 @@ def describe_detectable_change(changes: Iterable[Change], runs: int, latency: st
         text += f" to {worst}, depending on the row"
     if sizes[-1] <= _RELATIVE_SLOWDOWN_TO_DETECT:
         return text
-    needed = max(runs + 1, *(math.ceil(each.runs_to_show(_RELATIVE_SLOWDOWN_TO_DETECT)) for each in bounded))
+    needed = max(runs + 1, *(math.ceil(each.runs_needed_to_detect(_RELATIVE_SLOWDOWN_TO_DETECT)) for each in bounded))
     text += f"; {_RELATIVE_SLOWDOWN_TO_DETECT:.0%} would need about {float(f'{needed:.2g}'):,.0f} repetitions"
     return text if needed <= _MAX_ADVISED_RUNS else f"{text}, so try longer runs or quieter machines"
 

@@ -18,7 +18,7 @@ from ycsbpy.report.page.capacity_chart import render_capacity_curves
 from ycsbpy.report.page.elements import page_title, render_heading, render_table, render_verdict_list
 from ycsbpy.report.page.spectrum_chart import percentile_points
 from ycsbpy.report.page.template import render_standalone_page
-from ycsbpy.statistics.comparison import Speed
+from ycsbpy.statistics.comparison import PerformanceVerdict
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 __all__ = ["comparison_report"]
 
-_CSS_CLASS_BY_VERDICT = {Speed.SLOWER: "bad", Speed.FASTER: "good"}
+_CSS_CLASS_BY_VERDICT = {PerformanceVerdict.SLOWER: "bad", PerformanceVerdict.FASTER: "good"}
 _CSS_CLASS_BY_RESULT = {"failed": "bad", "inconclusive": "warn", "passed": "good"}
 _CHANGE_CHART_CAPTION = (
     "New against old, with its interval. If an interval crosses the bold line, there may be no change."

@@ -32,7 +32,7 @@ from ycsbpy.report.sweep.variants import (
 )
 from ycsbpy.report.sweep.winner import ranking_metric
 from ycsbpy.report.sweep_result import build_overall_metrics_table, list_hit_ratios_and_data_rates, with_server_names
-from ycsbpy.statistics.comparison import RATE
+from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -51,7 +51,7 @@ _CONFIDENCE_INTERVALS_CAPTION = (
 _UNKNOWN_DURABILITY_TEXT = "not known"
 _MAX_COMMANDS_SHOWN = 5
 _MAX_TITLE_CHARS = 110
-_METRIC_TITLES = {RATE: "Operations per second", "p99": "p99", "p50": "p50"}
+_METRIC_TITLES = {THROUGHPUT_METRIC_KEY: "Operations per second", "p99": "p99", "p50": "p50"}
 _LOG_AXIS_MIN_RATIO = 4
 """The throughput axis becomes logarithmic if the highest value exceeds the lowest by this factor. On a linear axis, the
 lines of the slow variants would overlap."""
@@ -174,7 +174,7 @@ def _render_metric_vs_setting_charts(variants: Sequence[Variant]) -> list[str]:
             notes.append(f"A hollow {'bar' if has_bars else 'dot'} has a failed run.")
         if any(run.at_least for variant in variants for run in variant.metric_estimates_per_run(name)):
             notes.append("A lower bound has no interval.")
-        if panel.log and name == RATE:
+        if panel.log and name == THROUGHPUT_METRIC_KEY:
             notes.append("The scale is logarithmic.")
         note = f'<p class="soft">{" ".join(notes)}</p>\n' if notes else ""
         chart = render_chart(
@@ -197,11 +197,11 @@ def _latency_throughput_chart(groups: Mapping[str, Sequence[Variant]]) -> str:
     if len(searches) == len(variants):
         return render_capacity_curves([(name, colour, found) for colour, (name, found) in enumerate(searches.items())])
     series = {
-        name: [_VariantChartPoint(each.figures[RATE].value, each) for each in group if each.figures]
+        name: [_VariantChartPoint(each.figures[THROUGHPUT_METRIC_KEY].value, each) for each in group if each.figures]
         for name, group in groups.items()
     }
     panel = Panel("p99", _build_chart_lines(series, "p99"), unit="us", log=True, dots=True, unordered=True)
-    end = 1.05 * max(variant.figures[RATE].value for variant in variants)
+    end = 1.05 * max(variant.figures[THROUGHPUT_METRIC_KEY].value for variant in variants)
     return render_chart("rates", "Latency against throughput", [panel], begin=0, end=end, axis="rate")
 
 
@@ -227,7 +227,7 @@ def _build_metric_panel(series: _ChartPointsByLine, name: str, *, bars: bool = F
     lines = _build_chart_lines(
         {title: sorted(dots, key=lambda dot: dot.x_coordinate) for title, dots in series.items()}, name
     )
-    if name != RATE:
+    if name != THROUGHPUT_METRIC_KEY:
         return Panel(name, lines, unit="us", log=not bars, dots=True, bars=bars)
     rates = [rate for line in lines for _, rate in line.points if rate]
     is_wide = not bars and len(lines) > 1 and bool(rates) and max(rates) > _LOG_AXIS_MIN_RATIO * min(rates)
@@ -235,7 +235,7 @@ def _build_metric_panel(series: _ChartPointsByLine, name: str, *, bars: bool = F
 
 
 def _build_chart_lines(series: _ChartPointsByLine, name: str) -> list[ChartLine]:
-    size, lines = 1.0 if name == RATE else 1e3, []
+    size, lines = 1.0 if name == THROUGHPUT_METRIC_KEY else 1e3, []
     for colour, (title, placed) in enumerate(series.items()):
         shown = [(at, each.figures[name], bool(each.failures)) for at, each in placed if each.figures]
         ends = [(each.low, each.high) if math.isfinite(each.high) else (each.value, each.value) for _, each, _ in shown]

@@ -18,7 +18,7 @@ from ycsbpy.report.sweep.variants import (
     has_sql_changed_between_runs,
     variant_name,
 )
-from ycsbpy.statistics.comparison import RATE, THROUGHPUT_SIGNIFICANCE, PooledNoise
+from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, THROUGHPUT_P_VALUE_THRESHOLD, PooledRunToRunVariance
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -126,21 +126,21 @@ def pair_with_baseline_server(variants: Sequence[Variant]) -> list[tuple[Variant
 
 def bonferroni_significance_level(variants: Sequence[Variant], metric: str) -> float:
     """Return the significance level for comparing a metric between servers, with Bonferroni's correction."""
-    level = THROUGHPUT_SIGNIFICANCE if metric in (RATE, "tpmc") else _LATENCY_SIGNIFICANCE_LEVEL
+    level = THROUGHPUT_P_VALUE_THRESHOLD if metric in (THROUGHPUT_METRIC_KEY, "tpmc") else _LATENCY_SIGNIFICANCE_LEVEL
     return level / pairs if (pairs := len(pair_with_baseline_server(variants))) else SIGNIFICANCE_LEVEL
 
 
-def estimate_pooled_noise(variants: Sequence[Variant], metric: str) -> PooledNoise:
+def estimate_pooled_noise(variants: Sequence[Variant], metric: str) -> PooledRunToRunVariance:
     """Estimate a metric's run-to-run noise from the repetitions of all variants."""
     variable = find_varied_server_setting(variants)
     rows: dict[str, list[Variant]] = {}
     for variant in variants:
         rows.setdefault(variant_name({**variant.values, variable: ""}), []).append(variant)
-    return PooledNoise(
+    return PooledRunToRunVariance(
         [each.metric_estimates_per_run(metric) for each in row if not each.failures] for row in rows.values()
     )
 
 
 def throughput_metric_name(variants: Sequence[Variant]) -> str:
     """Choose the throughput metric: ``tpmc`` if all results have it, or else ``rate`` (operations per second)."""
-    return "tpmc" if {"tpmc" in each.figures for each in variants if each.figures} == {True} else RATE
+    return "tpmc" if {"tpmc" in each.figures for each in variants if each.figures} == {True} else THROUGHPUT_METRIC_KEY

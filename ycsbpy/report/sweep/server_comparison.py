@@ -26,7 +26,13 @@ from ycsbpy.report.sweep.comparability import (
 )
 from ycsbpy.report.sweep.variants import Variant, format_metric, variant_name
 from ycsbpy.report.sweep.winner import select_client_limited_variants
-from ycsbpy.statistics.comparison import RATE, Change, PooledNoise, Speed, compare
+from ycsbpy.statistics.comparison import (
+    THROUGHPUT_METRIC_KEY,
+    MetricChange,
+    PerformanceVerdict,
+    PooledRunToRunVariance,
+    compare,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -52,7 +58,7 @@ class ServerComparison(NamedTuple):
     old: Variant
     new: Variant
     metric: str
-    metric_change: Change | None
+    metric_change: MetricChange | None
     verdict: str
 
     @property
@@ -67,7 +73,7 @@ def compare_servers(variants: Sequence[Variant]) -> list[ServerComparison]:
     variable, pairs = find_varied_server_setting(variants), pair_with_baseline_server(variants)
     with_tpmc = [pair for pair in pairs if throughput_metric_name(pair) == "tpmc"]
     changes = []
-    for metric, compared in ((RATE, pairs), ("tpmc", with_tpmc), ("p95", pairs)):
+    for metric, compared in ((THROUGHPUT_METRIC_KEY, pairs), ("tpmc", with_tpmc), ("p95", pairs)):
         if compared:
             level, noise = bonferroni_significance_level(variants, metric), estimate_pooled_noise(variants, metric)
             for old, new in compared:
@@ -78,8 +84,8 @@ def compare_servers(variants: Sequence[Variant]) -> list[ServerComparison]:
 
 
 def _compare_variants(
-    old: Variant, new: Variant, metric: str, level: float, noise: PooledNoise
-) -> tuple[Change | None, str]:
+    old: Variant, new: Variant, metric: str, level: float, noise: PooledRunToRunVariance
+) -> tuple[MetricChange | None, str]:
     if old.failures or new.failures:
         return None, "failed"
     if metric not in old.figures or metric not in new.figures:
@@ -95,7 +101,7 @@ def _compare_variants(
     if not new.points[0].capacity:  # a client-limited run gets a closed interval too, and its own verdict below
         sides = [[run._replace(at_least=False) for run in side] for side in sides]
     change = compare(sides[0], sides[1], level, more_is_faster=metric != "p95", shared=noise)
-    winner = {Speed.FASTER: new, Speed.SLOWER: old}.get(change.speed)
+    winner = {PerformanceVerdict.FASTER: new, PerformanceVerdict.SLOWER: old}.get(change.speed)
     if any(variant is not winner for variant in limited):
         return change, "client-limited"
     return change, change.speed.value
@@ -120,9 +126,13 @@ def summarize_server_comparisons(changes: Sequence[ServerComparison]) -> Iterato
     for title, rows in _group_by_metric(changes).items():
         if len(rows) > 1:
             counts = Counter(row.verdict for row in rows)
-            if same := [row.metric_change for row in rows if row.metric_change and row.verdict == Speed.SAME.value]:
-                counts[f"within ±{format_largest_plausible_change(*same)}"] = counts.pop(Speed.SAME.value)
-            worst_first = sorted(counts, key=lambda verdict: (verdict != "failed", verdict != Speed.SLOWER.value))
+            if same := [
+                row.metric_change for row in rows if row.metric_change and row.verdict == PerformanceVerdict.SAME.value
+            ]:
+                counts[f"within ±{format_largest_plausible_change(*same)}"] = counts.pop(PerformanceVerdict.SAME.value)
+            worst_first = sorted(
+                counts, key=lambda verdict: (verdict != "failed", verdict != PerformanceVerdict.SLOWER.value)
+            )
             yield (
                 f"{title} of {server_comparison_title(rows)}: "
                 f"{', '.join(f'{counts[each]} {each}' for each in worst_first)}"
@@ -160,7 +170,7 @@ def _group_by_metric(changes: Sequence[ServerComparison]) -> dict[str, list[Serv
     measured = [side.figures for row in changes for side in (row.old, row.new) if side.figures]
     titles = {
         **THROUGHPUT_TITLES,
-        RATE: "TPS" if measured and all("tps" in metrics for metrics in measured) else "Throughput",
+        THROUGHPUT_METRIC_KEY: "TPS" if measured and all("tps" in metrics for metrics in measured) else "Throughput",
     }
     groups: dict[str, list[ServerComparison]] = {}
     for row in changes:

@@ -19,7 +19,7 @@ from ycsbpy.report.formatting.diagnosis import is_too_short_to_diagnose
 from ycsbpy.report.formatting.report_title import ReportTitle
 from ycsbpy.report.named_document import differing_settings
 from ycsbpy.report.sweep.run_info import RunInfo
-from ycsbpy.statistics.comparison import RATE, combine_estimates
+from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, combine_estimates
 from ycsbpy.wording import format_latency, format_rate
 
 if TYPE_CHECKING:
@@ -112,10 +112,10 @@ class SweepRunResult:
         )
         if not named.has_metrics or (failure and failure.exit_code != ObjectiveMissed.exit_code):
             return point
-        figures = {RATE: named.estimate_throughput()}
+        figures = {THROUGHPUT_METRIC_KEY: named.estimate_throughput()}
         has_its_rate = point.capacity is None and named.measured_phase.target and not named.has_missed_target_rate
         if point._run_info.is_limited_by_client and not has_its_rate:
-            figures[RATE] = figures[RATE]._replace(at_least=True)
+            figures[THROUGHPUT_METRIC_KEY] = figures[THROUGHPUT_METRIC_KEY]._replace(at_least=True)
         for kind in (TOTAL, *sorted(named.successful_operation_names)):
             found = named.estimate_percentiles(kind, _PERCENTILES, SIGNIFICANCE_LEVEL)
             figures |= {f"{kind}.p{rank:g}".removeprefix(f"{TOTAL}."): found[rank] for rank in _PERCENTILES}
@@ -197,7 +197,7 @@ class Variant:
         partial = {
             name
             for name in THROUGHPUT_TITLES
-            if len(self.metric_estimates_per_run(name)) < len(self.metric_estimates_per_run(RATE))
+            if len(self.metric_estimates_per_run(name)) < len(self.metric_estimates_per_run(THROUGHPUT_METRIC_KEY))
         }  # old reports
         return {
             name: combine_estimates(self.metric_estimates_per_run(name), SIGNIFICANCE_LEVEL)
@@ -212,7 +212,7 @@ class Variant:
 
 def format_metric(name: str, value: float) -> str:
     """Format the value of a throughput or a latency for a table."""
-    return format_rate(value) if name == RATE or name in THROUGHPUT_TITLES else format_latency(value)
+    return format_rate(value) if name == THROUGHPUT_METRIC_KEY or name in THROUGHPUT_TITLES else format_latency(value)
 
 
 def has_sql_changed_between_runs(variants: Sequence[Variant]) -> bool:

@@ -18,7 +18,13 @@ from ycsbpy.report.sweep.comparability import (
     throughput_metric_name,
 )
 from ycsbpy.report.sweep.variants import SIGNIFICANCE_LEVEL, Variant, get_run_environment, variant_name
-from ycsbpy.statistics.comparison import RATE, Change, PooledNoise, Speed, compare
+from ycsbpy.statistics.comparison import (
+    THROUGHPUT_METRIC_KEY,
+    MetricChange,
+    PerformanceVerdict,
+    PooledRunToRunVariance,
+    compare,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -40,7 +46,7 @@ class WinnerDecision(NamedTuple):
     detail: str = ""
     """The winner's lead, or the names of the variants that prevented a decision."""
     notes: tuple[str, ...] = ()
-    inconclusive_comparisons: Sequence[Change] = ()
+    inconclusive_comparisons: Sequence[MetricChange] = ()
     """The differences between the fastest configuration and each other one. Set only if it was too close to call."""
 
     @property
@@ -66,7 +72,7 @@ def pick_winners(variants: Sequence[Variant]) -> Iterator[WinnerDecision]:
         within = differing_settings([variant.values for variant in rivals])
         test = {name: value for name, value in rivals[0].values.items() if name in varied and name not in within}
         level = 2 * SIGNIFICANCE_LEVEL / len(rivals) / len(contests)  # any variant of any test could be ahead by chance
-        metric = throughput_metric_name(rivals) if ranking_metric(rivals) == RATE else "p99"
+        metric = throughput_metric_name(rivals) if ranking_metric(rivals) == THROUGHPUT_METRIC_KEY else "p99"
         level = min(
             level, bonferroni_significance_level(variants, metric)
         )  # a winner must not contradict the table of servers
@@ -76,7 +82,7 @@ def pick_winners(variants: Sequence[Variant]) -> Iterator[WinnerDecision]:
 def ranking_metric(variants: Sequence[Variant]) -> str:
     """Return the metric by which to rank a sweep's results: throughput, or p99 if all had the same target rate."""
     targets = {point.target for variant in variants for point in variant.points if point.figures}
-    return "p99" if len(targets) == 1 and None not in targets else RATE
+    return "p99" if len(targets) == 1 and None not in targets else THROUGHPUT_METRIC_KEY
 
 
 def select_client_limited_variants(variants: Sequence[Variant]) -> list[Variant]:
@@ -85,7 +91,7 @@ def select_client_limited_variants(variants: Sequence[Variant]) -> list[Variant]
 
 
 def _pick_winner(
-    rivals: Sequence[Variant], test: Mapping[str, str], metric: str, level: float, noise: PooledNoise
+    rivals: Sequence[Variant], test: Mapping[str, str], metric: str, level: float, noise: PooledRunToRunVariance
 ) -> WinnerDecision:
     def name(variant: Variant) -> str:
         return variant_name({name: value for name, value in variant.values.items() if name not in test})
@@ -126,7 +132,9 @@ def _pick_winner(
         best += ", which does not wait for syncs"
     if select_client_limited_variants([first]):
         best += f"; the client limited it, so its {title} is {bound}"
-    if close := [each for each, change in zip(others, changes, strict=True) if change.speed is not Speed.FASTER]:
+    if close := [
+        each for each, change in zip(others, changes, strict=True) if change.speed is not PerformanceVerdict.FASTER
+    ]:
         names = format_truncated_list(map(name, [first, *close]))
         return WinnerDecision(None, f"Best {subject}: too close to call", names, inconclusive_comparisons=changes)
     lead = f"{format_percent_change(changes[0].change)} against {name(others[0])}"
