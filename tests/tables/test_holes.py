@@ -74,8 +74,8 @@ def test_each_acknowledged_record_of_a_shard_is_counted_once(seed):
 @pytest.mark.parametrize(
     ("suspects", "runs"),
     [
-        (PossiblyLostRanges(during_stalls=[range(5003, 5100)]), [range(99_999)]),
-        (PossiblyLostRanges(during_stalls=[range(4900, 5100)]), [range(99_999)]),
+        (PossiblyLostRanges(written_during_stalls=[range(5003, 5100)]), [range(99_999)]),
+        (PossiblyLostRanges(written_during_stalls=[range(4900, 5100)]), [range(99_999)]),
         (PossiblyLostRanges(), [range(5003), range(5010, 99_999)]),
         (PossiblyLostRanges(), [range(5003)]),
     ],
@@ -86,7 +86,7 @@ def test_a_weak_sign_leads_to_the_whole_hole(suspects, runs):
 
 
 def test_the_end_of_a_huge_hole_is_found_by_jumps(monkeypatch):
-    monkeypatch.setattr(lost_records, "_MAX_EXHAUSTIVE_READS", 1000)
+    monkeypatch.setattr(lost_records, "_MAX_RECORDS_CHECKED_ONE_BY_ONE", 1000)
     monkeypatch.setattr(lost_records, "_READ_BATCH_SIZE", 16)
     driver = AllBut(range(99 * 10**7, 10**9))
     found = search(driver, PossiblyLostRanges.from_record_numbers(10**9), range(10**9))
@@ -107,7 +107,7 @@ def test_reads_that_fail_are_repeated_and_never_count_as_missing(monkeypatch):
 def test_a_note_stays_small_and_keeps_every_place():
     places = [number**2 * 10**9 for number in range(500)]
     text = json.dumps((PossiblyLostRanges() + PossiblyLostRanges.from_record_numbers(*places)).to_checkpoint())
-    stored = PossiblyLostRanges.from_checkpoint(json.loads(text)).during_interruptions
+    stored = PossiblyLostRanges.from_checkpoint(json.loads(text)).written_during_interruptions
     assert len(text) < 1500
     assert all(any(place in one for one in stored) for place in places)
 

@@ -12,7 +12,11 @@ from ycsbpy.config import make_config
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Phase, Result
-from ycsbpy.tables.records.lookup import END_OF_TABLE_GAP_RECORDS, END_OF_TABLE_PROBE_OFFSETS, first_unused_record
+from ycsbpy.tables.records.lookup import (
+    MAX_CONSECUTIVE_MISSING_RECORDS,
+    PROBE_OFFSETS_PAST_LAST_RECORD,
+    first_unused_record,
+)
 from ycsbpy.workload.core import CoreWorkload
 
 VALUES: dict[str, Any] = {"recordcount": 100, "fieldcount": 1, "fieldlength": 3}
@@ -44,13 +48,13 @@ def with_records(*numbers: int) -> Counting:
 def test_the_first_free_number(there: int, start: int) -> None:
     driver = with_records(*range(start, start + there))
     assert asyncio.run(first_unused_record(driver, workload(), start)) == start + there
-    assert driver.reads <= len(END_OF_TABLE_PROBE_OFFSETS) + 2 * max(1, there).bit_length() + 3
+    assert driver.reads <= len(PROBE_OFFSETS_PAST_LAST_RECORD) + 2 * max(1, there).bit_length() + 3
 
 
 def test_gaps_of_inserts_that_failed_are_looked_over() -> None:
     driver = with_records(*(number for number in range(100, 400) if number % 7))
     assert asyncio.run(first_unused_record(driver, workload(), 100)) == 399
-    driver = with_records(*range(100, 110), *range(110 + END_OF_TABLE_GAP_RECORDS - 1, 300))
+    driver = with_records(*range(100, 110), *range(110 + MAX_CONSECUTIVE_MISSING_RECORDS - 1, 300))
     assert asyncio.run(first_unused_record(driver, workload(), 100)) == 300
 
 

@@ -16,7 +16,7 @@ from ycsbpy.jobs.strict_checks import RecordMismatch, collect_verification_resul
 from ycsbpy.jobs.table_queries import fetch_record_ranges_to_verify, fetch_table_config
 from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.report.storage.overwrite_checks import label_files
-from ycsbpy.tables.actions.record_range import ExpectedRecords
+from ycsbpy.tables.actions.record_range import RecordsToVerify
 from ycsbpy.tables.checks.before_run import check_load_complete
 from ycsbpy.wording import format_count
 from ycsbpy.workload.gaps import RecordGaps
@@ -98,15 +98,15 @@ def verify_data(
             return Verification(check_table(database, config, notify, driver))
         if isinstance(config, ConfigWithWorkload):
             raise UsageError(f"the {config.text('workload')} has no checks; add one with its decorator check")
-    expected_records = ExpectedRecords([config])
+    expected_records = RecordsToVerify([config])
     with suppress(ClusterError, DriverError):  # perhaps only workers reach the database; else the job reports it
         expected_records = fetch_record_ranges_to_verify(database, config, notify, driver=driver)
     if logs:  # the logs determine which records must exist
-        expected_records = ExpectedRecords([config], unacknowledged_inserts=expected_records.unacknowledged_inserts)
-    for warning in expected_records.record_range_configs[0].warnings:
+        expected_records = RecordsToVerify([config], unacknowledged_inserts=expected_records.unacknowledged_inserts)
+    for warning in expected_records.config_per_record_range[0].warnings:
         notify(f"warning: {warning}")
     results = []
-    for part in expected_records.record_range_configs:
+    for part in expected_records.config_per_record_range:
         results.append(
             _verify_record_range(database, part, expected_records.unacknowledged_inserts, execute_job, logs, driver)
         )
@@ -115,7 +115,7 @@ def verify_data(
     return _merge_results(results, expected_records)
 
 
-def _merge_results(results: Sequence[Verification], expected_records: ExpectedRecords) -> Verification:
+def _merge_results(results: Sequence[Verification], expected_records: RecordsToVerify) -> Verification:
     """Combine the verification results for several ranges of a table into one result.
 
     Records outside the ranges were not verified, because an earlier run may have deleted them or failed to insert them.
@@ -123,19 +123,19 @@ def _merge_results(results: Sequence[Verification], expected_records: ExpectedRe
     reports possible data loss as an error.
     """
     texts, error = [result.text for result in results], results[-1].error
-    if len(expected_records.record_range_configs) > 1:
-        starts = (part.integer("insertstart") for part in expected_records.record_range_configs)
+    if len(expected_records.config_per_record_range) > 1:
+        starts = (part.integer("insertstart") for part in expected_records.config_per_record_range)
         texts = [f"from record {start:,} on, {text}" for start, text in zip(starts, texts, strict=False) if text]
     if error is None and expected_records.suggests_data_loss:
         advice = (
-            f"-p insertstart={expected_records.record_range_configs[-1].integer('insertstart')} "
+            f"-p insertstart={expected_records.config_per_record_range[-1].integer('insertstart')} "
             "verifies only the later ones"
         )
         error = RunError(
-            f"{expected_records.in_doubt_message}; that is more than the table's metadata explains, "
+            f"{expected_records.skipped_records_message}; that is more than the table's metadata explains, "
             f"so they may be lost ({advice})"
         )
-    text = "; ".join(filter(None, (expected_records.in_doubt_message, *texts)))
+    text = "; ".join(filter(None, (expected_records.skipped_records_message, *texts)))
     return replace(results[-1], text=text, records=sum(result.records for result in results), error=error)
 
 

@@ -87,9 +87,9 @@ def _apply_manifest(stored: Manifest, config: Config) -> tuple[Config, bool]:
     given = {name: text for name, text in config.everything().items() if is_set_by_user(config, name)}
     config = stored.apply_stored_properties(config, {**stored.properties, **stored.load_properties, **given}, "")
     wanted = Manifest.from_config(config)
-    unknown = [name for name in stored.unrecorded_schema_parameters(config) if not is_set_by_user(config, name)]
+    unknown = [name for name in stored.ddl_parameters_not_in_manifest(config) if not is_set_by_user(config, name)]
     known = {name: text for name, text in wanted.properties.items() if name not in unknown}
-    has_records = known == {**stored.properties, **stored.lowered_size_parameters(config)}
+    has_records = known == {**stored.properties, **stored.sizes_set_below_loaded_size(config)}
     return (
         config,
         has_records
@@ -116,7 +116,7 @@ def _may_use_externally_loaded_tables(case: SweepCase, config: Config, state: Sw
         with suppress(ClusterError):  # a backup may lack the metadata table
             metadata = await own_tables(driver).metadata_of_all_tables_except(table.name, CREATED_OBJECTS_KEY)
         parsed = (CreatedObjects.parse(text, name) for name, text in metadata.items())
-        return not any(entry and case.hardcoded_table_names & entry.tables.keys() for entry in parsed)
+        return not any(entry and case.hardcoded_table_names & entry.table_ids_by_name.keys() for entry in parsed)
 
     can_find_size = isinstance(config, ScenarioConfig) and config.has_table_size_callback
     return can_find_size and query_table(case.database, config, None, have_no_owner, False)
@@ -131,7 +131,7 @@ def _scenario_created_extra_tables(case: SweepCase, config: Config) -> bool:
     if not case.may_create_unknown_tables:
         return False
     return query_table(
-        case.database, config, None, lambda _, table: lifecycle_for(config).has_undeclared_tables(table), False
+        case.database, config, None, lambda _, table: lifecycle_for(config).scenario_created_extra_tables(table), False
     )
 
 

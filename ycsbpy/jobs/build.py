@@ -16,8 +16,8 @@ from ycsbpy.errors import ClusterError, DriverError, NotSupportedError, UsageErr
 from ycsbpy.jobs.job import ConfigAwaitingTableMetadata, Job
 from ycsbpy.jobs.table_queries import must_fetch_table_metadata, query_table, uses_table_metadata
 from ycsbpy.tables.actions.resume import resume_config
-from ycsbpy.tables.actions.table_config import with_interrupted_load_properties, with_table_properties
-from ycsbpy.tables.metadata.manifest import manifest_may_fix_error
+from ycsbpy.tables.actions.table_config import fill_config_from_table_metadata, with_interrupted_load_properties
+from ycsbpy.tables.metadata.manifest import is_error_about_unset_property
 from ycsbpy.workload.registry import ConfigWithWorkload
 
 if TYPE_CHECKING:
@@ -60,7 +60,7 @@ def build_run_job(make_job: Callable[[Config], Job], database: str, config: Conf
     if not must_fetch_table_metadata(database, config, driver):
         return make_job(config)
     return _build_provisional_job(
-        ConfigAwaitingTableMetadata(config, with_table_properties, make_job),
+        ConfigAwaitingTableMetadata(config, fill_config_from_table_metadata, make_job),
         _DUMMY_SETTINGS_TO_VALIDATE_RUN,
         database,
         driver,
@@ -119,7 +119,7 @@ def _build_provisional_job(
     try:
         return replace(deferred.build_job(config), config_awaiting_metadata=deferred)
     except UsageError as error:
-        if not manifest_may_fix_error(config, error, *placeholders):
+        if not is_error_about_unset_property(config, error, *placeholders):
             raise
         original_error = error
     filled = config

@@ -118,7 +118,7 @@ def with_resume_advice(job: Job, document: Document) -> Document:
     is_lost = has_problem(document.problems, ProblemKind.TABLE_LOST)
     if is_lost or not uses_table_metadata(job.database, job.config, job.driver):
         return document
-    advice = _SCENARIO_RESUME_ADVICE if lifecycle_for(job.workload).lacks_record_lookup else _RESUME_ADVICE
+    advice = _SCENARIO_RESUME_ADVICE if lifecycle_for(job.workload).cannot_read_back_records else _RESUME_ADVICE
     if any(error.is_mistake for phase in document.phases for error in phase.errors):
         advice = _SCRIPT_ERROR_ADVICE
     return replace(document, warnings=(*document.warnings, advice))

@@ -30,7 +30,7 @@ from ycsbpy.runner.run_problems import commonest_error
 from ycsbpy.runner.stop import INCOMPLETE_STEP, MISTAKE
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
 from ycsbpy.tables.progress.repair import can_detect_lost_records, plan_repair
-from ycsbpy.tables.scenarios.resume_point import IdempotencyGuard, why_batch_log_is_unreliable
+from ycsbpy.tables.scenarios.resume_point import IdempotencyGuard, why_load_progress_is_unreliable
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -184,9 +184,9 @@ async def _start_checkpointing(running: RunningJob, workload: Workload, table: T
         return None
     checkpointer = running.checkpointer = lifecycle_for(workload).make_checkpointer(job, table)
     connection_log().listeners.append(checkpointer.failover_watch.on_server_lost)
-    if lifecycle_for(workload).lacks_record_lookup and not table.is_evictable:
-        checkpointer.has_batch_log = await table.read_batch_log() is not None and not await why_batch_log_is_unreliable(
-            table
+    if lifecycle_for(workload).cannot_read_back_records and not table.is_evictable:
+        checkpointer.has_batch_log = (
+            await table.read_log_of_loaded_batches() is not None and not await why_load_progress_is_unreliable(table)
         )
         checkpointer.is_unverifiable = not checkpointer.has_batch_log
     if can_detect_lost_records(job.config, workload) or checkpointer.has_batch_log or checkpointer.is_unverifiable:
@@ -210,7 +210,7 @@ async def _rewrite_lost_records(
         f"--resume: {repair.lost_records}; "
         f"the load writes {'it' if repair.lost_records.missing_count == 1 else 'them'} again first"
     )
-    for config in repair.reload_configs:
+    for config in repair.configs_to_reinsert_records:
         if not running.stop.reason:
             load = Job.from_config("load", job.database, config.with_value("seed", str(job.seed), Origin.RESUME))
             seed_value_generator(load, load.workload)

@@ -119,7 +119,7 @@ def summarize_job_for_driver(job: Job, warn: Notify, *, is_new: bool) -> Planned
         verifies_data=job.needs_existing_data,
         database=job.database,
     )
-    return lifecycle_for(job.workload).add_workload_details(intent)
+    return lifecycle_for(job.workload).add_workload_requirements(intent)
 
 
 def _check_dropdata_option(job: Job, warn: Notify) -> None:

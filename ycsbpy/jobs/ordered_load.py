@@ -133,12 +133,12 @@ async def _run_after_load_hooks(running: RunningJob, driver: DriverBase, table: 
         try:
             await lifecycle.finish_load(driver, table, running.notify)
         except ClusterError as error:
-            if not lifecycle.can_retry_finish_load():
+            if not lifecycle.is_post_load_step_retryable():
                 return failure(error)
             raise
         if checkpointer is None or checkpointer.failover_watch.server_loss_count == servers_lost:
             return None
-        if has_log and lifecycle.can_retry_finish_load() and load_retry_delays(running.job.config):
+        if has_log and lifecycle.is_post_load_step_retryable() and load_retry_delays(running.job.config):
             raise ClusterError(_CONNECTION_LOSS_MESSAGE)  # a failover may have lost batches or indexes
         await checkpointer.rewind_to(checkpointer.load_range.end - 1)
         return _incomplete_load_problem(running, f"{_CONNECTION_LOSS_MESSAGE}; load --resume continues it")

@@ -19,8 +19,8 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
 from ycsbpy.runner.driver_calls import get_custom_operation_handlers
 from ycsbpy.runner.phases import check_clients_connect
-from ycsbpy.tables.actions.record_range import adapt_to_remaining_records
-from ycsbpy.tables.checks.before_run import check_expected_records_exist, lacks_all_records
+from ycsbpy.tables.actions.record_range import limit_run_to_existing_records
+from ycsbpy.tables.checks.before_run import are_all_records_missing, check_expected_records_exist
 from ycsbpy.tables.heartbeat import WriterProcessInfo, check_no_conflicting_writer, check_not_dropped
 from ycsbpy.tables.lifecycle.factory import lifecycle_for, open_table
 from ycsbpy.tables.metadata.load_parts import ShardLoadRange
@@ -196,7 +196,7 @@ async def _adapt_to_existing_records(running: RunningJob, driver: Driver | SyncD
     if table is not None:
         await check_not_dropped(table)
     if not job.needs_existing_data:  # a verification has chosen its records
-        workload, line = await adapt_to_remaining_records(job, running.report_problem, driver, table)
+        workload, line = await limit_run_to_existing_records(job, running.report_problem, driver, table)
         if line:
             running.warnings.append(line)
             running.notify(line)
@@ -209,7 +209,7 @@ async def _adapt_to_existing_records(running: RunningJob, driver: Driver | SyncD
         )
         await check_expected_records_exist(job, running.report_problem, driver, table, records)
         if table is not None and table.manifest is None:
-            running.table_starts_empty = await lacks_all_records(job, driver, records)
+            running.table_starts_empty = await are_all_records_missing(job, driver, records)
     return workload
 
 

@@ -11,8 +11,8 @@ from ycsbpy.errors import ClusterError, DriverError, NoClusterError
 from ycsbpy.jobs.connection import connect_driver
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.scenario.load_config import LoadConfig
-from ycsbpy.tables.actions.record_range import ExpectedRecords, find_expected_records
-from ycsbpy.tables.actions.table_config import with_table_properties
+from ycsbpy.tables.actions.record_range import RecordsToVerify, find_records_to_verify
+from ycsbpy.tables.actions.table_config import fill_config_from_table_metadata
 from ycsbpy.tables.lifecycle.factory import open_table
 
 if TYPE_CHECKING:
@@ -54,7 +54,11 @@ def fetch_table_config(
         return config
     try:
         return query_table(
-            database, config, driver, lambda opened, table: with_table_properties(opened, table, config), config
+            database,
+            config,
+            driver,
+            lambda opened, table: fill_config_from_table_metadata(opened, table, config),
+            config,
         )
     except (ClusterError, DriverError) as error:
         if not on_workers:
@@ -71,18 +75,22 @@ def add_unreadable_manifest_warning(config: Config, error: Exception) -> Config:
 
 def fetch_record_ranges_to_verify(
     database: str, config: Config, notify: Notify, *, driver: DriverBase | None = None
-) -> ExpectedRecords:
+) -> RecordsToVerify:
     """Connect to the database, and return the records that a verification must find in the table.
 
     Deleted records and unacknowledged inserts are excluded. ``config`` must come from ``fetch_table_config``. Raises
     ``RunError`` if that leaves nothing to verify, and ``ClusterError`` or ``DriverError`` if the database is
     unreachable.
     """
-    everything = ExpectedRecords([config])
+    everything = RecordsToVerify([config])
     if not uses_table_metadata(database, config, driver):
         return everything
     return query_table(
-        database, config, driver, lambda opened, table: find_expected_records(opened, table, config, notify), everything
+        database,
+        config,
+        driver,
+        lambda opened, table: find_records_to_verify(opened, table, config, notify),
+        everything,
     )
 
 

@@ -29,7 +29,7 @@ from ycsbpy.tables.metadata.manifest import DROP_IN_PROGRESS_KEY
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable
 
-    from ycsbpy.tables.job_view import ReportProblem
+    from ycsbpy.tables.job_view import ProblemCallback
     from ycsbpy.tables.table import Table
 
 __all__ = [
@@ -180,7 +180,7 @@ class Heartbeat:
     The entry is also read back. If it has disappeared, the database may have lost records too.
     """
 
-    def __init__(self, table: Table, writer: WriterProcessInfo, report: ReportProblem, stop: StopSignal) -> None:
+    def __init__(self, table: Table, writer: WriterProcessInfo, report: ProblemCallback, stop: StopSignal) -> None:
         self.name = _HEARTBEAT_PREFIX + secrets.token_hex(8)
         self._table, self._writer, self._report, self._stop = table, writer, report, stop
         self._seen_writers: dict[str, WriterProcessInfo] = {}
@@ -234,7 +234,7 @@ class Heartbeat:
                 await self._delete_stale_heartbeats()
             await self.write()
 
-    async def check_table_not_lost(self) -> None:
+    async def raise_if_table_was_replaced(self) -> None:
         """Raise ``RunError`` if another ycsbpy process has dropped or reloaded the table."""
         if self._table.uses_metadata and self._is_overdue():
             await self.check_and_renew()
@@ -256,7 +256,7 @@ class Heartbeat:
         try:
             async with asyncio.timeout(timeout_s):
                 await self._table.refresh_metadata()
-                if self._is_rolled_back():  # the response may have come from a replica
+                if self._was_last_heartbeat_write_lost():  # the response may have come from a replica
                     await asyncio.sleep(HEARTBEAT_INTERVAL_S)
                     await self._table.refresh_metadata()
         except (YcsbpyError, TimeoutError):
@@ -286,9 +286,9 @@ class Heartbeat:
         ):
             return False
         are_gone = self.name not in table.metadata or table.manifest is None
-        if not (load.is_metadata_loss_from_failover() if are_gone else self._is_rolled_back()):
+        if not (load.is_metadata_loss_from_failover() if are_gone else self._was_last_heartbeat_write_lost()):
             return False
-        load.on_metadata_rollback()
+        load.on_metadata_write_lost()
         self._report_once(make_problem(ProblemKind.WRITES_LOST, _WRITES_LOST_MESSAGE))
         if are_gone:
             for name in sorted(table.written_metadata.keys() - table.metadata.keys() - {self.name}, reverse=True):
@@ -318,15 +318,15 @@ class Heartbeat:
         table, has_manifest = self._table, self._has_matching_manifest()
         is_gone = self.name not in table.metadata and (DROP_IN_PROGRESS_KEY in table.metadata or not table.is_evictable)
         if is_gone or (self._had_manifest and not has_manifest):
-            self._stop_for_lost_table(self._table_loss_reason())
-        elif self._is_rolled_back():
+            self._stop_job_for_data_loss(self._table_loss_reason())
+        elif self._was_last_heartbeat_write_lost():
             if self._writer.command == "load":
-                self._stop_for_lost_table(_WRITES_LOST_MESSAGE)
+                self._stop_job_for_data_loss(_WRITES_LOST_MESSAGE)
             else:
                 self._report_once(make_problem(ProblemKind.WRITES_LOST, _WRITES_LOST_MESSAGE))
         self._had_manifest = has_manifest
 
-    def _is_rolled_back(self) -> bool:
+    def _was_last_heartbeat_write_lost(self) -> bool:
         """Return whether the stored heartbeat is older than the last one that the database acknowledged."""
         own = writers_with_heartbeat(self._table).get(self.name)
         return (
@@ -352,7 +352,7 @@ class Heartbeat:
             return "it was loaded with other records while this command was stalled"
         return "this command's metadata is gone, so another command has taken the table, or the database has lost data"
 
-    def _stop_for_lost_table(self, why: str) -> None:
+    def _stop_job_for_data_loss(self, why: str) -> None:
         self._table.is_lost = True
         text = f"this {self._writer.command} has lost {self._table}: {why}; records may be missing or wrong"
         self._report(make_problem(ProblemKind.TABLE_LOST, f"{text}, so load it again", RunError.exit_code))
@@ -395,7 +395,7 @@ class Heartbeat:
 
 @asynccontextmanager
 async def keep_heartbeat(
-    table: Table, writer: WriterProcessInfo, report: ReportProblem = lambda _: None, stop: StopSignal | None = None
+    table: Table, writer: WriterProcessInfo, report: ProblemCallback = lambda _: None, stop: StopSignal | None = None
 ) -> AsyncIterator[Heartbeat]:
     """Show other commands that this process is writing to the table, by renewing a heartbeat within the context.
 

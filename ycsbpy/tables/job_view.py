@@ -13,11 +13,11 @@ if TYPE_CHECKING:
     from ycsbpy.config.settings import RunSettings
     from ycsbpy.workload.base import Workload
 
-__all__ = ["Broadcast", "JobView", "ReportProblem"]
+__all__ = ["BroadcastToWorkersFunction", "JobView", "ProblemCallback"]
 
-ReportProblem = Callable[[Problem], None]
+ProblemCallback = Callable[[Problem], None]
 """A callback that shows a problem now, and keeps it for the report."""
-Broadcast = Callable[[Any], Awaitable[Any]]
+BroadcastToWorkersFunction = Callable[[Any], Awaitable[Any]]
 """A callback that broadcasts the first worker's value to all workers. It returns ``None`` if that worker has exited."""
 
 

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.config.values import printable
 from ycsbpy.scenario.load_config import LoadConfig
 from ycsbpy.tables.metadata.load_parts import CHECKPOINT_PREFIX, first_unwritten_record
-from ycsbpy.tables.metadata.manifest import EMPTIED_BY_RUN_KEY
+from ycsbpy.tables.metadata.manifest import TABLES_EMPTIED_METADATA_KEY
 from ycsbpy.tables.progress.checkpoints import read_checkpoints
 from ycsbpy.tables.scenarios.catalog import ScenarioCatalog
 from ycsbpy.tables.scenarios.resume_point import reload_advice
@@ -30,7 +30,7 @@ __all__ = ["LoadStatus", "TableLoadState", "read_table_state"]
 class LoadStatus(Enum):
     NOT_LOADED = auto()
     """No load is recorded. The table may still have records, for example from go-ycsb."""
-    NOT_OWNED = auto()
+    CREATED_BY_SOMEONE_ELSE = auto()
     """One of the tables that the scenario declares already exists, but someone else may have created it."""
     DATA_LOST = auto()
     """Tables, rows or checkpoints that a load wrote have disappeared."""
@@ -72,7 +72,7 @@ async def read_table_state(
     if ownership.unowned_tables:
         reason = await catalog.inventory.explain_unowned_tables(ownership)
         if state.status is not LoadStatus.INCOMPLETE:  # a copy of incomplete tables is incomplete too
-            state = TableLoadState(LoadStatus.NOT_OWNED, reason)
+            state = TableLoadState(LoadStatus.CREATED_BY_SOMEONE_ELSE, reason)
     elif ownership.has_metadata and config.scenario.load_step is not None and not table.is_evictable:
         state = await _detect_lost_tables(table, config, ownership, state) or state
     return state._replace(ownership=ownership)
@@ -82,7 +82,7 @@ def _state_from_checkpoints(table: Table, config: Config, records: range | None)
     stored = table.manifest
     is_of_scenario = stored is not None and stored.is_from_scenario and stored.matches_workload(config)
     loaded_with = (
-        stored.record_properties if stored is not None and is_of_scenario else None
+        stored.properties_affecting_rows if stored is not None and is_of_scenario else None
     )  # parameters may have changed
     parts = [part for part in read_checkpoints(table, config, loaded_with).values() if part is not None]
     if not parts:
@@ -128,7 +128,7 @@ async def _detect_lost_tables(
             else None
         )
     if ownership.missing_tables:
-        are_new = not ownership.created_objects.tables.keys() & ownership.missing_tables
+        are_new = not ownership.created_objects.table_ids_by_name.keys() & ownership.missing_tables
         detail = "the load was made without" if are_new else "the load has created, and somebody has dropped,"
         return _make_data_lost_state(
             table, f"{detail} {table.catalog.inventory.format_table_names(ownership.missing_tables)}"
@@ -147,11 +147,13 @@ async def _detect_lost_records(table: Table, config: LoadConfig, ownership: Tabl
     Empty tables do not count as a loss if the benchmark script has a setup function that may refill them before each
     run.
     """
-    scenario, created, log = config.scenario, ownership.created_objects, await table.read_batch_log()
-    was_filled = not (created.load_wrote_no_rows or created.lacks_object_list)  # earlier releases did not record this
+    scenario, created, log = config.scenario, ownership.created_objects, await table.read_log_of_loaded_batches()
+    was_filled = not (
+        created.load_wrote_no_rows or created.is_legacy_tables_only_format
+    )  # earlier releases did not record this
     if was_filled and not scenario._before_run_hooks_that_write and await table.is_empty():  # noqa: SLF001  ours
         if (
-            EMPTIED_BY_RUN_KEY in table.metadata or ownership.has_legacy_metadata
+            TABLES_EMPTIED_METADATA_KEY in table.metadata or ownership.has_legacy_metadata
         ):  # earlier releases wrote no such marker
             reason = f"the tables are empty, probably because of an earlier run; {reload_advice(table)}"
             return TableLoadState(LoadStatus.EMPTIED_BY_RUNS, reason)

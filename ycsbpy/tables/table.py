@@ -128,7 +128,7 @@ class Table:
         with suppress(ClusterError):
             await self.catalog.delete_note(self.name, name)
 
-    async def read_batch_log(self) -> CommittedBatchLog | None:
+    async def read_log_of_loaded_batches(self) -> CommittedBatchLog | None:
         """Read the log of committed load batches, or return ``None`` if there is none. Raises ``ClusterError``."""
         return (
             await self.batch_log_reader(self.name) if self.batch_log_reader is not None and self.uses_metadata else None

@@ -32,7 +32,7 @@ async def update_table_statistics(
     With several load generators, the last one to finish does the work.
     """
     try:
-        if table.is_lost or await _others_are_loading(table, config):
+        if table.is_lost or await _is_another_process_loading(table, config):
             return
         with report_elapsed_time(
             notify, "updating the statistics, which may wait for a lock:", _PROGRESS_MESSAGE_DELAY_S
@@ -44,7 +44,7 @@ async def update_table_statistics(
         warn(f"the statistics of {table} were not updated: {error}")
 
 
-async def _others_are_loading(table: Table, config: Config) -> bool:
+async def _is_another_process_loading(table: Table, config: Config) -> bool:
     """Return whether another process is still loading the table, judging by the progress that each process saves in the
     database. Return false if no progress is saved."""
     own = ShardLoadRange.from_config(config)

@@ -35,7 +35,7 @@ DROP_MARKER_FORMAT = VersionedFormat("note of a drop", version_key="format")
 
 _READ_BATCH_SIZE = 256
 _PROGRESS_INTERVAL_S = 2.0
-_INTACT_TABLE_CHECK_TIMEOUT_S = 5.0
+_CHECK_AFTER_FAILED_DROP_TIMEOUT_S = 5.0
 
 
 @dataclass(slots=True)
@@ -58,24 +58,24 @@ class Dropped:
     was_described: bool = False
     is_whole: bool = False
     remarks: Sequence[str] = ()
-    _is_emptied: bool = field(default=False, repr=False)
-    _is_of_scenario: bool = field(default=False, repr=False)
+    _was_table_truncated: bool = field(default=False, repr=False)
+    _were_scenario_tables_dropped: bool = field(default=False, repr=False)
     """Whether the dropped tables came from a benchmark script rather than a YCSB workload. If so, the printed summary
     has no key counts."""
 
     def __str__(self) -> str:
-        if self._is_of_scenario:
+        if self._were_scenario_tables_dropped:
             return "\n".join(self.remarks)
         table = printable(self.table)
         line = f"there is no table {table}; nothing was deleted"
-        if self._is_emptied:
+        if self._was_table_truncated:
             line = f"emptied the table {table}"
         elif self.is_whole:
             line = f"dropped the table {table}"
         elif self.deleted or self.was_described:
             line = f"dropped the table {table}: {format_count(self.deleted, 'key')}"
         if self.was_described:
-            line += " and dropped its manifest" if self._is_emptied else " and its manifest"
+            line += " and dropped its manifest" if self._was_table_truncated else " and its manifest"
         if self.kept:
             line += f"\nkept {format_count(self.kept, 'key')} of another table or application (--all-keys deletes them)"
             line += f"\nthe first: {repr(self.example[:60])[1:]}"
@@ -106,10 +106,10 @@ class TableDropper:
         self.start = _encode_key_text(inner)
         has_scenario_tables = self._lifecycle.drops_scenario_schema_objects(table)
         created = CreatedObjects.parse(table.metadata.get(CREATED_OBJECTS_KEY, ""), table.name)
-        if created is not None and (created.tables or created.objects) and not has_scenario_tables:
+        if created is not None and (created.table_ids_by_name or created.objects) and not has_scenario_tables:
             raise UsageError(f"{table} stands for the tables of a scenario; name the scenario with -P to drop them")
         name = f"{table.name}:{inner}"[:-1]
-        self.result = Dropped(name, was_described=stored is not None, _is_of_scenario=has_scenario_tables)
+        self.result = Dropped(name, was_described=stored is not None, _were_scenario_tables_dropped=has_scenario_tables)
         named = Manifest.from_config(config)
         self._recognizer = BenchmarkDataRecognizer(named, stored)
         self._checked_records = 0
@@ -121,7 +121,9 @@ class TableDropper:
         self._dry_run_lock = asyncio.Lock()
         self._deletes_any_key = False
         # Without a pattern, a scenario's keys are known only if its load found the table empty.
-        self._may_delete_any_key = stored is not None and stored.is_from_scenario and not stored.has_unrelated_keys
+        self._may_delete_any_key = (
+            stored is not None and stored.is_from_scenario and not stored.table_had_keys_before_load
+        )
         if named.is_from_scenario and stored is not None and stored.workload != named.workload:
             self._may_delete_any_key = False
         self._table = table
@@ -140,11 +142,11 @@ class TableDropper:
         table = self._table
         try:
             if not table.metadata and await self._is_empty_or_drops_in_one_step():
-                await self._drop_without_progress_marker()
+                await self._drop_in_one_step()
             else:
                 async with keep_heartbeat(table, WriterProcessInfo("drop")) as self._heartbeat:
                     await self._delete_keys()
-                    await self._heartbeat.check_table_not_lost()
+                    await self._heartbeat.raise_if_table_was_replaced()
             self._is_untouched = False
             if table.uses_metadata:
                 await table.catalog.forget(table.name)
@@ -162,11 +164,11 @@ class TableDropper:
         """
         return getattr(self._table.catalog, "_ycsbpy_drop_is_atomic", False) or await self._table.is_empty()
 
-    async def _drop_without_progress_marker(self) -> None:
+    async def _drop_in_one_step(self) -> None:
         try:
             self.result.remarks = await self._lifecycle.drop(self._table, self)
         except ClusterError as error:
-            self._is_untouched = await self._has_deleted_nothing(error)
+            self._is_untouched = await self._is_table_intact_after_error(error)
             raise
 
     async def _delete_keys(self) -> None:
@@ -181,12 +183,12 @@ class TableDropper:
         try:
             self.result.remarks = await self._lifecycle.drop(table, self)
         except BaseException as error:
-            if not was_interrupted and not table.is_lost and await self._has_deleted_nothing(error):
+            if not was_interrupted and not table.is_lost and await self._is_table_intact_after_error(error):
                 self._is_untouched = True
                 await table.delete_metadata(DROP_IN_PROGRESS_KEY)
             raise
 
-    async def _has_deleted_nothing(self, error: BaseException) -> bool:
+    async def _is_table_intact_after_error(self, error: BaseException) -> bool:
         """Return whether a drop failed with ``error`` before it had deleted any data.
 
         If the drop had already tried to delete a first batch of keys, those keys are read to see whether all still
@@ -196,7 +198,7 @@ class TableDropper:
         if not first and isinstance(error, UsageError):
             return True
         try:
-            async with asyncio.timeout(_INTACT_TABLE_CHECK_TIMEOUT_S):
+            async with asyncio.timeout(_CHECK_AFTER_FAILED_DROP_TIMEOUT_S):
                 if not first:
                     return not self.result.is_whole and not await table.is_empty()
                 if isinstance(error, YcsbpyError):
@@ -214,7 +216,7 @@ class TableDropper:
 
     def emptied_whole(self) -> None:
         """Record in the result that the driver deleted all rows at once, but kept the table."""
-        self.result.is_whole = self.result._is_emptied = True  # noqa: SLF001  of this module
+        self.result.is_whole = self.result._was_table_truncated = True  # noqa: SLF001  of this module
 
     def check_fields(self, names: Iterable[str]) -> None:
         for name in names:
@@ -274,7 +276,7 @@ class TableDropper:
                     stored_key = _encode_key_text(self._table.name + self._table.catalog.separator) + key
                     result.example = min(result.example or stored_key, stored_key)
         if self._heartbeat is not None:
-            await self._heartbeat.check_table_not_lost()
+            await self._heartbeat.raise_if_table_was_replaced()
         result.deleted += len(chosen)
         self._first_batch = self._first_batch or chosen
         return chosen

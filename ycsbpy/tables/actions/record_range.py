@@ -27,15 +27,15 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, SyncDriver
-    from ycsbpy.tables.job_view import JobView, ReportProblem
+    from ycsbpy.tables.job_view import JobView, ProblemCallback
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
 __all__ = [
-    "ExpectedRecords",
-    "adapt_to_remaining_records",
+    "RecordsToVerify",
     "find_end_of_records",
-    "find_expected_records",
+    "find_records_to_verify",
+    "limit_run_to_existing_records",
     "workload_without_deleted_records",
 ]
 
@@ -55,7 +55,7 @@ async def find_end_of_records(driver: Driver | SyncDriver, workload: Workload, k
     return await first_unused_record(driver, workload, known_count)
 
 
-def _has_explicit_range(config: Config) -> bool:
+def _is_record_range_set_by_user(config: Config) -> bool:
     return is_set_by_user(config, "insertstart") or is_set_by_user(config, "insertcount")
 
 
@@ -104,7 +104,7 @@ async def _records_to_delete(
     Numbers just below that record are included if they are missing only because their inserts failed. This keeps the
     saved range of deleted records contiguous.
     """
-    wanted, has_range = initial_record_range(workload), _has_explicit_range(config)
+    wanted, has_range = initial_record_range(workload), _is_record_range_set_by_user(config)
     start = deleted.first_undeleted_record(wanted.start)
     oldest = await first_existing_record(driver, workload, start, len(wanted), search_beyond=not has_range)
     if oldest is None:
@@ -118,8 +118,8 @@ async def _records_to_delete(
     return range(oldest, end)
 
 
-async def adapt_to_remaining_records(
-    job: JobView, report: ReportProblem, driver: Driver | SyncDriver, table: Table | None
+async def limit_run_to_existing_records(
+    job: JobView, report: ProblemCallback, driver: Driver | SyncDriver, table: Table | None
 ) -> tuple[Workload, str]:
     """Adjust a run's workload to skip the records that earlier runs have deleted, or inserted without acknowledgement.
 
@@ -135,7 +135,7 @@ async def adapt_to_remaining_records(
         recorded = await read_deleted_ranges(driver, table, workload)
         if has_deletes(workload):
             records, deleted = await _records_to_delete(driver, workload, recorded, job.config), recorded
-        elif recorded and not _has_explicit_range(job.config):
+        elif recorded and not _is_record_range_set_by_user(job.config):
             records, deleted = await _record_range_after_deletes(driver, workload, recorded), recorded
     gaps = await resolve_unacknowledged_inserts(driver, workload, records, _MAX_UNACKED_INSERTS_TO_CHECK)
     if wanted and not gaps.count_records_outside_gaps(records):
@@ -163,24 +163,24 @@ async def adapt_to_remaining_records(
 
 
 @dataclass(frozen=True, slots=True)
-class ExpectedRecords:
+class RecordsToVerify:
     """The records that ``ycsbpy verify data`` must find in a table.
 
-    - ``record_range_configs``: one configuration for each range of records to read.
-    - ``in_doubt_message``: a message about the records that are skipped because they may or may not exist.
+    - ``config_per_record_range``: one configuration for each range of records to read.
+    - ``skipped_records_message``: a message about the records that are skipped because they may or may not exist.
     - ``suggests_data_loss``: whether more records are missing than the deletes of earlier runs are likely to explain.
     - ``unacknowledged_inserts``: the record ranges to skip because their inserts were never acknowledged.
     """
 
-    record_range_configs: Sequence[Config]
-    in_doubt_message: str = ""
+    config_per_record_range: Sequence[Config]
+    skipped_records_message: str = ""
     suggests_data_loss: bool = False
     unacknowledged_inserts: RecordGaps = field(default_factory=RecordGaps)
 
 
-async def find_expected_records(
+async def find_records_to_verify(
     driver: Driver | SyncDriver, table: Table, config: Config, notify: Callable[[str], None]
-) -> ExpectedRecords:
+) -> RecordsToVerify:
     """Return the records that a verification must find in the table. Deleted records and unacknowledged inserts are
     excluded.
 
@@ -192,10 +192,10 @@ async def find_expected_records(
         or not isinstance(workload, CoreWorkload)
         or not initial_record_range(workload)
     ):
-        return ExpectedRecords([config])
+        return RecordsToVerify([config])
     await read_unacknowledged_inserts(driver, table, workload)
     wanted, deleted = initial_record_range(workload), await read_deleted_ranges(driver, table, workload)
-    if _has_explicit_range(config) or not deleted:
+    if _is_record_range_set_by_user(config) or not deleted:
         parts, doubt = deleted.undeleted_subranges(wanted), deleted.in_doubt_message(wanted)
     else:
         parts, doubt = (
@@ -208,11 +208,11 @@ async def find_expected_records(
     if not (parts := [part for part in parts if gaps.count_records_outside_gaps(part)]):
         raise _no_records_error(table, deleted, wanted, gaps)
     if not deleted:
-        return ExpectedRecords([config], _format_unacknowledged_inserts(gaps), unacknowledged_inserts=gaps)
+        return RecordsToVerify([config], _format_unacknowledged_inserts(gaps), unacknowledged_inserts=gaps)
     if wanted.start < parts[0].start and not doubt:
         config = config.with_warning(f"runs have deleted the records before {parts[0].start:,}")
     line = "; ".join(filter(None, (doubt, _format_unacknowledged_inserts(gaps))))
-    return ExpectedRecords(
+    return RecordsToVerify(
         [_config_for_records(config, part, table) for part in parts],
         line,
         deleted.suggests_data_loss and bool(doubt),

@@ -19,12 +19,12 @@ from ycsbpy.tables.metadata.load_parts import ShardLoadRange, first_unwritten_re
 from ycsbpy.tables.metadata.manifest import Manifest, is_set_by_user
 from ycsbpy.tables.progress.checkpoints import ranges_to_check_on_resume, read_checkpoints, read_possibly_lost_ranges
 from ycsbpy.tables.progress.repair import can_detect_lost_records, undeleted_ranges
-from ycsbpy.tables.records.lookup import sample_missing_fraction
+from ycsbpy.tables.records.lookup import estimate_missing_fraction
 from ycsbpy.tables.records.lost_records import (
     AcknowledgedRecords,
     LostRecordSearch,
-    has_numbered_records,
-    intact_count_to_end_search,
+    can_map_record_number_to_key,
+    records_to_check_around_loss,
 )
 from ycsbpy.workload.registry import make_workload
 
@@ -73,7 +73,7 @@ async def resume_config(driver: Driver | SyncDriver, table: Table, config: Confi
     if start > this_part.first:
         if await _are_all_records_missing(driver, table, config, this_part._replace(next=start)):
             return config.with_warning(_LOAD_RESTART_WARNING)
-        start = await _rewind_for_lost_records(driver, table, config, start)
+        start = await _resume_position_after_data_loss(driver, table, config, start)
     return None if start == this_part.end else _with_record_range(config, start, this_part.end)
 
 
@@ -88,7 +88,7 @@ def _config_from_resume_point(
         else _round_down_to_batch_boundary(this_part, resume_point.start_record)
     )
     continued = _with_record_range(config, first, this_part.end)
-    if resume_point.may_rewrite_records and not config.boolean("force"):
+    if resume_point.may_write_records_twice and not config.boolean("force"):
         if table.manifest is not None and table.manifest.seed not in (None, config.value("seed")):
             raise _resume_error(config, f"was loaded with the seed {table.manifest.seed}; {_OMIT_SETTING_ADVICE}")
         continued = continued.with_value("insertcount", str(this_part.end - first), Origin.RESUME_REINSERTING_RECORDS)
@@ -154,7 +154,7 @@ async def _are_all_records_missing(
     sample."""
     written = range(part.record_at_offset(0), part.next, part.shards * part.batch)
     try:
-        fraction = await sample_missing_fraction(driver, make_workload(config, 0), written)
+        fraction = await estimate_missing_fraction(driver, make_workload(config, 0), written)
     except ClusterError:
         if await table.is_empty():  # an SQL table may be gone too
             return True
@@ -162,7 +162,9 @@ async def _are_all_records_missing(
     return await table.is_empty() if fraction is None else fraction == 1
 
 
-async def _rewind_for_lost_records(driver: Driver | SyncDriver, table: Table, config: Config, start: int) -> int:
+async def _resume_position_after_data_loss(
+    driver: Driver | SyncDriver, table: Table, config: Config, start: int
+) -> int:
     """Return the record number at which to resume a load, given that a failover may have lost some loaded records.
 
     Usually this is the checkpoint, ``start``, because a separate repair step rewrites lost records. The exceptions are:
@@ -172,12 +174,12 @@ async def _rewind_for_lost_records(driver: Driver | SyncDriver, table: Table, co
     - If the load had finished, the repair step would not run. Repeat the last batch to trigger it.
     """
     this_part, workload = ShardLoadRange.from_config(config), make_workload(config, 0)
-    margin = intact_count_to_end_search(RunSettings.from_config(config, "load"))
-    if not has_numbered_records(workload):  # no lookups, so rewrite the records before a lost connection
+    margin = records_to_check_around_loss(RunSettings.from_config(config, "load"))
+    if not can_map_record_number_to_key(workload):  # no lookups, so rewrite the records before a lost connection
         spans = (
             read_possibly_lost_ranges(table, read_checkpoints(table, config))
             .truncate_at_record(start)
-            .during_interruptions
+            .written_during_interruptions
         )
         spans = [span for span in spans if span.stop > this_part.first]
         return _round_down_to_batch_boundary(this_part, spans[0].start - margin) if spans else start

@@ -29,12 +29,12 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["with_interrupted_load_properties", "with_table_properties"]
+__all__ = ["fill_config_from_table_metadata", "with_interrupted_load_properties"]
 
 _KEY_SAMPLE_SIZE = 16
 
 
-async def with_table_properties(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
+async def fill_config_from_table_metadata(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
     """Return ``config`` with the properties that the table was loaded with, according to its manifest.
 
     If a user's value contradicts the manifest, a few records are read to see which is right:

@@ -17,13 +17,13 @@ from ycsbpy.tables.checks.before_run import are_misses_allowed
 from ycsbpy.tables.metadata.manifest import is_set_by_user
 from ycsbpy.tables.progress.outage import retry_after_outage
 from ycsbpy.tables.progress.repair import records_have_ttl, undeleted_ranges
-from ycsbpy.tables.records.lookup import sample_missing_fraction
+from ycsbpy.tables.records.lookup import estimate_missing_fraction
 from ycsbpy.tables.records.lost_records import (
     AcknowledgedRecords,
     LostRecords,
     LostRecordSearch,
-    has_numbered_records,
-    intact_count_to_end_search,
+    can_map_record_number_to_key,
+    records_to_check_around_loss,
 )
 
 if TYPE_CHECKING:
@@ -40,7 +40,7 @@ __all__ = ["PostLoadCheck"]
 
 T = TypeVar("T")
 
-_SAMPLE_TIMEOUT_S = 10.0
+_RECORD_SPOT_CHECK_TIMEOUT_S = 10.0
 _MAX_LOST_RECORD_SEARCHES = 2
 _REPLICA_LAG_PAUSES_S = (0.0, 0.5, 2.0)
 """The delay before each attempt to read back a sample of the loaded records. Several attempts are needed, because a
@@ -79,7 +79,7 @@ class PostLoadCheck:
             return
         if self._is_complete:
             with suppress(ClusterError, TimeoutError):  # the phase itself reports what is wrong with the database
-                async with asyncio.timeout(_SAMPLE_TIMEOUT_S):
+                async with asyncio.timeout(_RECORD_SPOT_CHECK_TIMEOUT_S):
                     await self._sample_loaded_records()
         if table.failover_watch is None:
             return
@@ -100,7 +100,7 @@ class PostLoadCheck:
         written = range(part.record_at_offset(0), part.end, part.shards * part.batch)
         for pause_s in _REPLICA_LAG_PAUSES_S:
             await asyncio.sleep(pause_s)
-            self._missing_fraction = await sample_missing_fraction(self._driver, self._job.workload, written) or 0.0
+            self._missing_fraction = await estimate_missing_fraction(self._driver, self._job.workload, written) or 0.0
             if not self._missing_fraction or self._is_loss_allowed(self._missing_fraction * len(written), len(written)):
                 self._missing_fraction = 0.0
                 return
@@ -115,19 +115,19 @@ class PostLoadCheck:
 
         async def find_holes() -> None:
             search = LostRecordSearch(
-                self._driver, job.workload, records, intact_count_to_end_search(job.settings), notify
+                self._driver, job.workload, records, records_to_check_around_loss(job.settings), notify
             )
             self._lost_records = search.lost
             await search.find_all(failover_watch.possibly_lost_ranges)
 
         for _ in range(_MAX_LOST_RECORD_SEARCHES):  # a failover during the search can lose records that were just read
             servers_lost = failover_watch.server_loss_count
-            await self._retry_if_load_complete(find_holes, notify)
+            await self._run_verification_query(find_holes, notify)
             if servers_lost == failover_watch.server_loss_count:
                 break
         await checkpointer.store_confirmed_losses(self._lost_records.ranges)
 
-    async def _retry_if_load_complete(self, call: Callable[[], Awaitable[T]], notify: Callable[[str], None]) -> T:
+    async def _run_verification_query(self, call: Callable[[], Awaitable[T]], notify: Callable[[str], None]) -> T:
         """Await ``call``, a query that verifies the load, and return its result.
 
         The query is retried after a database outage, but only if all of the load's inserts succeeded.
@@ -142,12 +142,12 @@ class PostLoadCheck:
         checkpointer = self._checkpointer
         proven_until = checkpointer.load_range.first
         try:
-            log = await self._retry_if_load_complete(self._table.read_batch_log, notify)
+            log = await self._run_verification_query(self._table.read_log_of_loaded_batches, notify)
             assert log is not None
             for hole in filter(
                 None,
                 map(
-                    records.indexes_of_records,
+                    records.positions_among_acked_records,
                     log.unloaded_ranges(range(checkpointer.previously_loaded.start, checkpointer.load_range.end)),
                 ),
             ):
@@ -194,11 +194,11 @@ class PostLoadCheck:
         were lost; otherwise ``None``."""
         text = "connections broke, so acknowledged records may be gone"
         exit_code = RunError.exit_code if self._is_complete else 0  # or the load has failed already
-        if not has_numbered_records(self._job.workload) and not self._checkpointer.has_batch_log:
+        if not can_map_record_number_to_key(self._job.workload) and not self._checkpointer.has_batch_log:
             first = self._checkpointer.load_range.record_at_offset(0)
             if all(
                 span.stop <= first + 1
-                for span in self._checkpointer.failover_watch.possibly_lost_ranges.during_interruptions
+                for span in self._checkpointer.failover_watch.possibly_lost_ranges.written_during_interruptions
             ):
                 return None  # nothing had been acknowledged yet
             remedy = self._recovery_advice("repeats the steps from there")

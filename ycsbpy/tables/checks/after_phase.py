@@ -13,7 +13,7 @@ from ycsbpy.ops import OpKind
 from ycsbpy.runner.run_problems import non_insert_counts
 from ycsbpy.tables.checks.before_run import are_misses_allowed
 from ycsbpy.tables.progress.deletes import has_deletes
-from ycsbpy.tables.records.lookup import first_unused_record, sample_missing_fraction
+from ycsbpy.tables.records.lookup import estimate_missing_fraction, first_unused_record
 from ycsbpy.workload.core import CoreWorkload, initial_record_range, insert_tracker, next_record_to_delete
 
 if TYPE_CHECKING:
@@ -84,7 +84,7 @@ def _count_affected_records(summary: Summary, kind: OpKind) -> int:
     return sum(ended.done for name, ended in summary.by_kind.items() if name in names) * summary.batch
 
 
-def _count_misses_of_failed_inserts(workload: CoreWorkload) -> int:
+def _count_ops_on_uninserted_records(workload: CoreWorkload) -> int:
     """Count the operations that found no record because this run had failed to insert it. They do not indicate data
     loss.
 
@@ -109,7 +109,7 @@ async def _unexplained_not_found_problem(
     - a spot check misses a record that was never deleted.
     """
     ended = non_insert_counts(summary.by_kind)
-    misses = ended.not_found - _count_misses_of_failed_inserts(workload)
+    misses = ended.not_found - _count_ops_on_uninserted_records(workload)
     if are_misses_allowed(job, misses, ended.done):
         return None
     overtaken = _count_affected_records(summary, OpKind.DELETE) * (summary.clients - 1)
@@ -118,7 +118,7 @@ async def _unexplained_not_found_problem(
         may_have_unknown_gaps = bool(summary.errors) and job.settings.shard.count > 1  # those of the other shards
         if oldest >= end and not may_have_unknown_gaps:
             end = await first_unused_record(driver, workload, oldest)
-        if not await sample_missing_fraction(driver, workload, range(oldest, end), _LARGE_SAMPLE_SIZE):
+        if not await estimate_missing_fraction(driver, workload, range(oldest, end), _LARGE_SAMPLE_SIZE):
             return None
     text = (
         f"{ended.not_found:,} of {ended.done:,} operations found no record, and the run's deletes do not explain that"

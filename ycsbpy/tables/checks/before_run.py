@@ -17,23 +17,23 @@ from ycsbpy.tables.lifecycle.factory import lifecycle_for, open_table
 from ycsbpy.tables.metadata.load_parts import ShardLoadRange
 from ycsbpy.tables.progress.checkpoints import read_checkpoints, read_possibly_lost_ranges
 from ycsbpy.tables.progress.deletes import has_deletes
-from ycsbpy.tables.records.lookup import RECORD_SAMPLE_SIZE, records_exist, sample_missing_fraction
+from ycsbpy.tables.records.lookup import RECORD_SAMPLE_SIZE, estimate_missing_fraction, records_exist
 from ycsbpy.tables.state import LoadStatus, read_table_state
 from ycsbpy.workload.registry import make_workload
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, SyncDriver
-    from ycsbpy.tables.job_view import JobView, ReportProblem
+    from ycsbpy.tables.job_view import JobView, ProblemCallback
     from ycsbpy.tables.state import TableLoadState
     from ycsbpy.tables.table import Table
 
-__all__ = ["are_misses_allowed", "check_expected_records_exist", "check_load_complete", "lacks_all_records"]
+__all__ = ["are_all_records_missing", "are_misses_allowed", "check_expected_records_exist", "check_load_complete"]
 
 
 _CHECK_TIMEOUT_S = 5.0
-_RECORDS_TO_READ_PAST_CHECKPOINT = 256
-_SMALL_SAMPLE_SIZE = 5
+_UNFINISHED_LOAD_RECORDS_TO_CHECK = 256
+_READS_TO_DETECT_EMPTY_TABLE = 5
 
 
 def are_misses_allowed(job: JobView, missing: float, count: int) -> bool:
@@ -42,7 +42,7 @@ def are_misses_allowed(job: JobView, missing: float, count: int) -> bool:
 
 
 async def check_expected_records_exist(
-    job: JobView, report: ReportProblem, driver: Driver | SyncDriver, table: Table | None, records: range
+    job: JobView, report: ProblemCallback, driver: Driver | SyncDriver, table: Table | None, records: range
 ) -> None:
     """Check before a run that the table has the expected records, and pass any problems to ``report``.
 
@@ -65,7 +65,7 @@ async def check_expected_records_exist(
                 await _check_record_sample(job, report, driver, records)
 
 
-async def lacks_all_records(job: JobView, driver: Driver | SyncDriver, records: range) -> bool:
+async def are_all_records_missing(job: JobView, driver: Driver | SyncDriver, records: range) -> bool:
     """Return whether a run that inserts records is about to start on a table that was never loaded.
 
     Such a run could read its own new records and never notice the missing load. So a few of the expected ``records``
@@ -74,12 +74,12 @@ async def lacks_all_records(job: JobView, driver: Driver | SyncDriver, records: 
     if job.expects_all_records_to_exist and job.workload.appends_from:
         with suppress(ClusterError, TimeoutError):
             async with asyncio.timeout(_CHECK_TIMEOUT_S):
-                return await sample_missing_fraction(driver, job.workload, records, _SMALL_SAMPLE_SIZE) == 1
+                return await estimate_missing_fraction(driver, job.workload, records, _READS_TO_DETECT_EMPTY_TABLE) == 1
     return False
 
 
 async def _check_load_state(
-    job: JobView, report: ReportProblem, driver: Driver | SyncDriver, table: Table, records: range
+    job: JobView, report: ProblemCallback, driver: Driver | SyncDriver, table: Table, records: range
 ) -> None:
     """Report a problem, or raise ``RunError``, if the table is not completely loaded.
 
@@ -90,7 +90,7 @@ async def _check_load_state(
     if inspect_tables and (changes := lifecycle_for(job.workload).schema_change_warning(table)):
         report(make_problem(ProblemKind.SCHEMA_CHANGED, changes))
     state = await read_table_state(table, job.config, records, inspect_tables=inspect_tables)
-    if state.status is LoadStatus.NOT_OWNED:
+    if state.status is LoadStatus.CREATED_BY_SOMEONE_ELSE:
         is_empty = await table.is_empty()
         ending = (
             "there are no rows; load it first, or write --ignore-manifest"
@@ -115,14 +115,14 @@ async def _check_load_state(
 
 
 async def _check_incomplete_load(
-    job: JobView, report: ReportProblem, driver: Driver | SyncDriver, state: TableLoadState, records: range
+    job: JobView, report: ProblemCallback, driver: Driver | SyncDriver, state: TableLoadState, records: range
 ) -> None:
     if not (rest := state.unwritten_records):
         _report_or_raise(job, report, make_problem(ProblemKind.LOAD_UNFINISHED, state.reason), is_fatal=True)
         return
-    fraction = await sample_missing_fraction(driver, job.workload, rest)
+    fraction = await estimate_missing_fraction(driver, job.workload, rest)
     if fraction == 0:  # the load may have gone on after a few failed inserts, which are the first of the rest
-        fraction = (await records_exist(driver, job.workload, rest[:_RECORDS_TO_READ_PAST_CHECKPOINT])).count(
+        fraction = (await records_exist(driver, job.workload, rest[:_UNFINISHED_LOAD_RECORDS_TO_CHECK])).count(
             False
         ) / len(rest)
     if fraction == 0:  # an earlier load may have written them
@@ -138,7 +138,7 @@ async def _check_incomplete_load(
 
 
 async def _check_lost_records(
-    job: JobView, report: ReportProblem, driver: Driver | SyncDriver, table: Table, records: range
+    job: JobView, report: ProblemCallback, driver: Driver | SyncDriver, table: Table, records: range
 ) -> None:
     """Spot-check the records that the load was writing during a possible failover, and warn if any are missing.
 
@@ -148,7 +148,9 @@ async def _check_lost_records(
         return
     names = [name for name, part in read_checkpoints(table, job.config).items() if part is not None]
     suspects = [
-        span.start for span in read_possibly_lost_ranges(table, names).during_interruptions if span.start in records
+        span.start
+        for span in read_possibly_lost_ranges(table, names).written_during_interruptions
+        if span.start in records
     ]
     with suppress(NotSupportedError):  # the workload does not number its records
         if not all(await records_exist(driver, job.workload, suspects)):
@@ -175,7 +177,7 @@ async def check_load_complete(driver: Driver | SyncDriver, config: Config) -> No
             raise DataIntegrityError(state.reason)
 
 
-async def _report_unloaded_table(job: JobView, report: ReportProblem, table: Table) -> None:
+async def _report_unloaded_table(job: JobView, report: ProblemCallback, table: Table) -> None:
     """Report that the table has no recorded load: as an error if it is empty, and otherwise as a warning. A run on an
     unloaded table would look misleadingly fast."""
     is_empty = await table.is_empty()
@@ -189,7 +191,7 @@ async def _report_unloaded_table(job: JobView, report: ReportProblem, table: Tab
 
 
 async def _check_key_hashing_matches(
-    job: JobView, report: ReportProblem, driver: Driver | SyncDriver, records: range
+    job: JobView, report: ProblemCallback, driver: Driver | SyncDriver, records: range
 ) -> None:
     """Reject or warn about a table that was loaded with a different key hashing scheme than this run uses.
 
@@ -197,18 +199,18 @@ async def _check_key_hashing_matches(
     each kind are read.
     """
     first = records[:3]
-    if job.is_workload_user_supplied or await sample_missing_fraction(driver, job.workload, first[1:] or first) != 1:
+    if job.is_workload_user_supplied or await estimate_missing_fraction(driver, job.workload, first[1:] or first) != 1:
         return  # record 0 has the same key in both
     profile, tool = ("ycsb", "YCSB") if job.config.text("profile") == "go-ycsb" else ("go-ycsb", "go-ycsb")
     other = make_workload(job.config.with_value("profile", profile, ""), job.seed)
-    if await sample_missing_fraction(driver, other, first) == 0:
+    if await estimate_missing_fraction(driver, other, first) == 0:
         text = f"the table {printable(other.table)} was loaded with the keys of {tool}; write -p profile={profile}"
         _report_or_raise(
             job, report, make_problem(ProblemKind.OTHER_KEYS, text), is_fatal=job.expects_all_records_to_exist
         )
 
 
-def _report_or_raise(job: JobView, report: ReportProblem, problem: Problem, *, is_fatal: bool) -> None:
+def _report_or_raise(job: JobView, report: ProblemCallback, problem: Problem, *, is_fatal: bool) -> None:
     """Pass a problem with the table's data to ``report``, or raise it as ``RunError`` if ``is_fatal`` is set.
 
     ``is_fatal`` is ignored for:
@@ -223,14 +225,14 @@ def _report_or_raise(job: JobView, report: ReportProblem, problem: Problem, *, i
 
 
 async def _check_record_sample(
-    job: JobView, report: ReportProblem, driver: Driver | SyncDriver, records: range
+    job: JobView, report: ProblemCallback, driver: Driver | SyncDriver, records: range
 ) -> None:
     """Read a sample of the records before a run, and report a problem if too many are missing.
 
     Scans and deletes need this check, because they do not notice missing records: a scan returns later records instead,
     and many databases report success for deleting a missing record.
     """
-    fraction = await sample_missing_fraction(driver, job.workload, records)
+    fraction = await estimate_missing_fraction(driver, job.workload, records)
     if (
         fraction is not None
         and fraction > 1 / RECORD_SAMPLE_SIZE

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.capabilities import Capabilities, PlannedJob
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.scenario.load import ScenarioDataLoader
-    from ycsbpy.tables.job_view import Broadcast, JobView
+    from ycsbpy.tables.job_view import BroadcastToWorkersFunction, JobView
     from ycsbpy.tables.scenarios.resume_point import ResumePoint
 
 __all__ = ["DataLifecycle"]
@@ -40,7 +40,7 @@ class DataLifecycle:
     """The names of the tables that a scenario declares with ``tables=``. Empty for YCSB workloads."""
     runs_custom_ddl = False
     """Whether the workload runs its own DDL, and so may create objects that the ``table`` property does not name."""
-    lacks_record_lookup = False
+    cannot_read_back_records = False
     """Whether loaded records cannot be read back for verification, because a benchmark script chose their keys.
 
     Such a load counts as complete only if the database has logged every batch as committed, or if no failover occurred
@@ -52,7 +52,7 @@ class DataLifecycle:
 
     # -- plan
 
-    def add_workload_details(self, intent: PlannedJob) -> PlannedJob:
+    def add_workload_requirements(self, intent: PlannedJob) -> PlannedJob:
         """Add workload-specific details, such as a scenario's table names, to the job description ``intent``, and
         return the result. Drivers use that description to check whether they support the job."""
         return intent
@@ -111,7 +111,7 @@ class DataLifecycle:
         """Run the one-time work after the last record, such as ``after_load``. Raises ``RunError`` or
         ``ClusterError``."""
 
-    def can_retry_finish_load(self) -> bool:
+    def is_post_load_step_retryable(self) -> bool:
         """Return whether ``finish_load`` can be retried without applying a write twice."""
         return True
 
@@ -135,7 +135,7 @@ class DataLifecycle:
         driver: DriverBase,
         table: Table | None,
         notify: Callable[[str], None],
-        broadcast: Broadcast | None,
+        broadcast: BroadcastToWorkersFunction | None,
     ) -> None:
         """Do the workload's setup before a run. Every worker process calls this method.
 
@@ -161,7 +161,7 @@ class DataLifecycle:
         """Return a warning if the workload's schema is known to have changed since the load, or an empty string."""
         return ""
 
-    async def has_undeclared_tables(self, table: Table) -> bool:
+    async def scenario_created_extra_tables(self, table: Table) -> bool:
         """Return whether a scenario's load has created tables without declaring them in ``tables=``."""
         return False
 

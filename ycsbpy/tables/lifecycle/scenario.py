@@ -25,11 +25,11 @@ from ycsbpy.tables.lifecycle.base import DataLifecycle
 from ycsbpy.tables.metadata.created_objects import CreatedObjects
 from ycsbpy.tables.metadata.manifest import CREATED_OBJECTS_KEY, DROP_IN_PROGRESS_KEY, MANIFEST_METADATA_KEY
 from ycsbpy.tables.scenarios.catalog import KeyValueScenarioCatalog, ScenarioCatalog
-from ycsbpy.tables.scenarios.drop import ScenarioDropper
+from ycsbpy.tables.scenarios.drop import ScenarioTableDropper
 from ycsbpy.tables.scenarios.emptied_marker import (
-    mark_tables_may_be_emptied,
-    record_emptiness_after_load,
-    update_emptied_marker,
+    record_that_run_may_empty_tables,
+    save_whether_load_wrote_rows,
+    save_whether_tables_are_empty,
 )
 from ycsbpy.tables.scenarios.key_patterns import make_scenario_key_matcher
 from ycsbpy.tables.scenarios.ownership import ScenarioObjectInventory
@@ -54,7 +54,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.drivers.scenario_tables import DestructiveStatementGuard
     from ycsbpy.scenario.workload import ScenarioWorkload
-    from ycsbpy.tables.job_view import Broadcast, JobView
+    from ycsbpy.tables.job_view import BroadcastToWorkersFunction, JobView
     from ycsbpy.tables.metadata.load_parts import ShardLoadRange
     from ycsbpy.tables.progress.checkpoints import Checkpointer
     from ycsbpy.tables.state import TableLoadState
@@ -62,14 +62,14 @@ if TYPE_CHECKING:
 
 __all__ = ["ScenarioLifecycle"]
 
-_FINAL_METADATA_TIMEOUT_S = 60.0
+_METADATA_UPDATE_TIMEOUT_S = 60.0
 """The timeout for updating the table's metadata at the end of a job. It is long, because Redis may have to scan all
 keys."""
 
 
 class ScenarioLifecycle(DataLifecycle):
-    lacks_record_lookup = True
-    _after_load_guard: DestructiveStatementGuard | None = None
+    cannot_read_back_records = True
+    _post_load_ddl_validator: DestructiveStatementGuard | None = None
 
     def __init__(self, workload: ScenarioWorkload) -> None:
         assert isinstance(workload.config, ScenarioConfig)
@@ -79,7 +79,7 @@ class ScenarioLifecycle(DataLifecycle):
         if isinstance(workload, ScenarioDataLoader) and workload.config.has_sequential_steps:
             self.multi_step_load = workload
 
-    def add_workload_details(self, intent: PlannedJob) -> PlannedJob:
+    def add_workload_requirements(self, intent: PlannedJob) -> PlannedJob:
         transactions = [step.transaction for step in self._scenario.steps if step.transaction]
         return replace(intent, is_scenario=True, scenario_tables=self.declared_tables, transaction_modes=transactions)
 
@@ -116,7 +116,7 @@ class ScenarioLifecycle(DataLifecycle):
         )
         has_keys = "keys" in capabilities.scenario_apis and not self.declared_tables
         kind = KeyValueScenarioCatalog if has_keys else ScenarioCatalog
-        table.catalog = kind(inventory, ScenarioDropper(inventory, driver, has_keys=has_keys))
+        table.catalog = kind(inventory, ScenarioTableDropper(inventory, driver, has_keys=has_keys))
         if self._scenario.loads_in_blocks:
             table.batch_log_reader = manager.read_load_log
         return table
@@ -124,10 +124,10 @@ class ScenarioLifecycle(DataLifecycle):
     async def detect_table_properties(self, table: Table, config: Config) -> Config:
         if (catalog := _scenario_catalog(table)) is None or "sql" not in capabilities_of(table.driver).scenario_apis:
             return config
-        await self._check_table_option(catalog, table)
+        await self._validate_configured_table_name(catalog, table)
         return await with_detected_table_size(self._config, table.driver)
 
-    async def _check_table_option(self, catalog: ScenarioCatalog, table: Table) -> None:
+    async def _validate_configured_table_name(self, catalog: ScenarioCatalog, table: Table) -> None:
         """Raise ``UsageError`` if ``--table`` names an existing table that the benchmark script does not use.
 
         The user probably expects that table to be benchmarked. But the script hard-codes its table names, and
@@ -155,7 +155,7 @@ class ScenarioLifecycle(DataLifecycle):
         """
         if (catalog := _scenario_catalog(table)) is None:
             return
-        await self._check_table_option(catalog, table)
+        await self._validate_configured_table_name(catalog, table)
         adds_records = job.config.was_set("insertstart")
         is_first = _is_first_loader(job) or (self._config.is_resumed_load() and job.config.integer("insertstart") > 0)
         if is_first:  # the other parts may see its schema half done
@@ -230,14 +230,14 @@ class ScenarioLifecycle(DataLifecycle):
         if (catalog := _scenario_catalog(table)) is None:
             await call_after_load(self._config, driver, notify)
             return
-        is_retry = self._after_load_guard is not None
+        is_retry = self._post_load_ddl_validator is not None
         async with guard_schema_changes(
             catalog.inventory, DdlHookKind.AFTER_LOAD, notify, is_retry=is_retry
-        ) as self._after_load_guard:
+        ) as self._post_load_ddl_validator:
             await call_after_load(self._config, driver, notify)
 
-    def can_retry_finish_load(self) -> bool:
-        return self._after_load_guard is None or self._after_load_guard.are_statements_retryable
+    def is_post_load_step_retryable(self) -> bool:
+        return self._post_load_ddl_validator is None or self._post_load_ddl_validator.are_statements_retryable
 
     async def update_statistics(self, table: Table, notify: Callable[[str], None]) -> None:
         if (catalog := _scenario_catalog(table)) is not None and self.declared_tables:
@@ -265,7 +265,7 @@ class ScenarioLifecycle(DataLifecycle):
         driver: DriverBase,
         table: Table | None,
         notify: Callable[[str], None],
-        broadcast: Broadcast | None,
+        broadcast: BroadcastToWorkersFunction | None,
     ) -> None:
         shard, catalog, resets = (
             job.settings.shard,
@@ -282,21 +282,21 @@ class ScenarioLifecycle(DataLifecycle):
             catalog is not None
             and created is not None
             and created.colliding_user_tables
-            and not created.lacks_object_list
+            and not created.is_legacy_tables_only_format
         ):
             await check_no_user_rows_deleted(catalog.inventory, notify)
         if table is not None and self.declared_tables and created is not None and not (resets or table.is_evictable):
-            await mark_tables_may_be_emptied(table)
+            await record_that_run_may_empty_tables(table)
         if resets:
-            await self._call_writing_before_run_hooks(job, driver, table, notify, broadcast)
+            await self._call_setup_hooks_that_write(job, driver, table, notify, broadcast)
 
-    async def _call_writing_before_run_hooks(
+    async def _call_setup_hooks_that_write(
         self,
         job: JobView,
         driver: DriverBase,
         table: Table | None,
         notify: Callable[[str], None],
-        broadcast: Broadcast | None,
+        broadcast: BroadcastToWorkersFunction | None,
     ) -> None:
         """Call those of the benchmark script's setup functions (``before_run``) that modify data. Only the first worker
         process calls them, and it sends their return values to the other workers."""
@@ -312,7 +312,7 @@ class ScenarioLifecycle(DataLifecycle):
             raise UsageError(f"--shard: only the first shard gets the result of {names[0]}; use --workers instead")
         if shard.index == 0:
             if table is not None and not job.config.boolean("ignoremanifest"):
-                await self._check_before_run_may_write(table, resets[0].name)
+                await self._require_scenario_owns_tables(table, resets[0].name)
             async with (
                 nullcontext()
                 if catalog is None
@@ -326,27 +326,27 @@ class ScenarioLifecycle(DataLifecycle):
             raise RunError("the first worker has ended during before_run")
         self._workload._before_run_results.update(results)  # noqa: SLF001  ours
 
-    async def _check_before_run_may_write(self, table: Table, name: str) -> None:
+    async def _require_scenario_owns_tables(self, table: Table, hook_name: str) -> None:
         """Keep a ``before_run`` hook from writing to tables that the scenario did not create.
 
-        Raises ``UsageError`` if any declared table is someone else's. ``name`` is the hook's name, for the message.
+        Raises ``UsageError`` if any declared table is someone else's. ``hook_name`` is the hook's name, for the message.
         """
         catalog, ownership = _scenario_catalog(table), (await read_table_state(table, self._config)).ownership
         if catalog is not None and ownership is not None and ownership.unowned_tables:
             reason = await catalog.inventory.explain_unowned_tables(ownership)
             raise UsageError(
-                f"{name} is not called, because it writes, and {reason}; --ignore-manifest calls it all the same"
+                f"{hook_name} is not called, because it writes, and {reason}; --ignore-manifest calls it all the same"
             )
 
     async def finalize_metadata(self, table: Table) -> None:
         with suppress(YcsbpyError, TimeoutError):
-            async with asyncio.timeout(_FINAL_METADATA_TIMEOUT_S):
+            async with asyncio.timeout(_METADATA_UPDATE_TIMEOUT_S):
                 if (catalog := _scenario_catalog(table)) is not None and CREATED_OBJECTS_KEY not in table.metadata:
-                    await catalog.inventory.restore_created_objects()
-                    await catalog.inventory.claim_new_tables()
+                    await catalog.inventory.restore_lost_ownership_metadata()
+                    await catalog.inventory.register_tables_created_by_run()
                 if catalog is not None and self.declared_tables and self._config.is_load and not table.is_lost:
-                    await record_emptiness_after_load(table, catalog.inventory)
-                await update_emptied_marker(table)
+                    await save_whether_load_wrote_rows(table, catalog.inventory)
+                await save_whether_tables_are_empty(table)
                 if table.is_lost and MANIFEST_METADATA_KEY in table.last_known_metadata:
                     await _mark_table_as_damaged(table)
                 if isinstance(self._workload, ScenarioDataLoader):
@@ -379,7 +379,7 @@ class ScenarioLifecycle(DataLifecycle):
             "that change; load -p dropdata=true applies it"
         )
 
-    async def has_undeclared_tables(self, table: Table) -> bool:
+    async def scenario_created_extra_tables(self, table: Table) -> bool:
         if (
             (catalog := _scenario_catalog(table)) is None
             or self.declared_tables
@@ -389,7 +389,7 @@ class ScenarioLifecycle(DataLifecycle):
         created = (await catalog.inventory.read_ownership()).created_objects
         return (
             created.is_schema_ready
-            and (bool(created.objects) or created.lacks_object_list)
+            and (bool(created.objects) or created.is_legacy_tables_only_format)
             and catalog.table_manager.has_non_table_objects
         )
 

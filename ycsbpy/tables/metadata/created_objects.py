@@ -34,14 +34,14 @@ class SchemaCreationState(Enum):
 class CreatedObjects:
     """The stored list of the tables and other objects that a scenario has created, and therefore owns."""
 
-    tables: Mapping[str, str] = field(default_factory=dict)
+    table_ids_by_name: Mapping[str, str] = field(default_factory=dict)
     """Maps the name of each created table to its identity, such as PostgreSQL's OID. The identity distinguishes it from
     a later table of the same name."""
     objects: Sequence[DatabaseObject] = ()
     """The objects besides the declared tables, such as indexes and views, that the scenario's ``schema`` and
     ``after_load`` hooks have created."""
     schema_state: SchemaCreationState = SchemaCreationState.NOT_CREATED
-    lacks_object_list: bool = False
+    is_legacy_tables_only_format: bool = False
     """Whether this metadata entry comes from a release before 0.6.0, which recorded only the created tables, and not
     views, indexes or other objects."""
     load_wrote_no_rows: bool = False
@@ -51,7 +51,7 @@ class CreatedObjects:
     recognise them. ``None`` if an earlier release did not record them."""
     colliding_user_tables: frozenset[str] = frozenset()
     """The user's existing tables that the scenario's schema tried to create."""
-    hook_checksums: Mapping[str, str] | None = field(default_factory=dict)
+    ddl_source_checksums: Mapping[str, str] | None = field(default_factory=dict)
     """Checksums of the benchmark script's DDL functions (``schema`` and ``after_load``), to detect edits after the
     load.
 
@@ -75,14 +75,14 @@ class CreatedObjects:
             stored = json.loads(text)
             CREATED_OBJECTS_FORMAT.check_version(stored, f"table {printable(table)}")
             return cls(
-                tables={name: str(identity) for name, identity in stored["tables"].items()},
+                table_ids_by_name={name: str(identity) for name, identity in stored["tables"].items()},
                 objects=tuple(map(parse_database_object, stored.get("objects", ()))),
                 schema_state=_parse_schema_state(stored),
                 # With "replace", 0.6.0 has cleared "whole" even if nothing had been loaded.
-                lacks_object_list=not (stored.get("whole") or stored.get("replace")),
+                is_legacy_tables_only_format=not (stored.get("whole") or stored.get("replace")),
                 load_wrote_no_rows=bool(stored.get("empty")),
                 colliding_user_tables=frozenset(map(str, stored.get("mistaken", ()))),
-                hook_checksums=None if stored.get("checksums") is None else dict(stored["checksums"]),
+                ddl_source_checksums=None if stored.get("checksums") is None else dict(stored["checksums"]),
                 sent_ddl_checksums=None if stored.get("sent") is None else frozenset(map(str, stored["sent"])),
                 tables_to_create=tuple(map(str, stored.get("planned_tables", ()))),
                 properties_for_resume={name: str(text) for name, text in stored.get("planned_properties", {}).items()},
@@ -93,15 +93,15 @@ class CreatedObjects:
     def serialize(self) -> str:
         """Serialise the list of created objects as JSON."""
         members = {
-            "tables": self.tables,
+            "tables": self.table_ids_by_name,
             "objects": [each._asdict() for each in self.objects],
             "ready": self.is_schema_ready,
             "unfinished": self.schema_state is SchemaCreationState.IN_PROGRESS,
-            "whole": not self.lacks_object_list,
+            "whole": not self.is_legacy_tables_only_format,
             "empty": self.load_wrote_no_rows,
             "sent": None if self.sent_ddl_checksums is None else sorted(self.sent_ddl_checksums),
             "mistaken": sorted(self.colliding_user_tables),
-            "checksums": self.hook_checksums,
+            "checksums": self.ddl_source_checksums,
             "planned_tables": self.tables_to_create if self.schema_state is SchemaCreationState.IN_PROGRESS else (),
             "planned_properties": self.properties_for_resume,
         }

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 __all__ = ["KeepOnDropReason", "KeptOnDropRegistry", "ObjectsKeptOnDrop"]
 
-KEPT_OBJECTS_FORMAT = VersionedFormat("note of kept objects", version_key="format")
+DO_NOT_DROP_LIST_FORMAT = VersionedFormat("note of kept objects", version_key="format")
 _METADATA_KEY = "kept"
 
 
@@ -35,7 +35,7 @@ class KeepOnDropReason(Enum):
     REPLACED = "which somebody has rebuilt or replaced since the load"
     INTERRUPTED = "which an interrupted load may have created"
 
-    def hook_may_replace_object(self, hook: DdlHookKind) -> bool:
+    def script_may_recreate_object(self, hook: DdlHookKind) -> bool:
         """Return whether a benchmark script's function (``hook``) may drop, truncate or replace an object that ``ycsbpy
         drop`` would not delete.
 
@@ -69,7 +69,7 @@ class KeptOnDropRegistry:
     def _parse(self, text: str) -> ObjectsKeptOnDrop:
         try:
             stored = json.loads(text)
-            KEPT_OBJECTS_FORMAT.check_version(stored, f"scenario {printable(self._scenario)}")
+            DO_NOT_DROP_LIST_FORMAT.check_version(stored, f"scenario {printable(self._scenario)}")
             return {parse_database_object(each): KeepOnDropReason[each["reason"]] for each in stored["objects"]}
         except (AttributeError, KeyError, TypeError, ValueError, RecursionError):
             return {}
@@ -80,7 +80,7 @@ class KeptOnDropRegistry:
                 await self._catalog.write_note(
                     self._metadata_table,
                     _METADATA_KEY,
-                    json.dumps({**KEPT_OBJECTS_FORMAT.version_field, "objects": objects}),
+                    json.dumps({**DO_NOT_DROP_LIST_FORMAT.version_field, "objects": objects}),
                 )
             else:
                 await self._catalog.delete_note(self._metadata_table, _METADATA_KEY)

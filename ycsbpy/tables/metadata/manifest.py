@@ -1,7 +1,7 @@
 """The manifest: the properties that determine a table's keys and rows.
 
 A load stores the manifest in the database, outside the loaded table. Later commands read it
-(``with_table_properties``), so that the user need not repeat the properties.
+(``fill_config_from_table_metadata``), so that the user need not repeat the properties.
 """
 
 from __future__ import annotations
@@ -29,13 +29,13 @@ __all__ = [
     "CREATED_OBJECTS_KEY",
     "DELETES_METADATA_KEY",
     "DROP_IN_PROGRESS_KEY",
-    "EMPTIED_BY_RUN_KEY",
     "INSERTS_METADATA_KEY",
     "MANIFEST_METADATA_KEY",
+    "TABLES_EMPTIED_METADATA_KEY",
     "Manifest",
     "apply_manifest",
+    "is_error_about_unset_property",
     "is_set_by_user",
-    "manifest_may_fix_error",
     "manifest_properties",
     "with_legacy_secret_masking",
 ]
@@ -45,7 +45,7 @@ MANIFEST_METADATA_KEY, DROP_IN_PROGRESS_KEY, DELETES_METADATA_KEY = "", "drop", 
 deleted records."""
 CREATED_OBJECTS_KEY = "created"
 """The name of the metadata entry that lists the tables created by a scenario's load."""
-EMPTIED_BY_RUN_KEY = "emptied"
+TABLES_EMPTIED_METADATA_KEY = "emptied"
 """The metadata key of a flag which means that empty tables are not data loss: the workload itself may have deleted all
 rows, as a queue consumer does."""
 INSERTS_METADATA_KEY = "inserts"
@@ -81,7 +81,7 @@ def manifest_properties(config: Config) -> dict[str, str]:
     """Return the properties that determine which records a table has, and what they contain."""
     everything = config.everything()
     names, usual = (
-        (*_RECORD_PROPERTIES, *_KEY_LENGTH_DEFAULTS, *_load_parameter_names(config)),
+        (*_RECORD_PROPERTIES, *_KEY_LENGTH_DEFAULTS, *_parameters_affecting_load(config)),
         _defaults_for_omitted_properties(config),
     )
     return {name: everything[name] for name in names if everything[name] != usual.get(name)}
@@ -105,18 +105,18 @@ def with_legacy_secret_masking(manifest: Mapping[str, str]) -> dict[str, str]:
     return {name: text for name, text in shown.items() if name in _RECORD_PROPERTIES or MASK not in text}
 
 
-def _load_parameter_names(config: Config) -> list[str]:
+def _parameters_affecting_load(config: Config) -> list[str]:
     """Return the names of the scenario parameters that affect the load, excluding secrets."""
     names = config.table_properties() if isinstance(config, ConfigWithWorkload) else ()
     everything = config.everything() if names else {}
     return [name for name in sorted(names) if MASK not in everything[name]]
 
 
-def _schema_parameter_names(config: Config) -> list[str]:
+def _parameters_affecting_ddl(config: Config) -> list[str]:
     """Return the names of the scenario parameters that affect how tables are created, but not which records are
     loaded."""
     names = config.schema_properties() if isinstance(config, ConfigWithWorkload) else ()
-    return [name for name in _load_parameter_names(config) if name in names]
+    return [name for name in _parameters_affecting_load(config) if name in names]
 
 
 def _secret_fingerprints(config: Config) -> dict[str, str]:
@@ -153,11 +153,11 @@ class Manifest:
     load_properties: Mapping[str, str]
     explicit_properties: tuple[str, ...] | None = field(default=None, compare=False, repr=False)
     """The names of the properties that the user set explicitly for the load."""
-    has_unrelated_keys: bool = field(default=False, compare=False, repr=False)
+    table_had_keys_before_load: bool = field(default=False, compare=False, repr=False)
     """Whether the table already held someone else's keys before the benchmark data were loaded."""
     secret_fingerprints: Mapping[str, str] = field(default_factory=dict, compare=False, repr=False)
     """Fingerprints of the load's secret property values, by name."""
-    schema_parameters: tuple[str, ...] | None = field(default=None, compare=False, repr=False)
+    parameters_affecting_ddl: tuple[str, ...] | None = field(default=None, compare=False, repr=False)
     """The names of the benchmark parameters that affect only the table definitions, not the rows. ``None`` if ycsbpy
     0.4.0 loaded the table."""
 
@@ -179,7 +179,7 @@ class Manifest:
             load_properties=load_properties,
             explicit_properties=given,
             secret_fingerprints=secrets,
-            schema_parameters=tuple(_schema_parameter_names(config)),
+            parameters_affecting_ddl=tuple(_parameters_affecting_ddl(config)),
         )
 
     @classmethod
@@ -198,9 +198,9 @@ class Manifest:
                 workload=str(stored.get("workload", "")),
                 load_properties={name: str(stored[name]) for name in _LOAD_ONLY_PROPERTIES if name in stored},
                 explicit_properties=tuple(map(str, stored["given"])) if "given" in stored else None,
-                has_unrelated_keys=bool(stored.get("shared")),
+                table_had_keys_before_load=bool(stored.get("shared")),
                 secret_fingerprints={name: str(trace) for name, trace in stored.get("secrets", {}).items()},
-                schema_parameters=None if stored.get("schema") is None else tuple(map(str, stored["schema"])),
+                parameters_affecting_ddl=None if stored.get("schema") is None else tuple(map(str, stored["schema"])),
             )
         except (AttributeError, KeyError, TypeError, ValueError, OverflowError, RecursionError):
             return None
@@ -210,12 +210,12 @@ class Manifest:
         info = {"allrecords": self.total_records, "seed": self.seed, "workload": self.workload, "version": __version__}
         signs = {
             "given": self.explicit_properties or (),
-            "shared": self.has_unrelated_keys,
+            "shared": self.table_had_keys_before_load,
             "secrets": dict(self.secret_fingerprints),
         }
         more = dict(self.properties)
         usual = {name: more.pop(name) for name in _RECORD_PROPERTIES}
-        parameters = {"more": more, "schema": self.schema_parameters}
+        parameters = {"more": more, "schema": self.parameters_affecting_ddl}
         return json.dumps(
             {**MANIFEST_FORMAT.version_field, **usual, **parameters, **self.load_properties, **info, **signs}
         )
@@ -231,18 +231,20 @@ class Manifest:
         return {**self.properties, "recordcount": ""}
 
     @property
-    def record_properties(self) -> dict[str, str]:
+    def properties_affecting_rows(self) -> dict[str, str]:
         """The properties that determine the contents of the loaded records, used to match checkpoints to a load.
         Parameters that affect only the DDL are excluded."""
-        return {name: text for name, text in self.properties.items() if name not in (self.schema_parameters or ())}
+        return {
+            name: text for name, text in self.properties.items() if name not in (self.parameters_affecting_ddl or ())
+        }
 
-    def unrecorded_schema_parameters(self, config: Config) -> list[str]:
+    def ddl_parameters_not_in_manifest(self, config: Config) -> list[str]:
         """Return the names of the parameters that affect the table definitions, but whose values were not saved at load
         time.
 
         The list is empty unless an old ycsbpy release loaded the table.
         """
-        return _schema_parameter_names(config) if self.schema_parameters is None else []
+        return _parameters_affecting_ddl(config) if self.parameters_affecting_ddl is None else []
 
     def check_same_schema(self, config: Config, except_for: Collection[str] = ()) -> None:
         """Raise ``PropertyError`` if a parameter that affects the table definitions has changed since the tables were
@@ -250,10 +252,10 @@ class Manifest:
         usual = {
             name: text
             for name, text in _defaults_for_omitted_properties(config).items()
-            if name in _schema_parameter_names(config)
+            if name in _parameters_affecting_ddl(config)
         }
         wanted, loaded = usual | manifest_properties(config), {**usual, **self.properties}
-        for name in (*(self.schema_parameters or ()), *usual):
+        for name in (*(self.parameters_affecting_ddl or ()), *usual):
             if wanted.get(name, stored := loaded.get(name, "")) != stored and name not in except_for:
                 _raise_manifest_conflict(
                     config, name, f"was created with {printable(stored)}; use the same setting, or drop the table"
@@ -269,9 +271,9 @@ class Manifest:
         loaded. Return an empty string if there are none."""
         then, now = (
             self.properties.keys() - {*_RECORD_PROPERTIES, *_KEY_LENGTH_DEFAULTS},
-            set(_load_parameter_names(config)),
+            set(_parameters_affecting_load(config)),
         )
-        implied = {*self.unrecorded_schema_parameters(config), *_defaults_for_omitted_properties(config)}
+        implied = {*self.ddl_parameters_not_in_manifest(config), *_defaults_for_omitted_properties(config)}
         gained = (now - then - implied) & with_legacy_secret_masking(manifest_properties(config)).keys()
         changes = [f"without the parameter {name}" for name in sorted(gained)]
         changes += [
@@ -282,7 +284,7 @@ class Manifest:
     def properties_with_changed_defaults(self, config: Config) -> list[str]:
         """Return the names of the properties that the user has not set, and whose current default differs from the
         value that the table was loaded with."""
-        names = _load_parameter_names(config)
+        names = _parameters_affecting_load(config)
         if self.is_from_scenario and self.explicit_properties is not None:
             names = [name for name in ("recordcount", *names) if name not in self.explicit_properties]
         now = config.everything()
@@ -292,7 +294,7 @@ class Manifest:
             if not is_set_by_user(config, name) and self.properties.get(name, now[name]) != now[name]
         ]
 
-    def lowered_size_parameters(self, config: Config) -> dict[str, str]:
+    def sizes_set_below_loaded_size(self, config: Config) -> dict[str, str]:
         """Return the size parameters that the user has set below their loaded values, such as ``warehouses=2`` after a
         load of 10. The run then uses only part of the data."""
         names = config.parameters_a_run_may_lower() if isinstance(config, ConfigWithWorkload) else ()
@@ -336,7 +338,7 @@ class Manifest:
             *_RECORD_PROPERTIES,
             *_KEY_LENGTH_DEFAULTS,
             *_LOAD_ONLY_PROPERTIES,
-            *_load_parameter_names(config),
+            *_parameters_affecting_load(config),
         }  # a cluster must not set other ones
         usual = {
             name: value
@@ -361,7 +363,7 @@ def is_set_by_user(config: Config, name: str) -> bool:
     return config.was_set(name) and not config.is_example(name)
 
 
-def manifest_may_fix_error(config: Config, error: UsageError, *extra_names: str) -> bool:
+def is_error_about_unset_property(config: Config, error: UsageError, *extra_names: str) -> bool:
     """Return whether a configuration error is about an unset property, such as ``recordcount``, that could be read from
     the table's metadata.
 
@@ -371,7 +373,7 @@ def manifest_may_fix_error(config: Config, error: UsageError, *extra_names: str)
         *_RECORD_PROPERTIES,
         *_KEY_LENGTH_DEFAULTS,
         *_LOAD_ONLY_PROPERTIES,
-        *_load_parameter_names(config),
+        *_parameters_affecting_load(config),
         "insertcount",
         *extra_names,
     )
@@ -393,8 +395,8 @@ def apply_manifest(config: Config, text: str, records: int = 0) -> Config:
         return config.with_warning(f"{reason}, so set recordcount as for the load")
     if manifest is None or not manifest.matches_workload(config):
         return config
-    values = {**manifest.properties, **manifest.lowered_size_parameters(config)}
-    advice = _ignore_manifest_advice(manifest, config)
+    values = {**manifest.properties, **manifest.sizes_set_below_loaded_size(config)}
+    advice = _hint_for_conflicting_setting(manifest, config)
     for warning in _changed_parameter_warnings(manifest, config, table):
         config = config.with_warning(warning)
     if is_set_by_user(config, "recordcount"):
@@ -411,7 +413,7 @@ def apply_manifest(config: Config, text: str, records: int = 0) -> Config:
     return manifest.apply_stored_properties(config, values, advice)
 
 
-def _ignore_manifest_advice(manifest: Manifest, config: Config) -> str:
+def _hint_for_conflicting_setting(manifest: Manifest, config: Config) -> str:
     """Return advice for a user whose setting conflicts with the settings that the table was loaded with.
 
     The advice lists the flags that override the check, and that supply the table's other settings by hand.
@@ -419,7 +421,7 @@ def _ignore_manifest_advice(manifest: Manifest, config: Config) -> str:
     loaded, wanted = {**_defaults_for_omitted_properties(config), **manifest.properties}, config.everything()
     names = (
         name
-        for name in (*_RECORD_PROPERTIES, *_KEY_LENGTH_DEFAULTS, *_load_parameter_names(config))
+        for name in (*_RECORD_PROPERTIES, *_KEY_LENGTH_DEFAULTS, *_parameters_affecting_load(config))
         if not is_set_by_user(config, name)
     )
     flags = [f"-p {name}={loaded[name]}" for name in names if loaded.get(name, wanted[name]) != wanted[name]]
@@ -434,7 +436,7 @@ def _changed_parameter_warnings(manifest: Manifest, config: Config, table: str) 
     loaded."""
     if changes := manifest.describe_parameter_changes(config):
         yield f"the table {table} was loaded {changes}; load it again if that changes its data"
-    for name in manifest.unrecorded_schema_parameters(config):
+    for name in manifest.ddl_parameters_not_in_manifest(config):
         if is_set_by_user(config, name):
             unknown = f"{name} shapes the schema, but the table {table} was loaded by a version that did not store it"
             yield f"{unknown}; load it again if it had another value"

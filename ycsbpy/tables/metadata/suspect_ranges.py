@@ -33,20 +33,20 @@ def merge_ranges(ranges: Iterable[range], gap: int = 0) -> list[range]:
 class PossiblyLostRanges:
     """The ranges of record numbers in which a load may have lost records."""
 
-    during_interruptions: Sequence[range] = ()
+    written_during_interruptions: Sequence[range] = ()
     """The record ranges most at risk of loss: those being written when a connection broke, a server failed over, or a
     load stopped (perhaps in a crash). Ranges with confirmed losses are listed here too."""
-    during_stalls: Sequence[range] = ()
+    written_during_stalls: Sequence[range] = ()
     """The record ranges that were being written when operations stalled. Most stalls are harmless, but behind a proxy a
     stall can be the only sign of a server restart."""
 
     def __bool__(self) -> bool:
-        return bool(self.during_interruptions or self.during_stalls)
+        return bool(self.written_during_interruptions or self.written_during_stalls)
 
     def __add__(self, other: PossiblyLostRanges) -> PossiblyLostRanges:
         return PossiblyLostRanges(
-            merge_ranges([*self.during_interruptions, *other.during_interruptions]),
-            merge_ranges([*self.during_stalls, *other.during_stalls], gap=-1),
+            merge_ranges([*self.written_during_interruptions, *other.written_during_interruptions]),
+            merge_ranges([*self.written_during_stalls, *other.written_during_stalls], gap=-1),
         )
 
     @classmethod
@@ -60,7 +60,7 @@ class PossiblyLostRanges:
         def cut(ranges: Sequence[range]) -> list[range]:
             return [range(one.start, min(one.stop, record)) for one in ranges if one.start < record]
 
-        return PossiblyLostRanges(cut(self.during_interruptions), cut(self.during_stalls))
+        return PossiblyLostRanges(cut(self.written_during_interruptions), cut(self.written_during_stalls))
 
     @classmethod
     def from_checkpoint(cls, checkpoint: Mapping[str, Any]) -> PossiblyLostRanges:
@@ -71,7 +71,7 @@ class PossiblyLostRanges:
             return cls()
 
     def to_checkpoint(self) -> dict[str, list[list[int]]]:
-        members = {"suspect": self.during_interruptions, "stalls": self.during_stalls}
+        members = {"suspect": self.written_during_interruptions, "stalls": self.written_during_stalls}
         return {
             name: [[one.start, one.stop] for one in _merge_ranges_to_max_count(ranges)]
             for name, ranges in members.items()

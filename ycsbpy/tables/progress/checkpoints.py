@@ -148,7 +148,8 @@ class Checkpointer(NullObserver):
         if not self.is_unverifiable or not (failover_watch.server_loss_count or failover_watch.has_lost_metadata):
             return False
         return bool(self.previously_loaded) or any(
-            span.stop > self.load_range.first + 1 for span in failover_watch.possibly_lost_ranges.during_interruptions
+            span.stop > self.load_range.first + 1
+            for span in failover_watch.possibly_lost_ranges.written_during_interruptions
         )
 
     async def store_initial_checkpoint(
@@ -162,9 +163,9 @@ class Checkpointer(NullObserver):
                 _first_written_record([each for each in parts.values() if each], part.first), part.first
             )
         if (
-            self.previously_loaded and old is not None and old.schema_parameters is None
+            self.previously_loaded and old is not None and old.parameters_affecting_ddl is None
         ):  # the values of its schema are not known
-            new = replace(new, properties=new.record_properties, schema_parameters=None)
+            new = replace(new, properties=new.properties_affecting_rows, parameters_affecting_ddl=None)
         outdated = [
             name
             for name in (DROP_IN_PROGRESS_KEY, DELETES_METADATA_KEY)
@@ -184,10 +185,10 @@ class Checkpointer(NullObserver):
             outdated += [
                 name
                 for name in parts
-                if name != self._name and read_possibly_lost_ranges(table, [name]).during_interruptions
+                if name != self._name and read_possibly_lost_ranges(table, [name]).written_during_interruptions
             ]
-        if new.is_from_scenario and await self._has_unrelated_keys(old, new):
-            new = replace(new, has_unrelated_keys=True)
+        if new.is_from_scenario and await self._has_keys_from_other_workloads(old, new):
+            new = replace(new, table_had_keys_before_load=True)
             warn(f"{table} has keys that this scenario is not known to have written; it may overwrite them")
         await table.delete_metadata(*outdated)
         if reason := await self._write_with_retries(MANIFEST_METADATA_KEY, new.serialize(), notify):
@@ -221,27 +222,27 @@ class Checkpointer(NullObserver):
     def _extra_checkpoint_fields(self) -> dict[str, Any]:
         return {}
 
-    async def _has_unrelated_keys(self, old: Manifest | None, new: Manifest) -> bool:
+    async def _has_keys_from_other_workloads(self, old: Manifest | None, new: Manifest) -> bool:
         """Return whether the table has keys that this scenario is not known to have written."""
         if old is not None and old.workload == new.workload:
-            return old.has_unrelated_keys
+            return old.table_had_keys_before_load
         if self._table.was_empty or await self._table.is_empty():
             return False
         await self._table.refresh_metadata()  # another shard may have stored the manifest and started loading
         now = self._table.manifest
-        return now is None or now.workload != new.workload or now.has_unrelated_keys
+        return now is None or now.workload != new.workload or now.table_had_keys_before_load
 
     def progress(self, progress: PhaseProgress) -> None:
         """Handle a periodic progress report by saving a checkpoint in the background."""
         self.failover_watch.on_time_window_end(progress.window)
         if self._write_task is None or self._write_task.done():
-            self._update_next_record()
+            self._advance_checkpoint_position()
             self._write_task = asyncio.create_task(self._write_checkpoint())
 
     async def store_final_checkpoint(self, summary: Summary) -> None:
         """Store the final checkpoint after the last operation."""
         self.failover_watch.on_time_window_end(summary.windows[-1] if summary.windows else None)
-        self._update_next_record()
+        self._advance_checkpoint_position()
         if summary.accounting.ok == summary.accounting.planned:
             self._next = self._end_of_records
         ended = summary.accounting
@@ -283,7 +284,7 @@ class Checkpointer(NullObserver):
         ) + PossiblyLostRanges(lost_ranges)
         await self._write_with_timeout()
 
-    def _update_next_record(self) -> None:
+    def _advance_checkpoint_position(self) -> None:
         part = self.load_range
         whole_turns = self._workload.loaded_operations() // part.batch
         self._next = min(part.end, part.first + whole_turns * part.batch * part.shards)

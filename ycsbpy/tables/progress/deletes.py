@@ -20,11 +20,11 @@ from ycsbpy.tables.heartbeat import call_every_second, writers_with_heartbeat
 from ycsbpy.tables.metadata.manifest import DELETES_METADATA_KEY
 from ycsbpy.tables.metadata.suspect_ranges import merge_ranges
 from ycsbpy.tables.records.lookup import (
-    END_OF_TABLE_GAP_RECORDS,
+    MAX_CONSECUTIVE_MISSING_RECORDS,
+    estimate_missing_fraction,
     first_existing_record,
     first_unused_record,
     records_exist,
-    sample_missing_fraction,
 )
 from ycsbpy.wording import format_count
 from ycsbpy.workload.core import CoreWorkload, initial_record_range, next_record_to_delete, possibly_missing_records
@@ -41,7 +41,7 @@ __all__ = ["DeletedRanges", "has_deletes", "read_deleted_ranges", "track_deletes
 
 DELETED_RANGES_FORMAT = VersionedFormat("note of deletes", version_key="format")
 
-_MAX_UNRECORDED_DELETE_SECONDS = 10
+_MAX_CHECKPOINT_LAG_S = 10
 """The longest time by which a run's saved delete progress is assumed to lag behind its actual deletes. If more records
 are missing than this lag explains, data loss is suspected."""
 _MAX_IN_FLIGHT_DELETES = 4096
@@ -93,13 +93,13 @@ class _UnfinishedDeleteProgress(NamedTuple):
     """The last saved progress of a run that deletes records in order, and that was killed or is still running.
 
     - ``next_record_to_delete``: all records below this number are deleted.
-    - ``max_in_flight``: the maximum number of concurrent deletes, which may complete in any order.
-    - ``max_likely_deletes``: an upper estimate of the deletes since the progress was saved.
+    - ``max_concurrent_deletes``: the maximum number of concurrent deletes, which may complete in any order.
+    - ``max_deletes_since_last_save``: an upper estimate of the deletes since the progress was saved.
     """
 
     next_record_to_delete: int
-    max_in_flight: int
-    max_likely_deletes: int
+    max_concurrent_deletes: int
+    max_deletes_since_last_save: int
 
 
 def _join_ranges(parts: Iterable[range]) -> tuple[range, ...]:
@@ -123,14 +123,14 @@ async def read_deleted_ranges(
         [
             part
             for part in recorded.certainly_deleted
-            if await sample_missing_fraction(driver, workload, part, include_gaps=True)
+            if await estimate_missing_fraction(driver, workload, part, include_gaps=True)
         ]
     )
     doubtful = tuple(
         [
             part
             for part in recorded.possibly_deleted
-            if await sample_missing_fraction(driver, workload, part, include_gaps=True)
+            if await estimate_missing_fraction(driver, workload, part, include_gaps=True)
         ]
     )
     is_suspect = recorded.suggests_data_loss and bool(doubtful)
@@ -138,7 +138,7 @@ async def read_deleted_ranges(
         more = range(unfinished.next_record_to_delete, await _find_end_of_deleted_range(driver, workload, unfinished))
         is_unlikely = (
             possibly_missing_records(workload).gaps_with_no_acked_inserts().count_records_outside_gaps(more)
-            > unfinished.max_likely_deletes
+            > unfinished.max_deletes_since_last_save
         )
         doubtful, is_suspect = _join_ranges((*doubtful, more)), is_suspect or is_unlikely
     return DeletedRanges(done, doubtful, is_suspect)
@@ -154,7 +154,9 @@ def _parse_deleted_ranges(
         )
         killed_run = (
             _UnfinishedDeleteProgress(
-                next_record_to_delete=oldest, max_in_flight=END_OF_TABLE_GAP_RECORDS, max_likely_deletes=0
+                next_record_to_delete=oldest,
+                max_concurrent_deletes=MAX_CONSECUTIVE_MISSING_RECORDS,
+                max_deletes_since_last_save=0,
             )
             if was_killed
             else None
@@ -191,7 +193,7 @@ async def _find_end_of_deleted_range(
     gaps = possibly_missing_records(workload)
     following = (
         gaps.advance_skipping_gaps(first, offset)
-        for offset in range(min(2 * run.max_in_flight, _MAX_IN_FLIGHT_DELETES))
+        for offset in range(min(2 * run.max_concurrent_deletes, _MAX_IN_FLIGHT_DELETES))
     )
     near = [number for number in following if number < end]
     existing = await records_exist(driver, workload, near)
@@ -220,8 +222,7 @@ class _DeleteTracker:
         self._update_next_to_delete()
         done = max(initial_record_range(self._workload).start, self._next_to_delete - self._in_flight)
         likely = min(
-            MAX_RECORDS_OR_OPERATIONS,
-            2 * self._in_flight + _MAX_UNRECORDED_DELETE_SECONDS * self._max_deletes_per_interval,
+            MAX_RECORDS_OR_OPERATIONS, 2 * self._in_flight + _MAX_CHECKPOINT_LAG_S * self._max_deletes_per_interval
         )
         await self._write_deleted_ranges(done, _UnfinishedDeleteProgress(done, self._in_flight, likely))
 
@@ -232,7 +233,7 @@ class _DeleteTracker:
         first, done = initial_record_range(self._workload).start, self._next_to_delete
         with suppress(ClusterError, TimeoutError):
             async with asyncio.timeout(_FINAL_READ_TIMEOUT_S):
-                while last := range(done - 1, max(first, done - END_OF_TABLE_GAP_RECORDS) - 1, -1):
+                while last := range(done - 1, max(first, done - MAX_CONSECUTIVE_MISSING_RECORDS) - 1, -1):
                     existing = await records_exist(driver, self._workload, last)
                     if not all(existing):
                         done -= existing.index(False)

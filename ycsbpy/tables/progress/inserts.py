@@ -24,7 +24,7 @@ from ycsbpy.formats import VersionedFormat
 from ycsbpy.ops import OpKind
 from ycsbpy.tables.heartbeat import call_every_second
 from ycsbpy.tables.metadata.manifest import INSERTS_METADATA_KEY
-from ycsbpy.tables.records.lookup import first_unused_record, records_exist, sample_missing_fraction
+from ycsbpy.tables.records.lookup import estimate_missing_fraction, first_unused_record, records_exist
 from ycsbpy.workload.core import CoreWorkload, initial_record_range, insert_tracker, reset_insert_tracking
 from ycsbpy.workload.gaps import RecordGap, RecordGaps
 from ycsbpy.workload.insert_tracker import MAX_MISSING_RECORD_RANGES, InsertSequenceSettings
@@ -189,7 +189,7 @@ async def find_end_of_inserted_range(driver: Driver | SyncDriver, table: Table, 
     sample shows that the added records are gone, for example because another tool has reloaded the table.
     """
     end = max((entry.end_of_acknowledged_records for entry in _read_shard_states(table)), default=0)
-    if end > loaded and await sample_missing_fraction(driver, workload, range(loaded, end)) != 1:
+    if end > loaded and await estimate_missing_fraction(driver, workload, range(loaded, end)) != 1:
         return end
     return 0
 

@@ -12,8 +12,8 @@ from ycsbpy.tables.progress.deletes import read_deleted_ranges
 from ycsbpy.tables.records.lost_records import (
     AcknowledgedRecords,
     LostRecordSearch,
-    has_numbered_records,
-    intact_count_to_end_search,
+    can_map_record_number_to_key,
+    records_to_check_around_loss,
 )
 from ycsbpy.workload.core import CoreWorkload
 
@@ -36,7 +36,7 @@ class RepairPlan(NamedTuple):
     """The ranges of lost records, and the configurations of the small loads that rewrite them."""
 
     lost_records: LostRecords
-    reload_configs: list[Config]
+    configs_to_reinsert_records: list[Config]
 
 
 def records_have_ttl(config: Config, workload: Workload) -> bool:
@@ -46,7 +46,11 @@ def records_have_ttl(config: Config, workload: Workload) -> bool:
 
 def can_detect_lost_records(config: Config, workload: Workload) -> bool:
     """Return whether lost records can be detected: they can be looked up, and neither expire nor get evicted."""
-    return has_numbered_records(workload) and not allows_eviction(config) and not records_have_ttl(config, workload)
+    return (
+        can_map_record_number_to_key(workload)
+        and not allows_eviction(config)
+        and not records_have_ttl(config, workload)
+    )
 
 
 async def undeleted_ranges(
@@ -72,14 +76,14 @@ async def plan_repair(
         driver,
         job.workload,
         AcknowledgedRecords(checkpointer.load_range, kept),
-        intact_count_to_end_search(job.settings),
+        records_to_check_around_loss(job.settings),
         notify,
     )
     holes = await search.find_all(checkpointer.failover_watch.possibly_lost_ranges)
     if not checkpointer.failover_watch.server_loss_count:  # otherwise, the suspect ranges are read again after the load
         await checkpointer.store_confirmed_losses(holes.ranges)
     loads = [
-        _repair_load_config(
+        _config_to_reinsert_records(
             job.config, checkpointer.load_range, range(max(hole.start, run.start), min(hole.stop, run.stop)), run.start
         )
         for hole in holes.ranges
@@ -89,7 +93,7 @@ async def plan_repair(
     return RepairPlan(holes, loads) if holes else None
 
 
-def _repair_load_config(config: Config, part: ShardLoadRange, records: range, min_record: int) -> Config:
+def _config_to_reinsert_records(config: Config, part: ShardLoadRange, records: range, min_record: int) -> Config:
     """Return the configuration for a small load that reinserts the lost ``records``.
 
     In a multi-process load, each process reinserts only its own batches, so the start is rounded down to a batch

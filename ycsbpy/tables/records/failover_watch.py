@@ -8,7 +8,7 @@ from time import monotonic
 from typing import TYPE_CHECKING, TypeGuard
 
 from ycsbpy.tables.metadata.suspect_ranges import PossiblyLostRanges
-from ycsbpy.tables.records.lost_records import has_numbered_records
+from ycsbpy.tables.records.lost_records import can_map_record_number_to_key
 from ycsbpy.workload.core import CoreWorkload
 
 if TYPE_CHECKING:
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 __all__ = ["FailoverWatch"]
 
 _STALL_THRESHOLD_NS = 500_000_000
-_MAX_INTERVALS_TO_DETECT_ROLLBACK = 4
+_LOAD_PROGRESS_HISTORY_LENGTH = 4
 """How many recent load positions to remember, one per progress report.
 
 A failover can go unnoticed for this many reports. Once it is noticed, all records since the oldest remembered position
@@ -39,7 +39,7 @@ class FailoverWatch:
         self.possibly_lost_ranges = PossiblyLostRanges()
         self.server_loss_count = 0
         self.has_lost_metadata = False
-        self._positions = deque([part.first], maxlen=_MAX_INTERVALS_TO_DETECT_ROLLBACK)
+        self._positions = deque([part.first], maxlen=_LOAD_PROGRESS_HISTORY_LENGTH)
         """The record number that the load had reached at the end of each recent time window."""
         self._last_window_s = math.inf
         self._stalled_earlier = False
@@ -50,26 +50,28 @@ class FailoverWatch:
         self.server_loss_count += 1
         part, position = self._part, self._first_unfinished_record()
         start = position
-        if not has_numbered_records(self._workload):  # no search can find where the hole begins
+        if not can_map_record_number_to_key(self._workload):  # no search can find where the hole begins
             start = max(part.first, min(self._positions[0], position - part.batch * part.shards))
         self.possibly_lost_ranges += PossiblyLostRanges([range(start, position + 1)])
 
     def on_time_window_end(self, window: Window | None) -> None:
         position = self._first_unfinished_record()
         if window is not None and any(one.service.max_ns >= _STALL_THRESHOLD_NS for one in window.series.values()):
-            self.possibly_lost_ranges += PossiblyLostRanges(during_stalls=[range(self._positions[-1], position)])
+            self.possibly_lost_ranges += PossiblyLostRanges(
+                written_during_stalls=[range(self._positions[-1], position)]
+            )
         self._positions.append(position)
         self._stalled_earlier, self._last_window_s = self._has_process_stalled(), monotonic()
 
-    def on_metadata_rollback(self) -> None:
+    def on_metadata_write_lost(self) -> None:
         """Called when the database has lost a recent metadata write. Marks the recently written records as possibly
         lost."""
         self.has_lost_metadata = True
         lately = [range(self._positions[0], self._first_unfinished_record() + 1)]
         self.possibly_lost_ranges += (
-            PossiblyLostRanges(during_stalls=lately)
+            PossiblyLostRanges(written_during_stalls=lately)
             if self.server_loss_count
-            else PossiblyLostRanges(during_interruptions=lately)
+            else PossiblyLostRanges(written_during_interruptions=lately)
         )
 
     def is_metadata_loss_from_failover(self) -> bool:
@@ -89,7 +91,7 @@ class FailoverWatch:
         workload = self._workload
         ended = (
             workload.source.first_unfinished_load_insert
-            if _tracks_each_insert(workload)
+            if _can_list_failed_inserts(workload)
             else workload.loaded_operations()
         )
         return min(self._part.end, self._part.record_at_offset(ended))
@@ -98,7 +100,7 @@ class FailoverWatch:
         """Return the ranges of record numbers that this process has inserted successfully."""
         part, workload = self._part, self._workload
         edges = [0, workload.loaded_operations()]
-        if _tracks_each_insert(workload):
+        if _can_list_failed_inserts(workload):
             ended = workload.source.first_unfinished_load_insert
             failed = workload.source.failed_load_inserts(0, ended)
             edges = [0, *(edge for run in failed for edge in (run.start, run.stop)), ended]
@@ -106,7 +108,7 @@ class FailoverWatch:
         return [range(start, stop) for start, stop in zip(records[::2], records[1::2], strict=True)]
 
 
-def _tracks_each_insert(workload: Workload) -> TypeGuard[CoreWorkload]:
+def _can_list_failed_inserts(workload: Workload) -> TypeGuard[CoreWorkload]:
     """Return whether the workload can list exactly which inserts of a load have failed.
 
     The core workload can. Other workloads report only one position, below which all inserts have succeeded.

@@ -32,25 +32,27 @@ if TYPE_CHECKING:
     from ycsbpy.workload.base import Workload
 
 __all__ = [
-    "END_OF_TABLE_GAP_RECORDS",
+    "MAX_CONSECUTIVE_MISSING_RECORDS",
     "RECORD_SAMPLE_SIZE",
+    "estimate_missing_fraction",
     "first_existing_record",
     "first_unused_record",
     "records_exist",
-    "sample_missing_fraction",
 ]
 
-END_OF_TABLE_GAP_RECORDS = 64
+MAX_CONSECUTIVE_MISSING_RECORDS = 64
 """The number of consecutive unused record numbers that marks the end of a table."""
 
 RECORD_SAMPLE_SIZE = 32
-_READS_PER_SEARCH_ROUND = 64
-_MAX_EXTRA_SEARCH_ROUNDS = 4
-_DISTANT_PROBE_OFFSETS = [
-    round((END_OF_TABLE_GAP_RECORDS << step) * (1 + place * 0.618034 % 1)) for step in range(20) for place in range(8)
+_RECORD_LOOKUPS_PER_BATCH = 64
+_MAX_EXTRA_LOOKUP_BATCHES = 4
+_OFFSETS_FAR_PAST_LAST_RECORD = [
+    round((MAX_CONSECUTIVE_MISSING_RECORDS << step) * (1 + place * 0.618034 % 1))
+    for step in range(20)
+    for place in range(8)
 ]
 
-END_OF_TABLE_PROBE_OFFSETS = [*range(END_OF_TABLE_GAP_RECORDS), *_DISTANT_PROBE_OFFSETS]
+PROBE_OFFSETS_PAST_LAST_RECORD = [*range(MAX_CONSECUTIVE_MISSING_RECORDS), *_OFFSETS_FAR_PAST_LAST_RECORD]
 """The offsets at which to probe past a table's apparent last record, to confirm that it really is the last. They reach
 about 60 million records ahead."""
 
@@ -70,10 +72,10 @@ async def first_unused_record(driver: Driver | SyncDriver, workload: Workload, s
         free = max(start, results.end)
     while True:
         free = await _bisect_end_of_records(driver, workload, free)
-        existing = await records_exist(driver, workload, [free + ahead for ahead in END_OF_TABLE_PROBE_OFFSETS])
+        existing = await records_exist(driver, workload, [free + ahead for ahead in PROBE_OFFSETS_PAST_LAST_RECORD])
         if not any(existing):
             return free
-        free += max(ahead for ahead, exists in zip(END_OF_TABLE_PROBE_OFFSETS, existing, strict=True) if exists) + 1
+        free += max(ahead for ahead, exists in zip(PROBE_OFFSETS_PAST_LAST_RECORD, existing, strict=True) if exists) + 1
 
 
 async def _bisect_end_of_records(driver: Driver | SyncDriver, workload: Workload, start: int) -> int:
@@ -107,19 +109,19 @@ async def first_existing_record(
 
     if await _record_exists(driver, workload, first := gaps.advance_skipping_gaps(start, 0)):
         return first
-    rounds = _MAX_EXTRA_SEARCH_ROUNDS if search_beyond else 0
+    rounds = _MAX_EXTRA_LOOKUP_BATCHES if search_beyond else 0
     near = sorted(
-        {(size - 1) * step // _READS_PER_SEARCH_ROUND for step in range(_READS_PER_SEARCH_ROUND + 1)} | {size}
+        {(size - 1) * step // _RECORD_LOOKUPS_PER_BATCH for step in range(_RECORD_LOOKUPS_PER_BATCH + 1)} | {size}
     )
     far = range(
         size,
-        min(MAX_RECORDS_OR_OPERATIONS - start, size * (1 + rounds * _READS_PER_SEARCH_ROUND // 2)),
+        min(MAX_RECORDS_OR_OPERATIONS - start, size * (1 + rounds * _RECORD_LOOKUPS_PER_BATCH // 2)),
         max(1, size // 2),
     )
     low = 0
     for offsets in (
         near,
-        *(far[at : at + _READS_PER_SEARCH_ROUND] for at in range(0, len(far), _READS_PER_SEARCH_ROUND)),
+        *(far[at : at + _RECORD_LOOKUPS_PER_BATCH] for at in range(0, len(far), _RECORD_LOOKUPS_PER_BATCH)),
     ):
         for offset, is_there in zip(offsets, await exist_at(offsets), strict=True):
             if is_there:
@@ -143,7 +145,7 @@ async def _bisect_first_existing(
     return existing
 
 
-async def sample_missing_fraction(
+async def estimate_missing_fraction(
     driver: Driver | SyncDriver,
     workload: Workload,
     numbers: range,

@@ -33,16 +33,16 @@ __all__ = [
     "AcknowledgedRecords",
     "LostRecordSearch",
     "LostRecords",
-    "has_numbered_records",
-    "intact_count_to_end_search",
+    "can_map_record_number_to_key",
+    "records_to_check_around_loss",
 ]
 
-_MIN_SEARCH_MARGIN = 4096
+_MIN_RECORDS_TO_CHECK_AROUND_LOSS = 4096
 _READ_BATCH_SIZE = 256
-_MAX_EXHAUSTIVE_READS = 1_000_000
+_MAX_RECORDS_CHECKED_ONE_BY_ONE = 1_000_000
 """The maximum number of consecutive records to read when measuring the extent of a data loss. Beyond this number,
 records are only sampled."""
-_RECORDS_CHECKED_BEFORE_FAILURE, _RECORDS_CHECKED_PER_STALL, _MAX_FAILED_RANGES_CHECKED = 64, 192, 64
+_RECORDS_CHECKED_PER_FAILURE, _RECORDS_CHECKED_PER_STALL, _MAX_FAILED_RANGES_CHECKED = 64, 192, 64
 """Limits on the reads that check for data loss where a load paused or had failed inserts. Either can indicate a server
 restart.
 
@@ -50,7 +50,7 @@ restart.
 - 192: how many of the records written during each pause to read.
 - 64: how many ranges of failed inserts to check.
 """
-_SPOT_CHECK_LOOKBACK_FACTORS = [round(2 ** (step / 4)) for step in range(4, 64)]
+_SPOT_CHECK_DISTANCE_MULTIPLIERS = [round(2 ** (step / 4)) for step in range(4, 64)]
 """The distances before a suspected failover at which to spot-check for lost records, in units of at least 4,096
 records.
 
@@ -60,16 +60,16 @@ _RETRY_PAUSES_S = (0.5, 2.0)
 _PROGRESS_INTERVAL_S = 5.0
 
 
-def intact_count_to_end_search(settings: RunSettings) -> int:
+def records_to_check_around_loss(settings: RunSettings) -> int:
     """Return how many records to read on each side of a lost record. If all of them exist, the loss is assumed to end
     there.
 
     The number grows with the concurrency, because concurrent inserts are applied in any order.
     """
-    return max(_MIN_SEARCH_MARGIN, 8 * settings.threadcount * settings.batch)
+    return max(_MIN_RECORDS_TO_CHECK_AROUND_LOSS, 8 * settings.threadcount * settings.batch)
 
 
-def has_numbered_records(workload: Workload) -> bool:
+def can_map_record_number_to_key(workload: Workload) -> bool:
     """Return whether the workload can compute a key from a record number. A scenario cannot."""
     try:
         workload.key(0)
@@ -100,7 +100,7 @@ class AcknowledgedRecords:
         index = bisect_right(self.range_start_indexes, record_index) - 1
         return self._part.record_at_offset(self._ranges[index][record_index - self.range_start_indexes[index]])
 
-    def indexes_of_records(self, records: range) -> range:
+    def positions_among_acked_records(self, records: range) -> range:
         return range(self._count_records_before(records.start), self._count_records_before(records.stop))
 
     def _count_records_before(self, record: int) -> int:
@@ -160,7 +160,7 @@ class LostRecordSearch:
         Read the records written around the time of each suspected failover. Also spot-check the rest, and read the
         neighbours of any missing record.
         """
-        spans = [self._records.indexes_of_records(span) for span in suspects.during_interruptions]
+        spans = [self._records.positions_among_acked_records(span) for span in suspects.written_during_interruptions]
         spans += [
             range(record_index, record_index + 1)
             for record_index in await self._find_indexes_of_missing_records(self._choose_spot_checks(suspects))
@@ -179,7 +179,7 @@ class LostRecordSearch:
         """Return whether any record is found missing. Unlike ``find_all``, stop at the first one."""
         if await self._find_indexes_of_missing_records(self._choose_spot_checks(suspects)):
             return True
-        spans = map(self._records.indexes_of_records, suspects.during_interruptions)
+        spans = map(self._records.positions_among_acked_records, suspects.written_during_interruptions)
         for around in merge_ranges(range(one.start - self._margin, one.stop + self._margin) for one in spans):
             for start in range(around.start, around.stop, _READ_BATCH_SIZE):
                 if await self._find_indexes_of_missing_records(
@@ -193,15 +193,15 @@ class LostRecordSearch:
         and failed inserts. Return their indexes among the acknowledged records."""
         records = self._records
         indexes = _evenly_spaced_sample(range(len(records)), RECORD_SAMPLE_SIZE)
-        for span in map(records.indexes_of_records, suspects.during_interruptions):
-            indexes.update(span.start - distance * self._margin for distance in _SPOT_CHECK_LOOKBACK_FACTORS)
-        for stall in map(records.indexes_of_records, suspects.during_stalls):
+        for span in map(records.positions_among_acked_records, suspects.written_during_interruptions):
+            indexes.update(span.start - distance * self._margin for distance in _SPOT_CHECK_DISTANCE_MULTIPLIERS)
+        for stall in map(records.positions_among_acked_records, suspects.written_during_stalls):
             indexes.update(
-                range(stall.start - _RECORDS_CHECKED_BEFORE_FAILURE, stall.start),
+                range(stall.start - _RECORDS_CHECKED_PER_FAILURE, stall.start),
                 _evenly_spaced_sample(stall, _RECORDS_CHECKED_PER_STALL),
             )
         for after_gap in records.range_start_indexes[1:-1][:_MAX_FAILED_RANGES_CHECKED]:
-            indexes.update(range(after_gap - _RECORDS_CHECKED_BEFORE_FAILURE, after_gap))
+            indexes.update(range(after_gap - _RECORDS_CHECKED_PER_FAILURE, after_gap))
         return sorted(indexes)
 
     async def _scan_for_missing_records(self, start: int, direction: int, *, limit: int, at_least: int) -> int:
@@ -226,7 +226,7 @@ class LostRecordSearch:
             distance += len(indexes)
             if missing := await self._find_indexes_of_missing_records(indexes):
                 self._add_lost_range(missing[0], missing[-1], len(missing))
-                if distance >= _MAX_EXHAUSTIVE_READS and (skipped := next_indexes(distance // 8)):
+                if distance >= _MAX_RECORDS_CHECKED_ONE_BY_ONE and (skipped := next_indexes(distance // 8)):
                     self._add_lost_range(skipped[0], skipped[-1], 0)
                     self.lost.is_count_exact = False
                     distance += len(skipped)

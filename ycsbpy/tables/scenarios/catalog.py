@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ycsbpy.drivers.catalog import Selection
-    from ycsbpy.tables.scenarios.drop import ScenarioDropper
+    from ycsbpy.tables.scenarios.drop import ScenarioTableDropper
     from ycsbpy.tables.scenarios.ownership import ScenarioObjectInventory
 
 __all__ = ["KeyValueScenarioCatalog", "ScenarioCatalog"]
@@ -25,7 +25,7 @@ class ScenarioCatalog(Catalog):
 
     _ycsbpy_drop_is_atomic = True
 
-    def __init__(self, inventory: ScenarioObjectInventory, dropper: ScenarioDropper) -> None:
+    def __init__(self, inventory: ScenarioObjectInventory, dropper: ScenarioTableDropper) -> None:
         self.inventory, self.dropper = inventory, dropper
         self._catalog, self.table_manager, self.table_names = (
             inventory.catalog,

@@ -1,7 +1,7 @@
 """Drops the tables and other database objects that a scenario has created, and reports what is deleted and what stays.
 
 A table that has rows is deleted only on request: by ``ycsbpy drop``, by ``dropdata=true``, or by the sweep that loaded
-it. ``ScenarioDropper._delete_owned_objects`` enforces this rule for all declared tables and schema objects.
+it. ``ScenarioTableDropper._delete_owned_objects`` enforces this rule for all declared tables and schema objects.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.scenario.before_drop import drop_with_hooks
 from ycsbpy.tables.metadata.created_objects import CreatedObjects, SchemaCreationState
 from ycsbpy.tables.metadata.kept_objects import KeepOnDropReason
-from ycsbpy.tables.scenarios.legacy import find_unrecorded_objects
+from ycsbpy.tables.scenarios.legacy import find_objects_from_legacy_load
 from ycsbpy.tables.scenarios.ownership import format_object_names, use_schema_guard
 
 if TYPE_CHECKING:
@@ -30,12 +30,12 @@ if TYPE_CHECKING:
     from ycsbpy.tables.metadata.kept_objects import ObjectsKeptOnDrop
     from ycsbpy.tables.scenarios.ownership import ScenarioObjectInventory, TableOwnership
 
-__all__ = ["ScenarioDropper"]
+__all__ = ["ScenarioTableDropper"]
 
 _TEXT_WRAPPER = textwrap.TextWrapper(79, "  ", "    ", break_long_words=False, break_on_hyphens=False)
 
 
-class ScenarioDropper:
+class ScenarioTableDropper:
     def __init__(self, inventory: ScenarioObjectInventory, driver: DriverBase, *, has_keys: bool) -> None:
         """Create a dropper for the objects in ``inventory``. With ``has_keys``, it also drops the table behind the
         scenario's ``get`` and ``put`` calls."""
@@ -58,7 +58,7 @@ class ScenarioDropper:
         doomed = self._format_names_by_object_type(
             [*await self._existing_key_value_tables(), *ownership.owned_tables], ownership.created_objects.objects
         )
-        if self._should_call_before_drop(ownership):
+        if self._should_call_cleanup_hook(ownership):
             doomed.append("whatever before_drop removes")
         location = f"{self._driver.name} at {self._driver.describe().get('address', 'its server')}"
         if database := await self._table_manager.database_name():
@@ -125,7 +125,7 @@ class ScenarioDropper:
         """
         ownership, kept = await self._plan_drop(ownership)
         if (
-            ownership.created_objects.lacks_object_list
+            ownership.created_objects.is_legacy_tables_only_format
         ):  # only a drop that the user has asked for lets the schema replace such a table
             kept |= {
                 each: KeepOnDropReason.DOUBTFUL
@@ -136,13 +136,13 @@ class ScenarioDropper:
 
     async def check_tables_empty(self, ownership: TableOwnership) -> None:
         """Raise ``UsageError`` if any table left by an earlier load still has rows."""
-        await self._check_no_rows(*await self._plan_drop(ownership))
+        await self._raise_if_tables_have_rows(*await self._plan_drop(ownership))
 
-    async def _check_no_rows(self, ownership: TableOwnership, kept: ObjectsKeptOnDrop) -> None:
+    async def _raise_if_tables_have_rows(self, ownership: TableOwnership, kept: ObjectsKeptOnDrop) -> None:
         objects = list(ownership.created_objects.objects)
-        if self._should_call_before_drop(ownership):
+        if self._should_call_cleanup_hook(ownership):
             objects += [
-                each for each, reason in kept.items() if reason.hook_may_replace_object(DdlHookKind.BEFORE_DROP)
+                each for each, reason in kept.items() if reason.script_may_recreate_object(DdlHookKind.BEFORE_DROP)
             ]
         names = [
             *ownership.owned_tables,
@@ -167,14 +167,16 @@ class ScenarioDropper:
         - the objects to leave in place, each with the reason.
         """
         created, kept = await self._inventory.verify_objects(ownership)
-        if created.lacks_object_list and (created.is_schema_ready or ownership.owned_tables):
-            kept = await find_unrecorded_objects(self._table_manager, self._inventory.scenario) | kept
+        if created.is_legacy_tables_only_format and (created.is_schema_ready or ownership.owned_tables):
+            kept = await find_objects_from_legacy_load(self._table_manager, self._inventory.scenario) | kept
         of_before_run = [each for each in kept if kept[each] is KeepOnDropReason.BEFORE_RUN]
         views = await self._table_manager.dependent_views(of_before_run, ownership.owned_tables, created.objects)
         created = replace(
             created, objects=(*created.objects, *views)
         )  # like an index, such a view has no data of its own
-        tables = (await self._table_manager.fetch_unique_table_ids(list(created.tables))).values() if kept else ()
+        tables = (
+            (await self._table_manager.fetch_unique_table_ids(list(created.table_ids_by_name))).values() if kept else ()
+        )
         kept = {
             each: reason for each, reason in kept.items() if each.identity not in tables and each not in created.objects
         }
@@ -185,18 +187,18 @@ class ScenarioDropper:
     ) -> tuple[CreatedObjects, ObjectsKeptOnDrop]:
         inventory, manager = self._inventory, self._table_manager
         if not is_requested:
-            await self._check_no_rows(ownership, kept)
+            await self._raise_if_tables_have_rows(ownership, kept)
             await inventory.write_created_objects(
                 replace(
                     ownership.objects_in_metadata or ownership.created_objects,
                     schema_state=SchemaCreationState.NOT_CREATED,
                 )
             )
-        if self._should_call_before_drop(ownership):
-            rights = inventory.hook_permissions(DdlHookKind.BEFORE_DROP, ownership, kept, notify)
+        if self._should_call_cleanup_hook(ownership):
+            rights = inventory.make_ddl_safety_context(DdlHookKind.BEFORE_DROP, ownership, kept, notify)
             rights.may_remove_user_objects = not self._can_validate_drop_hook(ownership)
             with use_schema_guard(manager.create_schema_guard(rights)):
-                drop_proven = partial(self._drop_still_owned_objects, ownership, notify)
+                drop_proven = partial(self._drop_remaining_scenario_objects, ownership, notify)
                 await drop_with_hooks(inventory.scenario, inventory.workload.config, self._driver, drop_proven, notify)
         else:
             await manager.drop(ownership.owned_tables, ownership.created_objects.objects, notify, all_or_nothing=True)
@@ -204,12 +206,14 @@ class ScenarioDropper:
         existing = {each.reference for each in await manager.objects_named_like(list(kept))}
         kept = {each: reason for each, reason in kept.items() if each.reference in existing}
         await inventory.kept_object_store.write(kept)
-        tables = {name: ownership.created_objects.tables[name] for name in await self._undeclared_tables(ownership)}
+        tables = {
+            name: ownership.created_objects.table_ids_by_name[name] for name in await self._undeclared_tables(ownership)
+        }
         return CreatedObjects(
             tables, tuple(await manager.objects_that_still_exist(ownership.created_objects.objects))
         ), kept
 
-    async def _drop_still_owned_objects(self, ownership: TableOwnership, notify: Callable[[str], None]) -> None:
+    async def _drop_remaining_scenario_objects(self, ownership: TableOwnership, notify: Callable[[str], None]) -> None:
         """Drop the benchmark's tables and other objects that remain after the user's cleanup function (``before_drop``)
         has run. Tables that the function renamed or replaced are left alone."""
         manager, lasting = self._table_manager, self._table_manager.table_id_unaffected_by_ddl
@@ -228,10 +232,10 @@ class ScenarioDropper:
         return (
             self._table_manager.has_non_table_objects
             and self._inventory.workload.needs_load
-            and not ownership.created_objects.lacks_object_list
+            and not ownership.created_objects.is_legacy_tables_only_format
         )
 
-    def _should_call_before_drop(self, ownership: TableOwnership) -> bool:
+    def _should_call_cleanup_hook(self, ownership: TableOwnership) -> bool:
         """Return whether the benchmark script has a cleanup function (``before_drop``) that is safe to call.
 
         If schema creation failed, the function's ``DROP TABLE`` could hit a user's table of the same name. So at least
@@ -258,7 +262,7 @@ class ScenarioDropper:
         """Return the tables that a load created but the scenario no longer declares, each with its current identity
         (such as an OID)."""
         return await self._table_manager.fetch_unique_table_ids(
-            [name for name in ownership.created_objects.tables if name not in ownership.existing_tables]
+            [name for name in ownership.created_objects.table_ids_by_name if name not in ownership.existing_tables]
         )
 
     # -- messages
@@ -269,7 +273,7 @@ class ScenarioDropper:
         For brevity, indexes and triggers are omitted if their table is itself reported as dropped or kept.
         """
         unnamed = await self._undeclared_tables(ownership)
-        proven = await self._table_manager.tables_not_recreated(ownership.created_objects.tables, unnamed)
+        proven = await self._table_manager.tables_not_recreated(ownership.created_objects.table_ids_by_name, unnamed)
         texts = [
             f"{text}, which tables= does not name any more" for text in self._format_names_by_object_type(proven, [])
         ]
@@ -293,7 +297,9 @@ class ScenarioDropper:
             *(each.reference for each in existing),
         }
         tables = [
-            name for name, identity in ownership.created_objects.tables.items() if identity and name not in present
+            name
+            for name, identity in ownership.created_objects.table_ids_by_name.items()
+            if identity and name not in present
         ]
         return self._format_names_by_object_type(
             tables, [each for each in ownership.created_objects.objects if each.reference not in present]
@@ -309,7 +315,7 @@ class ScenarioDropper:
             )
             gone += [name for name in ownership.owned_tables if name not in present]
             gone += [each.name for each in ownership.created_objects.objects if each not in left]
-        if self._should_call_before_drop(ownership) and not self._can_validate_drop_hook(ownership):
+        if self._should_call_cleanup_hook(ownership) and not self._can_validate_drop_hook(ownership):
             gone.append("what before_drop removes")
         return gone
 

@@ -9,42 +9,42 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.formats import VersionedFormat
-from ycsbpy.tables.metadata.manifest import EMPTIED_BY_RUN_KEY
+from ycsbpy.tables.metadata.manifest import TABLES_EMPTIED_METADATA_KEY
 
 if TYPE_CHECKING:
     from ycsbpy.tables.scenarios.ownership import ScenarioObjectInventory
     from ycsbpy.tables.table import Table
 
-__all__ = ["mark_tables_may_be_emptied", "record_emptiness_after_load", "update_emptied_marker"]
+__all__ = ["record_that_run_may_empty_tables", "save_whether_load_wrote_rows", "save_whether_tables_are_empty"]
 
-_EMPTIED_MARKER_JSON = json.dumps(VersionedFormat("note of emptied tables", version_key="format").version_field)
+_TABLES_EMPTIED_FLAG_JSON = json.dumps(VersionedFormat("note of emptied tables", version_key="format").version_field)
 _CHECK_TIMEOUT_S = 5.0
 
 
-async def mark_tables_may_be_emptied(table: Table) -> None:
+async def record_that_run_may_empty_tables(table: Table) -> None:
     """Save a flag that this run may delete all rows, so that later runs do not mistake empty tables for data loss. The
     flag is saved in advance, because the run may be killed."""
-    await table.write_metadata(EMPTIED_BY_RUN_KEY, _EMPTIED_MARKER_JSON)
+    await table.write_metadata(TABLES_EMPTIED_METADATA_KEY, _TABLES_EMPTIED_FLAG_JSON)
 
 
-async def update_emptied_marker(table: Table) -> None:
+async def save_whether_tables_are_empty(table: Table) -> None:
     """Record in the metadata whether the run has left the scenario's tables empty.
 
     A run that may delete all rows stores a marker beforehand, so that later commands do not report empty tables as data
     loss. This function removes the marker if rows remain. Raises ``ClusterError`` or ``TimeoutError``.
     """
-    if EMPTIED_BY_RUN_KEY not in table.written_metadata or table.is_lost:
+    if TABLES_EMPTIED_METADATA_KEY not in table.written_metadata or table.is_lost:
         return
     async with asyncio.timeout(_CHECK_TIMEOUT_S):
         if not await table.is_empty():
-            await table.delete_metadata(EMPTIED_BY_RUN_KEY)
+            await table.delete_metadata(TABLES_EMPTIED_METADATA_KEY)
         if await table.is_empty():  # another load generator may have just deleted the marker or the last row
-            await table.write_metadata(EMPTIED_BY_RUN_KEY, _EMPTIED_MARKER_JSON)
+            await table.write_metadata(TABLES_EMPTIED_METADATA_KEY, _TABLES_EMPTIED_FLAG_JSON)
 
 
-async def record_emptiness_after_load(table: Table, inventory: ScenarioObjectInventory) -> None:
-    if EMPTIED_BY_RUN_KEY in table.metadata:
-        await table.delete_metadata(EMPTIED_BY_RUN_KEY)
+async def save_whether_load_wrote_rows(table: Table, inventory: ScenarioObjectInventory) -> None:
+    if TABLES_EMPTIED_METADATA_KEY in table.metadata:
+        await table.delete_metadata(TABLES_EMPTIED_METADATA_KEY)
     created = await inventory.read_created_objects()
     if created is not None and created.is_schema_ready and created.load_wrote_no_rows != await table.is_empty():
         await inventory.write_created_objects(replace(created, load_wrote_no_rows=not created.load_wrote_no_rows))

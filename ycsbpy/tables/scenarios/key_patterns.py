@@ -23,7 +23,7 @@ __all__ = ["make_scenario_key_matcher"]
 
 _DRY_RUN_CALLS_PER_FUNCTION = 100
 _MAX_DISTINCT_KEY_PREFIXES = 32
-_MAX_DISTINCT_TAG_BYTES = 4
+_MAX_REGEX_CHAR_CLASS_SIZE = 4
 _WORD_PATTERN = re.compile(rb"[A-Za-z_.-]*")
 _WORD_AND_SEPARATOR_PATTERN = re.compile(rb"[A-Za-z_.-]{2,}[/:]")
 _PRINTABLE_NON_DIGITS_PATTERN = re.compile(rb"[ -/:-~]+")  # printable, but no digits
@@ -102,7 +102,7 @@ def _regex_for_binary_keys(keys: Collection[bytes]) -> bytes:
     expression = b""
     for column in zip(*keys, strict=False):  # as far as the shortest key goes
         values = bytes(sorted(set(column)))
-        is_tag = len(values) <= _MAX_DISTINCT_TAG_BYTES and _PRINTABLE_NON_DIGITS_PATTERN.fullmatch(values)
+        is_tag = len(values) <= _MAX_REGEX_CHAR_CLASS_SIZE and _PRINTABLE_NON_DIGITS_PATTERN.fullmatch(values)
         expression += b"[%s]" % re.escape(values) if is_tag else b"."
     have_one_length = len(set(map(len, keys))) == 1
     return expression + rb"\Z" if have_one_length else expression

@@ -23,9 +23,9 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.tables.metadata.kept_objects import ObjectsKeptOnDrop
 
-__all__ = ["correct_legacy_object_list", "find_unrecorded_objects", "infer_created_objects"]
+__all__ = ["correct_legacy_object_list", "find_objects_from_legacy_load", "infer_created_objects"]
 
-_VERSIONS_WITHOUT_OBJECT_LIST = ("0.1.", "0.2.", "0.3.", "0.4.", "0.5.")
+_LEGACY_VERSION_PREFIXES = ("0.1.", "0.2.", "0.3.", "0.4.", "0.5.")
 
 
 def infer_created_objects(manifest: str, scenario: Scenario) -> CreatedObjects:
@@ -35,9 +35,11 @@ def infer_created_objects(manifest: str, scenario: Scenario) -> CreatedObjects:
     objects without listing them.
     """
     stored = json.loads(manifest)
-    is_old = str(stored.get("version")).startswith(_VERSIONS_WITHOUT_OBJECT_LIST)
+    is_old = str(stored.get("version")).startswith(_LEGACY_VERSION_PREFIXES)
     if is_old and stored["workload"] == f"scenario {scenario.name}":
-        return CreatedObjects(schema_state=SchemaCreationState.READY, lacks_object_list=True, sent_ddl_checksums=None)
+        return CreatedObjects(
+            schema_state=SchemaCreationState.READY, is_legacy_tables_only_format=True, sent_ddl_checksums=None
+        )
     return CreatedObjects(schema_state=SchemaCreationState.READY)
 
 
@@ -51,7 +53,7 @@ async def correct_legacy_object_list(
     - the script's per-run setup (``before_run``) may have created or renamed it; or
     - it is a table that the load's SQL does not create, and so may come from setup code that has since been removed.
     """
-    created_objects = replace(created_objects, hook_checksums={})
+    created_objects = replace(created_objects, ddl_source_checksums={})
     if not (created_objects.objects or scenario._before_run_hooks_that_write):
         return created_objects, {}
     load_texts, run_texts = (
@@ -72,15 +74,17 @@ async def correct_legacy_object_list(
     doubtful = {manager.table_id_unaffected_by_ddl(each.identity) for each in renamed}
     tables = {
         name: identity
-        for name, identity in created_objects.tables.items()
+        for name, identity in created_objects.table_ids_by_name.items()
         if manager.table_id_unaffected_by_ddl(identity) not in doubtful
     }
     return replace(
-        created_objects, tables=tables, objects=tuple(each for each in created_objects.objects if each not in kept)
+        created_objects,
+        table_ids_by_name=tables,
+        objects=tuple(each for each in created_objects.objects if each not in kept),
     ), kept
 
 
-async def find_unrecorded_objects(manager: ScenarioTableManager, scenario: Scenario) -> ObjectsKeptOnDrop:
+async def find_objects_from_legacy_load(manager: ScenarioTableManager, scenario: Scenario) -> ObjectsKeptOnDrop:
     """Guess from a benchmark script's SQL which existing tables, views and other objects it created. Releases before
     0.6.0 saved no complete list of them."""
     created, renamed = await manager.find_defined_objects(

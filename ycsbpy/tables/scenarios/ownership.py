@@ -41,7 +41,7 @@ class TableOwnership:
     """The tables and other database objects that the scenario has created, according to the metadata. Wrong entries
     written by old releases are filtered out."""
     objects_in_metadata: CreatedObjects | None
-    wrongly_claimed_objects: ObjectsKeptOnDrop
+    objects_with_uncertain_owner: ObjectsKeptOnDrop
     """The database objects that an old ycsbpy release listed as created by the benchmark, possibly by mistake. They are
     never dropped."""
     has_manifest: bool
@@ -67,7 +67,7 @@ class TableOwnership:
     @property
     def has_legacy_metadata(self) -> bool:
         """Whether a ycsbpy release before 0.7.0 wrote the metadata about who created these tables."""
-        return self.objects_in_metadata is not None and self.objects_in_metadata.hook_checksums is None
+        return self.objects_in_metadata is not None and self.objects_in_metadata.ddl_source_checksums is None
 
 
 class ScenarioObjectInventory:
@@ -115,7 +115,7 @@ class ScenarioObjectInventory:
         else:
             self._in_memory_created_objects = created
 
-    async def restore_created_objects(self) -> None:
+    async def restore_lost_ownership_metadata(self) -> None:
         """Save the list of benchmark-created tables again if the database has lost it, as Redis does on a restart.
 
         ycsbpy drops or reloads only the tables on that list, so without it the benchmark's data could not be cleaned
@@ -144,20 +144,24 @@ class ScenarioObjectInventory:
         disowned: ObjectsKeptOnDrop = {}
         if stored is None and manifest:
             created = infer_created_objects(manifest, self.scenario)
-        elif created.hook_checksums is None:
+        elif created.ddl_source_checksums is None:
             created, disowned = await correct_legacy_object_list(created, self.table_manager, self.scenario)
         present = await self.table_manager.fetch_unique_table_ids(
             list(dict.fromkeys([*self.table_names, *created.tables_to_create]))
         )
         if self.scenario._tables_function is not None:  # noqa: SLF001  a load with other parameters has other names
             others = await self.table_manager.fetch_unique_table_ids(
-                [name for name in created.tables if name not in self.table_names]
+                [name for name in created.table_ids_by_name if name not in self.table_names]
             )
             present |= {
-                name: others[name] for name in await self.table_manager.tables_not_recreated(created.tables, others)
+                name: others[name]
+                for name in await self.table_manager.tables_not_recreated(created.table_ids_by_name, others)
             }
         unnamed = {each.identity for each in created.objects}  # tables= may name them only now
-        recorded = {**{name: identity for name, identity in present.items() if identity in unnamed}, **created.tables}
+        recorded = {
+            **{name: identity for name, identity in present.items() if identity in unnamed},
+            **created.table_ids_by_name,
+        }
         missing = [name for name in self.table_names if name not in present and recorded.get(name) != ""]
         owned_tables = await self.table_manager.tables_not_recreated(recorded, present)
         return TableOwnership(created, stored, disowned, bool(manifest), present, owned_tables, missing)
@@ -176,7 +180,7 @@ class ScenarioObjectInventory:
         entries = {
             each: KeepOnDropReason.REPLACED for each in state.created_objects.objects if each.reference not in owned
         }
-        entries |= await self.kept_object_store.read() | state.wrongly_claimed_objects
+        entries |= await self.kept_object_store.read() | state.objects_with_uncertain_owner
         kept: ObjectsKeptOnDrop = {}
         for reason in KeepOnDropReason:
             objects = [each for each in entries if entries[each] is reason]
@@ -185,10 +189,10 @@ class ScenarioObjectInventory:
             kept |= {each: reason for each in await find(objects) if each not in kept and each not in proven}
         return replace(state.created_objects, objects=tuple(proven)), kept
 
-    def hook_permissions(
+    def make_ddl_safety_context(
         self, hook: DdlHookKind, state: TableOwnership, kept: ObjectsKeptOnDrop, notify: Callable[[str], None]
     ) -> DdlSafetyContext:
-        replaceable = [each for each, reason in kept.items() if reason.hook_may_replace_object(hook)]
+        replaceable = [each for each, reason in kept.items() if reason.script_may_recreate_object(hook)]
         created = state.created_objects
         rights = DdlSafetyContext(
             hook,
@@ -214,7 +218,7 @@ class ScenarioObjectInventory:
             *map(self.table_manager.extract_internal_table_id, identities),
         }
 
-    async def without_renamed_user_tables(self, names: Sequence[str], unowned_table_ids: Collection[str]) -> list[str]:
+    async def exclude_user_owned_tables(self, names: Sequence[str], unowned_table_ids: Collection[str]) -> list[str]:
         """Return ``names`` without the user's tables, which are recognised by their internal ids.
 
         This keeps a scenario from taking over a user's table that was renamed to one of the scenario's table names.
@@ -235,16 +239,20 @@ class ScenarioObjectInventory:
                 self._table_ids_before_run = await self.unowned_table_ids(state)
                 self.absent_tables = absent
 
-    async def claim_new_tables(self) -> None:
+    async def register_tables_created_by_run(self) -> None:
         """Add the tables that this run has created to the saved list of benchmark tables, so that ``ycsbpy drop`` may
         delete them."""
         names = list(await self.table_manager.fetch_unique_table_ids(sorted(self.absent_tables)))
         if appeared := await self.table_manager.take_ownership(
-            await self.without_renamed_user_tables(names, self._table_ids_before_run)
+            await self.exclude_user_owned_tables(names, self._table_ids_before_run)
         ):
             created = (await self.read_ownership()).created_objects
             await self.write_created_objects(
-                replace(created, tables={**created.tables, **appeared}, schema_state=SchemaCreationState.READY)
+                replace(
+                    created,
+                    table_ids_by_name={**created.table_ids_by_name, **appeared},
+                    schema_state=SchemaCreationState.READY,
+                )
             )
 
     # -- messages
@@ -254,12 +262,15 @@ class ScenarioObjectInventory:
         names = self.format_table_names(state.unowned_tables)
         if state.created_objects.schema_state is SchemaCreationState.IN_PROGRESS:
             return f"a load has ended during its schema, and it is not known whether it has created {names}"
-        if other := await self._find_owner_of_unowned_tables(state):
+        if other := await self._find_load_that_created_tables(state):
             return f"a load or a sweep with --table {other} has created {names}"
         reason = f"according to the metadata, this scenario's load has not created {names}"
-        if state.created_objects.tables.keys() & state.unowned_tables:
+        if state.created_objects.table_ids_by_name.keys() & state.unowned_tables:
             return f"{reason} (a copy, a restore or a rebuild counts as another one)"
-        if state.objects_in_metadata is not None and state.objects_in_metadata.tables.keys() & state.unowned_tables:
+        if (
+            state.objects_in_metadata is not None
+            and state.objects_in_metadata.table_ids_by_name.keys() & state.unowned_tables
+        ):
             return f"before_run may have renamed a table of yours to {names}"
         return reason
 
@@ -269,7 +280,7 @@ class ScenarioObjectInventory:
         _, kept = await self.verify_objects(state)
         if interrupted := [str(each) for each, reason in kept.items() if reason is KeepOnDropReason.INTERRUPTED]:
             consequence += f"; an interrupted load may also have left {printable(', '.join(interrupted), 4000)}"
-        if other := await self._find_owner_of_unowned_tables(state):
+        if other := await self._find_load_that_created_tables(state):
             way = f"delete them with ycsbpy drop, the scenario of that load, and --table {other}"
         else:
             way = (
@@ -278,7 +289,7 @@ class ScenarioObjectInventory:
             )
         return UsageError(f"{await self.explain_unowned_tables(state)}, {consequence}; if nobody needs the data, {way}")
 
-    async def _find_owner_of_unowned_tables(self, state: TableOwnership) -> str:
+    async def _find_load_that_created_tables(self, state: TableOwnership) -> str:
         """Find the other ycsbpy load, if any, that created tables with the names which this benchmark needs.
 
         Return that load's ``--table`` value, which identifies it. Return an empty string if no single load created all
@@ -291,7 +302,7 @@ class ScenarioObjectInventory:
             ).items():
                 created = CreatedObjects.parse(text, other)
                 if created is not None and len(
-                    await self.table_manager.tables_not_recreated(created.tables, foreign)
+                    await self.table_manager.tables_not_recreated(created.table_ids_by_name, foreign)
                 ) == len(foreign):
                     return printable(other)
         return ""

@@ -40,7 +40,7 @@ __all__ = [
     "check_tables_not_emptied",
     "reload_advice",
     "scenario_resume_point",
-    "why_batch_log_is_unreliable",
+    "why_load_progress_is_unreliable",
 ]
 
 
@@ -48,7 +48,7 @@ class ResumePoint(NamedTuple):
     """The record at which a load resumes, and whether it may rewrite existing records."""
 
     start_record: int
-    may_rewrite_records: bool = False
+    may_write_records_twice: bool = False
 
 
 def reload_advice(table: Table | None, *, has_only_keys: bool = False) -> str:
@@ -64,7 +64,7 @@ def reload_advice(table: Table | None, *, has_only_keys: bool = False) -> str:
     return "to start over, remove what the load has written, and load without --resume"
 
 
-async def why_batch_log_is_unreliable(table: Table) -> str:
+async def why_load_progress_is_unreliable(table: Table) -> str:
     """Return why the log of committed batches may disagree with the tables after a crash, or an empty string if it is
     reliable."""
     assert isinstance(table.catalog, ScenarioCatalog)
@@ -76,11 +76,11 @@ async def scenario_resume_point(
 ) -> ResumePoint:
     """Return where a scenario's load resumes, given a checkpoint at ``start``. Raises ``UsageError`` if it cannot."""
     parts = {name: part for name, part in read_checkpoints(table, config).items() if part is not None}
-    log = await table.read_batch_log()
+    log = await table.read_log_of_loaded_batches()
     was_disturbed = any(
-        span.stop > this_part.first + 1 for span in read_possibly_lost_ranges(table, parts).during_interruptions
+        span.stop > this_part.first + 1 for span in read_possibly_lost_ranges(table, parts).written_during_interruptions
     )
-    if was_disturbed and (log is None or await why_batch_log_is_unreliable(table)):
+    if was_disturbed and (log is None or await why_load_progress_is_unreliable(table)):
         start = this_part.first  # version 0.4.0 kept the progress of such a load
     if log is not None:
         return ResumePoint(await _resume_from_batch_log(table, config, log, this_part, start))
@@ -90,9 +90,11 @@ async def scenario_resume_point(
         return ResumePoint(start)
     if isinstance(table.catalog, ScenarioCatalog) and await table.catalog.table_manager.is_sharded():
         return ResumePoint(
-            this_part.first, may_rewrite_records=True
+            this_part.first, may_write_records_twice=True
         )  # one server can lose writes while the metadata's server does not
-    return ResumePoint(start, may_rewrite_records=not _has_ended_cleanly(table, parts, this_part, start))
+    return ResumePoint(
+        start, may_write_records_twice=not _did_previous_load_stop_cleanly(table, parts, this_part, start)
+    )
 
 
 async def check_tables_not_emptied(table: Table, config: ScenarioConfig) -> None:
@@ -100,7 +102,7 @@ async def check_tables_not_emptied(table: Table, config: ScenarioConfig) -> None
 
     The metadata still lists the records as loaded, so another load would skip them and leave the tables empty.
     """
-    log = await table.read_batch_log()
+    log = await table.read_log_of_loaded_batches()
     if log is None or not log.loaded_ranges or not config.scenario._loads_records:  # noqa: SLF001  hidden from users
         return
     if await table.is_empty() and await _scenario_tables_exist(table):
@@ -129,7 +131,7 @@ async def _resume_from_batch_log(
     elif _has_incomplete_earlier_load_step(log, steps):
         reason = "the database has lost records of a step, and a later step has run without them"
     elif start < this_part.end and not await table.is_empty():
-        reason = await why_batch_log_is_unreliable(table)
+        reason = await why_load_progress_is_unreliable(table)
     if reason:
         raise UsageError(f"--resume cannot tell which records are there: {reason}; {reload_advice(table)}")
     return start
@@ -146,7 +148,9 @@ def _has_incomplete_earlier_load_step(log: CommittedBatchLog, steps: Sequence[Lo
     return bool(begun and log.unloaded_ranges(range(begun[-1])))
 
 
-def _has_ended_cleanly(table: Table, parts: dict[str, ShardLoadRange], this_part: ShardLoadRange, start: int) -> bool:
+def _did_previous_load_stop_cleanly(
+    table: Table, parts: dict[str, ShardLoadRange], this_part: ShardLoadRange, start: int
+) -> bool:
     """Return whether earlier loads are known to have written nothing from record ``start`` on.
 
     This is so after an orderly stop, such as Ctrl-C. Resuming at ``start`` then writes no record twice.

@@ -96,9 +96,9 @@ async def create_tables(
     call = _SchemaHookCall(
         inventory, DdlHookKind.SCHEMA, replace(state, created_objects=created_objects, owned_tables=()), kept, notify
     )
-    async with call.guard_and_track_objects():
+    async with call.validate_and_track_ddl():
         await schema()
-        await call.check_load_spares_user_tables()
+        await call.reject_load_into_user_tables()
     if call.missing_tables:
         raise RunError(
             f"tables= names {inventory.format_table_names(call.missing_tables)}, "
@@ -144,7 +144,7 @@ async def guard_schema_changes(
         )
     async with _SchemaHookCall(
         inventory, hook, replace(state, created_objects=created_objects), kept, notify, is_retry=is_retry
-    ).guard_and_track_objects() as guard:
+    ).validate_and_track_ddl() as guard:
         yield guard
 
 
@@ -173,7 +173,7 @@ async def check_no_user_rows_deleted(inventory: ScenarioObjectInventory, notify:
     state, workload = await inventory.read_ownership(), inventory.workload
     operations = [step for name, step in inventory.scenario.operations.items() if workload.weights[name]]
     guard = inventory.table_manager.create_schema_guard(
-        inventory.hook_permissions(DdlHookKind.BEFORE_RUN, state, {}, notify)
+        inventory.make_ddl_safety_context(DdlHookKind.BEFORE_RUN, state, {}, notify)
     )
     if reason := await guard.find_write_to_user_table(collect_literals(operations), only_removals=True):
         raise UsageError(printable(f"nothing was run, because an operation {reason}{_IGNORE_MANIFEST_ADVICE}", 600))
@@ -182,11 +182,11 @@ async def check_no_user_rows_deleted(inventory: ScenarioObjectInventory, notify:
 def hooks_changed_since_load(created_objects: CreatedObjects, config: LoadConfig) -> list[str]:
     """Return the names of the scenario hooks (``schema``, ``after_load``) whose checksums have changed since the
     load."""
-    now = _hook_checksums(config) if created_objects.hook_checksums else {}
-    return [name for name, then in (created_objects.hook_checksums or {}).items() if now.get(name, then) != then]
+    now = _compute_ddl_source_checksums(config) if created_objects.ddl_source_checksums else {}
+    return [name for name, then in (created_objects.ddl_source_checksums or {}).items() if now.get(name, then) != then]
 
 
-def _hook_checksums(config: LoadConfig) -> dict[str, str]:
+def _compute_ddl_source_checksums(config: LoadConfig) -> dict[str, str]:
     """Return checksums of the ``schema`` and ``after_load`` hooks, to detect later edits. Built-in scenarios get none,
     because an upgrade may change their source."""
     if builtin_scenario_version(config.source) is not None:
@@ -219,15 +219,15 @@ class _SchemaHookCall:
         self._planned_objects: ObjectsKeptOnDrop = {}
         self.missing_tables: Sequence[str] = ()
         """The tables in ``tables=`` that the schema function did not create."""
-        self._permissions = rights = inventory.hook_permissions(hook, before, kept, notify)
+        self._permissions = rights = inventory.make_ddl_safety_context(hook, before, kept, notify)
         if hook is DdlHookKind.BEFORE_RUN:
             rights.may_remove_user_objects = not inventory.uses_metadata or (
-                created_objects.lacks_object_list and not inventory.table_names
+                created_objects.is_legacy_tables_only_format and not inventory.table_names
             )
             rights.hint_for_rejected_sql = _IGNORE_MANIFEST_ADVICE
         else:
             rights.save_planned_objects = self._save_objects_to_be_created
-            rights.hint_for_rejected_sql = _DROPDATA_ADVICE if created_objects.lacks_object_list else ""
+            rights.hint_for_rejected_sql = _DROPDATA_ADVICE if created_objects.is_legacy_tables_only_format else ""
         if hook is DdlHookKind.AFTER_LOAD:
             rights.save_ddl_checksums = lambda: inventory.write_created_objects(
                 self._with_sent_ddl_checksums(self._created_objects)
@@ -237,20 +237,20 @@ class _SchemaHookCall:
         self._guard = self._table_manager.create_schema_guard(rights)
 
     @asynccontextmanager
-    async def guard_and_track_objects(self) -> AsyncIterator[DestructiveStatementGuard]:
+    async def validate_and_track_ddl(self) -> AsyncIterator[DestructiveStatementGuard]:
         """Within the context, reject statements that would harm the user's objects. On exit, record the created
         objects, even after a failure."""
         self._permissions.unowned_table_ids = await self._inventory.unowned_table_ids(self._ownership_before)
-        await self._store_ids_that_survive_rebuild()
+        await self._save_table_ids_before_ddl()
         try:
             with use_schema_guard(self._guard):
                 yield self._guard
         except BaseException as error:
-            await self._record_objects_after_failure(error)
+            await self._save_created_objects_on_failure(error)
             raise
         await asyncio.shield(self._record_created_objects(has_failed=False))
 
-    async def check_load_spares_user_tables(self) -> None:
+    async def reject_load_into_user_tables(self) -> None:
         """Raise ``UsageError`` if the load would write to a user's table by accident.
 
         That happens if the benchmark tried to create a table, but the user already had one with that name.
@@ -261,13 +261,13 @@ class _SchemaHookCall:
         if (
             self._permissions.user_tables_with_name_clash
             and self._inventory.uses_metadata
-            and not self._created_objects.lacks_object_list
+            and not self._created_objects.is_legacy_tables_only_format
         ):
             texts = collect_literals(self._inventory.scenario.load_steps)
             if reason := await self._guard.find_write_to_user_table(texts):
                 raise UsageError(printable(f"no records were loaded, because a load step {reason}", 600))
 
-    async def _store_ids_that_survive_rebuild(self) -> None:
+    async def _save_table_ids_before_ddl(self) -> None:
         """Save the ids of the benchmark's tables in a form that ``ALTER`` and ``TRUNCATE`` do not change.
 
         ycsbpy drops a table only if its id in the database matches the saved id. Call this before running DDL, so that
@@ -277,8 +277,8 @@ class _SchemaHookCall:
         await self._inventory.kept_object_store.write(self._kept_objects)
         self._created_objects = replace(
             before.created_objects,
-            tables={
-                **before.created_objects.tables,
+            table_ids_by_name={
+                **before.created_objects.table_ids_by_name,
                 **{name: lasting(before.existing_tables[name]) for name in before.owned_tables},
             },
             objects=tuple(each._replace(identity=lasting(each.identity)) for each in before.created_objects.objects),
@@ -294,7 +294,7 @@ class _SchemaHookCall:
         self._planned_objects |= dict.fromkeys(objects, KeepOnDropReason.INTERRUPTED)
         await self._inventory.kept_object_store.write(self._planned_objects | self._kept_objects)
 
-    async def _record_objects_after_failure(self, error: BaseException) -> None:
+    async def _save_created_objects_on_failure(self, error: BaseException) -> None:
         """Record the objects that a hook created before it failed, so that they can be dropped.
 
         If the ``schema`` hook failed with a ``ClusterError``, the server may be restarting, so the recording is retried
@@ -314,9 +314,7 @@ class _SchemaHookCall:
     async def _record_created_objects(self, *, has_failed: bool) -> None:
         inventory, hook = self._inventory, self._permissions.hook
         owned_objects = await self._guard.owned_objects(has_failed=has_failed)
-        claimable = await inventory.without_renamed_user_tables(
-            owned_objects.tables, self._permissions.unowned_table_ids
-        )
+        claimable = await inventory.exclude_user_owned_tables(owned_objects.tables, self._permissions.unowned_table_ids)
         created_objects = self._with_sent_ddl_checksums(
             replace(self._created_objects, objects=tuple(owned_objects.objects))
         )
@@ -326,9 +324,13 @@ class _SchemaHookCall:
             created_objects = await self._with_altered_tables(created_objects, claimable)
         if hook.runs_during_load and not has_failed:
             ran = {
-                name: text for name, text in _hook_checksums(inventory.workload.config).items() if name == hook.value
+                name: text
+                for name, text in _compute_ddl_source_checksums(inventory.workload.config).items()
+                if name == hook.value
             }
-            created_objects = replace(created_objects, hook_checksums={**(created_objects.hook_checksums or {}), **ran})
+            created_objects = replace(
+                created_objects, ddl_source_checksums={**(created_objects.ddl_source_checksums or {}), **ran}
+            )
         if hook.runs_during_load or created_objects != self._created_objects:
             await inventory.write_created_objects(created_objects)
         await inventory.kept_object_store.write(self._objects_to_keep_on_drop(owned_objects))
@@ -340,11 +342,11 @@ class _SchemaHookCall:
         self.missing_tables = [name for name in self._inventory.table_names if name not in created]
         created_objects = replace(
             created_objects,
-            tables={**created_objects.tables, **created},
+            table_ids_by_name={**created_objects.table_ids_by_name, **created},
             colliding_user_tables=frozenset(self._permissions.user_tables_with_name_clash),
         )
         if not has_failed and not self.missing_tables:
-            return replace(created_objects, schema_state=SchemaCreationState.READY, hook_checksums={})
+            return replace(created_objects, schema_state=SchemaCreationState.READY, ddl_source_checksums={})
         if has_failed and self.missing_tables and self._guard.statement_may_be_running:
             return replace(created_objects, schema_state=SchemaCreationState.IN_PROGRESS)
         return created_objects
@@ -354,15 +356,15 @@ class _SchemaHookCall:
         self._inventory.absent_tables -= (
             await manager.fetch_unique_table_ids(sorted(self._inventory.absent_tables))
         ).keys() - set(names)
-        owned = created_objects.tables.keys() - before.unowned_tables
+        owned = created_objects.table_ids_by_name.keys() - before.unowned_tables
         present = await manager.fetch_unique_table_ids([name for name in names if name in owned])
-        same = await manager.tables_not_recreated(created_objects.tables, present)
+        same = await manager.tables_not_recreated(created_objects.table_ids_by_name, present)
         present |= await manager.take_ownership([name for name in present if name not in same])
         # A name that has lost its table gets its exact identity back, which a copy of that table does not match.
         return replace(
             created_objects,
-            tables={
-                **created_objects.tables,
+            table_ids_by_name={
+                **created_objects.table_ids_by_name,
                 **{name: before.existing_tables[name] for name in before.owned_tables},
                 **present,
             },

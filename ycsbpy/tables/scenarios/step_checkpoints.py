@@ -68,13 +68,13 @@ class MultiStepLoadCheckpointer(Checkpointer):
         A batch is lost if it is absent from the database's log of committed batches. Call this after all inserts were
         acknowledged.
         """
-        log = await self._table.read_batch_log() if self.has_batch_log else None
+        log = await self._table.read_log_of_loaded_batches() if self.has_batch_log else None
         missing = [] if log is None else log.unloaded_ranges(range(self._end_of_records))
         if missing:
             await self.rewind_to(missing[0].start)
         return sum(map(len, missing))
 
-    def _update_next_record(self) -> None:
+    def _advance_checkpoint_position(self) -> None:
         self._next = self._load.first_unloaded_record()
 
     def _start_of_loaded_range(self, parts: dict[str, ShardLoadRange | None]) -> int:

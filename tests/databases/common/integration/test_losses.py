@@ -155,8 +155,8 @@ def test_a_load_without_notes_looks_at_its_records(server, table, monkeypatch):
         await driver.delete(table, b"user0")
         return await look(driver, *arguments)
 
-    look = after_load.sample_missing_fraction
-    monkeypatch.setattr(after_load, "sample_missing_fraction", look_after_loss)
+    look = after_load.estimate_missing_fraction
+    monkeypatch.setattr(after_load, "estimate_missing_fraction", look_after_loss)
     monkeypatch.setattr(after_load, "_REPLICA_LAG_PAUSES_S", (0, 0))
     output = said(server, "load --ignore-manifest", 1, table=table, **{**SHAPE, "recordcount": 10})
     assert "Records lost: 1 acknowledged record is gone (number 0); load the table again" in output
