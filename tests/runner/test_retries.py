@@ -20,7 +20,7 @@ from ycsbpy.workload.core import CoreWorkload
 
 if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.testing.faulty import Script
+    from ycsbpy.testing.faulty import FaultInjectionScript
 
 SECOND = 1_000_000_000
 NOTHING = Operation(0, OpKind.INSERT, b"")
@@ -28,7 +28,13 @@ FAILS, LOST = Step(outcome=Outcome.FAILED), Step(outcome=Outcome.UNKNOWN, error=
 
 
 def run(
-    script: Script, *, limit: int = 2, interval: float = 3.0, records: int = 3, phase: Phase = Phase.LOAD, **plan: Any
+    script: FaultInjectionScript,
+    *,
+    limit: int = 2,
+    interval: float = 3.0,
+    records: int = 3,
+    phase: Phase = Phase.LOAD,
+    **plan: Any,
 ) -> tuple[Summary, ScriptedDriver]:
     clock = VirtualClock()
     values = {"recordcount": 100, "operationcount": 10, "readproportion": 0, "updateproportion": 0}

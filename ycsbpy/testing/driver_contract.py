@@ -47,8 +47,8 @@ _SAMPLE_VALUES = {
 }
 
 
-_BINARY_KEYS = (b"user1", b"a:b", b":", b"\0", b"\xff\xff", b"sp ace", bytes(range(1, 256)))
-_TEXT_KEYS = (b"user1", b"a:b", b"sp ace", b'it\'s \\ "%s" ?', "schlüssel€".encode())
+_SAMPLE_BINARY_KEYS = (b"user1", b"a:b", b":", b"\0", b"\xff\xff", b"sp ace", bytes(range(1, 256)))
+_SAMPLE_UTF8_KEYS = (b"user1", b"a:b", b"sp ace", b'it\'s \\ "%s" ?', "schlüssel€".encode())
 _TEXT_VALUE_ALPHABET = b"abcXYZ019 '\"\\%?"
 LoopFactory = Callable[[], asyncio.AbstractEventLoop]
 
@@ -202,7 +202,9 @@ class DriverContract:
         assert outcome is Outcome.OK
         assert session.read(table, b"key").row == record
 
-    @pytest.mark.parametrize("key", dict.fromkeys(_BINARY_KEYS + _TEXT_KEYS), ids=lambda key: repr(key)[:20])
+    @pytest.mark.parametrize(
+        "key", dict.fromkeys(_SAMPLE_BINARY_KEYS + _SAMPLE_UTF8_KEYS), ids=lambda key: repr(key)[:20]
+    )
     def test_a_key_is_taken_as_it_is(self, session: Session, table: str, key: bytes) -> None:
         limits = capabilities_of(session.driver).data_limits
         if (not limits.any_bytes and not _is_text(key)) or len(key) >= (limits.key_bytes or 2**20):

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Call", "ScriptedDriver", "Step"]
 
-Script = Mapping[int, "Step"] | Callable[[int, OpKind], "Step | None"]
+FaultInjectionScript = Mapping[int, "Step"] | Callable[[int, OpKind], "Step | None"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,7 +77,7 @@ class ScriptedDriver(Driver):
     def __init__(
         self,
         clock: Clock,
-        script: Script | None = None,
+        script: FaultInjectionScript | None = None,
         *,
         delay_ns: int = 0,
         tables: MemoryTables | None = None,
@@ -88,7 +88,7 @@ class ScriptedDriver(Driver):
         self.calls: list[Call] = []
         self.opened = 0
         self.closed = 0
-        self._script: Script = {} if script is None else script
+        self._script: FaultInjectionScript = {} if script is None else script
         self._plain = Step(delay_ns)
         self._open_error = open_error
 
