@@ -23,7 +23,7 @@ files.parameter("directories", 100, "The directories over which the files are sp
 
 INODE_ATTRIBUTES_STRUCT = struct.Struct(">cQ63x")  # the type, and the time of the last change
 FILE_TYPE, DIRECTORY_TYPE = b"f", b"d"
-CHUNK_SLICE_BYTES = 24
+METADATA_BYTES_PER_WRITE = 24
 directory_locks: WeakValueDictionary[bytes, asyncio.Lock] = WeakValueDictionary()
 
 
@@ -100,7 +100,7 @@ async def write(db: Db, draw: Draw, recordcount: int, directories: int) -> None:
     file = inode_prefix(directories + draw.uniform(recordcount))
     found = await db.get_many([file + b"I", file + b"C"])
     if file + b"I" in found:
-        slices = found.get(file + b"C", b"")[-99 * CHUNK_SLICE_BYTES :] + draw.bytes(CHUNK_SLICE_BYTES)
+        slices = found.get(file + b"C", b"")[-99 * METADATA_BYTES_PER_WRITE :] + draw.bytes(METADATA_BYTES_PER_WRITE)
         await db.put_many({file + b"I": pack_attributes(FILE_TYPE), file + b"C": slices})
 
 

@@ -15,11 +15,11 @@ indexed.parameter("skew", 0.0, "The Zipf exponent of the rows; 0 is uniform.", m
 
 ROW_KEY = b"r%010d"
 INDEX_PREFIX = b"i%010d/"  # k; the key of the row follows
-K_COLUMN_STRUCT = struct.Struct(">Q")
+INDEXED_COLUMN_STRUCT = struct.Struct(">Q")
 ROW_TEXT_BYTES = 178
 
 
-def shuffled_bytes(valueseed: int | None) -> bytes | None:
+def random_translation_table(valueseed: int | None) -> bytes | None:
     """Return a random byte substitution table, with which each run writes different values.
 
     MySQL and MongoDB skip writes that change nothing, so repeated values would make a run look faster.
@@ -27,11 +27,11 @@ def shuffled_bytes(valueseed: int | None) -> bytes | None:
     return None if valueseed == 0 else bytes(random.Random(valueseed).sample(range(256), 256))  # noqa: S311
 
 
-indexed.derive("alphabet", shuffled_bytes)
+indexed.derive("alphabet", random_translation_table)
 
 
 def index_key(key: bytes, row: bytes) -> bytes:
-    return INDEX_PREFIX % K_COLUMN_STRUCT.unpack_from(row) + key
+    return INDEX_PREFIX % INDEXED_COLUMN_STRUCT.unpack_from(row) + key
 
 
 async def write_row_and_index(db: Db, key: bytes, old: bytes | None, new: bytes) -> None:
@@ -51,7 +51,7 @@ async def read_for_update(db: Db, key: bytes) -> bytes:
 async def insert(db: Db, draw: Draw, recordcount: int) -> None:
     key = ROW_KEY % draw.number
     await write_row_and_index(
-        db, key, await db.get(key), K_COLUMN_STRUCT.pack(draw.uniform(recordcount)) + draw.bytes(ROW_TEXT_BYTES)
+        db, key, await db.get(key), INDEXED_COLUMN_STRUCT.pack(draw.uniform(recordcount)) + draw.bytes(ROW_TEXT_BYTES)
     )
 
 
@@ -76,15 +76,18 @@ async def update(db: Db, draw: Draw, recordcount: int, skew: float, alphabet: by
     first, second, third = (ROW_KEY % draw.zipfian(recordcount, skew) for _ in range(3))
     row = await read_for_update(db, first)
     await write_row_and_index(
-        db, first, row, K_COLUMN_STRUCT.pack(K_COLUMN_STRUCT.unpack_from(row)[0] + 1) + row[K_COLUMN_STRUCT.size :]
+        db,
+        first,
+        row,
+        INDEXED_COLUMN_STRUCT.pack(INDEXED_COLUMN_STRUCT.unpack_from(row)[0] + 1) + row[INDEXED_COLUMN_STRUCT.size :],
     )
     row = await read_for_update(db, second)
-    await db.put(second, row[: K_COLUMN_STRUCT.size] + draw.bytes(ROW_TEXT_BYTES).translate(alphabet))
+    await db.put(second, row[: INDEXED_COLUMN_STRUCT.size] + draw.bytes(ROW_TEXT_BYTES).translate(alphabet))
     await write_row_and_index(
         db,
         third,
         await read_for_update(db, third),
-        K_COLUMN_STRUCT.pack(draw.uniform(recordcount)) + draw.bytes(ROW_TEXT_BYTES).translate(alphabet),
+        INDEXED_COLUMN_STRUCT.pack(draw.uniform(recordcount)) + draw.bytes(ROW_TEXT_BYTES).translate(alphabet),
     )
 
 

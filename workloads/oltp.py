@@ -56,7 +56,7 @@ oltp.parameter("rand_zipfian_exp", 0.8, "zipfian: the exponent.", minimum=0, max
 
 
 @dataclass
-class Keys:
+class KeyGenerator:
     """Generates values for the columns id and k with one of sysbench's distributions.
 
     The rand_ fields are named after sysbench's options, and are explained in the parameter declarations above.
@@ -75,7 +75,7 @@ class Keys:
             raise UsageError(f"recordcount: must be from 1 to {MAX_ROWS:,}, because the ids have 32 bits")
         skewed = {
             "gaussian": self.sample_gaussian,
-            "special": self.sample_hot_band,
+            "special": self.sample_with_hotspot,
             "pareto": self.sample_pareto,
             "zipfian": self.sample_zipfian,
         }
@@ -93,7 +93,7 @@ class Keys:
     def sample_gaussian(self, draw: Draw, count: int) -> int:
         return int(count * sum(draw.random() for _ in range(self.rand_spec_iter)) / self.rand_spec_iter)
 
-    def sample_hot_band(self, draw: Draw, count: int) -> int:
+    def sample_with_hotspot(self, draw: Draw, count: int) -> int:
         """Sample sysbench's "special" distribution. By default, 75% of the samples fall in a hotspot near the middle of
         the key range, and the rest are Gaussian."""
         position, last = draw.random(), count - 1
@@ -109,7 +109,7 @@ class Keys:
         return draw.zipfian(count, self.rand_zipfian_exp)
 
 
-oltp.derive("keys", Keys)
+oltp.derive("keys", KeyGenerator)
 
 BYTE_TO_DIGIT_TABLE = (b"0123456789" * 26)[:256]
 
@@ -126,7 +126,7 @@ def shuffled_digits(valueseed: int | None) -> bytes:
 oltp.derive("to_digits", shuffled_digits)
 
 
-def random_row_values(draw: Draw, keys: Keys) -> tuple[int, str, str]:
+def random_row_values(draw: Draw, keys: KeyGenerator) -> tuple[int, str, str]:
     """Generate the columns k, c and pad of a new row."""
     k, digits = 1 + keys.sample(draw, keys.recordcount), draw.bytes(179).translate(BYTE_TO_DIGIT_TABLE).decode()
     return k, digits[:119], digits[120:]
@@ -143,7 +143,7 @@ oltp.parameter("auto_inc", default=True, meaning="Whether the server chooses the
 oltp.parameter("index_first", default=False, meaning="Whether a load creates the index on k before the rows.")
 oltp.parameter("parallel_tables", default=True, meaning="Whether a load fills all tables at the same time.")
 oltp.parameter("load_rand_type", "uniform", "The distribution of k in a load.", choices=RAND_TYPES)
-oltp.derive("load_keys", lambda recordcount, load_rand_type: Keys(recordcount, rand_type=load_rand_type))
+oltp.derive("load_keys", lambda recordcount, load_rand_type: KeyGenerator(recordcount, rand_type=load_rand_type))
 oltp.parameter("rows_in_turn", 10_000, "parallel_tables: the rows that a table gets before the next one.", minimum=1)
 oltp.derive("turn", lambda recordcount, parallel_tables, rows_in_turn: rows_in_turn if parallel_tables else recordcount)
 
@@ -172,7 +172,7 @@ async def create_tables(db: Db, names: list[str], recordcount: int, *, auto_inc:
 
 
 @oltp.load(count=lambda recordcount, tables: recordcount * tables)
-async def add_row(db: Db, draw: Draw, names: list[str], recordcount: int, turn: int, load_keys: Keys) -> None:
+async def add_row(db: Db, draw: Draw, names: list[str], recordcount: int, turn: int, load_keys: KeyGenerator) -> None:
     """Insert one row.
 
     Tables are filled round-robin, ``turn`` rows at a time, so that concurrent clients write to different tables.
@@ -208,7 +208,7 @@ async def count_tables(db: Db, names: list[str]) -> int:
     return len(list(takewhile(lambda name: name.lower() in existing, names)))
 
 
-async def find_size(
+async def detect_table_sizes(
     db: Db,
     given: set[str],
     tables: int,
@@ -258,7 +258,7 @@ MISSING_ROWS_COUNTER = "missing rows"
 
 
 @dataclass
-class Reads:
+class ReadStatements:
     """The point and range SELECTs of a sysbench transaction.
 
     Each type of query picks its own random table from ``names``. The fields that end in _ranges are sysbench's options
@@ -266,7 +266,7 @@ class Reads:
     """
 
     names: list[str]
-    keys: Keys
+    keys: KeyGenerator
     point_selects: int
     range_selects: bool
     range_size: int
@@ -287,7 +287,7 @@ class Reads:
     def range_queries(self, columns: str, order: str = "") -> list[str]:
         return [f"SELECT {columns} FROM {table} WHERE id BETWEEN $1 AND $2{order}" for table in self.names]
 
-    async def send(self, db: Db, draw: Draw) -> None:
+    async def execute(self, db: Db, draw: Draw) -> None:
         query = draw.choice(self.point_queries)
         for _ in range(self.point_selects):
             if not await db.sql(query, self.keys.next_key(draw)):
@@ -301,7 +301,7 @@ class Reads:
 
 
 @dataclass
-class Writes:
+class WriteStatements:
     """The UPDATE, DELETE and INSERT statements of a sysbench transaction.
 
     - ``names``: the names of the tables.
@@ -311,14 +311,14 @@ class Writes:
     """
 
     names: list[str]
-    keys: Keys
+    keys: KeyGenerator
     index_updates: int
     non_index_updates: int
     delete_inserts: int
     skip_trx: bool
     to_digits: bytes
 
-    async def send(self, db: Db, draw: Draw, dialect: str) -> None:
+    async def execute(self, db: Db, draw: Draw, dialect: str) -> None:
         await update_index(db, draw, self.names, self.keys, self.index_updates)
         await update_non_index(db, draw, self.names, self.keys, self.non_index_updates, self.to_digits)
         table = draw.choice(self.names)
@@ -334,38 +334,38 @@ class Writes:
             await db.sql(statement, row, *random_row_values(draw, self.keys))
 
 
-oltp.derive("reads", Reads)
-oltp.derive("writes", Writes)
+oltp.derive("reads", ReadStatements)
+oltp.derive("writes", WriteStatements)
 
 
-def if_test_is(name: str) -> Callable[[str], bool]:
+def enable_only_for_test(name: str) -> Callable[[str], bool]:
     return lambda test: test == name
 
 
-@oltp.operation(weight=if_test_is("read_write"), transaction=lambda skip_trx: not skip_trx)
-async def read_write(db: Db, draw: Draw, reads: Reads, writes: Writes, dialect: str) -> None:
-    await reads.send(db, draw)
-    await writes.send(db, draw, dialect)
+@oltp.operation(weight=enable_only_for_test("read_write"), transaction=lambda skip_trx: not skip_trx)
+async def read_write(db: Db, draw: Draw, reads: ReadStatements, writes: WriteStatements, dialect: str) -> None:
+    await reads.execute(db, draw)
+    await writes.execute(db, draw, dialect)
 
 
-@oltp.operation(weight=if_test_is("point_select"))
-async def point_select(db: Db, draw: Draw, names: list[str], keys: Keys) -> None:
+@oltp.operation(weight=enable_only_for_test("point_select"))
+async def point_select(db: Db, draw: Draw, names: list[str], keys: KeyGenerator) -> None:
     if not await db.sql(f"SELECT c FROM {draw.choice(names)} WHERE id = $1", keys.next_key(draw)):
         db.count(MISSING_ROWS_COUNTER)
 
 
-@oltp.operation(weight=if_test_is("read_only"), transaction=lambda skip_trx: not skip_trx)
-async def read_only(db: Db, draw: Draw, reads: Reads) -> None:
-    await reads.send(db, draw)
+@oltp.operation(weight=enable_only_for_test("read_only"), transaction=lambda skip_trx: not skip_trx)
+async def read_only(db: Db, draw: Draw, reads: ReadStatements) -> None:
+    await reads.execute(db, draw)
 
 
-@oltp.operation(weight=if_test_is("write_only"), transaction=lambda skip_trx: not skip_trx)
-async def write_only(db: Db, draw: Draw, writes: Writes, dialect: str) -> None:
-    await writes.send(db, draw, dialect)
+@oltp.operation(weight=enable_only_for_test("write_only"), transaction=lambda skip_trx: not skip_trx)
+async def write_only(db: Db, draw: Draw, writes: WriteStatements, dialect: str) -> None:
+    await writes.execute(db, draw, dialect)
 
 
-@oltp.operation(weight=if_test_is("update_index"))
-async def update_index(db: Db, draw: Draw, names: list[str], keys: Keys, index_updates: int) -> None:
+@oltp.operation(weight=enable_only_for_test("update_index"))
+async def update_index(db: Db, draw: Draw, names: list[str], keys: KeyGenerator, index_updates: int) -> None:
     """Increment the indexed column k in random rows."""
     table = draw.choice(names)
     for _ in range(index_updates):
@@ -374,9 +374,9 @@ async def update_index(db: Db, draw: Draw, names: list[str], keys: Keys, index_u
             db.count(MISSING_ROWS_COUNTER)
 
 
-@oltp.operation(weight=if_test_is("update_non_index"))
+@oltp.operation(weight=enable_only_for_test("update_non_index"))
 async def update_non_index(
-    db: Db, draw: Draw, names: list[str], keys: Keys, non_index_updates: int, to_digits: bytes
+    db: Db, draw: Draw, names: list[str], keys: KeyGenerator, non_index_updates: int, to_digits: bytes
 ) -> None:
     table = draw.choice(names)
     for _ in range(non_index_updates):
@@ -386,8 +386,8 @@ async def update_non_index(
             db.count(MISSING_ROWS_COUNTER)
 
 
-@oltp.operation(weight=if_test_is("insert"), expect=["duplicate_key"])
-async def insert(db: Db, draw: Draw, names: list[str], keys: Keys, dialect: str, *, auto_inc: bool) -> None:
+@oltp.operation(weight=enable_only_for_test("insert"), expect=["duplicate_key"])
+async def insert(db: Db, draw: Draw, names: list[str], keys: KeyGenerator, dialect: str, *, auto_inc: bool) -> None:
     table, values = draw.choice(names), random_row_values(draw, keys)
     if not auto_inc:
         row = random.randrange(-(2**31), 0)  # noqa: S311  not from draw: a second run with the same seed needs new ids
@@ -402,8 +402,8 @@ async def insert(db: Db, draw: Draw, names: list[str], keys: Keys, dialect: str,
         raise UsageError(f"the server chose no new id for {table}; try auto_inc=false") from error
 
 
-@oltp.operation(weight=if_test_is("delete"))
-async def delete(db: Db, draw: Draw, names: list[str], keys: Keys) -> None:
+@oltp.operation(weight=enable_only_for_test("delete"))
+async def delete(db: Db, draw: Draw, names: list[str], keys: KeyGenerator) -> None:
     deleted = await db.sql(f"DELETE FROM {draw.choice(names)} WHERE id = $1", keys.next_key(draw))
     if not deleted.changed:
         db.count(MISSING_ROWS_COUNTER)
@@ -415,9 +415,9 @@ def random_points_query(table: str, points: int) -> str:
     return f"SELECT id, k, c, pad FROM {table} WHERE k IN ({placeholders})"
 
 
-@oltp.operation(weight=if_test_is("select_random_points"))
+@oltp.operation(weight=enable_only_for_test("select_random_points"))
 async def select_random_points(
-    db: Db, draw: Draw, names: list[str], keys: Keys, random_points: int, threadcount: int
+    db: Db, draw: Draw, names: list[str], keys: KeyGenerator, random_points: int, threadcount: int
 ) -> None:
     points = [keys.key_in_client_range(draw, db.client, threadcount) for _ in range(random_points)]
     await db.sql(random_points_query(names[0], random_points), *points)
@@ -429,9 +429,9 @@ def random_ranges_query(table: str, ranges: int) -> str:
     return f"SELECT count(k) FROM {table} WHERE {conditions}"
 
 
-@oltp.operation(weight=if_test_is("select_random_ranges"))
+@oltp.operation(weight=enable_only_for_test("select_random_ranges"))
 async def select_random_ranges(
-    db: Db, draw: Draw, names: list[str], keys: Keys, number_of_ranges: int, delta: int, threadcount: int
+    db: Db, draw: Draw, names: list[str], keys: KeyGenerator, number_of_ranges: int, delta: int, threadcount: int
 ) -> None:
     starts = [keys.key_in_client_range(draw, db.client, threadcount) for _ in range(number_of_ranges)]
     bounds = [bound for start in starts for bound in (start, start + delta)]
@@ -473,7 +473,9 @@ async def rows_and_index_are_whole(
 # ---- the traits
 
 
-def validate(command: str, test: str, reads: Reads, writes: Writes, rand_type: str, load_rand_type: str) -> list[str]:
+def validate(
+    command: str, test: str, reads: ReadStatements, writes: WriteStatements, rand_type: str, load_rand_type: str
+) -> list[str]:
     """Reject a test that would send no statements, and warn if rand_type is set for a load, which ignores it."""
     if command == "load":
         if rand_type in ("uniform", load_rand_type):
@@ -496,7 +498,7 @@ def validate(command: str, test: str, reads: Reads, writes: Writes, rand_type: s
 oltp.traits(
     stateless=True,  # remove this if your copy keeps state in variables
     external=["prepared_by", "table_prefix"],
-    find_size=find_size,
+    find_size=detect_table_sizes,
     key_ranges=lambda names, recordcount: {table: [recordcount] for table in names},
     batch_sizes={"add_row": 10_000},
     # Defaults for loading a range of records: another range may have another recordcount, or an earlier release.

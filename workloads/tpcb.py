@@ -122,7 +122,7 @@ async def books_agree(db: Db, prefix: str, recordcount: int, prepared_by: str) -
     return f"accounts, tellers and branches agree with {payments:,} payments"
 
 
-async def find_size(db: Db, given: set[str], prefix: str, recordcount: int) -> dict[str, int]:
+async def detect_account_count(db: Db, given: set[str], prefix: str, recordcount: int) -> dict[str, int]:
     [(accounts,)] = await db.sql(f"SELECT COALESCE(MAX(aid), 0) FROM {prefix}accounts")
     if accounts < (recordcount if "recordcount" in given else 1):
         raise UsageError(f"{prefix}accounts has only {accounts:,} accounts")
@@ -132,7 +132,7 @@ async def find_size(db: Db, given: set[str], prefix: str, recordcount: int) -> d
 tpcb.traits(
     stateless=True,  # remove this if your copy keeps state in variables
     external=["prepared_by"],
-    find_size=find_size,
+    find_size=detect_account_count,
     key_ranges=lambda prefix, recordcount: {f"{prefix}accounts": [recordcount]},
     partial_load={"index_first": True},
     growing=["pay"],

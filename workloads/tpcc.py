@@ -113,7 +113,7 @@ def random_address(draw: Draw) -> tuple[str, ...]:
     )
 
 
-def random_rate(draw: Draw, max_percent: int) -> Decimal:
+def random_tax_or_discount(draw: Draw, max_percent: int) -> Decimal:
     return draw.between(0, max_percent * 100) * Decimal("0.0001")
 
 
@@ -168,7 +168,7 @@ async def add_warehouse(db: Db, draw: Draw, customers: int) -> None:
         warehouse,
         random_text(draw, 6, 10),
         *random_address(draw),
-        random_rate(draw, 20),
+        random_tax_or_discount(draw, 20),
         DISTRICTS * paid,
     )
     for district in range(1, DISTRICTS + 1):
@@ -177,7 +177,7 @@ async def add_warehouse(db: Db, draw: Draw, customers: int) -> None:
             district,
             random_text(draw, 6, 10),
             *random_address(draw),
-            random_rate(draw, 20),
+            random_tax_or_discount(draw, 20),
             paid,
             customers + 1,
         )
@@ -199,7 +199,7 @@ async def add_customer(db: Db, draw: Draw, customers: int) -> None:
     name_number = customer if customer <= len(LAST_NAMES) else nurand(draw, 255, 157, len(LAST_NAMES))
     name = (random_text(draw, 8, 16), "OE", LAST_NAMES[name_number - 1])
     phone, now = f"{draw.uniform(10**16):016}", datetime.now()
-    credit = ("BC" if draw.chance(0.1) else "GC", 50_000, random_rate(draw, 50))
+    credit = ("BC" if draw.chance(0.1) else "GC", 50_000, random_tax_or_discount(draw, 50))
     account = (-INITIAL_PAYMENT_AMOUNT, INITIAL_PAYMENT_AMOUNT, 1, 0, random_text(draw, 300, 500))
     await db.sql(INSERT_SQL_BY_TABLE["customer"], *key, *name, *random_address(draw), phone, now, *credit, *account)
     await db.sql(
@@ -241,7 +241,7 @@ async def add_indexes(db: Db, table: str, prefix: str) -> None:
 DISTRICT_FILTER = "d_w_id = $1 AND d_id = $2"
 CUSTOMER_FILTER = "c_w_id = $1 AND c_d_id = $2 AND c_id = $3"
 ORDERS_FILTER = "(o_w_id, o_d_id, o_id) IN ($1)"
-LINES_OF_ORDERS = "(ol_w_id, ol_d_id, ol_o_id) IN ($1)"
+ORDER_LINES_FILTER = "(ol_w_id, ol_d_id, ol_o_id) IN ($1)"
 
 
 class OrderLine(NamedTuple):
@@ -446,9 +446,9 @@ async def delivery(db: Db, draw: Draw, prefix: str, warehouses: int, threadcount
     await db.sql(f"DELETE FROM {prefix}new_order WHERE (no_w_id, no_d_id, no_o_id) IN ($1)", orders)
     await db.sql(f"UPDATE {prefix}orders SET o_carrier_id = $2 WHERE {ORDERS_FILTER}", orders, carrier)
     buyers = await db.sql(f"SELECT o_d_id, o_c_id FROM {prefix}orders WHERE {ORDERS_FILTER}", orders)
-    await db.sql(f"UPDATE {prefix}order_line SET ol_delivery_d = $2 WHERE {LINES_OF_ORDERS}", orders, datetime.now())
+    await db.sql(f"UPDATE {prefix}order_line SET ol_delivery_d = $2 WHERE {ORDER_LINES_FILTER}", orders, datetime.now())
     totals = await db.sql(
-        f"SELECT ol_d_id, SUM(ol_amount) FROM {prefix}order_line WHERE {LINES_OF_ORDERS} GROUP BY ol_d_id", orders
+        f"SELECT ol_d_id, SUM(ol_amount) FROM {prefix}order_line WHERE {ORDER_LINES_FILTER} GROUP BY ol_d_id", orders
     )
     for (district, customer), (_, total) in zip(sorted(buyers), sorted(totals), strict=True):
         await db.sql(
@@ -477,22 +477,25 @@ async def stock_level(
 
 # ---- the checks; in their SQL, @ stands for the prefix of the tables, and $1 is the warehouse
 
-ORDERS_OF_DISTRICT = "FROM @orders WHERE o_w_id = $1 AND o_d_id = d_id"
-NEW_ORDERS_OF_DISTRICT = "FROM @new_order WHERE no_w_id = $1 AND no_d_id = d_id"
+FROM_DISTRICT_ORDERS_SQL = "FROM @orders WHERE o_w_id = $1 AND o_d_id = d_id"
+FROM_DISTRICT_NEW_ORDERS_SQL = "FROM @new_order WHERE no_w_id = $1 AND no_d_id = d_id"
 ORDER_LINE_JOIN = "ol_w_id = o_w_id AND ol_d_id = o_d_id AND ol_o_id = o_id"
-DELIVERED_TO_CUSTOMER = f"""(SELECT COALESCE(SUM(ol_amount), 0) FROM @orders JOIN @order_line ON {ORDER_LINE_JOIN}
+DELIVERED_AMOUNT_SUBQUERY = f"""(SELECT COALESCE(SUM(ol_amount), 0) FROM @orders JOIN @order_line ON {ORDER_LINE_JOIN}
     WHERE o_w_id = $1 AND o_d_id = c_d_id AND o_c_id = c_id AND ol_delivery_d IS NOT NULL)"""
 CONSISTENCY_CONDITIONS = {  # the rows that each condition is about, and what must be true of each row
     1: ("@warehouse", "w_ytd = (SELECT SUM(d_ytd) FROM @district WHERE d_w_id = $1)"),
     2: (
         "@district",
-        f"""d_next_o_id - 1 = (SELECT MAX(o_id) {ORDERS_OF_DISTRICT})
-            AND d_next_o_id - 1 = COALESCE((SELECT MAX(no_o_id) {NEW_ORDERS_OF_DISTRICT}), d_next_o_id - 1)""",
+        f"""d_next_o_id - 1 = (SELECT MAX(o_id) {FROM_DISTRICT_ORDERS_SQL})
+            AND d_next_o_id - 1 = COALESCE((SELECT MAX(no_o_id) {FROM_DISTRICT_NEW_ORDERS_SQL}), d_next_o_id - 1)""",
     ),
-    3: ("@district", f"(SELECT COUNT(*) = COALESCE(MAX(no_o_id) - MIN(no_o_id) + 1, 0) {NEW_ORDERS_OF_DISTRICT})"),
+    3: (
+        "@district",
+        f"(SELECT COUNT(*) = COALESCE(MAX(no_o_id) - MIN(no_o_id) + 1, 0) {FROM_DISTRICT_NEW_ORDERS_SQL})",
+    ),
     4: (
         "@district",
-        f"""(SELECT SUM(o_ol_cnt) {ORDERS_OF_DISTRICT})
+        f"""(SELECT SUM(o_ol_cnt) {FROM_DISTRICT_ORDERS_SQL})
             = (SELECT COUNT(*) FROM @order_line WHERE ol_w_id = $1 AND ol_d_id = d_id)""",
     ),
     5: (
@@ -510,14 +513,14 @@ CONSISTENCY_CONDITIONS = {  # the rows that each condition is about, and what mu
     10: (
         """@customer LEFT JOIN (SELECT h_c_d_id, h_c_id, SUM(h_amount) AS paid FROM @history WHERE h_c_w_id = $1
             GROUP BY h_c_d_id, h_c_id) AS payments ON h_c_d_id = c_d_id AND h_c_id = c_id""",
-        f"c_balance = {DELIVERED_TO_CUSTOMER} - paid",
+        f"c_balance = {DELIVERED_AMOUNT_SUBQUERY} - paid",
     ),
     11: (
         "@district",
-        f"""(SELECT COUNT(*) {ORDERS_OF_DISTRICT}) - (SELECT COUNT(*) {NEW_ORDERS_OF_DISTRICT})
+        f"""(SELECT COUNT(*) {FROM_DISTRICT_ORDERS_SQL}) - (SELECT COUNT(*) {FROM_DISTRICT_NEW_ORDERS_SQL})
             = $2 + (SELECT SUM(c_delivery_cnt) FROM @customer WHERE c_w_id = $1 AND c_d_id = d_id)""",
     ),
-    12: ("@customer", f"c_balance + c_ytd_payment = {DELIVERED_TO_CUSTOMER}"),
+    12: ("@customer", f"c_balance + c_ytd_payment = {DELIVERED_AMOUNT_SUBQUERY}"),
 }
 WAREHOUSE_ID_COLUMNS = {
     "@warehouse": "w_id",
@@ -564,7 +567,7 @@ async def data_are_consistent(db: Db, prefix: str, warehouses: int, customers: i
 # ---- the traits
 
 
-async def find_size(
+async def detect_table_sizes(
     db: Db, given: set[str], prefix: str, warehouses: int, items: int, customers: int
 ) -> dict[str, int]:
     [row] = await db.sql(
@@ -591,7 +594,7 @@ def key_ranges(prefix: str, warehouses: int, items: int, customers: int) -> dict
 tpcc.traits(
     stateless=True,  # remove this if your copy keeps state in variables
     external=["prepared_by"],
-    find_size=find_size,
+    find_size=detect_table_sizes,
     key_ranges=key_ranges,
     batch_sizes={"add_item": 10_000, "add_warehouse": 100, "add_stock": 5000, "add_customer": 3000, "add_order": 1500},
     growing=["new_order", "payment", "delivery"],

@@ -68,11 +68,11 @@ if TYPE_CHECKING:
 
 __all__ = ["capacity", "compare", "drop", "load", "load_async", "replay", "run", "run_async", "table", "verify_data"]
 
-Files: TypeAlias = "str | Path | Scenario | Sequence[str | Path | Scenario]"
+WorkloadSources: TypeAlias = "str | Path | Scenario | Sequence[str | Path | Scenario]"
 
 
 def load(
-    files: Files = (),
+    files: WorkloadSources = (),
     *,
     database: str = DATABASE_TIKV,
     driver: Driver | SyncDriver | None = None,
@@ -104,14 +104,14 @@ def load(
     """
     call = _ApiCall(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
     try:
-        with call.using_configured_table():
+        with call.override_workload_table_name():
             return _last_phase_summary(call.run(call.build_resume_job() if resume else call.build_job("load")))
     except LoadAlreadyComplete:
         return _empty_load_summary()
 
 
 def run(
-    files: Files = (),
+    files: WorkloadSources = (),
     *,
     database: str = DATABASE_TIKV,
     driver: Driver | SyncDriver | None = None,
@@ -138,12 +138,12 @@ def run(
     """
     call = _ApiCall(files, database, {"check": check, **(properties or {}), **more}, driver, workload, workers, save)
     earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
-    with call.using_configured_table():
+    with call.override_workload_table_name():
         return _last_phase_summary(call.run(call.build_job("run"), earlier, junit))
 
 
 async def load_async(
-    files: Files = (),
+    files: WorkloadSources = (),
     *,
     database: str = DATABASE_TIKV,
     driver: Driver | SyncDriver | None = None,
@@ -161,7 +161,7 @@ async def load_async(
     """
     call = _ApiCall(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
     try:
-        with call.using_configured_table():
+        with call.override_workload_table_name():
             job = await asyncio.to_thread(call.build_resume_job) if resume else call.build_job("load")
             return _last_phase_summary(await call.run_async(job, stop))
     except LoadAlreadyComplete:
@@ -169,7 +169,7 @@ async def load_async(
 
 
 async def run_async(
-    files: Files = (),
+    files: WorkloadSources = (),
     *,
     database: str = DATABASE_TIKV,
     driver: Driver | SyncDriver | None = None,
@@ -191,14 +191,14 @@ async def run_async(
     """
     call = _ApiCall(files, database, {"check": check, **(properties or {}), **more}, driver, workload, workers, save)
     earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
-    with call.using_configured_table():
+    with call.override_workload_table_name():
         return _last_phase_summary(
             await call.run_async(await asyncio.to_thread(call.build_job, "run"), stop, earlier, junit)
         )
 
 
 def capacity(
-    files: Files = (),
+    files: WorkloadSources = (),
     *,
     database: str = DATABASE_TIKV,
     driver: Driver | SyncDriver | None = None,
@@ -224,7 +224,7 @@ def capacity(
     call = _ApiCall(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
     earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
     search = capacity_search(minutes, call.make_job_executor(), max_rate)
-    with call.using_configured_table():
+    with call.override_workload_table_name():
         job = build_capacity_job(
             call.database_name, call.build_config(), minutes, driver=driver, workload=call.custom_workload
         )
@@ -233,7 +233,7 @@ def capacity(
 
 def replay(
     trace: str | Path | Sequence[str | Path],
-    files: Files = (),
+    files: WorkloadSources = (),
     *,
     database: str = DATABASE_TIKV,
     driver: Driver | SyncDriver | None = None,
@@ -262,7 +262,7 @@ def replay(
 
 
 def verify_data(
-    files: Files = (),
+    files: WorkloadSources = (),
     *,
     database: str = DATABASE_TIKV,
     driver: Driver | SyncDriver | None = None,
@@ -297,7 +297,7 @@ def verify_data(
 
 
 def drop(
-    files: Files = (),
+    files: WorkloadSources = (),
     *,
     database: str = DATABASE_TIKV,
     driver: Driver | SyncDriver | None = None,
@@ -332,12 +332,12 @@ def table(summary: Summary) -> str:
 class _ApiCall:
     """Turns the arguments that all API functions share into a job, and runs it."""
 
-    files: Files
+    workload_sources: WorkloadSources
     database: str
     property_values: Mapping[str, object]
     driver: Driver | SyncDriver | None = None
     workload: Workload | Scenario | None = None
-    workers: str | int | None = None
+    worker_count_or_address: str | int | None = None
     report_path: str | Path | None = None
 
     def __post_init__(self) -> None:
@@ -357,7 +357,11 @@ class _ApiCall:
         return self.workload if isinstance(self.workload, Workload) else None
 
     def build_config(self) -> Config:
-        files = [self.files] if isinstance(self.files, str | Path | Scenario) else list(self.files)
+        files = (
+            [self.workload_sources]
+            if isinstance(self.workload_sources, str | Path | Scenario)
+            else list(self.workload_sources)
+        )
         if isinstance(self.workload, Scenario):
             files.append(self.workload)
         values = dict(self.property_values)
@@ -377,7 +381,7 @@ class _ApiCall:
         name = "check" if "check" in config.properties else "check.after"  # a scenario may have such a parameter
         return config.with_value(name, str(check).lower(), "check")
 
-    def using_configured_table(self) -> AbstractContextManager[None]:
+    def override_workload_table_name(self) -> AbstractContextManager[None]:
         workload = self.custom_workload
         return nullcontext() if workload is None else override_table(workload, self.build_config())
 
@@ -392,7 +396,7 @@ class _ApiCall:
         return build_resume_job(self.database_name, self.build_config(), driver=self.driver)
 
     def make_job_executor(self) -> JobExecutor:
-        return make_worker_executor(None if self.workers is None else str(self.workers))
+        return make_worker_executor(None if self.worker_count_or_address is None else str(self.worker_count_or_address))
 
     def run(
         self,

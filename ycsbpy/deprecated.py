@@ -22,9 +22,9 @@ if TYPE_CHECKING:
 __all__ = [
     "RENAMED_DRIVERS",
     "MovedModuleFinder",
-    "current_driver_name",
     "hide_flag_if_deprecated",
     "install_deprecated_aliases",
+    "resolve_deprecated_driver_name",
 ]
 
 _OLD_TIKV_PACKAGE = "ycsbpy.drivers.tikv"
@@ -143,7 +143,7 @@ def hide_flag_if_deprecated(command: click.Command, option: Any) -> bool:
     return True
 
 
-def current_driver_name(name: str) -> str:
+def resolve_deprecated_driver_name(name: str) -> str:
     """Return the current name of a driver, with a warning if ``name`` is deprecated."""
     if name in RENAMED_DRIVERS:
         _warn_deprecated(f"the driver {name}", RENAMED_DRIVERS[name])

@@ -86,7 +86,7 @@ def error_name_for_exception(class_name: str) -> str:
     return _EXCEPTION_ERROR_PREFIX + class_name
 
 
-def is_exception_error_name(name: str) -> bool:
+def is_error_from_python_exception(name: str) -> bool:
     """Whether a ``Result.error`` stands for a Python exception."""
     return name.startswith(_EXCEPTION_ERROR_PREFIX)
 

@@ -10,7 +10,7 @@ from ycsbpy.commands.verify_data import check_table
 from ycsbpy.config import Rank
 from ycsbpy.errors import RunError, UsageError
 from ycsbpy.jobs.job import Job
-from ycsbpy.ops import is_exception_error_name
+from ycsbpy.ops import is_error_from_python_exception
 from ycsbpy.scenario.workers_property import AUTO_WORKERS, WORKERS_PROPERTY, workers_setting
 
 if TYPE_CHECKING:
@@ -45,7 +45,7 @@ def _run_scenario_checks(config: Config, document: Document) -> str:
     """
     proof, run = check_table("tikv", config), document.phases[-1]
     for error in run.errors:
-        if is_exception_error_name(error.error):
+        if is_error_from_python_exception(error.error):
             raise RunError(f"the checks hold, but {error.kind} has raised exceptions")
     for name, ended in run.by_kind.items():
         if not ended.ok:

@@ -10,7 +10,7 @@ import re
 from dataclasses import dataclass
 
 from ycsbpy.config.values import Bounds, Kind, Value, parse_value
-from ycsbpy.deprecated import current_driver_name
+from ycsbpy.deprecated import resolve_deprecated_driver_name
 
 __all__ = ["Property", "Refusal", "Section", "Tool"]
 
@@ -107,7 +107,7 @@ class Property:
         Raises ``ValueError`` with a message such as "is empty", to which the caller prepends the property's name.
         """
         if self.aliases:
-            text = current_driver_name(text.strip()) if self.name == "tikv.driver" else text.strip()
+            text = resolve_deprecated_driver_name(text.strip()) if self.name == "tikv.driver" else text.strip()
             text = next((value for alias, value in self.aliases if alias.lower() == text.lower()), text)
         return parse_value(self.kind, text, Bounds(self.choices, self.minimum, self.maximum))
 

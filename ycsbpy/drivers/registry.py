@@ -21,7 +21,7 @@ from ycsbpy.config import PROPERTY_TABLE, TikvSettings
 from ycsbpy.config.go_ycsb import GO_YCSB_ONLY_DATABASES
 from ycsbpy.config.property_hints import UnsupportedDriverProperty
 from ycsbpy.config.values import Kind
-from ycsbpy.deprecated import RENAMED_DRIVERS, current_driver_name
+from ycsbpy.deprecated import RENAMED_DRIVERS, resolve_deprecated_driver_name
 from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.database_names import unknown_database_hint
@@ -87,7 +87,7 @@ def driver_names() -> list[str]:
 def driver_class(name: str) -> type[DriverBase]:
     """Return the driver of that name. Raises ``UsageError`` if there is none, ``DriverError`` if it cannot be
     imported."""
-    name = current_driver_name(name)
+    name = resolve_deprecated_driver_name(name)
     if name in _BUILT_IN_DRIVERS:
         return _built_in_class(name, _BUILT_IN_DRIVERS[name])
     entries = _entry_points().get(name, [])

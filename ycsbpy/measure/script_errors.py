@@ -17,7 +17,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import RunError
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.measure.problems import Problem, ProblemCause, ProblemKind, make_problem
-from ycsbpy.ops import Result, is_exception_error_name
+from ycsbpy.ops import Result, is_error_from_python_exception
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -168,7 +168,7 @@ def _failed_statements(calls: Mapping[str, CallCounts], error: ErrorCount) -> li
 
     The list is empty if the error is a Python exception rather than a database error.
     """
-    if error.kind not in calls or is_exception_error_name(error.error):
+    if error.kind not in calls or is_error_from_python_exception(error.error):
         return []
     statements, location = calls[error.kind].statements, _source_location(error.example)
     failed = {text: counts for text, counts in statements.items() if counts.failed and text != OTHER_STATEMENTS}

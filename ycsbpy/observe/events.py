@@ -23,7 +23,7 @@ from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.progress import ObserverGroup
 from ycsbpy.measure.recovery import PD_RECOVERED_TEXT, REPLICAS_COMPLETE_TEXT, measure_recovery
 from ycsbpy.measure.script_errors import keep_only_script_errors
-from ycsbpy.ops import Outcome, is_exception_error_name
+from ycsbpy.ops import Outcome, is_error_from_python_exception
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -54,7 +54,10 @@ def with_recovery_stats(summary: Summary, events: Sequence[ClusterEvent]) -> Sum
         count.count
         for count in summary.errors
         if count.outcome == Outcome.FAILED.name
-        and (count.error in CONFLICT_ERRORS or (count.kind in summary.calls and is_exception_error_name(count.error)))
+        and (
+            count.error in CONFLICT_ERRORS
+            or (count.kind in summary.calls and is_error_from_python_exception(count.error))
+        )
     )
     bad = summary.accounting.failed + summary.accounting.unknown - harmless
     if not bad and not any(event.kind == "lost" for event in events):

@@ -16,7 +16,7 @@ from ycsbpy.measure.problems import (
     worst_first,
 )
 from ycsbpy.measure.script_errors import keep_only_script_errors
-from ycsbpy.ops import is_exception_error_name
+from ycsbpy.ops import is_error_from_python_exception
 from ycsbpy.wording import format_rate
 
 if TYPE_CHECKING:
@@ -99,7 +99,7 @@ def classify_errors_in_legacy_report(summary: Summary) -> Summary:
     errors = []
     for error in summary.errors:
         is_quoted = bool(error.example) and any(text.startswith(error.example) for text in quotes)
-        is_exception = error.kind in summary.calls and is_exception_error_name(error.error)
+        is_exception = error.kind in summary.calls and is_error_from_python_exception(error.error)
         errors.append(replace(error, is_mistake=is_quoted or is_exception))
     return replace(summary, errors=tuple(errors))
 

@@ -34,7 +34,7 @@ from ycsbpy.measure.script_errors import (
 )
 from ycsbpy.measure.stalls import stall_warning, total_stall_ns
 from ycsbpy.measure.summary import TOTAL, Accounting
-from ycsbpy.ops import OpKind, Phase, is_exception_error_name
+from ycsbpy.ops import OpKind, Phase, is_error_from_python_exception
 from ycsbpy.processes.cpus import usable_cores
 from ycsbpy.runner.client_estimate import (
     diagnose_too_few_clients,
@@ -332,7 +332,7 @@ def _advice_on_conflict(name: str, calls: CallCounts | None) -> str:
 
 
 def _is_scenario_exception(error: ErrorCount) -> bool:
-    return error.is_mistake and is_exception_error_name(error.error)
+    return error.is_mistake and is_error_from_python_exception(error.error)
 
 
 def _restart_and_eviction_problems(summary: Summary) -> list[Problem]:

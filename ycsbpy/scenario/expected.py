@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.access import DatabaseCallError
 from ycsbpy.errors import UsageError
-from ycsbpy.ops import Outcome, is_exception_error_name
+from ycsbpy.ops import Outcome, is_error_from_python_exception
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
@@ -68,7 +68,7 @@ def validate_expected_errors(names: Sequence[str], operation: str) -> frozenset[
             raise UsageError(
                 f'{operation}: expect takes names as results print them, such as "deadlock", not {name!r:.40}'
             )
-        if name in _NON_SERVER_ERRORS or is_exception_error_name(name):
+        if name in _NON_SERVER_ERRORS or is_error_from_python_exception(name):
             raise UsageError(
                 f"{operation}: {name} cannot be expected, because it is not an error that a server returns"
             )
