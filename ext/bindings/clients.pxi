@@ -120,14 +120,14 @@ cdef class ClientLoop:
         cdef _DirectAwaiter direct = _DirectAwaiter()
         cdef uint64_t operations_begun
         cdef bint is_cancelled = False
-        cdef bint draws_late = self._shared.workload._ycsbpy_generates_on_demand
+        cdef bint draws_late = self._shared.workload._ycsbpy_generates_ops_lazily
         phase, workload, clock = self._shared.plan.phase, self._shared.workload, self._shared.clock
         draw, checks, now_ns, record = workload.draw, workload.checks, clock.now_ns, self._shared.recorder.record
         task, result_type, intended = current_task(), type(self._not_started), 0
         while not is_cancelled and (number := dispenser.next_operation_number()) is not None:
             operation = None if draws_late else draw(phase, number)
             if key_order_slot is not None:
-                key_order_slot.take(operation)
+                key_order_slot.enqueue_operation(operation)
             if dispenser.schedule is not None:
                 intended, start = dispenser.schedule.due_ns(number), now_ns()
                 begins = dispenser.allowed_start_ns(number, intended, start)
@@ -147,7 +147,7 @@ cdef class ClientLoop:
                         return
                     finally:
                         self.sleeping_clients.discard(task)
-            if key_order_slot is not None and key_order_slot.must_wait:
+            if key_order_slot is not None and key_order_slot.is_blocked_by_earlier_ops:
                 await key_order_slot.wait()
             start = now_ns()
             if not dispenser.try_begin_operation(start):

@@ -54,7 +54,7 @@ def test_so_does_a_replay_of_sizes(tmp_path):
 
 def test_the_steps_of_a_search_keep_the_seed_of_values():
     plain, seeded = (make_workload(ycsbpy.make_config(SMALL), 5) for _ in range(2))
-    seeded._ycsbpy_seed_values(1)
+    seeded._ycsbpy_set_value_seed(1)
     for copy in (lambda one: one.with_seed(6), lambda one: one.with_inserts_from(20), lambda one: one.for_thread()):
         assert copy(plain).draw(Phase.LOAD, 0).values != copy(seeded).draw(Phase.LOAD, 0).values
 

@@ -50,8 +50,8 @@ def test_joined_gaps_excuse_no_more_records(numbers, count):
     assert len(joined.gaps) <= count
     assert numbers <= numbers_in(joined)
     for gap in joined:
-        assert gap.max_missing == len(numbers & set(gap.records))
-        assert gap.is_exact == (gap.max_missing == len(gap.records))
+        assert gap.max_missing_record_count == len(numbers & set(gap.records))
+        assert gap.has_only_unacked_inserts == (gap.max_missing_record_count == len(gap.records))
 
 
 @given(st.sets(st.integers(5, 59), max_size=50))

@@ -22,7 +22,7 @@ from ycsbpy.workload.key_order import KeyOrder
 @given(st.lists(st.tuples(st.integers(0, 5), st.sampled_from([b"a", b"b"]), st.booleans()), min_size=10))
 def test_no_operation_passes_a_conflicting_one_and_the_first_never_waits(steps):
     order = KeyOrder()
-    places, taken = [order.place() for _ in range(6)], {}
+    places, taken = [order.new_client_handle() for _ in range(6)], {}
     for client, key, writes in steps:
         places[client].take(Operation(0, OpKind.DELETE if writes else OpKind.READ, key))  # also if it was waiting
         taken.pop(client, None)
@@ -30,20 +30,20 @@ def test_no_operation_passes_a_conflicting_one_and_the_first_never_waits(steps):
         before = {b"a": [], b"b": []}
         for other, (its_key, it_writes) in taken.items():
             if not before[its_key] or it_writes or any(before[its_key]):
-                assert places[other].must_wait == bool(before[its_key])
+                assert places[other].is_blocked_by_earlier_ops == bool(before[its_key])
             before[its_key].append(it_writes)
     for place in places:
-        place.leave()
+        place.finish_operation()
     assert not order.last
 
 
 def test_reads_run_together():
     order = KeyOrder()
-    places = [order.place() for _ in range(4)]
+    places = [order.new_client_handle() for _ in range(4)]
     for place, kind in zip(places, [OpKind.INSERT, OpKind.READ, OpKind.SCAN, OpKind.UPDATE], strict=True):
-        place.take(Operation(0, kind, b"a"))
-    places[0].leave()
-    assert [place.must_wait for place in places[1:]] == [False, False, True]
+        place.enqueue_operation(Operation(0, kind, b"a"))
+    places[0].finish_operation()
+    assert [place.is_blocked_by_earlier_ops for place in places[1:]] == [False, False, True]
 
 
 class SlowInserts(MemoryDriver):

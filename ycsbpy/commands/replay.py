@@ -32,7 +32,7 @@ from ycsbpy.runner.trace_schedule import TraceSchedule
 from ycsbpy.wording import format_count, format_seconds
 from ycsbpy.workload.trace import ReplayWorkload
 from ycsbpy.workload.trace_formats.reader import FilePath, TraceReader, TraceStream, trace_paths
-from ycsbpy.workload.trace_store import TraceStore
+from ycsbpy.workload.trace_store import DiskBackedTrace
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -91,7 +91,7 @@ def replay_job(
     can_expire = (
         capabilities.needs_tikv and config.text("tikv.type") == "raw" and config.text("tikv.apiversion") != "V1"
     )
-    with closing(TraceStore()) as store, closing(TraceStream(files, config.text("table"))) as stream:
+    with closing(DiskBackedTrace()) as store, closing(TraceStream(files, config.text("table"))) as stream:
         with closing(TraceReader(files, config.text("table"))) as reader:
             needed = _read_trace_up_to_run_limit(reader, limits, speed_used, notify)
             first = next(needed)
@@ -109,10 +109,14 @@ def replay_job(
         elif speed is not None:
             raise UsageError("--speed: this trace has no times; set a rate with --target")
         if not is_limited:
-            config = config.with_value("operationcount", str(store.count), reader.name)
-        length = "" if times is None else f", which take {format_seconds(store.count / times.mean_ops_per_second)}"
+            config = config.with_value("operationcount", str(store.operation_count), reader.name)
+        length = (
+            "" if times is None else f", which take {format_seconds(store.operation_count / times.mean_ops_per_second)}"
+        )
         rest = "; the rest is read during the run" * streams
-        notify(f"{reader.name}: {reader.format_name}; read {format_count(store.count, 'operation')}{length}{rest}")
+        notify(
+            f"{reader.name}: {reader.format_name}; read {format_count(store.operation_count, 'operation')}{length}{rest}"
+        )
         with_ttls = can_expire and (streams or OpKind.INSERT in store.kinds_with_ttl)
         data_limits = capabilities.data_limits
         workload = ReplayWorkload(
@@ -121,9 +125,9 @@ def replay_job(
         config = _fit_field_length_to_trace(store, config, data_limits, database)
         warnings = _trace_warnings(reader, store, config, can_expire=can_expire, is_sorted=not streams)
         workload.warnings = tuple(f"{reader.name}: {line}" for line in warnings)
-        records = workload.plan_preload(keep_misses=keep_misses) if preload else 0
+        records = workload.select_records_to_preload(keep_misses=keep_misses) if preload else 0
         job = Job.from_config("run", database, config, driver=driver, workload=workload)
-        truncated_at = None if streams or reader.is_at_end else store.count
+        truncated_at = None if streams or reader.is_at_end else store.operation_count
         runner = partial(_run_replay, times, stream, truncated_at, _explain_missing_records(store, preload=preload))
         yield replace(
             job,
@@ -151,13 +155,13 @@ def _validate_replay_options(config: Config, speed: float | None, *, keep_misses
     WorkloadSettings.from_config(config)  # checks the size of the records that a preload writes
 
 
-def _check_in_flight_values_fit_memory(store: TraceStore, config: Config) -> None:
+def _check_in_flight_values_fit_memory(store: DiskBackedTrace, config: Config) -> None:
     in_flight = min(store.max_value_bytes * config.integer("threadcount"), store.size)
     if lack := memory_shortage_message("the values that so many clients send", in_flight * RECORD_COPIES_PER_WRITE):
         raise config.error("threadcount", lack)
 
 
-def _fit_field_length_to_trace(store: TraceStore, config: Config, limits: DataLimits, database: str) -> Config:
+def _fit_field_length_to_trace(store: DiskBackedTrace, config: Config, limits: DataLimits, database: str) -> Config:
     """Return the configuration with text columns widened to fit the trace's longest value.
 
     Raises ``NotSupportedError`` if a key or value exceeds the database's limits.
@@ -188,7 +192,13 @@ def _read_trace_up_to_run_limit(
             limit = _max_operations_needed(limits) + _READ_AHEAD_OPERATIONS
             if speed and limits.max_seconds and request.timestamp_s is not None:
                 last_at = request.timestamp_s + limits.max_seconds * speed
-        if count >= limit and speed and request.timestamp_s is not None and reader.has_whole_seconds and not is_ending:
+        if (
+            count >= limit
+            and speed
+            and request.timestamp_s is not None
+            and reader.timestamps_are_whole_seconds
+            and not is_ending
+        ):
             limit, last_at, is_ending = (
                 limit + _ASSUMED_MAX_OPS_PER_SECOND,
                 request.timestamp_s,
@@ -213,7 +223,7 @@ def _max_operations_needed(limits: RunSettings) -> float:
     return min(limits.operations or math.inf, in_time)
 
 
-def _schedule_from_timestamps(reader: TraceReader, store: TraceStore, speed: float | None) -> TraceSchedule | None:
+def _schedule_from_timestamps(reader: TraceReader, store: DiskBackedTrace, speed: float | None) -> TraceSchedule | None:
     """Sort the trace's operations by time, and return when each is due at ``speed`` times the recorded speed.
 
     Return None if ``speed`` is None or the trace has no usable timestamps.
@@ -222,10 +232,10 @@ def _schedule_from_timestamps(reader: TraceReader, store: TraceStore, speed: flo
         store.sort_by_timestamp()
     if speed is None or store.timestamps()[0] is None:
         return None
-    if reader.has_whole_seconds:
-        store.spread_within_seconds()
+    if reader.timestamps_are_whole_seconds:
+        store.spread_equal_timestamps()
     recorded = store.timestamps()
-    if recorded[0] == recorded[store.count - 1]:
+    if recorded[0] == recorded[store.operation_count - 1]:
         return None
     times = TraceSchedule(recorded, speed)
     if not _MIN_OPS_PER_SECOND <= times.mean_ops_per_second <= MAX_RATE:
@@ -238,7 +248,7 @@ def _schedule_from_timestamps(reader: TraceReader, store: TraceStore, speed: flo
 
 
 def _trace_warnings(
-    reader: TraceReader, store: TraceStore, config: Config, *, can_expire: bool, is_sorted: bool
+    reader: TraceReader, store: DiskBackedTrace, config: Config, *, can_expire: bool, is_sorted: bool
 ) -> Iterator[str]:
     yield from reader.warnings()
     if is_sorted and (line := reader.first_unordered):
@@ -251,8 +261,8 @@ def _trace_warnings(
         yield "the operations on a key keep their order only within each shard"
 
 
-def _explain_missing_records(store: TraceStore, *, preload: bool) -> str:
-    recorded = f"the trace itself records {store.misses:,} in {store.count:,}; " * bool(store.misses)
+def _explain_missing_records(store: DiskBackedTrace, *, preload: bool) -> str:
+    recorded = f"the trace itself records {store.misses:,} in {store.operation_count:,}; " * bool(store.misses)
     if preload:
         return f"{recorded}these records were deleted, have expired, or were left out by --keep-misses"
     return f"{recorded}--preload first writes the records that the trace expects, and --table selects another table"

@@ -28,7 +28,7 @@ def seed_value_generator(job: Job, workload: Workload) -> None:
     One call per job is enough, because the warm-up and the run derive separate random streams from the seed.
     """
     chosen = job.config.optional_integer("valueseed")
-    workload._ycsbpy_seed_values(secrets.randbits(64) if chosen is None else chosen)  # noqa: SLF001
+    workload._ycsbpy_set_value_seed(secrets.randbits(64) if chosen is None else chosen)  # noqa: SLF001
 
 
 def noop_update_warning(job: Job, driver: DriverBase) -> Problem | None:
@@ -45,7 +45,7 @@ def noop_update_warning(job: Job, driver: DriverBase) -> Problem | None:
         return None
     elif job.config.value("valueseed") is not None:
         why = "with seed and valueseed, a repeated run stores the values that the records already have"
-    elif type(workload)._ycsbpy_seed_values is Workload._ycsbpy_seed_values:  # noqa: SLF001
+    elif type(workload)._ycsbpy_set_value_seed is Workload._ycsbpy_set_value_seed:  # noqa: SLF001
         why = "with the same seed, a repeated run of this workload may store the values that the records already have"
     else:
         return None

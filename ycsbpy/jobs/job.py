@@ -22,7 +22,7 @@ from ycsbpy.report.document import Document, environment
 from ycsbpy.runner.phase_runner import CapacitySearchRunner, PhaseRequest, PhaseRunner, run_in_process
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
 from ycsbpy.workload.gaps import RecordGaps
-from ycsbpy.workload.legacy import hide_name_collisions, settings_of
+from ycsbpy.workload.legacy import adapt_legacy_workload_plugin, settings_of
 from ycsbpy.workload.registry import ConfigWithWorkload, make_workload
 from ycsbpy.workload.table_override import table_warnings
 
@@ -155,7 +155,7 @@ class Job:
             settings = replace(settings, threadcount=settings.shard.count)
         seed = secrets.randbits(_SEED_BITS) if settings.seed is None else settings.seed
         is_object = workload is not None
-        workload = make_workload(config, seed) if workload is None else hide_name_collisions(workload)
+        workload = make_workload(config, seed) if workload is None else adapt_legacy_workload_plugin(workload)
         names = workload.operation_names(Phase.LOAD if command == "load" else Phase.RUN)
         if not names:
             lacks = "operation to run; in a scenario, write @NAME.operation above a function, with a weight above 0"
@@ -281,7 +281,7 @@ class Job:
         if self.is_workload_user_supplied:  # then the properties do not say what was measured
             context["workload_class"] = type(self.workload).__name__
         if isinstance(self.config, ConfigWithWorkload):
-            context |= self.config.parameters_by_usage()
+            context |= self.config.list_load_and_unused_params()
         warnings = tuple(warnings)
         for warning in (*self.warnings, *warnings):
             if isinstance(warning, NoEffectWarning):

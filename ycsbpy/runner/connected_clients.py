@@ -56,7 +56,9 @@ class ConnectedClients:
         if self.pregenerator is not None:
             self.workload = self.pregenerator.workload_for_rest_of_phase()
         driver = unwrapped(self.driver)
-        connect = self.workload._ycsbpy_connect(self.driver, self.plan.phase, self.plan.active_client_count)  # noqa: SLF001
+        connect = self.workload._ycsbpy_maybe_connect_clients(
+            self.driver, self.plan.phase, self.plan.active_client_count
+        )  # noqa: SLF001
         if not await self.stop.unless_requested(connect) and capabilities_of(driver).can_preconnect_clients:
             await self.stop.unless_requested(_notify_driver_of_client_count(driver, self.plan.active_client_count))
 
@@ -117,7 +119,7 @@ async def _connect_engine(
     from ycsbpy.runner.engine import connect_native_engine
 
     plan, workload, ahead = clients.plan, clients.workload, None
-    if statements := workload._ycsbpy_single_statements(clients.driver, plan.phase):  # noqa: SLF001  ours
+    if statements := workload._ycsbpy_as_single_sql_statement(clients.driver, plan.phase):  # noqa: SLF001  ours
         await clients.stop.unless_requested(workload._ycsbpy_before_phase(clients.driver, plan.phase))  # noqa: SLF001
         adapter = clients.engine_adapter = adapter.create_adapter_for_custom_sql(statements)
     if workload.native_source is None:

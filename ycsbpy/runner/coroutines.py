@@ -117,7 +117,7 @@ class _CoroutineClients(ClientLoop):
         """
         CLIENT_NUMBER.set(number)
         order = self._phase.workload.key_order
-        slot = None if order is None else order.place()
+        slot = None if order is None else order.new_client_handle()
         try:
             with (
                 detect_missing_awaits() if self._phase.call_counters else nullcontext() as client
@@ -138,7 +138,7 @@ class _CoroutineClients(ClientLoop):
                         break
         finally:
             if slot is not None:
-                slot.leave()
+                slot.finish_operation()
 
     def _validate_result(self, returned: object) -> Result:
         """Raise ``TypeError`` unless a driver's return value is a ``Result``. Called from the Cython client loop."""

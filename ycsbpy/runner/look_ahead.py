@@ -280,7 +280,7 @@ class _PartlyPregeneratedWorkload(Workload):
         self._workload, self._generated = workload, deque(generated)
         self.table, self.kind_names, self.key_order = workload.table, workload.kind_names, workload.key_order
         self.batches, self.blind_updates = workload.batches, workload.blind_updates
-        self._ycsbpy_generates_on_demand = generates_on_demand
+        self._ycsbpy_generates_ops_lazily = generates_on_demand
 
     def draw(self, phase: Phase, number: int) -> Operation:
         return self._generated.popleft() if self._generated else self._workload.draw(phase, number)

@@ -321,7 +321,7 @@ class _PhaseRun:
         )
 
     def _record_counts_by_load_step(self) -> Mapping[str, int]:
-        return self._state.workload._ycsbpy_records_by_kind()  # noqa: SLF001  ours
+        return self._state.workload._ycsbpy_loaded_record_counts()  # noqa: SLF001  ours
 
     def _target_rate_at(self, offset_ns: int) -> float | None:
         """Return this shard's target rate at a time since the start of the phase."""
@@ -391,7 +391,7 @@ class _PhaseRun:
             times={kind: dict(sums) for kind, sums in self._latency_breakdown.items()},
             calls={**state.call_counts(), **self._calls_in_engine},
             records_by_kind=self._record_counts_by_load_step(),
-            sql_scenario=state.workload._ycsbpy_sql_scenario,  # noqa: SLF001  ours
+            sql_scenario=state.workload._ycsbpy_sql_scenario_name,  # noqa: SLF001  ours
             tpmc_operation=state.workload._ycsbpy_tpmc_operation,  # noqa: SLF001  ours
             engine=self._engine_name,
             why_python=self._connected.python_fallback_reason if self._connected.engine_adapter else "",

@@ -123,7 +123,7 @@ class _ThreadClient:
     def __init__(self, phase: PhaseState, workload: Workload) -> None:
         self.phase = phase
         self.workload = workload
-        self._key_order_slot = None if workload.key_order is None else workload.key_order.place()
+        self._key_order_slot = None if workload.key_order is None else workload.key_order.new_client_handle()
         self._in_flight: list[_InFlightCall] = []
         """The call in flight, if any. Whoever pops it, this thread or ``abandon_call``, records its result."""
 
@@ -138,7 +138,7 @@ class _ThreadClient:
         finally:
             if self._key_order_slot is not None:
                 with shared.lock:
-                    self._key_order_slot.leave()
+                    self._key_order_slot.finish_operation()
         shared.delays.on_thread_exit()
         shared.on_thread_exit(error)
 
@@ -164,7 +164,7 @@ class _ThreadClient:
                 if number is None:
                     return
                 if self._key_order_slot is not None:
-                    self._key_order_slot.take(operation := workload.draw(phase_kind, number))
+                    self._key_order_slot.enqueue_operation(operation := workload.draw(phase_kind, number))
             if self._key_order_slot is None:
                 operation = workload.draw(phase_kind, number)
             intended = 0
@@ -177,7 +177,7 @@ class _ThreadClient:
                     workload.completed(phase_kind, operation, NOT_STARTED_RESULT)
                     continue
                 self._sleep_until(shared, begins)
-            if self._key_order_slot is not None and self._key_order_slot.must_wait:
+            if self._key_order_slot is not None and self._key_order_slot.is_blocked_by_earlier_ops:
                 self._key_order_slot.wait_blocking(shared.stopped)
             start = now_ns()
             with shared.lock:

@@ -96,7 +96,7 @@ class ScenarioConfig(LoadConfig):
         names = scenario._argument_names([*scenario.load_steps, *_callbacks_defining_data_size(scenario), *hooks])  # noqa: SLF001  ours
         return [name for name in names if name in scenario.parameters]
 
-    def schema_properties(self) -> Sequence[str]:
+    def params_affecting_only_ddl(self) -> Sequence[str]:
         """Return the names of the script's parameters that affect the table definitions but not the loaded rows, such
         as an index option."""
         load_arguments = {argument.name for step in self.scenario.load_steps for argument in step.arguments}
@@ -109,7 +109,7 @@ class ScenarioConfig(LoadConfig):
         earlier = dict(identity.defaults_in_legacy_releases)
         return {name: earlier.get(name, self.properties[name].default or "") for name in added}
 
-    def parameters_by_usage(self) -> Mapping[str, list[str]]:
+    def list_load_and_unused_params(self) -> Mapping[str, list[str]]:
         scenario = self.scenario
         operations = scenario.operations.values()
         idle = [*scenario.checks.values(), *(step for step in operations if not self.number(f"weight.{step.name}"))]
@@ -122,7 +122,7 @@ class ScenarioConfig(LoadConfig):
             "unused_parameters": [name for name in scenario.parameters if name not in used],
         }
 
-    def parameters_a_run_may_lower(self) -> Collection[str]:
+    def params_selecting_data_subset(self) -> Collection[str]:
         return self.scenario._subset_parameters  # noqa: SLF001  ours
 
     def check_drop_allowed(self) -> None:
@@ -146,7 +146,7 @@ class ScenarioConfig(LoadConfig):
         check_inputs = scenario._argument_names(scenario.checks.values())  # noqa: SLF001  ours
         return [
             f"{name}: has no effect: no operation of this run uses it"
-            for name in self.parameters_by_usage()["unused_parameters"]
+            for name in self.list_load_and_unused_params()["unused_parameters"]
             if self.was_set(name) and not self.is_example(name) and name not in check_inputs
         ]
 

@@ -244,12 +244,12 @@ class ScenarioDataLoader(ScenarioWorkload):
         striped = (task.operation_numbers for task in self._tasks if task.batch_order is not None)
         return next((numbers.start for numbers in striped if operations in numbers), operations)
 
-    def _ycsbpy_records_by_kind(self) -> Mapping[str, int]:
+    def _ycsbpy_loaded_record_counts(self) -> Mapping[str, int]:
         if self.config.integer("batch.size") == 1:
             return {}
         return {task.step.name: task.loaded_records for task in self._tasks}
 
-    async def _ycsbpy_connect(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
+    async def _ycsbpy_maybe_connect_clients(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
         scenario_tables = capabilities_of(driver).scenario_tables
         if self.scenario.loads_in_blocks and scenario_tables is not None:
             await self._prepare_batches(scenario_tables(driver))
@@ -257,7 +257,7 @@ class ScenarioDataLoader(ScenarioWorkload):
             self._is_idempotent = (
                 await scenario_tables(driver).make_statement_idempotency_test() if scenario_tables else lambda _: False
             )
-        return await super()._ycsbpy_connect(driver, phase, clients)
+        return await super()._ycsbpy_maybe_connect_clients(driver, phase, clients)
 
     async def _prepare_batches(self, scenario_tables: ScenarioTableManager) -> None:
         """Read the log of already committed batches, and choose the order in which to send the batches."""

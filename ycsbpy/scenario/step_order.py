@@ -12,7 +12,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
-from ycsbpy.workload.key_order import KeyOrder, KeyOrderSlot
+from ycsbpy.workload.key_order import KeyOrder, SameKeyWaitHandle
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -36,7 +36,7 @@ class LoadStepBarrier(KeyOrder):
         self._ended = {kind: asyncio.Event() for kind in operations}
         self._has_clients = asyncio.Event()
 
-    def place(self) -> KeyOrderSlot:
+    def new_client_handle(self) -> SameKeyWaitHandle:
         self._has_clients.set()
         return _LoadBarrierClientHandle(self)
 
@@ -64,17 +64,17 @@ class LoadStepBarrier(KeyOrder):
             event.set()
 
 
-class _LoadBarrierClientHandle(KeyOrderSlot):
+class _LoadBarrierClientHandle(SameKeyWaitHandle):
     def __init__(self, order: LoadStepBarrier) -> None:
         super().__init__(order)
         self._opened = order.step_started
         self._kind = 0
 
-    def take(self, operation: Operation) -> None:
+    def enqueue_operation(self, operation: Operation) -> None:
         self._kind = operation.kind
 
     @property
-    def must_wait(self) -> bool:
+    def is_blocked_by_earlier_ops(self) -> bool:
         return not self._opened[self._kind].is_set()
 
     async def wait(self) -> None:

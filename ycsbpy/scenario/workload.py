@@ -76,7 +76,7 @@ class ScenarioWorkload(OperationChooser, Workload):
         self.checks_table = bool(scenario.checks)
         self.batches = scenario.loads_in_blocks
 
-    def _ycsbpy_for_load(self) -> Workload:
+    def _ycsbpy_data_loading_workload(self) -> Workload:
         return replace(self.config, is_load=True).make_workload(self.seed)
 
     def operation_names(self, phase: Phase) -> Sequence[str]:
@@ -102,7 +102,7 @@ class ScenarioWorkload(OperationChooser, Workload):
             notify(f"creating the schema: {name} …")
             await call_hook(step, self.scenario, self.config, driver, only_reads=False)
 
-    def _ycsbpy_single_statements(self, driver: DriverBase, phase: Phase) -> SingleStatementOperation | None:
+    def _ycsbpy_as_single_sql_statement(self, driver: DriverBase, phase: Phase) -> SingleStatementOperation | None:
         names = self.operation_names(phase)
         if phase == Phase.LOAD or len(names) != 1 or "sql" not in capabilities_of(driver).scenario_apis:
             return None
@@ -115,7 +115,7 @@ class ScenarioWorkload(OperationChooser, Workload):
         if phase == Phase.LOAD:
             return
         if "sql" in capabilities_of(driver).scenario_apis:
-            self._ycsbpy_sql_scenario = self.scenario.name
+            self._ycsbpy_sql_scenario_name = self.scenario.name
             self._ycsbpy_tpmc_operation = self.scenario._traits.tpmc_operation  # noqa: SLF001  ours
         for name, step in self.scenario.lookups.items():
             if name not in self._before_run_results:
@@ -123,7 +123,7 @@ class ScenarioWorkload(OperationChooser, Workload):
                     step, self.scenario, self.config, driver, only_reads=True
                 )
 
-    async def _ycsbpy_connect(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
+    async def _ycsbpy_maybe_connect_clients(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
         await self._ycsbpy_before_phase(driver, phase)
         table = make_table_handle(self.scenario, self.config, driver)
         if table.has_session_per_client:

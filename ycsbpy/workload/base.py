@@ -87,11 +87,11 @@ class Workload(ABC):
     reads against that log."""
     _ycsbpy_load_steps: tuple[LoadStepSize, ...] | None = None
     """The record count and batch size of each step of a scenario's load; ``None`` for other workloads."""
-    _ycsbpy_sql_scenario: str = ""
+    _ycsbpy_sql_scenario_name: str = ""
     """The scenario's name if this workload is a scenario on an SQL server; otherwise empty."""
     _ycsbpy_tpmc_operation: str = ""
     """The operation whose rate per minute is reported as tpmC."""
-    _ycsbpy_generates_on_demand: bool = False
+    _ycsbpy_generates_ops_lazily: bool = False
     """Whether each operation is generated just before it is sent, rather than in advance.
 
     Set this if every generated operation must be sent: one generated in advance is lost if the phase ends first. It is
@@ -198,11 +198,11 @@ class Workload(ABC):
         """Whether a phase is known to set TTLs on its writes. If so, a cluster without TTL support is rejected."""
         return False
 
-    def _ycsbpy_for_load(self) -> Workload:
+    def _ycsbpy_data_loading_workload(self) -> Workload:
         """Return the workload that loads the data for this workload."""
         return self
 
-    def _ycsbpy_records_by_kind(self) -> Mapping[str, int]:
+    def _ycsbpy_loaded_record_counts(self) -> Mapping[str, int]:
         """Return how many records each step of a scenario's batched load has written so far, by step name. Empty for
         other workloads."""
         return {}
@@ -212,11 +212,11 @@ class Workload(ABC):
         applied."""
         return False
 
-    def _ycsbpy_seed_values(self, seed: int) -> None:  # noqa: B027  optional
+    def _ycsbpy_set_value_seed(self, seed: int) -> None:  # noqa: B027  optional
         """Set the random seed for the bytes of written values, so that each job writes different data. Keys and
         operation types are unaffected. The initial seed is 0."""
 
-    def _ycsbpy_single_statements(self, driver: DriverBase, phase: Phase) -> SingleStatementOperation | None:
+    def _ycsbpy_as_single_sql_statement(self, driver: DriverBase, phase: Phase) -> SingleStatementOperation | None:
         """If the phase's only operation is a single SQL statement, return it in a form that the native engine can run;
         otherwise ``None``. The driver need not be open."""
         return None
@@ -224,7 +224,7 @@ class Workload(ABC):
     async def _ycsbpy_before_phase(self, driver: DriverBase, phase: Phase) -> None:  # noqa: B027  optional
         """Called before a phase's clients connect, so that the workload can fetch data that its operations need."""
 
-    async def _ycsbpy_connect(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
+    async def _ycsbpy_maybe_connect_clients(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
         """Called before a phase is timed, so that the workload can connect its own clients. Return True if it did, or
         False to leave connecting to the driver."""
         return False

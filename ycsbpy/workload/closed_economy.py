@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.ops import Result, Row
 
-__all__ = ["INITIAL_BALANCE", "ClosedEconomy", "balance_of"]
+__all__ = ["INITIAL_BALANCE", "BankTransferWorkload", "balance_of"]
 
 INITIAL_BALANCE = 1000
 """The initial balance of each account."""
@@ -34,7 +34,7 @@ _MAX_TRANSFER_AMOUNT = 100
 """The largest amount of a transfer."""
 
 
-class ClosedEconomy(CoreWorkload):
+class BankTransferWorkload(CoreWorkload):
     """The bank transfer workload of YCSB+T. Accounts are chosen like the core workload's records, and the first field
     holds the balance."""
 
@@ -59,7 +59,7 @@ class ClosedEconomy(CoreWorkload):
         )
 
     def operation_names(self, phase: Phase) -> Sequence[str]:
-        return self._names_in_mix(phase)
+        return self._ycsbpy_enabled_operation_names(phase)
 
     def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
         if not isinstance(driver, Driver):

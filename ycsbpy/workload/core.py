@@ -34,8 +34,8 @@ _METHODS_BYPASSED_BY_ENGINE = ("draw", "draw_as", "completed", "check", "for_thr
 """The ``Workload`` methods that are bypassed when the native engine generates operations itself. If a subclass
 overrides one, its operations must be generated in Python."""
 _PRESPLIT_SAMPLE_KEYS = 100_000
-_MAX_SIZE_SAMPLE_ROWS = 1000
-_MAX_SIZE_SAMPLE_BYTES = 1 << 24
+_MAX_ROWS_TO_SAMPLE = 1000
+_MAX_BYTES_TO_SAMPLE = 1 << 24
 
 
 class CoreWorkload(Workload):
@@ -76,10 +76,10 @@ class CoreWorkload(Workload):
         self._ycsbpy_skipped_records = RecordGaps()
         """Records within the configured range that a run skips."""
         self._ycsbpy_numbering = _make_insert_sequence_settings(settings, seed, 0)
-        self._use(_source or OperationSource(seed=seed, **settings.source_arguments()))
+        self._ycsbpy_set_operation_source(_source or OperationSource(seed=seed, **settings.source_arguments()))
         self._ycsbpy_results = InsertTracker(self._source, self._ycsbpy_numbering)
 
-    def _ycsbpy_copy(self, seed: int, first_insert: int) -> Self:
+    def _ycsbpy_copy_with_seed(self, seed: int, first_insert: int) -> Self:
         """Return a copy with the given seed and first record number to insert. The copy shares this workload's
         ``InsertTracker``."""
         other, skipped = copy(self), self._ycsbpy_skipped_records
@@ -90,16 +90,16 @@ class CoreWorkload(Workload):
         )
         other.seed, other._ycsbpy_numbering = seed, _make_insert_sequence_settings(self.settings, seed, first_insert)  # noqa: SLF001
         self._ycsbpy_results.switch_operation_source(source, other._ycsbpy_numbering)  # noqa: SLF001
-        return other._use(source)  # noqa: SLF001  of this class
+        return other._ycsbpy_set_operation_source(source)  # noqa: SLF001  of this class
 
-    def _use(self, source: OperationSource) -> Self:
+    def _ycsbpy_set_operation_source(self, source: OperationSource) -> Self:
         self._source, self._draw = source, source.draw
         self.native_source = source if self._follows_settings else None
         if self._ycsbpy_value_seed:  # a cloned source keeps its original's seed
             source.set_value_seed(self._ycsbpy_value_seed)
         return self
 
-    def _ycsbpy_seed_values(self, seed: int) -> None:
+    def _ycsbpy_set_value_seed(self, seed: int) -> None:
         self._ycsbpy_value_seed = seed
         self._source.set_value_seed(seed)
 
@@ -124,15 +124,15 @@ class CoreWorkload(Workload):
 
         The copy's reads skip the records that earlier runs inserted, so that repeated runs read the same data set.
         """
-        return self._ycsbpy_copy(self.seed, number)
+        return self._ycsbpy_copy_with_seed(self.seed, number)
 
     def with_seed(self, seed: int) -> Self:
-        return self._ycsbpy_copy(seed, 0)
+        return self._ycsbpy_copy_with_seed(seed, 0)
 
     def operation_names(self, phase: Phase) -> Sequence[str]:
-        return self._names_in_mix(phase) if self._follows_settings else self.kind_names
+        return self._ycsbpy_enabled_operation_names(phase) if self._follows_settings else self.kind_names
 
-    def _names_in_mix(self, phase: Phase) -> Sequence[str]:
+    def _ycsbpy_enabled_operation_names(self, phase: Phase) -> Sequence[str]:
         mix = [OpKind(kind) for kind, share in enumerate(self.settings.proportions) if share]
         kinds = [OpKind.INSERT] if phase == Phase.LOAD else mix
         names = [(kind if self.settings.batchsize == 1 or kind is OpKind.SCAN else kind.batch).name for kind in kinds]
@@ -151,7 +151,7 @@ class CoreWorkload(Workload):
     def load_bytes(self) -> int:
         columns = {name: index for index, name in enumerate(self.settings.fieldnames)}
         count, size, rows = self.settings.insertcount, 0, 0
-        while rows < min(count, _MAX_SIZE_SAMPLE_ROWS) and size < _MAX_SIZE_SAMPLE_BYTES:
+        while rows < min(count, _MAX_ROWS_TO_SAMPLE) and size < _MAX_BYTES_TO_SAMPLE:
             row = self._draw(Phase.LOAD, rows)
             size += len(self.table) + 1 + len(row.key) + len(encode_row(row.values or {}, columns))
             rows += 1
@@ -172,7 +172,7 @@ class CoreWorkload(Workload):
         if self.asks_for_absent(operation):
             return "" if result.row is None else f"{_key_text(operation)}: there is a record that was never written"
         if result.row is not None:
-            return self._compare(operation, result.row)
+            return self._ycsbpy_describe_row_mismatch(operation, result.row)
         if result.outcome == Outcome.NOT_FOUND and not self._deletes:
             return f"{_key_text(operation)}: the record is missing"
         return ""
@@ -180,7 +180,7 @@ class CoreWorkload(Workload):
     def asks_for_absent(self, operation: Operation) -> bool:
         return self.absent_share > 0 and operation.key_number >= ABSENT_KEY_FLAG
 
-    def _compare(self, operation: Operation, row: Row) -> str:
+    def _ycsbpy_describe_row_mismatch(self, operation: Operation, row: Row) -> str:
         wanted = operation.fields if operation.fields is not None else self.settings.fieldnames
         for name, expected in self._source.expected_values(operation.key, wanted).items():
             value = row.get(name)

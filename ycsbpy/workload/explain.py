@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Explanation", "explain"]
 
-SAMPLE_OPERATIONS = 10_000
+SAMPLED_OPERATION_COUNT = 10_000
 HOT_KEY_COUNT = 10
 MIB = 1 << 20
 _MAX_SAMPLE_BYTES, _FIELD_OVERHEAD_BYTES = 2048 * MIB, 500
@@ -73,7 +73,7 @@ class _ExplainableWorkload(Protocol):
     def source(self) -> OperationSource: ...
 
 
-def explain(workload: _ExplainableWorkload, *, sample_size: int = SAMPLE_OPERATIONS) -> Explanation:
+def explain(workload: _ExplainableWorkload, *, sample_size: int = SAMPLED_OPERATION_COUNT) -> Explanation:
     """Sample the first operations of a load and of a run, and summarize their sizes, mix and key skew."""
     settings = workload.settings
     sample_size = min(

@@ -17,15 +17,15 @@ __all__ = ["RecordGap", "RecordGaps"]
 class RecordGap(NamedTuple):
     """A range ``[start, stop)`` of records that may be missing, because their inserts were not acknowledged.
 
-    - ``max_missing``: the most records of the range that can be missing.
-    - ``is_exact``: True if the range contains only unacknowledged inserts. False if it may also span acknowledged ones,
+    - ``max_missing_record_count``: the most records of the range that can be missing.
+    - ``has_only_unacked_inserts``: True if the range contains only unacknowledged inserts. False if it may also span acknowledged ones,
       for example after two separate ranges were merged.
     """
 
     start: int
     stop: int
-    max_missing: int
-    is_exact: bool
+    max_missing_record_count: int
+    has_only_unacked_inserts: bool
 
     @classmethod
     def from_range(cls, records: range, *, is_exact: bool = True) -> RecordGap:
@@ -40,8 +40,13 @@ class RecordGap(NamedTuple):
         """Return one range of possibly missing records that spans this range, ``later``, and everything between
         them."""
         stop = max(self.stop, later.stop)
-        max_missing = min(self.max_missing + later.max_missing, stop - self.start)
-        return RecordGap(self.start, stop, max_missing, self.is_exact and later.is_exact and later.start <= self.stop)
+        max_missing = min(self.max_missing_record_count + later.max_missing_record_count, stop - self.start)
+        return RecordGap(
+            self.start,
+            stop,
+            max_missing,
+            self.has_only_unacked_inserts and later.has_only_unacked_inserts and later.start <= self.stop,
+        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,7 +80,7 @@ class RecordGaps:
         return sum(len(gap.records) for gap in self)
 
     def gaps_with_no_acked_inserts(self) -> RecordGaps:
-        return RecordGaps(tuple(gap for gap in self if gap.is_exact))
+        return RecordGaps(tuple(gap for gap in self if gap.has_only_unacked_inserts))
 
     def clip_to_range(self, records: range) -> RecordGaps:
         """Return the gaps clipped to a range of records."""
@@ -83,7 +88,11 @@ class RecordGaps:
         for gap in self:
             start, stop = max(gap.start, records.start), min(gap.stop, records.stop)
             if start < stop:
-                parts.append(RecordGap(start, stop, min(gap.max_missing, stop - start), gap.is_exact))
+                parts.append(
+                    RecordGap(
+                        start, stop, min(gap.max_missing_record_count, stop - start), gap.has_only_unacked_inserts
+                    )
+                )
         return RecordGaps(tuple(parts))
 
     def exclude_range(self, records: range) -> RecordGaps:
@@ -130,4 +139,6 @@ def _should_merge(gap: RecordGap, later: RecordGap) -> bool:
     Overlapping ranges are always merged. Adjacent ranges are merged only if neither may include successfully inserted
     records, so that merging loses no precision.
     """
-    return later.start < gap.stop or (later.start == gap.stop and gap.is_exact and later.is_exact)
+    return later.start < gap.stop or (
+        later.start == gap.stop and gap.has_only_unacked_inserts and later.has_only_unacked_inserts
+    )

@@ -17,13 +17,13 @@ if TYPE_CHECKING:
 
     from ycsbpy.ops import Operation
 
-__all__ = ["KeyOrder", "KeyOrderSlot"]
+__all__ = ["KeyOrder", "SameKeyWaitHandle"]
 
 _READ_KINDS = frozenset((OpKind.READ, OpKind.SCAN))
 _POLL_INTERVAL_S = 0.1
 
 
-class _KeyQueueEntry:
+class _SameKeyOperationGroup:
     """A group of operations on one key that may run at the same time: either one write, or consecutive reads. The
     groups for a key form a linked list, and run in that order."""
 
@@ -32,7 +32,7 @@ class _KeyQueueEntry:
     def __init__(self, key: bytes, reads: bool, has_begun: bool) -> None:
         self.key, self.reads, self.has_begun = key, reads, has_begun
         self.operations = 1
-        self.next: _KeyQueueEntry | None = None
+        self.next: _SameKeyOperationGroup | None = None
         self.waiters: list[Callable[[], None]] = []
 
 
@@ -40,43 +40,43 @@ class KeyOrder:
     """Preserves the order of operations on each key across concurrent clients, with one queue per active key."""
 
     def __init__(self) -> None:
-        self.last: dict[bytes, _KeyQueueEntry] = {}
+        self.last: dict[bytes, _SameKeyOperationGroup] = {}
         self.waits = 0
         """The number of operations that had to wait for an earlier operation on the same key."""
 
-    def place(self) -> KeyOrderSlot:
+    def new_client_handle(self) -> SameKeyWaitHandle:
         """Create a handle for one client, with which it waits for earlier operations on the same key."""
-        return KeyOrderSlot(self)
+        return SameKeyWaitHandle(self)
 
 
-class KeyOrderSlot:
+class SameKeyWaitHandle:
     """Lets one client wait until the earlier operations on the same key have finished.
 
-    Not thread-safe: all client threads must hold the same mutex when they call ``take`` or ``leave``.
+    Not thread-safe: all client threads must hold the same mutex when they call ``enqueue_operation`` or ``finish_operation``.
     """
 
     def __init__(self, order: KeyOrder) -> None:
         self._order = order
-        self._entry: _KeyQueueEntry | None = None
+        self._entry: _SameKeyOperationGroup | None = None
 
-    def take(self, operation: Operation) -> None:
+    def enqueue_operation(self, operation: Operation) -> None:
         """Queue ``operation`` behind all unfinished operations on the same key. This also marks the client's previous
         operation as finished.
 
         Across all clients, operations must be queued in the order in which they were generated.
         """
-        self.leave()
+        self.finish_operation()
         key, reads, last = operation.key, operation.kind in _READ_KINDS, self._order.last
         before = last.get(key)
         if before is not None and reads and before.reads:
             before.operations += 1
             self._entry = before
             return
-        self._entry = last[key] = _KeyQueueEntry(key, reads, before is None)
+        self._entry = last[key] = _SameKeyOperationGroup(key, reads, before is None)
         if before is not None:
             before.next = self._entry
 
-    def leave(self) -> None:
+    def finish_operation(self) -> None:
         """Remove the client's operation from its key's queue, whether it ran or not, and wake any successors."""
         entry, self._entry = self._entry, None
         if entry is None:
@@ -92,12 +92,12 @@ class KeyOrderSlot:
                 wake()
 
     @property
-    def must_wait(self) -> bool:
+    def is_blocked_by_earlier_ops(self) -> bool:
         """Whether earlier operations on the same key are still unfinished."""
         return self._entry is not None and not self._entry.has_begun
 
     async def wait(self) -> None:
-        """Wait until earlier operations on the same key have finished. Call this only if ``must_wait``."""
+        """Wait until earlier operations on the same key have finished. Call this only if ``is_blocked_by_earlier_ops``."""
         self._add_waiter((begun := asyncio.Event()).set)
         await begun.wait()
 
@@ -105,7 +105,7 @@ class KeyOrderSlot:
         """Block the thread until earlier operations on the same key have finished. Setting ``stopped`` ends the wait,
         in case an earlier operation hangs."""
         self._add_waiter((begun := threading.Event()).set)
-        while self.must_wait and not stopped.is_set():
+        while self.is_blocked_by_earlier_ops and not stopped.is_set():
             begun.wait(_POLL_INTERVAL_S)
 
     def _add_waiter(self, wake: Callable[[], None]) -> None:

@@ -22,9 +22,9 @@ from ycsbpy.workload.table_override import copy_table_override
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-__all__ = ["hide_name_collisions", "settings_of"]
+__all__ = ["adapt_legacy_workload_plugin", "settings_of"]
 
-_FIRST_RELEASE_MEMBERS = {
+_ORIGINAL_WORKLOAD_API_NAMES = {
     "table",
     "warnings",
     "batches",
@@ -36,7 +36,7 @@ _FIRST_RELEASE_MEMBERS = {
     "for_thread",
 }
 """The members that ``Workload`` had in the first release."""
-_ATTRIBUTE_TYPES: Mapping[str, Any] = {
+_WORKLOAD_ATTRIBUTE_TYPES: Mapping[str, Any] = {
     **dict.fromkeys(("finds_all", "needs_load", "blind_updates", "describes_table", "checks_table"), Integral),
     "appends_from": Integral,
     "seed": Integral | None,
@@ -60,7 +60,7 @@ _METHODS_RETURNING_COPIES = ("for_thread", "with_seed", "with_inserts_from")
 _WORKLOAD_MEMBERS = {name for name in vars(Workload) if not name.startswith("_")} - {"from_config"}
 
 
-def hide_name_collisions(workload: Workload) -> Workload:
+def adapt_legacy_workload_plugin(workload: Workload) -> Workload:
     """Keep an old plugin working if one of its attributes happens to have the name of a newer ``Workload`` member.
 
     In that case, return a proxy that hides the attribute and gives the base class's default instead. Otherwise return
@@ -69,7 +69,11 @@ def hide_name_collisions(workload: Workload) -> Workload:
     if _is_defined_by_ycsbpy(type(workload)):
         return workload
     overridden = {name for name in _WORKLOAD_MEMBERS if getattr_static(workload, name) is not vars(Workload)[name]}
-    usable = {name for name in overridden if name in _FIRST_RELEASE_MEMBERS or _is_valid_override(workload, name)}
+    usable = {
+        name
+        for name in overridden
+        if name in _ORIGINAL_WORKLOAD_API_NAMES or _member_matches_base_class_type(workload, name)
+    }
     if usable == overridden:
         return workload
     forwarded = {name: _forwarding_property(workload, name) for name in usable}
@@ -85,9 +89,9 @@ def settings_of(workload: Workload) -> WorkloadSettings | None:
     return settings
 
 
-def _is_valid_override(workload: Workload, name: str) -> bool:
-    if name in _ATTRIBUTE_TYPES:
-        return has_attribute_of_type(workload, name, _ATTRIBUTE_TYPES[name])
+def _member_matches_base_class_type(workload: Workload, name: str) -> bool:
+    if name in _WORKLOAD_ATTRIBUTE_TYPES:
+        return has_attribute_of_type(workload, name, _WORKLOAD_ATTRIBUTE_TYPES[name])
     if not overrides_method(workload, Workload, name):
         return False
     method = getattr(workload, name)
@@ -104,6 +108,6 @@ def _is_defined_by_ycsbpy(defined: object) -> bool:
 def _forwarding_property(workload: Workload, name: str) -> property:
     def copying(*arguments: int) -> Workload:
         method: Callable[..., Workload] = getattr(workload, name)
-        return hide_name_collisions(copy_table_override(workload, method(*arguments)))
+        return adapt_legacy_workload_plugin(copy_table_override(workload, method(*arguments)))
 
     return property(lambda _: copying if name in _METHODS_RETURNING_COPIES else getattr(workload, name))

@@ -21,7 +21,7 @@ from ycsbpy.config.origins import Origin, is_origin_one_of
 from ycsbpy.errors import UsageError, did_you_mean
 from ycsbpy.garbage import restore_gc_for_user_code
 from ycsbpy.workload.base import Workload
-from ycsbpy.workload.legacy import hide_name_collisions
+from ycsbpy.workload.legacy import adapt_legacy_workload_plugin
 from ycsbpy.workload.table_override import instantiate_workload
 
 if TYPE_CHECKING:
@@ -47,7 +47,7 @@ class ConfigWithWorkload(Config, ABC):
         """Return the workload's parameters that determine what a load writes."""
 
     @abstractmethod
-    def schema_properties(self) -> Sequence[str]:
+    def params_affecting_only_ddl(self) -> Sequence[str]:
         """Return the workload's parameters that affect only the schema, and not the records."""
 
     @abstractmethod
@@ -56,7 +56,7 @@ class ConfigWithWorkload(Config, ABC):
         existed."""
 
     @abstractmethod
-    def parameters_a_run_may_lower(self) -> Collection[str]:
+    def params_selecting_data_subset(self) -> Collection[str]:
         """Return the workload's parameters that may be lower in a run than in the load, such as a number of
         warehouses."""
 
@@ -66,7 +66,7 @@ class ConfigWithWorkload(Config, ABC):
         them."""
 
     @abstractmethod
-    def parameters_by_usage(self) -> Mapping[str, list[str]]:
+    def list_load_and_unused_params(self) -> Mapping[str, list[str]]:
         """Classify the workload's parameters, so that reports can show which runs are comparable.
 
         The key ``load_parameters`` lists those that determine the loaded records, and ``unused_parameters`` those that
@@ -94,10 +94,10 @@ def make_workload(config: Config, seed: int) -> Workload:
 
         return CoreWorkload.from_config(config, seed)
     if name == CLOSED_ECONOMY:
-        from ycsbpy.workload.closed_economy import ClosedEconomy
+        from ycsbpy.workload.closed_economy import BankTransferWorkload
 
-        return ClosedEconomy.from_config(config, seed)
-    return hide_name_collisions(
+        return BankTransferWorkload.from_config(config, seed)
+    return adapt_legacy_workload_plugin(
         instantiate_workload(_import_workload_class(name, config.origin("workload")), config, seed)
     )
 

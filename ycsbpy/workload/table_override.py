@@ -29,7 +29,7 @@ _TABLE_OVERRIDE_ATTRIBUTE = "_ycsbpy_given_table"
 
 
 @dataclass(slots=True)
-class _WorkloadInUse:
+class _SavedWorkloadTableName:
     """The state needed to undo a temporary change of ``workload.table``: the name to restore, and the number of running
     API calls that must finish first."""
 
@@ -37,7 +37,7 @@ class _WorkloadInUse:
     active_calls: int = 0
 
 
-_workloads_in_use: dict[int, _WorkloadInUse] = {}
+_workloads_in_use: dict[int, _SavedWorkloadTableName] = {}
 """The workload objects currently used by API calls, keyed by ``id()``."""
 
 
@@ -59,9 +59,9 @@ def override_table(workload: Workload, config: Config) -> Iterator[None]:
 
     Raises ``UsageError`` if a concurrent call is using the object with another table.
     """
-    usage = _workloads_in_use.get(id(workload)) or _WorkloadInUse(workload.table)
+    usage = _workloads_in_use.get(id(workload)) or _SavedWorkloadTableName(workload.table)
     table = _effective_table(usage.original_table, config)
-    if table != workload.table and not _has_read_only_table(workload):
+    if table != workload.table and not _is_table_attribute_read_only(workload):
         if usage.active_calls:
             in_use = f"this {type(workload).__name__} runs on the table {printable(workload.table)} now"
             raise UsageError(f"workload: {in_use}; make another object for {printable(table)}")
@@ -103,14 +103,14 @@ def table_warnings(workload: Workload, config: Config) -> list[str]:
     if not config.was_set("table") or workload.table == config.text("table"):
         return []
     reason = f"{type(workload).__name__} uses its own, {printable(workload.table)}"
-    if _has_read_only_table(workload):
+    if _is_table_attribute_read_only(workload):
         reason += ", because its property table has no setter"
     elif not _is_table_explicit(config):
         reason += "; --table changes that"
     return [str(config.error("table", reason))]
 
 
-def _has_read_only_table(workload: Workload) -> bool:
+def _is_table_attribute_read_only(workload: Workload) -> bool:
     declared = getattr_static(workload, "table")
     return isinstance(declared, property) and declared.fset is None
 

@@ -17,7 +17,7 @@ from ycsbpy.workload.key_order import KeyOrder
 from ycsbpy.workload.trace_formats.json_lines import format_trace_line
 from ycsbpy.workload.trace_formats.reader import TraceReader
 from ycsbpy.workload.trace_formats.request import unpack_request_arguments
-from ycsbpy.workload.trace_store import TraceStore
+from ycsbpy.workload.trace_store import DiskBackedTrace
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
@@ -30,13 +30,13 @@ if TYPE_CHECKING:
 
 __all__ = ["ReplayWorkload", "TraceWorkload", "generate_trace_lines"]
 
-_MAX_FAST_FORWARD_OPERATIONS = 100_000_000
-_MAX_FAST_FORWARD_BYTES = 10**12
+_MAX_TRACE_OPERATIONS_TO_SKIP = 100_000_000
+_MAX_TRACE_BYTES_TO_SKIP = 10**12
 _MAX_PROGRESS_MESSAGES = 20
 _WRITE_KINDS = frozenset((OpKind.UPDATE, OpKind.INSERT, OpKind.READ_MODIFY_WRITE))
 _LOAD_PHASE = Phase.LOAD  # enum lookups are slow in Python 3.11
 _RANDOM_BUFFER_BYTES = 2**22
-_TO_PRINTABLE_TABLE = bytes(0x20 + byte % 64 for byte in range(256))
+_BYTE_TO_PRINTABLE_ASCII = bytes(0x20 + byte % 64 for byte in range(256))
 _RANDOM_BUFFER_STRIDE_BYTES = (
     2_592_223  # odd, and near the golden section of the noise, so that neighbours share no bytes
 )
@@ -61,7 +61,7 @@ def generate_trace_lines(
     """
     names = workload.operation_names(phase)
     inserts = phase != Phase.LOAD and (OpKind.INSERT.name in names or OpKind.BATCH_INSERT.name in names)
-    max_skipped = min(_MAX_FAST_FORWARD_OPERATIONS, _MAX_FAST_FORWARD_BYTES // max(1, record_bytes))
+    max_skipped = min(_MAX_TRACE_OPERATIONS_TO_SKIP, _MAX_TRACE_BYTES_TO_SKIP // max(1, record_bytes))
     if inserts and first > max_skipped:
         raise UsageError(f"--from: the limit is {max_skipped}, because the keys depend on all earlier inserts")
     for number in range(0 if inserts else first, first + count):
@@ -90,7 +90,7 @@ class ReplayWorkload(Workload):
 
     def __init__(
         self,
-        store: TraceStore,
+        store: DiskBackedTrace,
         config: Config,
         *,
         with_ttls: bool = False,
@@ -100,19 +100,19 @@ class ReplayWorkload(Workload):
         """Prepare the replay. ``as_text`` makes generated values printable, for databases that store only text."""
         self.table = config.text("table")
         self.key_order = KeyOrder()
-        self._store, self._operations, self._count = store, store.operations(), store.count
+        self._store, self._operations, self._count = store, store.operations(), store.operation_count
         self._fields, self._field_length = field_names(config), config.integer("fieldlength")
         self._with_ttls, self._stream = with_ttls, stream
         self._random_pool = random.Random(0).randbytes(  # noqa: S311
             _RANDOM_BUFFER_BYTES + max(store.max_value_bytes, self._field_length)
         )
         if as_text:
-            self._random_pool = self._random_pool.translate(_TO_PRINTABLE_TABLE)
+            self._random_pool = self._random_pool.translate(_BYTE_TO_PRINTABLE_ASCII)
         self._preload_keys: DiskList | list[tuple[bytes, int | None]] = []
         self._load_bytes = 0
         self._ycsbpy_value_seed = 0
 
-    def plan_preload(self, *, keep_misses: bool) -> int:
+    def select_records_to_preload(self, *, keep_misses: bool) -> int:
         """Set up the load phase to write the records that the trace expects to exist, and return their number."""
         self._preload_keys, size, without_size = self._store.keys_to_preload(keep_misses=keep_misses)
         self._load_bytes = size + without_size * len(self._fields) * self._field_length
@@ -154,7 +154,7 @@ class ReplayWorkload(Workload):
     def _ycsbpy_check_driver(self, driver: DriverBase) -> None:
         self.own_calls(driver, Phase.RUN)
 
-    def _ycsbpy_seed_values(self, seed: int) -> None:
+    def _ycsbpy_set_value_seed(self, seed: int) -> None:
         self._ycsbpy_value_seed = seed % _RANDOM_BUFFER_BYTES
 
     def _generate_field_values(self, number: int, size: int | None) -> dict[str, bytes]:
@@ -176,7 +176,7 @@ class TraceWorkload(ReplayWorkload):
 
     def __init__(self, path: Path, table: str) -> None:
         """Read the trace. Raises ``UsageError`` if the file cannot be read or is not a trace."""
-        store = TraceStore()
+        store = DiskBackedTrace()
         weakref.finalize(self, store.close)
         with closing(TraceReader(path, table)) as reader:
             store.append_requests(reader)

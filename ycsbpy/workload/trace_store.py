@@ -23,13 +23,13 @@ from ycsbpy.workload.trace_formats.request import TraceRequest
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-__all__ = ["DiskList", "TraceStore"]
+__all__ = ["DiskBackedTrace", "DiskList"]
 
 _MAX_BLOCK_ROWS = 256
 _MAX_BLOCK_BYTES = 2**17
 
 
-class TraceStore:
+class DiskBackedTrace:
     """A trace's operations, stored in order in a temporary file. Call ``close`` when done. Raises ``RunError`` if the
     disk is full."""
 
@@ -43,7 +43,7 @@ class TraceStore:
         self._max_key_bytes = self._max_recorded_size = 0
 
     @property
-    def count(self) -> int:
+    def operation_count(self) -> int:
         """The number of operations."""
         return len(self._operations)
 
@@ -78,7 +78,7 @@ class TraceStore:
             )
             self.append_requests(map(TraceRequest._make, in_order))
 
-    def spread_within_seconds(self) -> None:
+    def spread_equal_timestamps(self) -> None:
         """Spread operations with whole-second timestamps evenly within their second. The trace must be sorted."""
         recorded, self._times = self._times, DiskList(self._file)
         seconds = ((second, sum(1 for _ in operations)) for second, operations in groupby(recorded))

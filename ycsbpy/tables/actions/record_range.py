@@ -75,7 +75,7 @@ def _format_unacknowledged_inserts(gaps: RecordGaps) -> str:
     """Return a message about the records skipped because of unacknowledged inserts; empty if there are none."""
     if not gaps:
         return ""
-    if all(gap.is_exact for gap in gaps):
+    if all(gap.has_only_unacked_inserts for gap in gaps):
         subject = f"{format_count(gaps.record_count, 'record')} {'is' if gaps.record_count == 1 else 'are'}"
         return f"{subject} in doubt and left out: no insert was acknowledged"
     return f"{gaps.record_count:,} records are left out: inserts among them were not acknowledged"
@@ -111,7 +111,10 @@ async def _records_to_delete(
         return range(0)
     end = wanted.stop if has_range else await first_unused_record(driver, workload, max(oldest, wanted.stop))
     if (
-        sum(gap.max_missing for gap in possibly_missing_records(workload).clip_to_range(range(start, oldest)))
+        sum(
+            gap.max_missing_record_count
+            for gap in possibly_missing_records(workload).clip_to_range(range(start, oldest))
+        )
         >= oldest - start
     ):
         return range(start, end)

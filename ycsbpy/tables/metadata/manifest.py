@@ -115,7 +115,7 @@ def _parameters_affecting_load(config: Config) -> list[str]:
 def _parameters_affecting_ddl(config: Config) -> list[str]:
     """Return the names of the scenario parameters that affect how tables are created, but not which records are
     loaded."""
-    names = config.schema_properties() if isinstance(config, ConfigWithWorkload) else ()
+    names = config.params_affecting_only_ddl() if isinstance(config, ConfigWithWorkload) else ()
     return [name for name in _parameters_affecting_load(config) if name in names]
 
 
@@ -297,7 +297,7 @@ class Manifest:
     def sizes_set_below_loaded_size(self, config: Config) -> dict[str, str]:
         """Return the size parameters that the user has set below their loaded values, such as ``warehouses=2`` after a
         load of 10. The run then uses only part of the data."""
-        names = config.parameters_a_run_may_lower() if isinstance(config, ConfigWithWorkload) else ()
+        names = config.params_selecting_data_subset() if isinstance(config, ConfigWithWorkload) else ()
         loaded = {name: int(text) for name, text in self.properties.items() if name in names and text.isdecimal()}
         lower = (name for name in loaded if is_set_by_user(config, name) and config.integer(name) < loaded[name])
         return {name: str(config.integer(name)) for name in lower}

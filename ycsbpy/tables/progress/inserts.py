@@ -98,7 +98,7 @@ def _serialize_shard_state(entry: _ShardInsertState) -> str:
     gaps, previous_stop = [], 0
     for gap in entry.unacknowledged_ranges.merge_to_max_gap_count(MAX_MISSING_RECORD_RANGES):
         numbers = [gap.start - previous_stop, len(gap.records)]
-        gaps.append(numbers if gap.is_exact else [*numbers, gap.max_missing])
+        gaps.append(numbers if gap.has_only_unacked_inserts else [*numbers, gap.max_missing_record_count])
         previous_stop = gap.stop
     stored: dict[str, Any] = {
         **INSERT_STATE_FORMAT.version_field,
@@ -117,7 +117,7 @@ def _parse_shard_state(shard: int, stored: dict[str, Any]) -> _ShardInsertState:
         start = stop + _parse_record_number(distance)
         stop = _parse_record_number(start + _parse_record_number(length))
         if max_missing:
-            gaps.append(RecordGap(start, stop, _parse_record_number(max_missing[0]), is_exact=False))
+            gaps.append(RecordGap(start, stop, _parse_record_number(max_missing[0]), has_only_unacked_inserts=False))
         else:
             gaps.append(RecordGap.from_range(range(start, stop)))
     pending = None
@@ -232,14 +232,14 @@ async def resolve_unacknowledged_inserts(
     gaps: list[RecordGap] = []
     reads, last_progress_s = 0, time.monotonic()
     for gap in known:
-        if gap.is_exact:
+        if gap.has_only_unacked_inserts:
             gaps.append(gap)
             continue
         to_read, excused = gap.records[: max_reads - reads], 0
         for offset in range(0, len(to_read), _READ_BATCH_SIZE):
             numbers = to_read[offset : offset + _READ_BATCH_SIZE]
             for number, is_there in zip(numbers, await records_exist(driver, workload, numbers), strict=True):
-                if not is_there and excused < gap.max_missing:
+                if not is_there and excused < gap.max_missing_record_count:
                     _add_record_to_gaps(gaps, number)
                     excused += 1
             reads += len(numbers)
@@ -252,7 +252,7 @@ async def resolve_unacknowledged_inserts(
 
 def _add_record_to_gaps(gaps: list[RecordGap], number: int) -> None:
     gap = RecordGap.from_range(range(number, number + 1))
-    if gaps and gaps[-1].is_exact and gaps[-1].stop == number:
+    if gaps and gaps[-1].has_only_unacked_inserts and gaps[-1].stop == number:
         gap = gaps.pop().merge_with(gap)
     gaps.append(gap)
 

@@ -9,7 +9,7 @@ from functools import lru_cache
 from ycsbpy.config.values import printable
 from ycsbpy.ops import OpKind
 from ycsbpy.workload.trace_formats.request import (
-    MAX_LISTED_NAMES,
+    MAX_FIELD_NAMES_IN_WARNING,
     MAX_SCAN_LENGTH,
     LineFormat,
     TraceRequest,
@@ -64,7 +64,7 @@ class BasicDbFormat(LineFormat):
         kind, scan_length = word.upper(), int(count) if count else 1
         if bool(count) != (kind == "SCAN") or scan_length > MAX_SCAN_LENGTH:
             raise _syntax_error(kind)
-        if len(self._tables) <= MAX_LISTED_NAMES:
+        if len(self._tables) <= MAX_FIELD_NAMES_IN_WARNING:
             self._tables.add(table)
         fields, values = None, None
         if kind in ("INSERT", "UPDATE"):

@@ -87,7 +87,7 @@ def detect_csv_format(line: str) -> CacheCsvFormat | None:
 class CacheCsvFormat(LineFormat):
     """Parses a Twitter or CacheLib CSV trace with the given columns."""
 
-    has_whole_seconds = True
+    timestamps_are_whole_seconds = True
 
     def __init__(self, name: str, columns: Sequence[str], separator: str, *, has_header: bool = False) -> None:
         self.name, self.has_header = name, has_header
@@ -129,10 +129,12 @@ class CacheCsvFormat(LineFormat):
         unknown = [column for column in self._columns if _canonical_column_name(column) not in _KNOWN_COLUMNS]
         return [f"unknown columns are ignored: {format_name_list(unknown)}"] if unknown else []
 
-    def _column_parser(self, index: int | None, parse: Callable[[str, str], _Number]) -> _ColumnParser[_Number]:
+    def _column_parser(
+        self, index: int | None, parse: Callable[[str, str], _Number]
+    ) -> _MemoizingColumnParser[_Number]:
         if index is None:
-            return _ColumnParser(-1, partial(parse, ""))
-        return _ColumnParser(index, partial(parse, self._columns[index]))
+            return _MemoizingColumnParser(-1, partial(parse, ""))
+        return _MemoizingColumnParser(index, partial(parse, self._columns[index]))
 
     def _parse_seconds(self, column: str, cell: str) -> float | None:
         if not self._has_times:
@@ -144,11 +146,11 @@ class CacheCsvFormat(LineFormat):
         if not abs(at) <= MAX_TIMESTAMP:
             raise _invalid_cell_error(column, cell, "a number of seconds")
         if not at.is_integer():
-            self.has_whole_seconds = False
+            self.timestamps_are_whole_seconds = False
         return at
 
 
-class _ColumnParser(dict[str, _Number]):
+class _MemoizingColumnParser(dict[str, _Number]):
     """A memoizing parser for one numeric CSV column: ``parser[text]`` returns the number. Caching pays because traces
     repeat their values."""
 

@@ -21,7 +21,7 @@ from ycsbpy.config.settings import MAX_ROW_BYTES
 from ycsbpy.formats import VersionedFormat
 from ycsbpy.ops import OpKind
 from ycsbpy.workload.trace_formats.request import (
-    MAX_LISTED_NAMES,
+    MAX_FIELD_NAMES_IN_WARNING,
     MAX_SCAN_LENGTH,
     MAX_TIMESTAMP,
     MAX_TTL,
@@ -81,7 +81,7 @@ class JsonLinesFormat(LineFormat):
         except (ValueError, OverflowError, RecursionError):
             pass
         members = parse_json_object(line)
-        if len(self._unknown_keys) <= MAX_LISTED_NAMES:
+        if len(self._unknown_keys) <= MAX_FIELD_NAMES_IN_WARNING:
             self._unknown_keys |= {
                 name: self._unknown_keys.get(name, number) for name in members if name not in _KNOWN_JSON_KEYS
             }

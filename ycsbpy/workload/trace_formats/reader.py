@@ -83,9 +83,9 @@ class TraceReader:
         return " and ".join(dict.fromkeys(form.name for file in self._files for form in file.formats))
 
     @property
-    def has_whole_seconds(self) -> bool:
+    def timestamps_are_whole_seconds(self) -> bool:
         """Whether all timestamps so far were truncated to whole seconds."""
-        return all(form.has_whole_seconds for file in self._files for form in file.formats)
+        return all(form.timestamps_are_whole_seconds for file in self._files for form in file.formats)
 
     def warnings(self) -> list[str]:
         """Return warnings about trace content that was ignored so far, such as unknown columns."""

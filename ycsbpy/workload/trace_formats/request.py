@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
 __all__ = [
-    "MAX_LISTED_NAMES",
+    "MAX_FIELD_NAMES_IN_WARNING",
     "MAX_SCAN_LENGTH",
     "MAX_TIMESTAMP",
     "MAX_TTL",
@@ -28,7 +28,7 @@ __all__ = [
 MAX_TIMESTAMP = 1e19
 MAX_TTL = 2**32 - 1
 MAX_SCAN_LENGTH = 2**31 - 1
-MAX_LISTED_NAMES = 8
+MAX_FIELD_NAMES_IN_WARNING = 8
 
 RequestArguments = tuple[list[str] | None, dict[str, bytes] | None, int]
 """The fields to read, the values to write, and the length of a scan."""
@@ -51,7 +51,7 @@ class LineFormat(ABC):
     """The base class of parsers for line-based trace formats."""
 
     name: str
-    has_whole_seconds = False
+    timestamps_are_whole_seconds = False
     """Whether timestamps were truncated to seconds, so that equal times do not mean simultaneous arrival."""
 
     @abstractmethod
@@ -84,4 +84,4 @@ def validate_key(key: bytes) -> bytes:
 def format_name_list(names: Iterable[str]) -> str:
     """Format names as a truncated, comma-separated list for a message."""
     shown = [printable(name, 40) for name in names]
-    return ", ".join(shown[:MAX_LISTED_NAMES]) + ", …" * (len(shown) > MAX_LISTED_NAMES)
+    return ", ".join(shown[:MAX_FIELD_NAMES_IN_WARNING]) + ", …" * (len(shown) > MAX_FIELD_NAMES_IN_WARNING)
