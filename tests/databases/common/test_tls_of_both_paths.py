@@ -14,7 +14,7 @@ import pytest
 
 from ycsbpy._native.engine import HAS_TLS
 from ycsbpy.config import make_config
-from ycsbpy.databases.common.wire import LoginSocket
+from ycsbpy.databases.common.login_socket import LoginSocket
 from ycsbpy.databases.etcd.members import MemberConnections
 from ycsbpy.drivers.capabilities import engine_adapter_of
 from ycsbpy.drivers.registry import driver_class, driver_properties

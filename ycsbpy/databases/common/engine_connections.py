@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Protocol
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.databases.common.wire import LoginSocket
+from ycsbpy.databases.common.login_socket import LoginSocket
 from ycsbpy.drivers.connection_log import connection_log, use_connection_log
 from ycsbpy.drivers.engine_adapter import NativeEngine, UnsupportedByNativeEngineError
 from ycsbpy.errors import ClusterError

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.engine import OperationQueue
     from ycsbpy._native.workload import OperationSource
     from ycsbpy.databases.common.engine_connections import EngineConnections
-    from ycsbpy.databases.common.wire import LoginSocket
+    from ycsbpy.databases.common.login_socket import LoginSocket
     from ycsbpy.drivers.engine_adapter import EngineRequirements, NativeEngine
 
     CodecArgs = Sequence[bytes | str | int]

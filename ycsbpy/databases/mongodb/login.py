@@ -16,7 +16,7 @@ from ycsbpy.drivers.server_entry import install_command
 from ycsbpy.version import __version__
 
 if TYPE_CHECKING:
-    from ycsbpy.databases.common.wire import LoginSocket
+    from ycsbpy.databases.common.login_socket import LoginSocket
     from ycsbpy.databases.mongodb.connector import Document
 
 __all__ = ["SCRAM_MECHANISMS", "Credentials", "handshake", "log_in"]

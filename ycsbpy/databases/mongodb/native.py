@@ -36,9 +36,9 @@ if TYPE_CHECKING:
     from ssl import SSLContext
 
     from ycsbpy.config import Config
+    from ycsbpy.databases.common.login_socket import LoginSocket
     from ycsbpy.databases.common.server_adapter import CodecArgs
     from ycsbpy.databases.common.tls import TlsContext
-    from ycsbpy.databases.common.wire import LoginSocket
     from ycsbpy.databases.mongodb.connector import Document, MongoConnector
     from ycsbpy.databases.mongodb.databases import DatabaseLocator
     from ycsbpy.drivers.engine_adapter import EngineRequirements

@@ -67,9 +67,9 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Mapping, Sequence
 
     from ycsbpy.config import Config
+    from ycsbpy.databases.common.login_socket import LoginSocket
     from ycsbpy.databases.common.server_adapter import CodecArgs
     from ycsbpy.databases.common.watcher import ServerStatsSnapshot
-    from ycsbpy.databases.common.wire import LoginSocket
     from ycsbpy.databases.sql.job_checks import SqlJobChecks
     from ycsbpy.databases.sql.layout import TableName
     from ycsbpy.drivers.capabilities import PlannedJob

@@ -15,7 +15,7 @@ from ycsbpy.drivers.engine_adapter import UnsupportedByNativeEngineError
 from ycsbpy.drivers.server_entry import install_command
 
 if TYPE_CHECKING:
-    from ycsbpy.databases.common.wire import LoginSocket
+    from ycsbpy.databases.common.login_socket import LoginSocket
     from ycsbpy.databases.sql.dialect import Dialect
 
 __all__ = ["explain_login_error", "log_in"]

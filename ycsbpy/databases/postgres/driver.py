@@ -51,9 +51,9 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.config.property_class import Property
+    from ycsbpy.databases.common.login_socket import LoginSocket
     from ycsbpy.databases.common.server_adapter import CodecArgs
     from ycsbpy.databases.common.watcher import ServerStatsSnapshot
-    from ycsbpy.databases.common.wire import LoginSocket
     from ycsbpy.databases.postgres.login import ConnectAttempt
     from ycsbpy.databases.sql.layout import TableName
 

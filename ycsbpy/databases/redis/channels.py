@@ -10,7 +10,7 @@ from hiredis import ReplyError
 from ycsbpy._native.channels import RedisChannel
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.databases.common.connections import Connector, SharedConnection, one_line_message
-from ycsbpy.databases.common.wire import LoginSocket
+from ycsbpy.databases.common.login_socket import LoginSocket
 from ycsbpy.databases.redis.connection import RedisConnector
 from ycsbpy.databases.redis.native import log_in
 from ycsbpy.databases.redis.router import classify_error

@@ -23,8 +23,8 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ycsbpy.config import Config
+    from ycsbpy.databases.common.login_socket import LoginSocket
     from ycsbpy.databases.common.server_adapter import CodecArgs
-    from ycsbpy.databases.common.wire import LoginSocket
     from ycsbpy.databases.redis.properties import Address, RedisSettings
     from ycsbpy.databases.redis.router import Router
     from ycsbpy.drivers.engine_adapter import EngineRequirements

@@ -14,7 +14,7 @@ from ycsbpy._native.channels import SqlChannel
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.databases.common.cancellations import duplicate_socket
 from ycsbpy.databases.common.connections import Connector
-from ycsbpy.databases.common.wire import LoginSocket
+from ycsbpy.databases.common.login_socket import LoginSocket
 from ycsbpy.databases.sql.statements.parsing import StatementEffect, calls_procedure
 from ycsbpy.databases.sql.statements.values import LIST_PARAMETER_HINT
 from ycsbpy.drivers.access import WRITE_CONFLICT

@@ -24,8 +24,8 @@ if TYPE_CHECKING:
 
     from ycsbpy._native.engine import OperationQueue
     from ycsbpy._native.workload import OperationSource
+    from ycsbpy.databases.common.login_socket import LoginSocket
     from ycsbpy.databases.common.server_adapter import CodecArgs
-    from ycsbpy.databases.common.wire import LoginSocket
     from ycsbpy.databases.sql.channels import SqlChannelConnector
     from ycsbpy.databases.sql.statements.parsing import Syntax
     from ycsbpy.drivers.engine_adapter import NativeEngine, SingleStatementOperation
