@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "check.hpp"
-#include "network/loop/wire.hpp"
+#include "network/loop/tcp_or_tls_socket.hpp"
 
 using namespace ycsbpy;
 

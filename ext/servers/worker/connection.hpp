@@ -12,7 +12,7 @@
 #include <utility>
 
 #include "network/loop/clock.hpp"
-#include "network/loop/wire.hpp"
+#include "network/loop/tcp_or_tls_socket.hpp"
 #include "servers/worker/codec.hpp"
 
 namespace ycsbpy::servers {

@@ -4,7 +4,7 @@
 #include <stdexcept>
 #include <utility>
 
-#include "network/loop/wire.hpp"
+#include "network/loop/tcp_or_tls_socket.hpp"
 #include "servers/worker/server_worker.hpp"
 
 namespace ycsbpy::servers {

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "common/phase/shared_phase.hpp"
-#include "network/loop/wire.hpp"
+#include "network/loop/tcp_or_tls_socket.hpp"
 #include "servers/worker/server_engine.hpp"
 
 namespace ycsbpy::servers {

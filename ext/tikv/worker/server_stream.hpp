@@ -23,7 +23,7 @@
 #include "network/http2/connection.hpp"
 #include "network/loop/reactor.hpp"
 #include "network/loop/socket.hpp"
-#include "network/loop/wire.hpp"
+#include "network/loop/tcp_or_tls_socket.hpp"
 
 namespace ycsbpy::engine {
 
