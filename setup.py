@@ -186,10 +186,10 @@ class BuildExt(build_ext):
         with ThreadPoolExecutor(os.cpu_count()) as compiling:
             files = {}
             for ext in self.extensions:
-                ext.depends += ext.names_to_document
+                ext.depends += ext.sources
                 if self.force or newer_group(ext.depends, self.get_ext_fullpath(ext.name), "newer"):
-                    files[ext.name] = [compiling.submit(self._compile, ext, source) for source in ext.names_to_document]
-                ext.names_to_document = []
+                    files[ext.name] = [compiling.submit(self._compile, ext, source) for source in ext.sources]
+                ext.sources = []
             for ext in self.extensions:
                 ext.extra_objects = [compiled.result() for compiled in files.get(ext.name, ())]
                 self.build_extension(ext)  # links them

@@ -25,13 +25,13 @@ RECORDS = 10**9
 DISTRIBUTIONS = ("zipfian", "latest", "uniform", "hotspot", "exponential")
 ONE = """
 import json, sys, time
-from ycsbpy._native.workload import DOMAIN_RUN, OperationSource
+from ycsbpy._native.workload import PHASE_RUN, OperationSource
 from ycsbpy.config import WorkloadSettings, make_config
 settings = WorkloadSettings.from_config(make_config(json.loads(sys.argv[1])))
 arguments = settings.source_arguments()
 began = time.perf_counter()
 source = OperationSource(seed=1, **arguments)
-source.draw(DOMAIN_RUN, 0)
+source.draw(PHASE_RUN, 0)
 print(time.perf_counter() - began)
 """
 

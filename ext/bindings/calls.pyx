@@ -207,7 +207,9 @@ cdef class TikvCallSender:
         self.in_flight -= is_awaited_by_caller(call)
         error = None
         if call.outcome != 0:
-            error = self.contract.DatabaseCallError(call.outcome, call.error.decode(), call.detail.decode("utf-8", "replace"))
+            error = self.contract.DatabaseCallError(
+                call.outcome, call.error.decode(), call.detail.decode("utf-8", "replace")
+            )
         if not pending.is_done:
             pending.is_done = True
             pending.ended_ns = call.ended_ns
@@ -221,7 +223,9 @@ cdef class TikvCallSender:
     cdef _PendingCall send(self, _PendingCall pending):
         cdef KeyValueCall* call = pending.call
         if self.problem is not None:
-            return self.complete_without_sending(pending, self.contract.DatabaseCallError(FAILED, "closed", self.problem))
+            return self.complete_without_sending(
+                pending, self.contract.DatabaseCallError(FAILED, "closed", self.problem)
+            )
         while <size_t> len(self.running) <= call.number:
             self.running.append(None)
         self.running[call.number] = pending
@@ -563,7 +567,9 @@ cdef class Transaction:
     cdef bint has_failed(self) except -1:
         cdef TikvCallSender caller = self.access.caller
         if self.failure is None and self.state.began_ns != 0 and now_ns() - self.state.began_ns > caller.timeout_ns:
-            self.failure = caller.contract.DatabaseCallError(FAILED, "timeout", "the transaction is older than tikv.timeout")
+            self.failure = caller.contract.DatabaseCallError(
+                FAILED, "timeout", "the transaction is older than tikv.timeout"
+            )
         return self.failure is not None
 
     cdef add_written_and_locked_keys(self, KeyValueCall* call, dict writes):

@@ -1,8 +1,8 @@
 # Resumes a client's coroutine directly when a native call completes, bypassing its asyncio task. Part of workload.pyx.
 #
 # For each future that is not asyncio's own type, a task looks up four attributes and creates a callback. So the task
-# waits for one `SchedulerBypassCoroutine` as long as its coroutine awaits only native calls (future.pxi). Anything else,
-# such as a sleep or the coroutine's end, is passed on to the task.
+# waits for one `SchedulerBypassCoroutine` as long as its coroutine awaits only native calls (future.pxi). Anything
+# else, such as a sleep or the coroutine's end, is passed on to the task.
 
 
 @cython.final

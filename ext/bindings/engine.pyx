@@ -104,7 +104,9 @@ cdef class TikvClientEngine(PhaseEngine):
         plan.strict = NULL
         if strict is not None:
             self._keep_alive.append(strict)
-            plan.strict = <CxxIntegrityChecker*> PyCapsule_GetPointer(strict._cpp_pointer_capsule(), "ycsbpy.StrictData")
+            plan.strict = <CxxIntegrityChecker*> PyCapsule_GetPointer(
+                strict._cpp_pointer_capsule(), "ycsbpy.StrictData"
+            )
         plan.tls.ca, plan.tls.cert, plan.tls.key = tls
         capsule = source._cpp_pointer_capsule()
         if PyCapsule_IsValid(capsule, "ycsbpy.CallQueue"):

@@ -23,7 +23,9 @@ cdef class PhaseEngine:
         schedule = given.pop("schedule", None)
         plan.paced = schedule is not None
         if schedule is not None:
-            plan.schedule = dereference(<CxxSchedule*> PyCapsule_GetPointer(schedule._cpp_pointer_capsule(), "ycsbpy.Schedule"))
+            plan.schedule = dereference(
+                <CxxSchedule*> PyCapsule_GetPointer(schedule._cpp_pointer_capsule(), "ycsbpy.Schedule")
+            )
         plan.catch_up = <CatchUp> <unsigned char> given.pop("catch_up", 0)
         plan.timeout_ns = given.pop("timeout_ns")
         if type(source) is OperationQueue:

@@ -63,15 +63,15 @@ cdef class NativeTlsContext:
 
 @cython.final
 cdef class NativeSocket:
-    cdef unique_ptr[CxxNonBlockingSocket] _wire
+    cdef unique_ptr[CxxNonBlockingSocket] _socket
 
     def __cinit__(self, int fd):
-        self._wire = make_unique[CxxNonBlockingSocket](fd)
+        self._socket = make_unique[CxxNonBlockingSocket](fd)
 
     cdef CxxNonBlockingSocket* require_native(self) except NULL:
-        if self._wire == NULL:
+        if self._socket == NULL:
             raise RuntimeError("the connection is closed")
-        return self._wire.get()
+        return self._socket.get()
 
     def start_tls(self, NativeTlsContext tls not None, str host not None):
         self.require_native().start_tls(dereference(tls._context), host.encode())
@@ -92,7 +92,7 @@ cdef class NativeSocket:
         return <bytes> self.require_native().peer_certificate()
 
     def close(self):
-        self._wire.reset()
+        self._socket.reset()
 
     def _cpp_pointer_capsule(self):
         """Return a capsule with the C++ stream, for other native modules. It is valid until the connection is
@@ -113,7 +113,9 @@ cdef class DatabaseClientEngine(PhaseEngine):
             source._cpp_pointer_capsule(), "ycsbpy.OperationSource"
         )
         self._engine.reset(
-            new CxxDatabaseClientEngine(plan, dereference(drawn), make_query_callback(call_python_handler, <void*> reply))
+            new CxxDatabaseClientEngine(
+                plan, dereference(drawn), make_query_callback(call_python_handler, <void*> reply)
+            )
         )
 
     cdef CxxDatabaseClientEngine* require_native(self) except NULL:

@@ -276,7 +276,7 @@ cdef class SqlChannel(DatabaseChannel):
         if self.type_queries is not None and self.handle_type_lookup_reply(reply):
             return
         if self.codec.get().statements_evicted != 0:
-            self.errors.statements_evicted(self.server, self.codec.get().statements_evicted)
+            self.errors.on_statements_evicted(self.server, self.codec.get().statements_evicted)
             self.codec.get().statements_evicted = 0
         rows, error = None, self.error_from_reply(reply)
         if not self.is_open:

@@ -16,7 +16,7 @@ cdef class OperationChooser:
         cdef PhaseKind phase_kind = to_phase_enum(phase)
         cdef CxxOperationRandom draws
         cdef Operation operation = Operation.__new__(Operation)
-        assert phase_kind != PhaseKind.load, "only ScenarioLoad draws the operations of a load"
+        assert phase_kind != PhaseKind.load, "only ScenarioDataLoader draws the operations of a load"
         draws.seed_for_operation(self._choices._seed, phase_kind, number)
         operation.key = b""
         operation.number = number

@@ -383,7 +383,9 @@ def key_name(uint64_t number, *, str prefix not None, uint64_t zeropadding, str 
     )
     cdef vector[char] output_buffer_bytes
     output_buffer_bytes.resize(dereference(names).output_buffer_bytes())
-    return PyBytes_FromStringAndSize(output_buffer_bytes.data(), dereference(names).write(number, output_buffer_bytes.data()))
+    return PyBytes_FromStringAndSize(
+        output_buffer_bytes.data(), dereference(names).write(number, output_buffer_bytes.data())
+    )
 
 
 cdef enum:

@@ -176,8 +176,8 @@ def test_a_rate_that_the_client_cannot_reach_is_no_limit_of_the_cluster() -> Non
 
     async def run(order):
         plan, summary = order.plan, await run_in_process(order)
-        if plan.target and plan.target > highest():
-            too_fast.append(plan.target)
+        if plan.target_rate and plan.target > highest():
+            too_fast.append(plan.target_rate)
         return replace(summary, client_load=ClientLoad(1, 1.0 if len(too_fast) > 1 else 0.85, 0.0))
 
     found = RateSearch([Objective.parse("p99 < 100ms")], 180, lambda _: None)

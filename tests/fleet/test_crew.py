@@ -401,7 +401,7 @@ def test_a_copy_of_a_built_in_scenario_uses_workers_too(monkeypatch, tmp_path):
     ("plan", "cores", "advice"),
     [
         ({"clients": 8}, 4, "with --workers auto$"),
-        ({"clients": 8, "target": 10}, 4, "--workers N"),
+        ({"clients": 8, "target_rate": 10}, 4, "--workers N"),
         ({"clients": 1}, 4, "--threads 4"),
         ({"clients": 8, "can_split_across_processes": False}, 4, "cannot divide"),
         ({"clients": 8}, 1, "more cores"),

@@ -171,7 +171,7 @@ std::string requests(std::istream& words) {
 }
 
 std::string classified(const tikv::ClassifiedError& found) {
-    return std::string(found.name) + ' ' + std::to_string(static_cast<int>(found.verdict.not_applied_guarantee));
+    return std::string(found.name) + ' ' + std::to_string(static_cast<int>(found.verdict.apply_certainty));
 }
 
 std::string region_meaning(const std::string& message) {

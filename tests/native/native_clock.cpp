@@ -96,8 +96,8 @@ Ran run_with(World& world, TikvPhasePlan plan, Directory directory, const Worklo
     world.run(shared, worker, std::move(directory));
     Ran ran;
     ran.ended_ns = world.now_ns();
-    ran.begun = worker.begun();
-    ran.dropped = worker.dropped();
+    ran.begun = worker.started_operation_count();
+    ran.dropped = worker.dropped_operation_count();
     ran.errors = worker.errors().total();
     ran.error_rows = worker.errors().rows();
     ran.attempts = worker.attempts().counts();
@@ -682,7 +682,7 @@ void nothing_is_sent_after_its_time() {
     for (const ErrorRow& row : ran.error_rows) {
         CHECK(row.outcome == static_cast<int>(Outcome::failed));
     }
-    CHECK(world.requests() == 1000 - ran.errors);
+    CHECK(world.sent_request_count() == 1000 - ran.errors);
 }
 
 }  // namespace

@@ -126,12 +126,12 @@ void wait_for(int fd, short events) {
     CHECK(::poll(&one, 1, 20'000) == 1);
 }
 
-loop::Wire wire_to(const std::string& address, const loop::TlsContext& context) {
+loop::TcpOrTlsSocket wire_to(const std::string& address, const loop::TlsContext& context) {
     return {loop::connect_to(loop::resolve_endpoints(address).front()), &context, loop::split_address(address).host};
 }
 
 /// Complete the handshake and return its result.
-loop::TlsSession::Handshake shake(loop::Wire& wire) {
+loop::TlsSession::Handshake shake(loop::TcpOrTlsSocket& wire) {
     wait_for(wire.fd(), POLLOUT);
     for (;;) {
         const auto state = wire.handshake();
@@ -145,7 +145,7 @@ loop::TlsSession::Handshake shake(loop::Wire& wire) {
 void bytes_come_back(const Identity& who, int version) {
     const Echo echo(who, true, version);
     const loop::TlsContext context({certificate_of(who), {}, {}});
-    loop::Wire wire = wire_to(echo.address(), context);
+    loop::TcpOrTlsSocket wire = wire_to(echo.address(), context);
     CHECK(wire && !wire.is_plain());
     CHECK(shake(wire) == loop::TlsSession::Handshake::done);
     std::string sent(3'000'000, '\0');
@@ -177,7 +177,7 @@ void it_fails(const Identity& who, const Identity& trusted, const std::string& h
               const std::string& words) {
     const Echo echo(who, offers_h2, version);
     const loop::TlsContext context({certificate_of(trusted), {}, {}});
-    loop::Wire wire = wire_to(host + echo.address().substr(echo.address().find(':')), context);
+    loop::TcpOrTlsSocket wire = wire_to(host + echo.address().substr(echo.address().find(':')), context);
     CHECK(shake(wire) == loop::TlsSession::Handshake::failed);
     CHECK(wire.problem("").find(words) != std::string::npos);
 }

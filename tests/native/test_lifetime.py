@@ -55,7 +55,7 @@ def test_objects_left_at_exit() -> None:
 
         cycle = Owner()
         operations[0].values = {"self": operations[0]}
-        threading.Thread(target=lambda: drawn.digest(2, 0, 300_000), daemon=True).start()
+        threading.Thread(target=lambda: drawn.hash_operations(2, 0, 300_000), daemon=True).start()
         print("end")
         """
     )
@@ -146,12 +146,12 @@ def test_native_memory_is_given_back() -> None:
             recorder = Recorder(6, 4, response=True)
             for kind in range(6):
                 recorder.record(kind, 0, 1, 2, 3)
-            for counts in recorder.take().values():
+            for counts in recorder.take_histograms().values():
                 counts.record_all(everything)
                 counts.copy().add(counts)
             recorder.record(0, 0, 1, 2, 3)
             drawn = source(fieldnames=[f"f{i}" for i in range(500)], proportions=(0, 0, 1, 0, 0, 0))
-            drawn.clone().digest(1, 0, 3, row=True)
+            drawn.clone().hash_operations(1, 0, 3, row=True)
             drawn.draw(2, 0)
             drawn.acknowledge(1000, ok=False)
             try:

@@ -18,8 +18,8 @@ from native.http2_harness import build
 
 from ycsbpy.databases.tikv.errors import (
     GUARANTEE_BY_REGION_ERROR,
+    ApplyCertainty,
     Failure,
-    NotAppliedGuarantee,
     classify_region_error,
     classify_store_error,
 )
@@ -72,18 +72,18 @@ def program() -> Path:
     return build(Path(__file__).parent / "kvproto_harness.cpp")
 
 
-def natively(program: Path, questions: Iterable[tuple[str, bytes]]) -> list[tuple[str, NotAppliedGuarantee]]:
+def natively(program: Path, questions: Iterable[tuple[str, bytes]]) -> list[tuple[str, ApplyCertainty]]:
     asked = "".join(f"{what} {data.hex() or '-'}\n" for what, data in questions)
     ran = subprocess.run([program], input=asked, capture_output=True, text=True, check=False)
     assert ran.returncode == 0, ran.stderr
     return [
-        (name, NotAppliedGuarantee(int(proof)))
+        (name, ApplyCertainty(int(proof)))
         for name, _, proof in (line.partition(" ") for line in ran.stdout.splitlines())
     ]
 
 
-def expected(failure: Failure) -> tuple[str, NotAppliedGuarantee]:
-    return failure.name, failure.not_applied_guarantee
+def expected(failure: Failure) -> tuple[str, ApplyCertainty]:
+    return failure.name, failure.apply_certainty
 
 
 def region_error(*kinds: str, message: str = "") -> bytes:
@@ -98,8 +98,8 @@ def test_region_errors(program: Path) -> None:
     cases = list(product(["", *KINDS], MESSAGES))
     found = natively(program, [("region", region_error(*filter(None, [k]), message=m)) for k, m in cases])
     assert found == [expected(classify_region_error(*case)) for case in cases]
-    assert [proof for _, proof in found[: len(MESSAGES)]] == [NotAppliedGuarantee.NOT_APPLIED] * 3 + [
-        NotAppliedGuarantee.MAYBE_APPLIED
+    assert [proof for _, proof in found[: len(MESSAGES)]] == [ApplyCertainty.NOT_APPLIED] * 3 + [
+        ApplyCertainty.MAYBE_APPLIED
     ] * 6
 
 

@@ -201,8 +201,8 @@ class TransactionSender(SqlSender):
     The transaction borrows the connection of ``outer``, the session that began it. The Python subclass,
     ``SqlTransaction``, must provide two methods:
 
-    - ``_sql_to_begin_transaction()`` supplies the SQL to send instead of a plain ``BEGIN``, for example to set an isolation
-      level. It may raise.
+    - ``_sql_to_begin_transaction()`` supplies the SQL to send instead of a plain ``BEGIN``, for example to set an
+      isolation level. It may raise.
     - ``_commit_without_statements()`` is called on commit if the transaction is empty or has already ended.
     """
 

@@ -1,7 +1,7 @@
 """The C++ load generators, which run one phase of a workload on threads that do not need the GIL.
 
-``TikvClientEngine`` is for TiKV, and relies on Python to send its routing lookups to PD. ``DatabaseClientEngine`` is for all other
-databases, and relies on Python to open its connections.
+``TikvClientEngine`` is for TiKV, and relies on Python to send its routing lookups to PD. ``DatabaseClientEngine`` is
+for all other databases, and relies on Python to open its connections.
 """
 
 from collections.abc import Callable, Sequence
@@ -117,7 +117,8 @@ class PhaseEngine:
     - ``recorded_as``: for each operation type, the index of its histograms in the ``Recorder``.
     - ``absent_as``: the histogram index for unbatched reads that deliberately request a nonexistent key.
     - ``samples``: a queue that receives each operation's timing. Threads wait while it is full.
-    - ``logs_read_modify_write_steps``: whether ``samples`` also receives the read and the update inside a read-modify-write.
+    - ``logs_read_modify_write_steps``: whether ``samples`` also receives the read and the update inside a
+      read-modify-write.
     """
 
     def connect(self, until_ns: int) -> None:
@@ -258,8 +259,8 @@ class TikvClientEngine(PhaseEngine):
     def complete_pd_queries(self, problem: str = "") -> None:
         """Notify the engine that its last PD queries are complete.
 
-        Pass the results to ``TikvClientEngine.update_regions``, ``set_store_address`` and ``set_pd_leader`` first. ``problem`` is
-        the error message if PD did not respond.
+        Pass the results to ``TikvClientEngine.update_regions``, ``set_store_address`` and ``set_pd_leader`` first.
+        ``problem`` is the error message if PD did not respond.
         """
 
     def set_pd_leader(self, address: str, cluster_id: int) -> None:
@@ -386,8 +387,8 @@ class DatabaseClientEngine(PhaseEngine):
     def take_interrupted_connections(self) -> list[tuple[int, int]]:
         """Return the connections that the engine abandoned mid-request, so that the caller can cancel those requests.
 
-        This happens, for example, at a forced stop. Each item is (``slot_id`` as passed to ``add_connection``, the socket's file
-        descriptor or -1). The caller must close the socket.
+        This happens, for example, at a forced stop. Each item is (``slot_id`` as passed to ``add_connection``, the
+        socket's file descriptor or -1). The caller must close the socket.
 
         A connection appears here before it appears in ``take_lost_connections``.
         """

@@ -66,8 +66,8 @@ class LatencyCounts:
     def out_of_range_count(self) -> int: ...
 
 def add_sparse_histogram(counters: Buffer, sparse_bytes: bytes) -> None:
-    """Add a histogram serialised by ``LatencyCounts.serialise_nonempty_buckets`` to an array of ``BUCKET_COUNT`` unsigned 64-bit
-    counters.
+    """Add a histogram serialised by ``LatencyCounts.serialise_nonempty_buckets`` to an array of ``BUCKET_COUNT``
+    unsigned 64-bit counters.
 
     The cost depends only on the number of non-empty buckets.
     """
@@ -150,8 +150,8 @@ class SampleQueue:
 class Recorder:
     """Records the latencies of one event loop or thread, by kind of operation and outcome.
 
-    It records service times and, with ``response``, also response times. It has no locks: call `take_histograms` from the same
-    thread, or while that thread is stopped.
+    It records service times and, with ``response``, also response times. It has no locks: call `take_histograms` from
+    the same thread, or while that thread is stopped.
     """
 
     def __init__(self, kinds: int, outcomes: int, *, response: bool, samples: SampleQueue | None = None) -> None: ...

@@ -4,8 +4,8 @@
 ``drawing.md`` there). `Schedule` computes when each one is due (``ext/common/pacing``). `IntegrityChecker` checks that
 no write was lost (``ext/common/integrity``).
 
-`OperationDispenserBase`, `ClientLoop`, `OperationChooser`, `ScenarioFunctionCaller` and `DbHandleBase` are the fast path of
-clients that run as coroutines. Each has a Python subclass for the uncommon cases.
+`OperationDispenserBase`, `ClientLoop`, `OperationChooser`, `ScenarioFunctionCaller` and `DbHandleBase` are the fast
+path of clients that run as coroutines. Each has a Python subclass for the uncommon cases.
 
 This module does no network I/O. Objects are not thread-safe. Each thread needs its own copy of an `OperationSource`,
 made with `clone()`. Copies share the state of inserts and deletes.

@@ -69,8 +69,8 @@ STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT)
 class ParentProcess:
     """The pipes between a local cluster's background supervisor and the process that started it.
 
-    ``liveness_pipe_fd`` closes when the parent exits. ``startup_message_fd`` carries startup messages to the parent. Both are None if the
-    supervisor runs in the foreground.
+    ``liveness_pipe_fd`` closes when the parent exits. ``startup_message_fd`` carries startup messages to the parent.
+    Both are None if the supervisor runs in the foreground.
     """
 
     liveness_pipe_fd: int | None = None

@@ -47,7 +47,8 @@ _TRANSACTION_PROPERTIES = {"tikv.type": "txn", "txn.retries": "1000"}
 
 
 class ChaosRun(NamedTuple):
-    """A prepared chaos test. ``executor`` runs ``job`` under faults, and ``run_consistency_checks`` then verifies the data."""
+    """A prepared chaos test. ``executor`` runs ``job`` under faults, and ``run_consistency_checks`` then verifies the
+    data."""
 
     job: Job
     executor: JobExecutor

@@ -115,7 +115,8 @@ def replay_job(
         )
         rest = "; the rest is read during the run" * streams
         notify(
-            f"{reader.name}: {reader.format_name}; read {format_count(store.operation_count, 'operation')}{length}{rest}"
+            f"{reader.name}: {reader.format_name}; "
+            f"read {format_count(store.operation_count, 'operation')}{length}{rest}"
         )
         with_ttls = can_expire and (streams or OpKind.INSERT in store.kinds_with_ttl)
         data_limits = capabilities.data_limits

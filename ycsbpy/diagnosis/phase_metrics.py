@@ -105,8 +105,8 @@ def thread_pool_size(store: Store, pool: str) -> int:
 class PhaseMetrics:
     """The measurements of one benchmark phase, from which the diagnosis rules find bottlenecks.
 
-    ``covers_all_shards`` is false if the measurements come from only some of the run's workers. If ``operations_to_diagnose``
-    is not empty, only those operation types are diagnosed.
+    ``covers_all_shards`` is false if the measurements come from only some of the run's workers. If
+    ``operations_to_diagnose`` is not empty, only those operation types are diagnosed.
     """
 
     summary: Summary
@@ -168,7 +168,8 @@ class PhaseMetrics:
         """Return the mean time per operation spent on one source of latency, and the operation type that is most
         affected.
 
-        ``extract_ns`` is a function that extracts the source's nanoseconds, such as lock wait time, from a latency breakdown.
+        ``extract_ns`` is a function that extracts the source's nanoseconds, such as lock wait time, from a latency
+        breakdown.
         """
         mean = sum(extract_ns(each) * each.count for each in self.latency_breakdowns) / self.operation_count
         frequent = [

@@ -53,7 +53,8 @@ class ServerMetrics:
     """The client and server measurements of one phase, from which bottlenecks are diagnosed on databases other than
     TiKV.
 
-    ``execution_and_wait_times`` gives each statement's time in each server activity, such as running or waiting for a lock.
+    ``execution_and_wait_times`` gives each statement's time in each server activity, such as running or waiting for a
+    lock.
     """
 
     phase_metrics: PhaseMetrics

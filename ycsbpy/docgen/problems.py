@@ -66,7 +66,8 @@ _PROBLEM_KINDS_BY_DOC_LINK = {
 def render_problems_page() -> str:
     """Return the Markdown of ``docs/problems.md``, which lists all errors and warnings that a benchmark can report.
 
-    Raises ``KeyError`` if ``_PROBLEM_KINDS_BY_EXIT_CODE`` or ``_PROBLEM_KINDS_BY_DOC_LINK`` refers to an unknown ``ProblemKind``.
+    Raises ``KeyError`` if ``_PROBLEM_KINDS_BY_EXIT_CODE`` or ``_PROBLEM_KINDS_BY_DOC_LINK`` refers to an unknown
+    ``ProblemKind``.
     """
     exit_codes, links = _by_kind(_PROBLEM_KINDS_BY_EXIT_CODE), _by_kind(_PROBLEM_KINDS_BY_DOC_LINK)
     failures = ["## Problems that fail a command", "", "| Problem and `kind` | When | Exit code |", "| --- " * 3 + "|"]

@@ -117,7 +117,8 @@ class ServerStatsWatcher(Protocol):
         """Return the addresses of the servers that responded before the benchmark phase, but do not respond now."""
 
     async def stop(self) -> None:
-        """Stop the background work that ``read_baseline_stats`` started. This is called even if the phase has failed."""
+        """Stop the background work that ``read_baseline_stats`` started. This is called even if the phase has
+        failed."""
 
     async def add_stats_to_summary(self, summary: Summary) -> Summary:
         """Read the servers' counters after the phase, and return the summary with their settings and counter deltas

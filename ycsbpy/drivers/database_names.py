@@ -1,6 +1,6 @@
 """Parses the database argument, a name or a URL, into a name and properties. Other code then need not handle URLs.
 
->>> split_database("postgres://ann@db:6432/bench?sslmode=require")
+>>> parse_database_name_or_url("postgres://ann@db:6432/bench?sslmode=require")
 ('pg', {'pg.host': 'db', 'pg.port': '6432', 'pg.user': 'ann', 'pg.db': 'bench', 'pg.sslmode': 'require'})
 """
 

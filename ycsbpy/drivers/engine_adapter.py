@@ -165,8 +165,8 @@ class NativeEngineAdapter(ABC):
         return None
 
     async def route_calls_through(self, engine: NativeEngine) -> None:
-        """Make the driver send its requests through ``engine``, which must come from ``create_engine_for_python_clients`` and be
-        connected."""
+        """Make the driver send its requests through ``engine``, which must come from
+        ``create_engine_for_python_clients`` and be connected."""
         raise NotImplementedError
 
     def response_wait_ns(self) -> int:

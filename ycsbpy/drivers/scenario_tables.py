@@ -355,8 +355,8 @@ class ScenarioTableManager(ABC):
         return False
 
     async def drop_key_value_table(self, table: str) -> None:  # noqa: B027  optional
-        """Drop the table that backs a benchmark script's ``get`` and ``put`` calls. Check with ``has_key_value_table`` first
-        that ``table`` is such a table."""
+        """Drop the table that backs a benchmark script's ``get`` and ``put`` calls. Check with ``has_key_value_table``
+        first that ``table`` is such a table."""
 
     async def why_not_durable(self, names: Sequence[str]) -> str:
         """Return the reason why these tables are not crash-safe or not transactional, such as being unlogged. Return an

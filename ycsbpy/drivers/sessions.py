@@ -97,8 +97,8 @@ class Session(KeyValueApi):
     """The database session of one scenario operation. SQL databases add an ``sql`` method, and command-based databases
     add ``command``.
 
-    After a successful operation, the caller uses ``raise_if_transaction_open`` to detect a transaction that was left open. The caller
-    must always ``release`` the session.
+    After a successful operation, the caller uses ``raise_if_transaction_open`` to detect a transaction that was left
+    open. The caller must always ``release`` the session.
     """
 
     has_used_key_value_api = False

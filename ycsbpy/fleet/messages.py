@@ -4,7 +4,7 @@
     AssignShard ------------------------------>  builds and validates its shard of the job
                                      <---------  AtBarrier
     ReleaseBarrier (after dropdata) ---------->  opens its driver, and prepares the table
-    RunSearchStep (only in a search) --------->
+    RunCapacitySearchStep (if searching) ----->
                                      <---------  AtBarrier
     ReleaseBarrier (when all wait) ----------->  connects its clients
                                      <---------  ClientsReady
@@ -13,8 +13,8 @@
     Stop (Ctrl-C) ---------------------------->  ends its operations in flight
                                      <---------  WorkerResult, or WorkerFailed
 
-Each phase repeats this from the second ``AtBarrier`` on. A capacity search sends a ``RunCapacitySearchStep`` for each step, and
-then ``FinishCapacitySearch``.
+Each phase repeats this from the second ``AtBarrier`` on. A capacity search sends a ``RunCapacitySearchStep`` for each
+step, and then ``FinishCapacitySearch``.
 """
 
 from __future__ import annotations

@@ -227,8 +227,9 @@ class WorkerPool:
     def _resume_workers_at_barrier(self) -> None:
         """Release the workers that wait at a barrier, by sending their queued ``ReleaseBarrier`` messages.
 
-        During setup, a released worker logs in to the database. To limit concurrent logins, only ``MAX_CONCURRENT_LOGINS_PER_JOB`` workers
-        run at a time, and the others stay queued. The limit ends when the measurement starts.
+        During setup, a released worker logs in to the database. To limit concurrent logins, only
+        ``MAX_CONCURRENT_LOGINS_PER_JOB`` workers run at a time, and the others stay queued. The limit ends when the
+        measurement starts.
         """
         unblocked = [
             worker for worker in self._workers if worker.is_result_pending and worker.pending_barrier_request is None

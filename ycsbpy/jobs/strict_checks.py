@@ -109,7 +109,8 @@ class StrictVerificationResult(NamedTuple):
     """The result of comparing a table with the logs of acknowledged writes.
 
     - ``wrong_records``: the records that differ from their last acknowledged write.
-    - ``keys_with_ambiguous_last_write``: the keys whose value is valid, but for which the logs do not show which write was the last.
+    - ``keys_with_ambiguous_last_write``: the keys whose value is valid, but for which the logs do not show which write
+      was the last.
     """
 
     wrong_records: Sequence[RecordMismatch]

@@ -1,7 +1,7 @@
 """Parses and evaluates SLOs, such as ``READ.p99 < 5ms``, ``errors < 0.1%`` or ``rate >= 99%`` (of the target).
 
-``Objective.judge`` evaluates an SLO, and ``Objective.count_violations`` counts the operations that miss it. In a run with a target
-rate, latency is measured from each operation's scheduled start.
+``Objective.judge`` evaluates an SLO, and ``Objective.count_violations`` counts the operations that miss it. In a run
+with a target rate, latency is measured from each operation's scheduled start.
 """
 
 from __future__ import annotations

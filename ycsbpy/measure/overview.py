@@ -93,8 +93,8 @@ class Glance:
 class HeadlineMetric(NamedTuple):
     """One formatted metric in a result's summary line, such as ``p99 4.1 ms``.
 
-    ``value_width_chars`` is the width to which ``value`` is padded in log lines. ``style_name`` selects the text style: ``bad``,
-    ``warn``, ``plain`` or ``main``.
+    ``value_width_chars`` is the width to which ``value`` is padded in log lines. ``style_name`` selects the text style:
+    ``bad``, ``warn``, ``plain`` or ``main``.
     """
 
     text_before_value: str

@@ -40,8 +40,8 @@ class WindowSink(Protocol):
 class MeasurementSinks:
     """The destinations of a phase's raw measurements.
 
-    ``samples`` receives each completed operation. With ``logs_read_modify_write_steps``, it also receives the read and the update
-    inside each read-modify-write.
+    ``samples`` receives each completed operation. With ``logs_read_modify_write_steps``, it also receives the read and
+    the update inside each read-modify-write.
     """
 
     samples: SampleQueue | None = None

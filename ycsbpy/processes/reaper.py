@@ -18,8 +18,8 @@ exit, and are then killed. Finally the folders are removed. Pids and paths can b
 each process's start time, and each folder's device and inode.
 
 Some processes are never registered: grandchildren, and a child that was just starting when the owner died. They inherit
-a random marker in the environment variable ``SUPERVISOR_ID_ENV_VAR``. Where the system exposes environments, the reaper kills
-all processes with this marker too.
+a random marker in the environment variable ``SUPERVISOR_ID_ENV_VAR``. Where the system exposes environments, the reaper
+kills all processes with this marker too.
 """
 
 from __future__ import annotations
@@ -95,8 +95,8 @@ def session_processes(leader: int) -> list[tuple[int, str]]:
 
 
 def find_marked_processes(marker: str) -> list[tuple[int, str]]:
-    """Return the pid and start time of each process whose environment sets ``SUPERVISOR_ID_ENV_VAR`` to ``marker``; empty
-    without ``/proc``."""
+    """Return the pid and start time of each process whose environment sets ``SUPERVISOR_ID_ENV_VAR`` to ``marker``;
+    empty without ``/proc``."""
     processes = []
     wanted = f"{SUPERVISOR_ID_ENV_VAR}={marker}".encode()
     for entry in PROC.glob("[0-9]*/environ"):

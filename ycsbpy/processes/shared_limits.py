@@ -24,9 +24,11 @@ WORKERS_ON_HOST = ContextVar("workers on this host", default=1)
 
 
 def max_concurrent_logins() -> int:
-    """Return how many database logins this worker may run at once: its share of ``MAX_CONCURRENT_LOGINS_PER_JOB``, but at least 1.
+    """Return how many database logins this worker may run at once: its share of ``MAX_CONCURRENT_LOGINS_PER_JOB``, but
+    at least 1.
 
-    If there are more workers than ``MAX_CONCURRENT_LOGINS_PER_JOB``, the parent process enforces the limit by making them take turns.
+    If there are more workers than ``MAX_CONCURRENT_LOGINS_PER_JOB``, the parent process enforces the limit by making
+    them take turns.
     """
     return max(1, MAX_CONCURRENT_LOGINS_PER_JOB // WORKER_COUNT.get())
 

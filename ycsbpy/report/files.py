@@ -150,7 +150,8 @@ def write_whole(path: str, parts: Iterable[str], *, private: bool) -> None:
 
 
 def write_file(path: str, text: str, *, private: bool = False) -> None:
-    """Write a result atomically. If that fails, save it in a fallback folder and raise ``OutputPathUnwritableError``."""
+    """Write a result atomically. If that fails, save it in a fallback folder and raise
+    ``OutputPathUnwritableError``."""
     write_or_save_elsewhere(path, lambda destination: write_whole(destination, [text], private=private))
 
 

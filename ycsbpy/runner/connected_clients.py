@@ -56,9 +56,9 @@ class ConnectedClients:
         if self.pregenerator is not None:
             self.workload = self.pregenerator.workload_for_rest_of_phase()
         driver = unwrapped(self.driver)
-        connect = self.workload._ycsbpy_maybe_connect_clients(
+        connect = self.workload._ycsbpy_maybe_connect_clients(  # noqa: SLF001
             self.driver, self.plan.phase, self.plan.active_client_count
-        )  # noqa: SLF001
+        )
         if not await self.stop.unless_requested(connect) and capabilities_of(driver).can_preconnect_clients:
             await self.stop.unless_requested(_notify_driver_of_client_count(driver, self.plan.active_client_count))
 

@@ -35,8 +35,8 @@ class UnsentOperationCounts(NamedTuple):
 class OperationDispenser(OperationDispenserBase):
     """Hands out operation numbers to the clients of a phase.
 
-    A client calls ``next_operation_number`` for a number, and waits until ``allowed_start_ns``. It then calls ``try_begin_operation``,
-    which fails if the phase has ended.
+    A client calls ``next_operation_number`` for a number, and waits until ``allowed_start_ns``. It then calls
+    ``try_begin_operation``, which fails if the phase has ended.
 
     - ``shard``: this process's share of the phase. Only its operations are handed out and counted.
     - ``count``: the number of operations in the shard, or ``None`` for no limit.

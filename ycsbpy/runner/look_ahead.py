@@ -123,8 +123,8 @@ class OperationPregenerator:
     # -- generating
 
     def _generate_until_first_insert(self, phase: Phase, number: int) -> Any:
-        """Generate an operation, and raise ``_NondeterministicInsertKeyError`` if the workload takes its insert keys from a
-        counter.
+        """Generate an operation, and raise ``_NondeterministicInsertKeyError`` if the workload takes its insert keys
+        from a counter.
 
         To detect a counter, the phase's first insert is generated twice, and the two keys are compared.
         """

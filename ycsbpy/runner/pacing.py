@@ -103,8 +103,8 @@ class Schedule:
         return self.times.count_operations_due_before(now_ns - self.start_ns)
 
     def backlog_wait_histogram(self, unsent_operations: range, end_ns: int) -> Iterator[tuple[int, int]]:
-        """Yield how long the unsent operations ``unsent_operations`` had been overdue at ``end_ns``, as ``(wait_ns, count)``
-        pairs, longest first.
+        """Yield how long the unsent operations ``unsent_operations`` had been overdue at ``end_ns``, as ``(wait_ns,
+        count)`` pairs, longest first.
 
         To limit the number of pairs, consecutive operations are grouped, and each group reports its longest wait.
         """

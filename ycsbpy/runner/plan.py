@@ -52,8 +52,8 @@ class PhasePlan:
     - ``allowed_errors``: how many operations may fail.
     - ``missing_records_are_errors``: whether every record that is read must exist.
 
-    If several load generators share the phase, ``max_operations`` and ``target_rate`` are totals, while ``clients`` is for this
-    ``shard``.
+    If several load generators share the phase, ``max_operations`` and ``target_rate`` are totals, while ``clients`` is
+    for this ``shard``.
     """
 
     phase: Phase
@@ -100,8 +100,8 @@ class PhasePlan:
     max_outage_s: float | None = None
     """How many seconds to wait for a database that stops working in mid-phase, before the phase is aborted.
 
-    This replaces the usual timeout, ``no_progress_timeout_s``, once an operation has succeeded. It does not apply to a load
-    that has had a permanent error.
+    This replaces the usual timeout, ``no_progress_timeout_s``, once an operation has succeeded. It does not apply to a
+    load that has had a permanent error.
     """
 
     def build_summary(self, counts: PhaseCounts) -> Summary:

@@ -40,8 +40,8 @@ class BuiltinScenarioVersion(NamedTuple):
     parameters_in_all_releases: tuple[str, ...] = ()
     """The names of the load parameters that every ycsbpy release has saved in this benchmark's table metadata.
 
-    Do not add newer parameters. If old metadata lacks one, ycsbpy assumes its value in ``defaults_in_legacy_releases``, or
-    else its default.
+    Do not add newer parameters. If old metadata lacks one, ycsbpy assumes its value in ``defaults_in_legacy_releases``,
+    or else its default.
     """
     legacy_checksum_0_4: str = ""
     """The checksum of this benchmark's source file in ycsbpy 0.4.0, so that results from that release are recognised as

@@ -74,11 +74,8 @@ class ScenarioConfig(LoadConfig):
 
         Such a callback lists items, such as table names, and the ``after_load`` function runs once per item.
         """
-        return [
-            step._argument_values_callback
-            for step in self._declared_scenario._after_load_steps.values()
-            if step._argument_values_callback
-        ]  # noqa: SLF001  ours
+        steps = self._declared_scenario._after_load_steps.values()  # noqa: SLF001
+        return [step._argument_values_callback for step in steps if step._argument_values_callback]  # noqa: SLF001
 
     def apply_settings_to_scenario(self, scenario: Scenario) -> Scenario:
         return _with_computed_transaction_modes(traits.without_unused_steps(scenario, self), self)

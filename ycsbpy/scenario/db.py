@@ -65,7 +65,8 @@ class MissingAwaitError(UsageError):
 class TableHandle:
     """The database backend and transaction settings behind a ``Db``, the object on which user scripts make their calls.
 
-    - ``backend``: the backend. It is a ``SessionFactory`` if ``has_session_per_client``, and otherwise a key-value client.
+    - ``backend``: the backend. It is a ``SessionFactory`` if ``has_session_per_client``, and otherwise a key-value
+      client.
     - ``has_session_per_client``: whether each client has its own database session.
     - ``max_retries``, ``timeout_s``: the limits on retrying a transaction.
     """
@@ -236,8 +237,8 @@ class Db(DbHandleBase):
     def _save_caller_location(self, locations: set[str], calls_so_far: int) -> bool:
         """Add the file and line of the current database call to ``locations``, for the report.
 
-        Only the first ``MAX_CALL_SITE_SAMPLES`` calls are sampled. ``calls_so_far`` is the number of calls so far, and the
-        result is whether to keep sampling.
+        Only the first ``MAX_CALL_SITE_SAMPLES`` calls are sampled. ``calls_so_far`` is the number of calls so far, and
+        the result is whether to keep sampling.
         """
         record_call_site(locations)
         return calls_so_far < MAX_CALL_SITE_SAMPLES

@@ -48,8 +48,8 @@ class ScenarioWorkload(OperationChooser, Workload):
     """Adapts a scenario (a workload scripted in Python) to the ``Workload`` interface, so that the runner can execute
     it.
 
-    Each of the script's functions gets its own operation type id, ``Operation.kind``. The subclass ``ScenarioDataLoader``
-    implements loading.
+    Each of the script's functions gets its own operation type id, ``Operation.kind``. The subclass
+    ``ScenarioDataLoader`` implements loading.
     """
 
     describes_table = True

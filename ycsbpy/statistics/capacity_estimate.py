@@ -64,8 +64,8 @@ class CapacityQuantiles(NamedTuple):
 class _RateObservation(NamedTuple):
     """The measurement at one tested rate, as input for the capacity model.
 
-    ``slo_violations`` operations missed the SLO, which permits ``allowed_slo_violations``. ``ln_of_slo_violation_ratio`` is ``log(slo_misses /
-    allowed_misses)``.
+    ``slo_violations`` operations missed the SLO, which permits ``allowed_slo_violations``.
+    ``ln_of_slo_violation_ratio`` is ``log(slo_violations / allowed_misses)``.
     """
 
     log_rate: float

@@ -6,7 +6,7 @@ operations, which miss an SLO::
     search = CapacitySearch([0.01], first_rate=1000)  # one SLO: at most 1 % late operations
     while (step := search.next_step()) is not None:
         ...  # run at step.rate, and ignore the first step.warmup_seconds
-        while not search.add_second([(operations, late)]):
+        while not search.add_one_second_sample([(operations, late)]):
             ...  # count another second
     result = search.result()
 
@@ -159,7 +159,8 @@ class CapacitySearch:
     def add_one_second_sample(self, ops_and_violations_per_slo: Sequence[tuple[int, int]]) -> bool:
         """Record one second of measurements, and return whether the current rate has been measured long enough.
 
-        ``ops_and_violations_per_slo`` has a pair for each SLO: the number of operations, and how many of them missed the SLO.
+        ``ops_and_violations_per_slo`` has a pair for each SLO: the number of operations, and how many of them missed
+        the SLO.
         """
         assert self._step is not None
         for step, (operations, late) in zip(self._counts, ops_and_violations_per_slo, strict=True):

@@ -199,8 +199,8 @@ def bonferroni_significance_level(operation_type_count: int, one_sided_test_coun
     number is the larger of:
 
     - ``operation_type_count``, the number of operation types.
-    - Half of ``one_sided_test_count``, the number of metrics that ``--fail-on`` checks. Each counts as half a test, because it can
-      fail in only one direction.
+    - Half of ``one_sided_test_count``, the number of metrics that ``--fail-on`` checks. Each counts as half a test,
+      because it can fail in only one direction.
     """
     return 0.05 / max(operation_type_count, one_sided_test_count / 2, 1)
 

@@ -18,8 +18,8 @@ class RecordGap(NamedTuple):
     """A range ``[start, stop)`` of records that may be missing, because their inserts were not acknowledged.
 
     - ``max_missing_record_count``: the most records of the range that can be missing.
-    - ``has_only_unacked_inserts``: True if the range contains only unacknowledged inserts. False if it may also span acknowledged ones,
-      for example after two separate ranges were merged.
+    - ``has_only_unacked_inserts``: True if the range contains only unacknowledged inserts. False if it may also span
+      acknowledged ones, for example after two separate ranges were merged.
     """
 
     start: int

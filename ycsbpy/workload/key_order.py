@@ -52,7 +52,8 @@ class KeyOrder:
 class SameKeyWaitHandle:
     """Lets one client wait until the earlier operations on the same key have finished.
 
-    Not thread-safe: all client threads must hold the same mutex when they call ``enqueue_operation`` or ``finish_operation``.
+    Not thread-safe: all client threads must hold the same mutex when they call ``enqueue_operation`` or
+    ``finish_operation``.
     """
 
     def __init__(self, order: KeyOrder) -> None:
@@ -97,7 +98,8 @@ class SameKeyWaitHandle:
         return self._entry is not None and not self._entry.has_begun
 
     async def wait(self) -> None:
-        """Wait until earlier operations on the same key have finished. Call this only if ``is_blocked_by_earlier_ops``."""
+        """Wait until earlier operations on the same key have finished. Call this only if
+        ``is_blocked_by_earlier_ops``."""
         self._add_waiter((begun := asyncio.Event()).set)
         await begun.wait()
 

@@ -118,15 +118,15 @@ void PhaseEngine::join() {
 PhaseTotals PhaseEngine::totals() {
     PhaseTotals all;
     _threads->for_each_worker_locked([&](const LoopThread& one) {
-        all.begun += one.begun();
-        all.dropped += one.dropped();
-        all.requests += one.requests();
+        all.begun += one.started_operation_count();
+        all.dropped += one.dropped_operation_count();
+        all.requests += one.sent_request_count();
         all.recorded += one.recorder().recorded();
         all.errors += one.errors().total();
         if (all.violations == 0) {
-            all.violation = one.violations().first;
+            all.violation = one.integrity_violations().first;
         }
-        all.violations += one.violations().count;
+        all.violations += one.integrity_violations().count;
         all.ended_ns = std::max(all.ended_ns, one.ended_ns());
         all.worst_lag_ns = std::max(all.worst_lag_ns, one.worst_lag_ns());
     });

@@ -494,7 +494,7 @@ class Connection : public ConnectionCore {
         const HeaderValidation head =
             _role == Role::client ? check_response(_decoder.fields()) : check_request(_decoder.fields());
         if (head.malformed != nullptr) {
-            return malformed(slot, head.malformed);
+            return reset_malformed_stream(slot, head.malformed);
         }
         Stream& stream = _streams.at(slot);
         if (_role == Role::client && head.status < 200) {

@@ -13,12 +13,12 @@
 
 namespace ycsbpy::loop {
 
-class Wire {
+class TcpOrTlsSocket {
   public:
-    Wire() = default;
+    TcpOrTlsSocket() = default;
 
     /// Takes a socket that is connecting to `host` (a name or an IP address). Uses TLS if `tls` is not null.
-    Wire(Fd fd, const TlsContext* tls, const std::string& host) : _fd(std::move(fd)) {
+    TcpOrTlsSocket(Fd fd, const TlsContext* tls, const std::string& host) : _fd(std::move(fd)) {
         if (_fd && tls != nullptr) {
             _tls = std::make_unique<TlsSession>(*tls, host);
         }

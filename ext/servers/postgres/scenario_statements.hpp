@@ -39,7 +39,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
             _has_copy_data = parameters.size() == 1;
             reply.has_run = true;
             const std::size_t start = begin_message(out, 'Q');
-            out.text(text);
+            out.append_c_string(text);
             end_message(out, start);
             _expected_message = ExpectedMessage::description;
             return;
@@ -181,7 +181,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     void write_parse_message(std::string_view name_prefix, std::string_view text) {
         const std::size_t start = begin_message(out, 'P');
         write_statement_name(out, name_prefix, _handle);
-        out.text(text);
+        out.append_c_string(text);
         out.append_big_endian(parameters.size(), 2);
         for (const sql::Parameter& parameter : parameters) {
             out.append_big_endian(type_oid_of(parameter), 4);
@@ -401,7 +401,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
             } else if (const std::uint8_t first = reader.read_byte(); first != '\\') {
                 bytes.push_back(static_cast<char>(first));
             } else if (reader.rest().starts_with('\\')) {
-                bytes.append(reader.bytes(1));
+                bytes.append(reader.read_bytes(1));
             } else {
                 add_number_from_text(3, 8);
             }

@@ -71,7 +71,7 @@ class Session final : public sql::SqlSession {
         _handle = ++_last_handle;
         const std::size_t start = begin_message(out, 'P');
         write_statement_name(out, statement_name_prefix(), _handle);
-        out.text(statement().text);
+        out.append_c_string(statement().text);
         out.append_big_endian(0, 2);  // the server infers the types
         end_message(out, start);
         _expected_message = ExpectedMessage::parsed;

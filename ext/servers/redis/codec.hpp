@@ -28,7 +28,9 @@ class Codec final : public servers::Codec {
         return _common.is_cluster ? _common.slots.pool_index_for(_common.prefixed_key(call.rows.front())) : 0;
     }
 
-    void on_routing_update(const servers::CodecArgs& ranges) override { _common.slots.set(ranges, 0); }
+    void on_routing_update(const servers::CodecArgs& ranges) override {
+        _common.slots.assign_ranges_to_pools(ranges, 0);
+    }
 
   private:
     SharedSessionState _common;

@@ -26,7 +26,7 @@ inline void write_length_header(Output& out, char sign, std::size_t number) {
 /// Append a bulk string, and return the buffer that the caller must fill.
 [[nodiscard]] inline char* reserve_bulk_string(Output& out, std::size_t size) {
     write_length_header(out, '$', size);
-    char* const room = out.room(size + 2);
+    char* const room = out.append_uninitialized(size + 2);
     std::memcpy(room + size, "\r\n", 2);
     return room;
 }

@@ -18,21 +18,21 @@
 namespace ycsbpy::servers {
 
 /// Describe why a connection was lost, given the `result` of the failed read or write.
-[[nodiscard]] inline std::string describe_connection_loss(const loop::Wire& wire, std::ptrdiff_t result) {
-    return result == 0 ? "the server closed the connection" : wire.problem("the connection was reset");
+[[nodiscard]] inline std::string describe_connection_loss(const loop::TcpOrTlsSocket& socket, std::ptrdiff_t result) {
+    return result == 0 ? "the server closed the connection" : socket.problem("the connection was reset");
 }
 
 class Connection {
   public:
-    Connection(loop::Wire wire, std::unique_ptr<Session> session, std::uint64_t max_message_bytes)
-        : _wire(std::move(wire)), _session(std::move(session)), _max_message_bytes(max_message_bytes) {}
+    Connection(loop::TcpOrTlsSocket socket, std::unique_ptr<Session> session, std::uint64_t max_message_bytes)
+        : _socket(std::move(socket)), _session(std::move(session)), _max_message_bytes(max_message_bytes) {}
 
-    [[nodiscard]] int fd() const noexcept { return _wire.fd(); }
+    [[nodiscard]] int fd() const noexcept { return _socket.fd(); }
     [[nodiscard]] Session& session() noexcept { return *_session; }
 
     /// Let `try_blocking_read` block on this socket for up to `timeout_us`. Does nothing on a TLS connection.
     void enable_blocking_read(int timeout_us) noexcept {
-        _can_prefetch = _wire.is_plain() && loop::allow_blocking_reads(fd(), timeout_us);
+        _can_prefetch = _socket.is_plain() && loop::allow_blocking_reads(fd(), timeout_us);
     }
 
     /// Wait for a response with a blocking read into `buffer`, which saves the system call for polling.
@@ -50,16 +50,16 @@ class Connection {
     std::int64_t receive(std::span<std::byte> buffer) {
         for (;;) {
             const std::ptrdiff_t count =
-                _prefetched == loop::kWouldBlock ? _wire.read(buffer) : std::exchange(_prefetched, loop::kWouldBlock);
+                _prefetched == loop::kWouldBlock ? _socket.read(buffer) : std::exchange(_prefetched, loop::kWouldBlock);
             const std::int64_t now = loop::now_ns();
             if (count == loop::kWouldBlock) {
                 return now;
             }
             if (count <= 0) {
-                throw ConnectionLost(describe_connection_loss(_wire, count));
+                throw ConnectionLost(describe_connection_loss(_socket, count));
             }
             feed_session(buffer.first(static_cast<std::size_t>(count)), now);
-            if (_wire.is_plain() || static_cast<std::size_t>(count) < buffer.size()) {
+            if (_socket.is_plain() || static_cast<std::size_t>(count) < buffer.size()) {
                 return now;  // the reactor reports what is left in the socket, but not what TLS has kept
             }
         }
@@ -69,19 +69,19 @@ class Connection {
     [[nodiscard]] bool send() {
         _session->flush_to_output_buffer();
         Output& out = _session->out;
-        if (out.empty() && !_wire.has_unsent()) {
+        if (out.empty() && !_socket.has_unsent()) {
             return false;
         }
         std::array<iovec, 1> place{{{out.data() + _sent, out.size() - _sent}}};
-        const std::ptrdiff_t written = _wire.write(place);
+        const std::ptrdiff_t written = _socket.write(place);
         if (written < 0) {
-            throw ConnectionLost(describe_connection_loss(_wire, written));
+            throw ConnectionLost(describe_connection_loss(_socket, written));
         }
         _sent += static_cast<std::size_t>(written);
         if (_sent >= out.size() - _sent) {  // compact, because a shared connection's buffer may never drain
             out.drop_front(std::exchange(_sent, 0));
         }
-        return !out.empty() || _wire.has_unsent();
+        return !out.empty() || _socket.has_unsent();
     }
 
     // ---- for the worker
@@ -110,7 +110,7 @@ class Connection {
         expect(_partial_message.size() <= _max_message_bytes, "a message is longer than this workload can need");
     }
 
-    loop::Wire _wire;
+    loop::TcpOrTlsSocket _socket;
     std::unique_ptr<Session> _session;
     std::uint64_t _max_message_bytes;
     http2::Buffer _partial_message;                  ///< an incomplete message

@@ -14,18 +14,18 @@ std::shared_ptr<loop::TlsContext> make_tls(const loop::TlsFiles& files, const lo
 }
 
 NonBlockingSocket::NonBlockingSocket(int fd)
-    : _wire(std::make_unique<loop::NonBlockingSocket>(loop::Fd(fd), nullptr, std::string())) {}
+    : _socket(std::make_unique<loop::TcpOrTlsSocket>(loop::Fd(fd), nullptr, std::string())) {}
 
 NonBlockingSocket::~NonBlockingSocket() = default;
 
 void NonBlockingSocket::start_tls(const loop::TlsContext& tls, const std::string& host) {
-    _wire->start_tls(tls, host);
+    _socket->start_tls(tls, host);
 }
 
 bool NonBlockingSocket::handshake() {
-    const auto state = _wire->is_plain() ? loop::TlsSession::Handshake::failed : _wire->handshake();
+    const auto state = _socket->is_plain() ? loop::TlsSession::Handshake::failed : _socket->handshake();
     if (state == loop::TlsSession::Handshake::failed) {
-        throw std::runtime_error("TLS failed: " + _wire->problem("it was not started"));
+        throw std::runtime_error("TLS failed: " + _socket->problem("it was not started"));
     }
     return state == loop::TlsSession::Handshake::done;
 }
@@ -47,9 +47,9 @@ std::size_t NonBlockingSocket::size_or_throw(std::ptrdiff_t result) const {
 }
 
 std::ptrdiff_t NonBlockingSocket::read_into(char* room, std::size_t size) {
-    const std::ptrdiff_t arrived = _wire->read(std::as_writable_bytes(std::span(room, size)));
+    const std::ptrdiff_t arrived = _socket->read(std::as_writable_bytes(std::span(room, size)));
     if (arrived == 0 || arrived == loop::kConnectionLost) {
-        _problem = describe_connection_loss(*_wire, arrived);
+        _problem = describe_connection_loss(*_socket, arrived);
         return -1;
     }
     return arrived == loop::kWouldBlock ? 0 : arrived;
@@ -57,20 +57,20 @@ std::ptrdiff_t NonBlockingSocket::read_into(char* room, std::size_t size) {
 
 std::ptrdiff_t NonBlockingSocket::write_from(std::string_view bytes) {
     std::array<iovec, 1> place{{{const_cast<char*>(bytes.data()), bytes.size()}}};
-    const std::ptrdiff_t taken = _wire->write(place);
+    const std::ptrdiff_t taken = _socket->write(place);
     if (taken < 0) {
-        _problem = describe_connection_loss(*_wire, taken);
+        _problem = describe_connection_loss(*_socket, taken);
         return -1;
     }
     return taken;
 }
 
 bool NonBlockingSocket::has_unsent() const noexcept {
-    return _wire->has_unsent();
+    return _socket->has_unsent();
 }
 
 std::string NonBlockingSocket::peer_certificate() const {
-    return _wire->peer_certificate();
+    return _socket->peer_certificate();
 }
 
 struct DatabaseClientEngine::Impl {
@@ -98,9 +98,9 @@ DatabaseClientEngine::~DatabaseClientEngine() {
     join();
 }
 
-void DatabaseClientEngine::add(std::uint32_t thread, std::uint32_t pool, std::uint64_t slot_id, NonBlockingSocket& wire,
-                               const CodecArgs& login) {
-    _impl->shared.mailboxes.at(thread).put(NewConnection{std::exchange(*wire._wire, {}), pool, slot_id, login});
+void DatabaseClientEngine::add(std::uint32_t thread, std::uint32_t pool, std::uint64_t slot_id,
+                               NonBlockingSocket& socket, const CodecArgs& login) {
+    _impl->shared.mailboxes.at(thread).put(NewConnection{std::exchange(*socket._socket, {}), pool, slot_id, login});
 }
 
 int DatabaseClientEngine::lost_connection_event_fd() const noexcept {

@@ -19,7 +19,7 @@
 #include "servers/worker/statement_counts.hpp"
 
 namespace ycsbpy::loop {
-class NonBlockingSocket;
+class TcpOrTlsSocket;
 class TlsContext;
 }  // namespace ycsbpy::loop
 
@@ -61,7 +61,7 @@ class NonBlockingSocket final : public ByteStream {
     friend class DatabaseClientEngine;
     [[nodiscard]] std::size_t size_or_throw(std::ptrdiff_t result) const;
 
-    std::unique_ptr<loop::NonBlockingSocket> _wire;
+    std::unique_ptr<loop::TcpOrTlsSocket> _socket;
     std::string _problem;
 };
 
@@ -75,7 +75,7 @@ class DatabaseClientEngine final : public engine::PhaseEngine {
 
     /// Hand an authenticated connection to an engine thread. If the connection is lost later, `take_lost_connections`
     /// reports its `slot_id`, so that Python can reconnect.
-    void add(std::uint32_t thread, std::uint32_t pool, std::uint64_t slot_id, NonBlockingSocket& wire,
+    void add(std::uint32_t thread, std::uint32_t pool, std::uint64_t slot_id, NonBlockingSocket& socket,
              const CodecArgs& login);
 
     /// A descriptor that becomes readable when a connection is lost.

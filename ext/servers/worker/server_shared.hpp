@@ -50,7 +50,7 @@ class Mailbox {
 
 /// A connection that Python has opened and authenticated, on its way to an engine thread.
 struct NewConnection {
-    loop::Wire wire;
+    loop::TcpOrTlsSocket socket;
     std::uint32_t pool = 0;
     std::uint64_t slot_id = 0;
     CodecArgs login;

@@ -201,8 +201,8 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
         }
         const std::uint32_t id = _unused_ids.back();
         _unused_ids.pop_back();
-        _connections[id] =
-            std::make_unique<Connection>(std::move(arrival.wire), _codec->open(arrival.login), _plan.max_message_bytes);
+        _connections[id] = std::make_unique<Connection>(std::move(arrival.socket), _codec->open(arrival.login),
+                                                        _plan.max_message_bytes);
         Connection& connection = *_connections[id];
         connection.id = id;
         connection.opening_ns = loop::now_ns();

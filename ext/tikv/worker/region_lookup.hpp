@@ -60,7 +60,7 @@ class RegionLookup {
             const std::string_view problem = (*response)->problem;
             worker().on_attempt_failed(client, index, "no_region",
                                        problem.empty() ? "PD knows no leader of the Region" : problem,
-                                       {tikv::NotAppliedGuarantee::not_applied, tikv::RetryAction::pause}, now);
+                                       {tikv::ApplyCertainty::not_applied, tikv::RetryAction::pause}, now);
         }
     }
 
@@ -68,7 +68,7 @@ class RegionLookup {
         kvproto::RegionError error;
         if (!kvproto::read_region_error(response.region_error, error)) {
             worker().on_attempt_failed(client, index, "region_error", "it cannot be read",
-                                       {tikv::NotAppliedGuarantee::nothing, tikv::RetryAction::relocate}, now);
+                                       {tikv::ApplyCertainty::nothing, tikv::RetryAction::relocate}, now);
             return;
         }
         if (error.kind == kvproto::RegionErrorKind::store_not_match) {  // another store has this address by now

@@ -39,7 +39,7 @@ class ServerStream {
     /// Number of requests without a response.
     [[nodiscard]] virtual std::size_t in_flight() const noexcept = 0;
 
-    [[nodiscard]] int fd() const noexcept { return _wire.fd(); }
+    [[nodiscard]] int fd() const noexcept { return _socket.fd(); }
     [[nodiscard]] bool is_lost() const noexcept { return _state == State::lost; }
     /// Whether the TCP connection is being established.
     [[nodiscard]] bool is_connecting() const noexcept { return _state == State::connecting; }
@@ -123,20 +123,20 @@ class ServerStream {
         for (;;) {
             const std::size_t count = _http2.wants_write() ? _http2.gather(iovecs) : 0;
             if (count == 0) {
-                if (_wire.has_unsent() && _wire.write({}) == loop::kConnectionLost) {
-                    mark_lost("connection_lost", _wire.problem("the connection was reset"));
+                if (_socket.has_unsent() && _socket.write({}) == loop::kConnectionLost) {
+                    mark_lost("connection_lost", _socket.problem("the connection was reset"));
                 }
-                _wants_write = _wire.has_unsent();
+                _wants_write = _socket.has_unsent();
                 return;
             }
             std::size_t all = 0;
             for (std::size_t i = 0; i < count; ++i) {
                 all += iovecs[i].iov_len;
             }
-            const auto written = _wire.write(std::span(iovecs).first(count));
+            const auto written = _socket.write(std::span(iovecs).first(count));
             _http2.on_bytes_written(written > 0 ? static_cast<std::size_t>(written) : 0);
             if (written == loop::kConnectionLost) {
-                mark_lost("connection_lost", _wire.problem("the connection was reset"));
+                mark_lost("connection_lost", _socket.problem("the connection was reset"));
                 return;
             }
             if (static_cast<std::size_t>(written) < all) {
@@ -224,7 +224,7 @@ class ServerStream {
     }
 
     /// Close the socket after the connection was lost.
-    void close_socket() { _wire = loop::Wire(); }
+    void close_socket() { _socket = loop::TcpOrTlsSocket(); }
 
   private:
     static constexpr std::int64_t kSecond = 1'000'000'000;
@@ -283,10 +283,10 @@ class ServerStream {
 
     /// Handle the result of a TCP connection attempt.
     void on_connect_result() {
-        const int error = loop::connect_error(_wire.fd());
+        const int error = loop::connect_error(_socket.fd());
         if (error != 0) {
             dial_next_address(std::system_category().message(error));
-        } else if (_wire.is_plain()) {
+        } else if (_socket.is_plain()) {
             mark_open();
         } else {
             _state = State::handshaking;
@@ -296,27 +296,27 @@ class ServerStream {
 
     /// Continue the TLS handshake.
     void continue_handshake() {
-        switch (_wire.handshake()) {
+        switch (_socket.handshake()) {
             case loop::TlsSession::Handshake::done:
                 mark_open();
                 break;
             case loop::TlsSession::Handshake::failed:
-                mark_lost("tls_failed", _wire.problem(""));
+                mark_lost("tls_failed", _socket.problem(""));
                 break;
             case loop::TlsSession::Handshake::waiting:
-                _wants_write = _wire.has_unsent();
+                _wants_write = _socket.has_unsent();
         }
     }
 
     void read_socket(std::span<std::byte> buffer, std::int64_t now_ns) {
         for (;;) {
-            const auto count = _wire.read(buffer);
+            const auto count = _socket.read(buffer);
             if (count == loop::kWouldBlock) {
                 return;
             }
             if (count <= 0) {
-                mark_lost("connection_lost",
-                          count == 0 ? "the server closed the connection" : _wire.problem("the connection was reset"));
+                mark_lost("connection_lost", count == 0 ? "the server closed the connection"
+                                                        : _socket.problem("the connection was reset"));
                 return;
             }
             _received_ns = now_ns;
@@ -341,7 +341,7 @@ class ServerStream {
         while (_tried != _endpoints.size()) {
             loop::Fd fd = loop::connect_to(_endpoints[_tried++]);
             if (fd) {
-                _wire = loop::Wire(std::move(fd), _tls, loop::split_address(_address).host);
+                _socket = loop::TcpOrTlsSocket(std::move(fd), _tls, loop::split_address(_address).host);
                 ++_sockets_opened;
                 _dialled_ns = loop::now_ns();
                 _state = State::connecting;
@@ -383,7 +383,7 @@ class ServerStream {
     std::unordered_map<std::uint32_t, UnaryCall> _unary;  ///< pending unary calls by stream id
     std::vector<loop::Endpoint> _endpoints;
     std::size_t _tried = 0;  ///< number of endpoints tried
-    loop::Wire _wire;
+    loop::TcpOrTlsSocket _socket;
     std::uint32_t _sockets_opened = 0;
     State _state = State::resolving;
     bool _is_ready = false;

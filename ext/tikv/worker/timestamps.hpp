@@ -97,7 +97,7 @@ class TimestampFetcher {
     // ---- called by connections
 
     [[nodiscard]] bool handle_message(std::string_view message, std::int64_t now) {
-        kvproto::TimestampFetcher reported;
+        kvproto::TsoResponse reported;
         if (!kvproto::read_tso_response(message, reported) || reported.has_error ||
             reported.count != _in_flight.size() || reported.last < _last + reported.count) {
             return false;

@@ -498,9 +498,7 @@ class TransactionRunner {
         }
         if (error.kind == kvproto::KeyErrorKind::abort) {
             const tikv::ClassifiedError classified = tikv::classify_store_error(error.body);
-            name = classified.verdict.not_applied_guarantee == tikv::NotAppliedGuarantee::always_rejected
-                       ? classified.name
-                       : name;
+            name = classified.verdict.apply_certainty == tikv::ApplyCertainty::always_rejected ? classified.name : name;
             if (error.body.find("PessimisticLockNotFound") != std::string_view::npos) {
                 name = "lock_lost";
                 detail = "a store has lost a lock of the transaction, and another one has used the key";

@@ -90,7 +90,7 @@ class UnresponsiveStores {
                 const bool is_unapplied = unsent || !connection->is_ready();
                 worker().on_attempt_failed(
                     worker()._clients[index], index, name, connection->disconnect_message(),
-                    {is_unapplied ? tikv::NotAppliedGuarantee::not_applied : tikv::NotAppliedGuarantee::nothing,
+                    {is_unapplied ? tikv::ApplyCertainty::not_applied : tikv::ApplyCertainty::nothing,
                      tikv::RetryAction::pause},
                     now);
             }
@@ -110,7 +110,7 @@ class UnresponsiveStores {
         ++client.attempts;
         const auto [name, detail] = _stores.last_connection_error(client.store_id);
         worker().on_attempt_failed(client, index, name, detail,
-                                   {tikv::NotAppliedGuarantee::not_applied, tikv::RetryAction::pause}, now);
+                                   {tikv::ApplyCertainty::not_applied, tikv::RetryAction::pause}, now);
     }
 
   private:
@@ -153,11 +153,11 @@ class UnresponsiveStores {
                 continue;
             }
             const bool may_be_sent = connection.abandon_command(client.slot);
-            worker().on_attempt_failed(
-                client, index, "store_silent", "the store did not respond, and another one is now the leader",
-                {may_be_sent ? tikv::NotAppliedGuarantee::nothing : tikv::NotAppliedGuarantee::not_applied,
-                 tikv::RetryAction::at_once},
-                now);
+            worker().on_attempt_failed(client, index, "store_silent",
+                                       "the store did not respond, and another one is now the leader",
+                                       {may_be_sent ? tikv::ApplyCertainty::nothing : tikv::ApplyCertainty::not_applied,
+                                        tikv::RetryAction::at_once},
+                                       now);
         }
     }
 

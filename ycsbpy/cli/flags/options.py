@@ -581,7 +581,8 @@ def connect_to_pd(pd: str | None, tls: TlsFiles | None = None) -> PdHttp:
         tls = _default_tls_files()
     located = asyncio.run(locate(configured_pd_endpoints(pd), tls=tls))
     if located.kind is ClusterSource.EMBEDDED:
-        raise ClusterError(f"{located.selection_reason}, and no playground is running: choose a cluster with --pd HOST:PORT, or "
+        raise ClusterError(f"{located.selection_reason}, and no playground is running: "
+"choose a cluster with --pd HOST:PORT, or "
                            "start one with ycsbpy playground -d")  # fmt: skip
     if located.kind is not ClusterSource.USER_SPECIFIED:
         echo.notify(located.selection_reason)

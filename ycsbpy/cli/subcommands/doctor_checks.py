@@ -1,7 +1,7 @@
 """The checks of ``ycsbpy doctor``. Each check is a function that returns its results.
 
-Only checks marked ``must_pass`` can make the command fail. They cover what ycsbpy cannot work without, and what the user
-has asked for, such as a specific PD address.
+Only checks marked ``must_pass`` can make the command fail. They cover what ycsbpy cannot work without, and what the
+user has asked for, such as a specific PD address.
 
 This module must be importable without the compiled extension modules, so that it can report that they are missing.
 """
@@ -81,7 +81,8 @@ class CheckStatus(enum.StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class DoctorCheck:
-    """The result of one ``doctor`` check. If it fails and ``must_pass`` is set, the command exits with ``exit_code``."""
+    """The result of one ``doctor`` check. If it fails and ``must_pass`` is set, the command exits with
+    ``exit_code``."""
 
     name: str
     state: CheckStatus

@@ -30,7 +30,8 @@ _MIN_BACKOFF_S, _MAX_BACKOFF_S = 0.01, 0.5
 
 
 class _LoginProvider(Protocol):
-    """The interface for logging in to a database and sizing its connection pools. ``NativeProtocolAdapter`` implements it."""
+    """The interface for logging in to a database and sizing its connection pools. ``NativeProtocolAdapter`` implements
+    it."""
 
     reconnect_tracker: ReconnectTracker
     connection_setup_timeout_s: float

@@ -118,8 +118,8 @@ class NativeProtocolAdapter(NativeEngineAdapter):
         """Connect and log in, at the start or after a lost connection. Return the values that the C++ protocol code
         needs to take over the connection.
 
-        Raises ``UnsupportedByNativeEngineError`` if the native engine does not support this login, and any other exception for a
-        failure.
+        Raises ``UnsupportedByNativeEngineError`` if the native engine does not support this login, and any other
+        exception for a failure.
         """
 
     @abstractmethod

@@ -61,8 +61,8 @@ class DatabaseLocator:
     Normally, the property ``mongodb.db`` names the database. But tables that an older ycsbpy version loaded may be in
     ``admin``.
 
-    If ``must_search_admin_db`` is true, call ``cache_admin_db_table_names`` before ``database_of``. The constructor raises
-    ``PropertyError`` for an invalid database name.
+    If ``must_search_admin_db`` is true, call ``cache_admin_db_table_names`` before ``database_of``. The constructor
+    raises ``PropertyError`` for an invalid database name.
     """
 
     def __init__(self, config: Config, client: AsyncMongoClient[Document]) -> None:

@@ -417,7 +417,8 @@ class _MysqlDialect(Dialect):
         if self._fits_in_row(field_count, field_bytes + 1) or field_bytes * 10 > self._page_bytes:
             return ""
         return (
-            f"{field_count:,} fields of {field_bytes:,} bytes do not fit into a row of InnoDB, which moves some to pages of their "
+            f"{field_count:,} fields of {field_bytes:,} bytes do not fit into a row of InnoDB, "
+            "which moves some to pages of their "
             f"own: each of these takes {self._page_bytes:,} bytes"
         )
 

@@ -192,8 +192,8 @@ class PostgresDialect(Dialect):
     async def log_in(self, attempt: Callable[[ConnectAttempt], Awaitable[T]]) -> T:
         """Call the login function ``attempt`` for each configured host until one succeeds, and return its result.
 
-        Raises ``ClusterError`` if all hosts fail, or ``UnsupportedByNativeEngineError`` if the native engine does not support the
-        login method.
+        Raises ``ClusterError`` if all hosts fail, or ``UnsupportedByNativeEngineError`` if the native engine does not
+        support the login method.
         """
         try:
             connection = await self.hosts.connect(attempt)

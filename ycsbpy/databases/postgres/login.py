@@ -168,8 +168,8 @@ class Handshake:
     async def authenticate(self, request: AuthRequest, certificate: Callable[[], bytes]) -> AuthRequest:
         """Authenticate, and return the server's AuthenticationOk message.
 
-        ``certificate`` returns the server's certificate in DER. Raises ``UnsupportedByNativeEngineError`` for a method that only
-        asyncpg supports.
+        ``certificate`` returns the server's certificate in DER. Raises ``UnsupportedByNativeEngineError`` for a method
+        that only asyncpg supports.
         """
         if request.method == _AUTH_OK:
             return request

@@ -74,7 +74,8 @@ async def connect_asyncpg(settings: PostgresSettings, attempt: ConnectAttempt) -
 
 
 class LoginStream(asyncio.Protocol):
-    """The byte stream of a connection until asyncpg takes it over. The native engine's equivalent is ``LoginSocket``."""
+    """The byte stream of a connection until asyncpg takes it over. The native engine's equivalent is
+    ``LoginSocket``."""
 
     def __init__(self) -> None:
         self._loop = asyncio.get_running_loop()

@@ -21,9 +21,9 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.sql.dialect import SqlConnection
 
-__all__ = ["JSON_ARRAY_TO_ROWS_SQL", "PostgresObjects"]
+__all__ = ["JSON_TO_ROWS_SQL", "PostgresObjects"]
 
-JSON_ARRAY_TO_ROWS_SQL = "json_array_elements_text($1::text::json) AS given (name)"
+JSON_TO_ROWS_SQL = "json_array_elements_text($1::text::json) AS given (name)"
 """A FROM item that expands the JSON list in ``$1`` into one row per name."""
 _RELATIONS_QUERY = """SELECT name, CASE relkind WHEN 'v' THEN 'view' WHEN 'm' THEN 'materialized view'
     WHEN 'S' THEN 'sequence' WHEN 'f' THEN 'foreign table' ELSE 'table' END, nspname::text, relname::text,
@@ -59,11 +59,11 @@ SELECT it.type, coalesce(it.schema, parent.schema), listed.name, it.identity, li
     LEFT JOIN LATERAL (SELECT deptype, (pg_identify_object(refclassid, refobjid, 0)).* FROM pg_depend
         WHERE classid = catalog AND objid = listed.oid AND objsubid = 0 AND deptype IN ('a', 'i', 'e')
         ORDER BY deptype DESC LIMIT 1) AS parent ON true
-    WHERE (listed.name IN (SELECT name FROM {JSON_ARRAY_TO_ROWS_SQL}) OR '' IN (SELECT name FROM {JSON_ARRAY_TO_ROWS_SQL}))
+    WHERE (listed.name IN (SELECT name FROM {JSON_TO_ROWS_SQL}) OR '' IN (SELECT name FROM {JSON_TO_ROWS_SQL}))
         AND it.type IS NOT NULL AND parent.deptype IS DISTINCT FROM 'i'"""  # noqa: S608  constants
 """The query that finds objects by name. It skips internal objects, such as a table's row type, which cannot be dropped
 separately. The condition ``oid >= 16384`` excludes built-in objects."""
-_DEPENDENTS_QUERY = f"""WITH RECURSIVE parts (number) AS (SELECT name::oid FROM {JSON_ARRAY_TO_ROWS_SQL}
+_DEPENDENTS_QUERY = f"""WITH RECURSIVE parts (number) AS (SELECT name::oid FROM {JSON_TO_ROWS_SQL}
         UNION SELECT objid FROM pg_depend JOIN parts ON refobjid = number WHERE deptype <> 'n')
     SELECT DISTINCT regexp_replace(pg_describe_object(classid, objid, objsubid), '^rule _RETURN on ', ''),
         classid = 'pg_constraint'::regclass
@@ -71,7 +71,7 @@ _DEPENDENTS_QUERY = f"""WITH RECURSIVE parts (number) AS (SELECT name::oid FROM 
         AND objid NOT IN (SELECT number FROM parts)
     UNION SELECT 'partition ' || inhrelid::regclass, true FROM pg_inherits JOIN pg_class ON oid = inhrelid
     WHERE inhparent IN (SELECT number FROM parts) AND relispartition AND relkind IN ('r', 'p') AND inhrelid < inhparent
-        AND inhrelid NOT IN (SELECT name::oid FROM {JSON_ARRAY_TO_ROWS_SQL}) ORDER BY 1"""  # noqa: S608  constants
+        AND inhrelid NOT IN (SELECT name::oid FROM {JSON_TO_ROWS_SQL}) ORDER BY 1"""  # noqa: S608  constants
 """The query for the objects that depend on the given OIDs, such as views on a table.
 
 A partition normally counts as part of its table, not as a dependent object. The exception is a partition that is older
@@ -95,7 +95,7 @@ class PostgresObjects(SchemaObjects):
 
     async def fetch_tables(self, names: Sequence[str]) -> dict[str, DatabaseObject]:
         quoted = {name: self.quoted_name(name) for name in names}
-        sql = _RELATIONS_QUERY.format(names=JSON_ARRAY_TO_ROWS_SQL, condition="pg_class.oid = to_regclass(name)")
+        sql = _RELATIONS_QUERY.format(names=JSON_TO_ROWS_SQL, condition="pg_class.oid = to_regclass(name)")
         rows = await self.fetch_text_rows(sql, json.dumps(list(quoted.values()))) if names else []
         found = {name: DatabaseObject(*fields) for name, *fields in rows}
         return {name: found[quoted[name]] for name in names if quoted[name] in found}
@@ -107,9 +107,7 @@ class PostgresObjects(SchemaObjects):
         rows = await self.try_fetch_text_rows("the objects of the database", _FIND_OBJECTS_QUERY, listed)
         if rows is None:  # the server only speaks PostgreSQL's protocol
             self.listable_object_types = frozenset({"table"})
-            sql = _RELATIONS_QUERY.format(
-                names=JSON_ARRAY_TO_ROWS_SQL, condition="name IN (relname, '') AND relkind <> 'i'"
-            )
+            sql = _RELATIONS_QUERY.format(names=JSON_TO_ROWS_SQL, condition="name IN (relname, '') AND relkind <> 'i'")
             rows = [fields for _, *fields in await self.fetch_text_rows(sql, listed)]
         return [DatabaseObject(kind.removesuffix(" object"), *fields) for kind, *fields in rows]
 

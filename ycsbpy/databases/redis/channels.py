@@ -43,7 +43,7 @@ _HINT_BY_ERROR = {
 }
 
 
-class ConnectionSet(dict["Server", SharedConnection[RedisChannel]]):
+class ConnectionSet(dict["ServerConnections", SharedConnection[RedisChannel]]):
     """A set of connections, one for each server, created on first use. ``seconds`` is the timeout of a call."""
 
     def __init__(self, router: Router, seconds: float) -> None:

@@ -205,7 +205,7 @@ class SqlChannelConnector(Connector[SqlChannel]):
             outcome = Outcome.UNKNOWN if calls_procedure(text, syntax) else error.result.outcome
         return StatementError(outcome, error.result.error, error.result.detail, is_script_error=error.is_script_error)
 
-    def statements_evicted(self, server: str, count: int, /) -> None:
+    def on_statements_evicted(self, server: str, count: int, /) -> None:
         """Log that ``count`` prepared statements were evicted from a full cache."""
         advice = "use fewer distinct statements: fewer tables, and $1 and $2 in place of any values"
         if self._dialect.max_prepared_statements is not None:

@@ -349,15 +349,16 @@ class Dialect(Connector[SqlConnection]):
 
     @abstractmethod
     def table_too_wide_reason(self, field_count: int, field_bytes: int) -> str:
-        """Return why a table cannot have ``field_count`` fields of ``field_bytes`` bytes, or an empty string if it can."""
+        """Return why a table cannot have ``field_count`` fields of ``field_bytes`` bytes, or an empty string if it
+        can."""
 
     @abstractmethod
     def write_too_large_reason(self, size: int) -> str:
         """Return why the server would reject a write of ``size`` bytes, with advice; empty if it would accept it."""
 
     def predict_row_size_error(self, field_count: int, field_bytes: int) -> str:
-        """Return why a server with default settings would reject a table of ``field_count`` fields of ``field_bytes`` bytes, or an
-        empty string. A dry run uses this, because it cannot read the real settings."""
+        """Return why a server with default settings would reject a table of ``field_count`` fields of ``field_bytes``
+        bytes, or an empty string. A dry run uses this, because it cannot read the real settings."""
         return ""
 
     def wide_row_warning(self, field_count: int, field_bytes: int) -> str:

@@ -37,7 +37,8 @@ _READ_ONLY_ERRORS = ("option_prevents_statement", "mysql_1792", "mysql_1836")
 
 @dataclass(frozen=True, slots=True)
 class SqlJobChecks:
-    """Validates one job before it starts. ``check_record_size_limits`` works offline, and ``check_server`` queries the server."""
+    """Validates one job before it starts. ``check_record_size_limits`` works offline, and ``check_server`` queries the
+    server."""
 
     dialect: Dialect
     catalog: SqlCatalog

@@ -133,7 +133,7 @@ class CustomSqlAdapter(NativeProtocolAdapter):
             return sum(counts[name] for counts in counted)
 
         if new_evictions := total("evictions") - self._logged_evictions:
-            self._channels.statements_evicted(self.server_label, new_evictions)
+            self._channels.on_statements_evicted(self.server_label, new_evictions)
             self._logged_evictions += new_evictions
         if not total("calls"):
             return {}

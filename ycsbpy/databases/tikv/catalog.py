@@ -14,7 +14,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.databases.tikv.compaction import reclaim_space
 from ycsbpy.databases.tikv.data_kind import raw_txn_mismatch_error
 from ycsbpy.databases.tikv.deletion import open_key_deleter
-from ycsbpy.databases.tikv.errors import Failure, NotAppliedGuarantee
+from ycsbpy.databases.tikv.errors import ApplyCertainty, Failure
 from ycsbpy.databases.tikv.region_client import CallFailed
 from ycsbpy.databases.tikv.storage_api import check_api_version
 from ycsbpy.drivers.base import SyncDriver
@@ -172,7 +172,7 @@ class TikvCatalog(Catalog):
         if result.outcome in (Outcome.OK, Outcome.NOT_FOUND):
             return result
         # An API V2 cluster accepts V1 at open if the table's name begins like TiDB's keys, so check again here.
-        check_api_version(Failure(result.error, NotAppliedGuarantee.MAYBE_APPLIED, result.detail), self._settings())
+        check_api_version(Failure(result.error, ApplyCertainty.MAYBE_APPLIED, result.detail), self._settings())
         raise ClusterError(": ".join(filter(None, (result.error, result.detail))))
 
     def _settings(self) -> TikvSettings:

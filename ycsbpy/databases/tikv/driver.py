@@ -29,7 +29,7 @@ from ycsbpy._native.workload import ReadResultDecoder
 from ycsbpy.clock import NS_PER_SECOND, SystemClock
 from ycsbpy.config import TikvSettings
 from ycsbpy.config.tls import explain_connection_error
-from ycsbpy.databases.tikv.errors import Failure, NotAppliedGuarantee, snake_case
+from ycsbpy.databases.tikv.errors import ApplyCertainty, Failure, snake_case
 from ycsbpy.databases.tikv.keyspace import DEFAULT_KEYSPACE, KeyCodec
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
 from ycsbpy.databases.tikv.storage_api import check_api_version
@@ -204,7 +204,7 @@ class TikvDriver(Driver):
                     await asyncio.sleep(_CONNECT_RETRY_PAUSE_S)
         except TimeoutError:
             await self._disconnect()
-            raise self._to_cluster_error(failure or Failure("timeout", NotAppliedGuarantee.MAYBE_APPLIED)) from None
+            raise self._to_cluster_error(failure or Failure("timeout", ApplyCertainty.MAYBE_APPLIED)) from None
 
     async def _try_to_connect(self) -> Failure | None:
         try:

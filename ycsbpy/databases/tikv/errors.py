@@ -40,8 +40,8 @@ __all__ = [
     "LOST_RESPONSE_FAILURE",
     "PD_UNREACHABLE_FAILURE",
     "WRITE_CONFLICT",
+    "ApplyCertainty",
     "Failure",
-    "NotAppliedGuarantee",
     "classify_grpc_status",
     "classify_key_error",
     "classify_region_error",
@@ -51,7 +51,7 @@ __all__ = [
 ]
 
 
-class NotAppliedGuarantee(enum.IntEnum):
+class ApplyCertainty(enum.IntEnum):
     """How certainly an error shows that a write was not applied."""
 
     MAYBE_APPLIED = 0
@@ -67,53 +67,51 @@ class Failure(NamedTuple):
     message."""
 
     name: str
-    not_applied_guarantee: NotAppliedGuarantee
+    apply_certainty: ApplyCertainty
     detail: str = ""
 
 
-LOST_RESPONSE_FAILURE = Failure(
-    "lost", NotAppliedGuarantee.MAYBE_APPLIED, "the result of an earlier attempt is unknown"
-)
+LOST_RESPONSE_FAILURE = Failure("lost", ApplyCertainty.MAYBE_APPLIED, "the result of an earlier attempt is unknown")
 """The failure that is assumed for an attempt whose result is unknown, as when a client library retried silently. A
 write may have been applied."""
 
-PD_UNREACHABLE_FAILURE = Failure("pd_unreachable", NotAppliedGuarantee.NOT_APPLIED)
+PD_UNREACHABLE_FAILURE = Failure("pd_unreachable", ApplyCertainty.NOT_APPLIED)
 """The failure of a request that was not sent, because PD did not respond to the Region or store lookup."""
 
 
 LOCK_LOST_FAILURE = Failure(
     "lock_lost",
-    NotAppliedGuarantee.NOT_APPLIED,
+    ApplyCertainty.NOT_APPLIED,
     "a store has lost a lock of the transaction, and another one has used the key",
 )
 """The failure for a lost pessimistic lock. TiKV keeps these locks only in the leader's memory."""
 
-GUARANTEE_BY_REGION_ERROR: Mapping[str, NotAppliedGuarantee] = {
+GUARANTEE_BY_REGION_ERROR: Mapping[str, ApplyCertainty] = {
     # Checked before the request is proposed. The last three of the first group are checked again when the entry is
     # applied, with the same result on every replica.
-    "not_leader": NotAppliedGuarantee.NOT_APPLIED,
-    "store_not_match": NotAppliedGuarantee.NOT_APPLIED,
-    "mismatch_peer_id": NotAppliedGuarantee.NOT_APPLIED,
-    "region_not_initialized": NotAppliedGuarantee.NOT_APPLIED,
-    "is_witness": NotAppliedGuarantee.NOT_APPLIED,
-    "server_is_busy": NotAppliedGuarantee.NOT_APPLIED,  # the queue was full, or the deadline passed in the queue
-    "disk_full": NotAppliedGuarantee.NOT_APPLIED,
-    "max_timestamp_not_synced": NotAppliedGuarantee.NOT_APPLIED,
-    "recovery_in_progress": NotAppliedGuarantee.NOT_APPLIED,
-    "proposal_in_merging_mode": NotAppliedGuarantee.NOT_APPLIED,
-    "flashback_in_progress": NotAppliedGuarantee.NOT_APPLIED,
-    "flashback_not_prepared": NotAppliedGuarantee.NOT_APPLIED,
-    "epoch_not_match": NotAppliedGuarantee.NOT_APPLIED,
-    "key_not_in_region": NotAppliedGuarantee.NOT_APPLIED,
-    "raft_entry_too_large": NotAppliedGuarantee.REQUEST_REFUSED,
+    "not_leader": ApplyCertainty.NOT_APPLIED,
+    "store_not_match": ApplyCertainty.NOT_APPLIED,
+    "mismatch_peer_id": ApplyCertainty.NOT_APPLIED,
+    "region_not_initialized": ApplyCertainty.NOT_APPLIED,
+    "is_witness": ApplyCertainty.NOT_APPLIED,
+    "server_is_busy": ApplyCertainty.NOT_APPLIED,  # the queue was full, or the deadline passed in the queue
+    "disk_full": ApplyCertainty.NOT_APPLIED,
+    "max_timestamp_not_synced": ApplyCertainty.NOT_APPLIED,
+    "recovery_in_progress": ApplyCertainty.NOT_APPLIED,
+    "proposal_in_merging_mode": ApplyCertainty.NOT_APPLIED,
+    "flashback_in_progress": ApplyCertainty.NOT_APPLIED,
+    "flashback_not_prepared": ApplyCertainty.NOT_APPLIED,
+    "epoch_not_match": ApplyCertainty.NOT_APPLIED,
+    "key_not_in_region": ApplyCertainty.NOT_APPLIED,
+    "raft_entry_too_large": ApplyCertainty.REQUEST_REFUSED,
     # Also returned for requests that were already proposed, whose entries may still be committed.
-    "stale_command": NotAppliedGuarantee.MAYBE_APPLIED,
-    "region_not_found": NotAppliedGuarantee.MAYBE_APPLIED,
-    "undetermined_result": NotAppliedGuarantee.MAYBE_APPLIED,
+    "stale_command": ApplyCertainty.MAYBE_APPLIED,
+    "region_not_found": ApplyCertainty.MAYBE_APPLIED,
+    "undetermined_result": ApplyCertainty.MAYBE_APPLIED,
     # Returned for reads; writes should never receive them.
-    "read_index_not_ready": NotAppliedGuarantee.MAYBE_APPLIED,
-    "data_is_not_ready": NotAppliedGuarantee.MAYBE_APPLIED,
-    "bucket_version_not_match": NotAppliedGuarantee.MAYBE_APPLIED,
+    "read_index_not_ready": ApplyCertainty.MAYBE_APPLIED,
+    "data_is_not_ready": ApplyCertainty.MAYBE_APPLIED,
+    "bucket_version_not_match": ApplyCertainty.MAYBE_APPLIED,
 }
 """Maps each kind of Region error (a field of ``errorpb.Error``) to whether the write may have been applied. After an
 unlisted error, the write counts as possibly applied."""
@@ -152,11 +150,11 @@ _INVALID_REQUEST_PATTERNS = _compile_patterns(
 """Patterns in a response's ``error`` which mean that the request is invalid. Other errors may occur after the write was
 applied."""
 
-GUARANTEE_BY_GRPC_STATUS: Mapping[str, NotAppliedGuarantee] = {
+GUARANTEE_BY_GRPC_STATUS: Mapping[str, ApplyCertainty] = {
     # The gRPC layer returns this before any handler runs. A broken connection can cause any of the other codes.
-    "unimplemented": NotAppliedGuarantee.NOT_APPLIED,
-    "unauthenticated": NotAppliedGuarantee.NOT_APPLIED,
-    "permission_denied": NotAppliedGuarantee.NOT_APPLIED,
+    "unimplemented": ApplyCertainty.NOT_APPLIED,
+    "unauthenticated": ApplyCertainty.NOT_APPLIED,
+    "permission_denied": ApplyCertainty.NOT_APPLIED,
 }
 
 CONNECT_FAILED_PATTERN = re.compile(
@@ -174,59 +172,57 @@ def classify_region_error(kind: str, detail: str = "") -> Failure:
     if not kind:
         for pattern, name in _NOT_PROPOSED_PATTERNS:
             if pattern.search(detail):
-                return Failure(name, NotAppliedGuarantee.NOT_APPLIED, detail)
+                return Failure(name, ApplyCertainty.NOT_APPLIED, detail)
     if kind == "region_not_found" and detail == _REGION_NOT_FOUND_MESSAGE:
-        return Failure(kind, NotAppliedGuarantee.NOT_APPLIED, detail)
-    return Failure(
-        kind or "region_error", GUARANTEE_BY_REGION_ERROR.get(kind, NotAppliedGuarantee.MAYBE_APPLIED), detail
-    )
+        return Failure(kind, ApplyCertainty.NOT_APPLIED, detail)
+    return Failure(kind or "region_error", GUARANTEE_BY_REGION_ERROR.get(kind, ApplyCertainty.MAYBE_APPLIED), detail)
 
 
 def classify_store_error(text: str) -> Failure:
     """Classify the text in a response's ``error`` field."""
     for pattern, name in _INVALID_REQUEST_PATTERNS:
         if pattern.search(text):
-            return Failure(name, NotAppliedGuarantee.REQUEST_REFUSED, text)
-    return Failure("store_error", NotAppliedGuarantee.MAYBE_APPLIED, text)
+            return Failure(name, ApplyCertainty.REQUEST_REFUSED, text)
+    return Failure("store_error", ApplyCertainty.MAYBE_APPLIED, text)
 
 
 def classify_key_error(error: kvrpcpb.KeyError) -> Failure:
     """Classify a transaction's ``KeyError``. A request that received one had no effect."""
     text = error.retryable or error.abort
     rejection = classify_store_error(error.abort)
-    if rejection.not_applied_guarantee is NotAppliedGuarantee.REQUEST_REFUSED:
+    if rejection.apply_certainty is ApplyCertainty.REQUEST_REFUSED:
         return rejection
     if error.HasField("conflict"):
         detail = text or "another transaction has changed the same record"
-        return Failure(WRITE_CONFLICT, NotAppliedGuarantee.NOT_APPLIED, detail)
+        return Failure(WRITE_CONFLICT, ApplyCertainty.NOT_APPLIED, detail)
     if "PessimisticLockNotFound" in error.abort:
         return LOCK_LOST_FAILURE
     if text or error.HasField("txn_lock_not_found"):
         detail = text or "another client has rolled back the transaction"
-        return Failure("txn_aborted", NotAppliedGuarantee.NOT_APPLIED, detail)
+        return Failure("txn_aborted", ApplyCertainty.NOT_APPLIED, detail)
     kind = next((field.name for field, _ in error.ListFields()), "key_error")
-    return Failure(kind, NotAppliedGuarantee.NOT_APPLIED, " ".join(str(error).split()))
+    return Failure(kind, ApplyCertainty.NOT_APPLIED, " ".join(str(error).split()))
 
 
 def classify_grpc_status(status: str, message: str) -> Failure:
     """Classify a gRPC status. ``status`` is the code's name in any spelling (``Unavailable``, ``UNAVAILABLE``)."""
     code = snake_case(status)
     if code == "unavailable" and CONNECT_FAILED_PATTERN.search(message):
-        return Failure("store_unreachable", NotAppliedGuarantee.NOT_APPLIED, message)
+        return Failure("store_unreachable", ApplyCertainty.NOT_APPLIED, message)
     if code == "deadline_exceeded" or (code == "cancelled" and _TIMEOUT_PATTERN.search(message)):
-        return Failure("timeout", NotAppliedGuarantee.MAYBE_APPLIED, message)
+        return Failure("timeout", ApplyCertainty.MAYBE_APPLIED, message)
     if code == "unavailable":
-        return Failure("connection_lost", NotAppliedGuarantee.MAYBE_APPLIED, message)
+        return Failure("connection_lost", ApplyCertainty.MAYBE_APPLIED, message)
     if _MESSAGE_TOO_LARGE_PATTERN.search(message):
-        return Failure("message_too_large", NotAppliedGuarantee.MAYBE_APPLIED, message)
-    return Failure(f"grpc_{code}", GUARANTEE_BY_GRPC_STATUS.get(code, NotAppliedGuarantee.MAYBE_APPLIED), message)
+        return Failure("message_too_large", ApplyCertainty.MAYBE_APPLIED, message)
+    return Failure(f"grpc_{code}", GUARANTEE_BY_GRPC_STATUS.get(code, ApplyCertainty.MAYBE_APPLIED), message)
 
 
 def result_from_failures(attempts: Sequence[Failure], *, write: bool) -> Result:
     """Build the ``FAILED`` or ``UNKNOWN`` result of an operation from the failures of all its attempts, in order."""
     last = attempts[-1]
-    certain = last.not_applied_guarantee is NotAppliedGuarantee.REQUEST_REFUSED or all(
-        attempt.not_applied_guarantee for attempt in attempts
+    certain = last.apply_certainty is ApplyCertainty.REQUEST_REFUSED or all(
+        attempt.apply_certainty for attempt in attempts
     )
     outcome = Outcome.UNKNOWN if write and not certain else Outcome.FAILED
     return Result(outcome, error=last.name, detail=last.detail)

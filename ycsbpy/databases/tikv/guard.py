@@ -43,8 +43,8 @@ _WAITING_MESSAGE_DELAY_S = 3.0
 class ClusterSafetyChecker:
     """Checks that a job will not harm a TiKV cluster or its existing data.
 
-    A failed check raises ``UsageError``. If the check is overridden, for example by ``--force``, it calls ``warning_callback``
-    instead.
+    A failed check raises ``UsageError``. If the check is overridden, for example by ``--force``, it calls
+    ``warning_callback`` instead.
     """
 
     cluster: Cluster

@@ -10,7 +10,7 @@ import asyncio
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
-from ycsbpy.databases.tikv.errors import Failure, NotAppliedGuarantee, result_from_failures
+from ycsbpy.databases.tikv.errors import ApplyCertainty, Failure, result_from_failures
 from ycsbpy.databases.tikv.region_client import CallFailed
 from ycsbpy.drivers.access import (
     CONFLICT_ERRORS,
@@ -292,6 +292,6 @@ async def _await_batch_write(call: Awaitable[None]) -> None:
         raise _to_access_error(
             [last]
             if last.name in _REGION_INDEPENDENT_ERRORS
-            else [last._replace(not_applied_guarantee=NotAppliedGuarantee.MAYBE_APPLIED)],
+            else [last._replace(apply_certainty=ApplyCertainty.MAYBE_APPLIED)],
             write=True,
         ) from None

@@ -1,6 +1,7 @@
 """Queries PD on behalf of the native engine for Regions, their leaders, store addresses and PD's own leader.
 
-The engine lists the lookups that it needs (``TikvClientEngine.wait_for_pd_queries``), and parses PD's Region responses itself.
+The engine lists the lookups that it needs (``TikvClientEngine.wait_for_pd_queries``), and parses PD's Region responses
+itself.
 """
 
 from __future__ import annotations

@@ -23,8 +23,8 @@ from google.protobuf.message import Message
 
 from ycsbpy.databases.tikv.errors import (
     PD_UNREACHABLE_FAILURE,
+    ApplyCertainty,
     Failure,
-    NotAppliedGuarantee,
     classify_grpc_status,
     classify_region_error,
     classify_store_error,
@@ -62,7 +62,7 @@ A request to an unresponsive store is normally cancelled once another store beco
 extra time, because they cannot safely be retried.
 """
 _STALLED_STORE_FAILURE = Failure(
-    "store_silent", NotAppliedGuarantee.MAYBE_APPLIED, "the store did not respond, and another one is now the leader"
+    "store_silent", ApplyCertainty.MAYBE_APPLIED, "the store did not respond, and another one is now the leader"
 )
 _MAX_KEYS_PER_REQUEST = 512
 """The maximum number of keys in one request."""
@@ -120,7 +120,7 @@ class StoreRpc(Generic[ResponseT]):
     @property
     def may_have_run(self) -> bool:
         """Whether one of the failed attempts may have taken effect."""
-        return any(failure.not_applied_guarantee is NotAppliedGuarantee.MAYBE_APPLIED for failure in self.failures)
+        return any(failure.apply_certainty is ApplyCertainty.MAYBE_APPLIED for failure in self.failures)
 
 
 class _RpcAttempt:
@@ -253,7 +253,7 @@ class RegionClient:
                 async with asyncio.timeout_at(deadline):
                     region = await self._locate_region(key)
                 if region is None:
-                    outcome = Failure("no_region", NotAppliedGuarantee.NOT_APPLIED, "PD knows no leader of the Region")
+                    outcome = Failure("no_region", ApplyCertainty.NOT_APPLIED, "PD knows no leader of the Region")
                 elif call.reverse_scan_end > region.end > b"":
                     key = region.end
                     continue
@@ -262,17 +262,17 @@ class RegionClient:
                 else:
                     outcome = await self._send_once(call, key, region, deadline - loop.time())
             except PdResponseError as error:
-                outcome = Failure(error.name.lower(), NotAppliedGuarantee.NOT_APPLIED, str(error))
+                outcome = Failure(error.name.lower(), ApplyCertainty.NOT_APPLIED, str(error))
             except ClusterError as error:
                 outcome = PD_UNREACHABLE_FAILURE._replace(detail=str(error))
             except TimeoutError:  # while waiting for PD
-                outcome = Failure("timeout", NotAppliedGuarantee.NOT_APPLIED)
+                outcome = Failure("timeout", ApplyCertainty.NOT_APPLIED)
             if not isinstance(outcome, Failure):
                 assert region is not None
                 self.response_count += 1
                 return outcome, region
             failures.append(outcome)
-            final = outcome.not_applied_guarantee is NotAppliedGuarantee.REQUEST_REFUSED or outcome.name in (
+            final = outcome.apply_certainty is ApplyCertainty.REQUEST_REFUSED or outcome.name in (
                 "timeout",
                 "store_error",
             )
@@ -281,7 +281,7 @@ class RegionClient:
             )
             if (
                 final
-                or (call.write and outcome.not_applied_guarantee is NotAppliedGuarantee.MAYBE_APPLIED)
+                or (call.write and outcome.apply_certainty is ApplyCertainty.MAYBE_APPLIED)
                 or loop.time() + wait >= deadline
             ):
                 raise CallFailed(failures)

@@ -96,7 +96,8 @@ def check_no_overwrites(inputs: Iterable[LabelledFile], outputs: Iterable[Labell
         other = written.setdefault(identity, output)
         if other is not output:
             raise UsageError(
-                f"{name}: {output.error_message_label} would replace {_describe_file_for_error(other, output)}; write another name"
+                f"{name}: {output.error_message_label} would replace {_describe_file_for_error(other, output)}; "
+                "write another name"
             )
         if identity in printed and not is_pipe_or_device(output.path):
             raise UsageError(

@@ -39,7 +39,8 @@ class WritingThread:
         self._done.set()
 
     def finish(self) -> bool:
-        """Wait until all chunks are written or ``abandon_blocked_writes`` is called. Return whether the thread finished."""
+        """Wait until all chunks are written or ``abandon_blocked_writes`` is called. Return whether the thread
+        finished."""
         while not self._done.wait(_SIGNAL_POLL_S):
             pass
         self._thread.join(_FINAL_JOIN_TIMEOUT_S)

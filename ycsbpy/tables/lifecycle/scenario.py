@@ -329,7 +329,8 @@ class ScenarioLifecycle(DataLifecycle):
     async def _require_scenario_owns_tables(self, table: Table, hook_name: str) -> None:
         """Keep a ``before_run`` hook from writing to tables that the scenario did not create.
 
-        Raises ``UsageError`` if any declared table is someone else's. ``hook_name`` is the hook's name, for the message.
+        Raises ``UsageError`` if any declared table is someone else's. ``hook_name`` is the hook's name, for the
+        message.
         """
         catalog, ownership = _scenario_catalog(table), (await read_table_state(table, self._config)).ownership
         if catalog is not None and ownership is not None and ownership.unowned_tables:

@@ -44,7 +44,7 @@ class InTikv:
         )
 
     def has(self, table, key):
-        return bool(self.do(lambda keys: keys.values([f"{table}:{key}".encode()])))
+        return bool(self.do(lambda keys: keys.read_values([f"{table}:{key}".encode()])))
 
 
 class InRedis:

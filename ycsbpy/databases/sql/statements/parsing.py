@@ -50,7 +50,8 @@ class Syntax(NamedTuple):
     """The rules for tokenising an SQL dialect and for encoding its parameters.
 
     - ``token_pattern``: matches placeholders, words, quoted strings and comments.
-    - ``encode_parameter``: converts a Python parameter, such as a ``datetime``, to a form that can be sent to the server.
+    - ``encode_parameter``: converts a Python parameter, such as a ``datetime``, to a form that can be sent to the
+      server.
     """
 
     token_pattern: re.Pattern[str]

@@ -119,7 +119,8 @@ class ParameterTypes:
         self.chosen = [_TYPE_NOT_CHOSEN] * (parameter_count * len(ValueKind))
         """The chosen type OID for each parameter and value kind, as a flat matrix."""
         self.lookup: Future[None] | None = None
-        """Set by the connection that is running ``resolve_and_cache_types``, so that other connections can wait for its result."""
+        """Set by the connection that is running ``resolve_and_cache_types``, so that other connections can wait for its
+        result."""
 
     def resolve_and_cache_types(
         self, values: Sequence[tuple[int, int]], is_in_transaction: bool

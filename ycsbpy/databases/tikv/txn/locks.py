@@ -13,7 +13,7 @@ from collections import OrderedDict
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ycsbpy.databases.tikv.errors import Failure, NotAppliedGuarantee, classify_key_error
+from ycsbpy.databases.tikv.errors import ApplyCertainty, Failure, classify_key_error
 from ycsbpy.databases.tikv.lock_resolver import LockResolution, LockState
 from ycsbpy.databases.tikv.region_client import CallFailed, StoreRpc
 from ycsbpy.databases.tikv.txn.timestamps import MAX_TS, ms_between
@@ -64,7 +64,7 @@ class LockBackoff:
         seconds = min((0.5 + random.random() / 2) * self._next_s, max_ms / 1000)  # noqa: S311
         if asyncio.get_running_loop().time() + seconds >= deadline:
             reason = f"the lock of transaction {lock.lock_version} was not removed in time"
-            raise CallFailed([Failure("locked", NotAppliedGuarantee.NOT_APPLIED, reason)])
+            raise CallFailed([Failure("locked", ApplyCertainty.NOT_APPLIED, reason)])
         await asyncio.sleep(seconds)
         self._next_s = min(2 * self._next_s, self._max_s)
 
