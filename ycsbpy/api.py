@@ -68,11 +68,11 @@ if TYPE_CHECKING:
 
 __all__ = ["capacity", "compare", "drop", "load", "load_async", "replay", "run", "run_async", "table", "verify_data"]
 
-WorkloadSources: TypeAlias = "str | Path | Scenario | Sequence[str | Path | Scenario]"
+Files: TypeAlias = "str | Path | Scenario | Sequence[str | Path | Scenario]"
 
 
 def load(
-    files: WorkloadSources = (),
+    files: Files = (),
     *,
     database: str = DATABASE_TIKV,
     driver: Driver | SyncDriver | None = None,
@@ -111,7 +111,7 @@ def load(
 
 
 def run(
-    files: WorkloadSources = (),
+    files: Files = (),
     *,
     database: str = DATABASE_TIKV,
     driver: Driver | SyncDriver | None = None,
@@ -143,7 +143,7 @@ def run(
 
 
 async def load_async(
-    files: WorkloadSources = (),
+    files: Files = (),
     *,
     database: str = DATABASE_TIKV,
     driver: Driver | SyncDriver | None = None,
@@ -169,7 +169,7 @@ async def load_async(
 
 
 async def run_async(
-    files: WorkloadSources = (),
+    files: Files = (),
     *,
     database: str = DATABASE_TIKV,
     driver: Driver | SyncDriver | None = None,
@@ -198,7 +198,7 @@ async def run_async(
 
 
 def capacity(
-    files: WorkloadSources = (),
+    files: Files = (),
     *,
     database: str = DATABASE_TIKV,
     driver: Driver | SyncDriver | None = None,
@@ -233,7 +233,7 @@ def capacity(
 
 def replay(
     trace: str | Path | Sequence[str | Path],
-    files: WorkloadSources = (),
+    files: Files = (),
     *,
     database: str = DATABASE_TIKV,
     driver: Driver | SyncDriver | None = None,
@@ -262,7 +262,7 @@ def replay(
 
 
 def verify_data(
-    files: WorkloadSources = (),
+    files: Files = (),
     *,
     database: str = DATABASE_TIKV,
     driver: Driver | SyncDriver | None = None,
@@ -297,7 +297,7 @@ def verify_data(
 
 
 def drop(
-    files: WorkloadSources = (),
+    files: Files = (),
     *,
     database: str = DATABASE_TIKV,
     driver: Driver | SyncDriver | None = None,
@@ -332,7 +332,7 @@ def table(summary: Summary) -> str:
 class _ApiCall:
     """Turns the arguments that all API functions share into a job, and runs it."""
 
-    workload_sources: WorkloadSources
+    workload_sources: Files
     database: str
     property_values: Mapping[str, object]
     driver: Driver | SyncDriver | None = None

@@ -176,7 +176,7 @@ def test_a_rate_that_the_client_cannot_reach_is_no_limit_of_the_cluster() -> Non
 
     async def run(order):
         plan, summary = order.plan, await run_in_process(order)
-        if plan.target_rate and plan.target > highest():
+        if plan.target_rate and plan.target_rate > highest():
             too_fast.append(plan.target_rate)
         return replace(summary, client_load=ClientLoad(1, 1.0 if len(too_fast) > 1 else 0.85, 0.0))
 

@@ -24,7 +24,9 @@ def test_no_operation_passes_a_conflicting_one_and_the_first_never_waits(steps):
     order = KeyOrder()
     places, taken = [order.new_client_handle() for _ in range(6)], {}
     for client, key, writes in steps:
-        places[client].take(Operation(0, OpKind.DELETE if writes else OpKind.READ, key))  # also if it was waiting
+        places[client].enqueue_operation(
+            Operation(0, OpKind.DELETE if writes else OpKind.READ, key)
+        )  # also if it was waiting
         taken.pop(client, None)
         taken[client] = (key, writes)
         before = {b"a": [], b"b": []}

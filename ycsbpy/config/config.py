@@ -121,9 +121,7 @@ class Config:
     """Whether the program was started under go-ycsb's name."""
     files: tuple[str, ...] = dataclasses.field(default=(), compare=False, repr=False, kw_only=True)
     """The files from which the configuration was read."""
-    _unused_property_names: frozenset[str] = dataclasses.field(
-        default=frozenset(), compare=False, repr=False, kw_only=True
-    )
+    _unused: frozenset[str] = dataclasses.field(default=frozenset(), compare=False, repr=False, kw_only=True)
     """The names of probably misspelt properties: ycsbpy does not define them, and no value uses them as ``${name}``."""
     _unknown_property_warnings: Mapping[str, str] = dataclasses.field(
         default_factory=dict, compare=False, repr=False, kw_only=True
@@ -235,7 +233,7 @@ class Config:
 
     def secret_names(self) -> set[str]:
         """Return the names of secret properties, and of unknown properties, which may be misspelt secrets."""
-        return {name for name, entry in self.properties.items() if entry.secret} | self._unused_property_names
+        return {name for name, entry in self.properties.items() if entry.secret} | self._unused
 
     def _display_value(self, name: str) -> str:
         value = self.value(name)
@@ -578,7 +576,7 @@ def _build_config(
         settings,
         tuple(warnings),
         unknown,
-        _unused_property_names=unused,
+        _unused=unused,
         _unknown_property_warnings=unknown_warnings,
     )
 
