@@ -33,7 +33,7 @@ from ycsbpy.config.masking import (
     register_secrets,
     sanitize_for_output,
 )
-from ycsbpy.config.no_effect_warnings import no_effect_warning
+from ycsbpy.config.no_effect_warnings import PropertyWarning, no_effect_warning
 from ycsbpy.config.origins import FileOrigin, Origin, builtin_workload_of, is_origin_one_of
 from ycsbpy.config.properties import MAX_RECORDS_OR_OPERATIONS, PROPERTY_TABLE, find_property
 from ycsbpy.config.properties_file import read_properties
@@ -123,10 +123,6 @@ class Config:
     """The files from which the configuration was read."""
     _unused: frozenset[str] = dataclasses.field(default=frozenset(), compare=False, repr=False, kw_only=True)
     """The names of probably misspelt properties: ycsbpy does not define them, and no value uses them as ``${name}``."""
-    _unknown_property_warnings: Mapping[str, str] = dataclasses.field(
-        default_factory=dict, compare=False, repr=False, kw_only=True
-    )
-    """The warning about each unknown property, by the property's name."""
 
     def value(self, name: str) -> Value | None:
         """Return the value of a property, or None if it is unset."""
@@ -540,21 +536,17 @@ def _build_config(
         register_secrets(declared.name, declared.default or "", secret=declared.secret)
     for item in raw:
         register_secrets(item.name, item.text, secret=item.name.lower() in secrets)
-    unknown, unknown_warnings = {}, {}
+    unknown = {}
     for name, item in last_by_name.items():
         entry = find_property(printable(name), in_lower_case)
         if entry is None:
             unknown[item.name] = item.text
-            warning: str
             if name.partition(".")[0] in foreign:
-                warning = no_effect_warning(printable(item.name), "it is for another database", where=item.origin)
+                reason = "it is for another database"
+                warnings.append(no_effect_warning(printable(item.name), reason, where=item.origin))
             elif name not in variables:
                 with_hint = len(warnings) < _MAX_WARNINGS
-                warning = _report_unknown_property(item, table, extra, lenient=lenient, with_hint=with_hint)
-            else:
-                continue
-            warnings.append(warning)
-            unknown_warnings[item.name] = warning
+                warnings.append(_report_unknown_property(item, table, extra, lenient=lenient, with_hint=with_hint))
         elif entry.ignored:
             warnings.extend(_ignored_property_warnings(entry, item))
         else:
@@ -571,14 +563,7 @@ def _build_config(
     if len(warnings) > _MAX_WARNINGS:
         warnings[_MAX_WARNINGS:] = [f"further warnings about properties: {len(warnings) - _MAX_WARNINGS:,}"]
     unused = frozenset(name for name in unknown if name.lower() not in variables)
-    return Config(
-        table,
-        settings,
-        tuple(warnings),
-        unknown,
-        _unused=unused,
-        _unknown_property_warnings=unknown_warnings,
-    )
+    return Config(table, settings, tuple(warnings), unknown, _unused=unused)
 
 
 def _property_from_wildcard(wildcard: Property, item: _RawSetting) -> Property:
@@ -630,7 +615,9 @@ def _report_unknown_property(
     error = PropertyError(name, f"unknown property{hint}", item.origin)
     if not lenient:
         raise error
-    return str(error)
+    warning = PropertyWarning(error)
+    warning.names = (name,)
+    return warning
 
 
 def _parse_setting(entry: Property, item: _RawSetting, warnings: list[str]) -> Setting:

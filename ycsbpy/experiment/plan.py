@@ -18,6 +18,7 @@ from ycsbpy.commands.find_capacity import build_search_job, capacity_search
 from ycsbpy.config import Config, Placed
 from ycsbpy.config.builtin_workloads import find_builtin_workload
 from ycsbpy.config.masking import MASK, masked, register_secrets, secret_fingerprint
+from ycsbpy.config.no_effect_warnings import PropertyWarning
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.database_names import parse_database_name_or_url
@@ -493,9 +494,13 @@ def _build_variant(
     config = configure(
         database, [*files, Placed(texts[_FILE_VARIABLE], "--vary file")] if _FILE_VARIABLE in texts else files, flags
     )
-    unknown_warnings = config._unknown_property_warnings  # noqa: SLF001  not part of the public API
-    for_other_drivers = {text for name, text in unknown_warnings.items() if name in driver_property_names}
-    config = replace(config, warnings=tuple(text for text in config.warnings if text not in for_other_drivers))
+    for_other_drivers = config.unknown.keys() & driver_property_names
+    warnings = (
+        warning
+        for warning in config.warnings
+        if not isinstance(warning, PropertyWarning) or for_other_drivers.isdisjoint(warning.names)
+    )
+    config = replace(config, warnings=tuple(warnings))
     secret = config.secret_names()
     shown = {name: MASK if name in secret else printable(masked(name, text)) for name, text in texts.items()}
     try:
