@@ -97,7 +97,7 @@ def test_words(line: str, found: list[bytes]) -> None:
         ("read \ud800", "is not a valid character"),
     ],
 )  # fmt: skip
-def test_mistakes(line: str, message: str) -> None:
+def test_script_errors(line: str, message: str) -> None:
     with pytest.raises(UsageError) as caught:
         parse_command_line(line)
     assert message in str(caught.value)

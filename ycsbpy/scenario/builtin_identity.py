@@ -3,7 +3,7 @@
 A saved result identifies its script by a checksum, which is normally computed from the file. For built-in scripts, it
 is declared here instead.
 
-Change a checksum only if the same settings now produce different database requests; ``test_model_identity.py`` detects
+Change a checksum only if the same settings now produce different database requests; ``test_builtin_identity.py`` detects
 that. Faster code needs no new checksum, nor does a parameter or operation that has no effect by default.
 """
 
