@@ -48,10 +48,10 @@ def new_inode_prefix(draw: Draw) -> bytes:
 
 
 async def find_temporary_file(db: Db, near: bytes) -> tuple[bytes, bytes]:
-    """Find a temporary file in a directory, starting the search at the directory entry key ``near``.
+    """Find a temporary file by scanning a directory's listing, which is stored as one key per file name.
 
-    Return the key of the file's directory entry, and the key prefix under which the file itself is stored. Both are
-    empty if the directory has no temporary file.
+    The scan starts at the key ``near``, and wraps around. Return the file's key in the listing, and the key prefix of
+    its inode. Both are empty if the directory has no temporary file.
     """
     found = await db.scan(near, prefix=near[:-12], limit=1) or await db.scan(prefix=near[:-12], limit=1)
     return found[0] if found else (b"", b"")

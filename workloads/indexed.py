@@ -20,7 +20,7 @@ ROW_TEXT_BYTES = 178
 
 
 def random_translation_table(valueseed: int | None) -> bytes | None:
-    """Return a random byte substitution table, with which each run writes different values.
+    """Return a random ``bytes.translate`` table that scrambles the generated values, so that they differ between runs.
 
     MySQL and MongoDB skip writes that change nothing, so repeated values would make a run look faster.
     """

@@ -57,9 +57,14 @@ oltp.parameter("rand_zipfian_exp", 0.8, "zipfian: the exponent.", minimum=0, max
 
 @dataclass
 class KeyGenerator:
-    """Generates values for the columns id and k with one of sysbench's distributions.
+    """Generates random primary keys and values for the indexed column k, with one of sysbench's distributions.
 
-    The rand_ fields are named after sysbench's options, and are explained in the parameter declarations above.
+    The rand_ fields are sysbench's options:
+
+    - ``rand_type``: the name of the distribution.
+    - ``rand_spec_iter``: how many uniform samples are averaged to get a Gaussian one.
+    - ``rand_spec_pct``, ``rand_spec_res``: the percentage of keys that are hot, and of accesses that go to them.
+    - ``rand_pareto_h``: the Pareto skew; with 0.2, 20% of the keys get 80% of the accesses.
     """
 
     recordcount: int
@@ -195,7 +200,7 @@ async def add_indexes(db: Db, table: str) -> None:
 
 @oltp.before_run
 async def dialect(db: Db) -> str:
-    """Detect the SQL dialect. The version string starts with a digit on MySQL, MariaDB and TiDB."""
+    """Return "mysql" if the server's version string starts with a digit (MySQL, MariaDB, TiDB), else "postgres"."""
     [(version,)] = await db.sql("SELECT version()")
     return "mysql" if version[0].isdigit() else "postgres"
 
@@ -261,8 +266,8 @@ MISSING_ROWS_COUNTER = "missing rows"
 class ReadStatements:
     """The point and range SELECTs of a sysbench transaction.
 
-    Each type of query picks its own random table from ``names``. The fields that end in _ranges are sysbench's options
-    for the number of range queries of each type.
+    Each type of query reads from a randomly chosen table. The fields that end in _ranges are sysbench's options for the
+    number of range queries of each type.
     """
 
     names: list[str]
@@ -304,10 +309,9 @@ class ReadStatements:
 class WriteStatements:
     """The UPDATE, DELETE and INSERT statements of a sysbench transaction.
 
-    - ``names``: the names of the tables.
     - ``delete_inserts``: how many rows are deleted and inserted again.
-    - ``to_digits``: a ``bytes.translate`` table for generating the digit strings that sysbench writes to its text
-      column.
+    - ``skip_trx``: whether the statements run without BEGIN and COMMIT.
+    - ``to_digits``: a ``bytes.translate`` table that turns random bytes into digits for the text column.
     """
 
     names: list[str]

@@ -56,7 +56,7 @@ async def logout(db: Db, draw: Draw, recordcount: int, skew: float) -> None:
 
 @sessions.check
 async def sessions_are_valid(db: Db) -> str:
-    """Check each session's user and expiry time, and return a success message."""
+    """Check that each session is stored under its user's key and has not outlived its TTL. Return a success message."""
     count = 0
     async for key, value in db.iterate():
         user, expires = SESSION_HEADER_STRUCT.unpack_from(value)

@@ -34,8 +34,8 @@ async def create_tables(db: Db, prefix: str, *, index_first: bool) -> None:
     """Create the four pgbench tables.
 
     By default, PostgreSQL gets the primary key of accounts after the load. MySQL and TiDB store rows in key order, and
-    so need the key from the start. One statement serves all three, because only MySQL and TiDB execute the SQL inside a
-    /*! … */ comment.
+    so need the key from the start. The PRIMARY KEY clause is therefore inside a /*! … */ comment, which MySQL and TiDB
+    execute and PostgreSQL ignores.
     """
     key = "PRIMARY KEY" if index_first else "NOT NULL /*! PRIMARY KEY */"
     await db.sql(f"""
@@ -54,7 +54,8 @@ INSERT_ACCOUNT = f"INSERT INTO {TABLE_PREFIX}accounts (aid, bid, abalance, fille
 async def open_account(db: Db, draw: Draw) -> None:
     """Insert an account and, every 100,000 accounts, a branch and its tellers.
 
-    One function fills all three tables, because --shard supports only scenarios with a single load function.
+    All three tables are filled here, because loading from several machines (--shard) works only if a single function
+    inserts all rows.
     """
     number = draw.number
     branch = number // ACCOUNTS_PER_BRANCH + 1
@@ -69,7 +70,10 @@ async def open_account(db: Db, draw: Draw) -> None:
 
 @tpcb.after_load(for_each=lambda prefix, index_first: [] if index_first else [f"{prefix}accounts"])
 async def add_primary_key(db: Db, table: str) -> None:
-    """On PostgreSQL, build the index last, as pgbench does. That is faster, and the index is smaller."""
+    """Add the primary key on PostgreSQL after all rows are loaded, as pgbench does.
+
+    This is faster than updating the index for each row, and gives a smaller index.
+    """
     [(version,)] = await db.sql("SELECT version()")
     is_mysql = version[0].isdigit()
     if not is_mysql:

@@ -119,7 +119,11 @@ def random_tax_or_discount(draw: Draw, max_percent: int) -> Decimal:
 
 @cache
 def insert_statement(prefix: str, table: str, rows: int) -> str:
-    """Build a multi-row INSERT. It lists the columns, because go-tpc's tables have them in another order."""
+    """Build a multi-row INSERT statement.
+
+    The columns are named explicitly, so that it also works on tables created by the tool go-tpc, whose column order
+    differs.
+    """
     columns = re.findall(r"(?:^|,)\s*(\w+) [a-z]", TABLES[table])
     placeholders = [[f"${row * len(columns) + column + 1}" for column in range(len(columns))] for row in range(rows)]
     values = ", ".join(f"({', '.join(row)})" for row in placeholders)
@@ -553,7 +557,10 @@ async def tables_are_whole(db: Db, prefix: str, warehouses: int, items: int, cus
 
 @tpcc.check
 async def data_are_consistent(db: Db, prefix: str, warehouses: int, customers: int) -> str:
-    """Check TPC-C's consistency conditions. Each is one statement per warehouse, so this works during a run too."""
+    """Check TPC-C's consistency conditions for each warehouse.
+
+    Each condition is a single SELECT, which sees a consistent snapshot even while a benchmark is writing.
+    """
     wrong = dict.fromkeys(CONSISTENCY_CONDITIONS, 0)
     for warehouse in range(1, warehouses + 1):
         for number, (rows, condition) in CONSISTENCY_CONDITIONS.items():
@@ -583,7 +590,8 @@ async def detect_table_sizes(
 
 
 def key_ranges(prefix: str, warehouses: int, items: int, customers: int) -> dict[str, list[int]]:
-    """Return the highest primary key values of each table, for pre-splitting. The history has no primary key."""
+    """Return the highest primary key values of each table, for pre-splitting. The table ``history`` is omitted, because
+    it has no primary key."""
     of_districts = [warehouses, DISTRICTS, customers]
     ranges = {"warehouse": [warehouses], "district": [warehouses, DISTRICTS], "item": [items]}
     ranges |= {"stock": [warehouses, items], "customer": of_districts, "orders": of_districts}

@@ -132,9 +132,10 @@ def run(
     ``database``, ``driver``, ``workload``, ``workers`` and ``save``.
 
     - ``baseline``, ``fail_on``, ``fail_inconclusive``: compare the result with earlier runs, as ``compare`` does. A
-      regression beyond ``fail_on`` becomes one of the summary's ``problems``.
+      regression beyond ``fail_on`` is listed in ``summary.problems``.
     - ``junit``: a file for JUnit XML.
-    - ``check``: run the scenario's checks afterwards. A failed check is a problem with exit code 3.
+    - ``check``: run the scenario's consistency checks afterwards. A failure is listed in ``summary.problems``, with
+      ``exit_code`` set to 3.
     """
     call = _ApiCall(files, database, {"check": check, **(properties or {}), **more}, driver, workload, workers, save)
     earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
@@ -216,10 +217,11 @@ def capacity(
 ) -> Document:
     """Find the highest throughput that meets the SLOs in ``slo``, and return the report.
 
-    The search takes about ``minutes``, and tries no rate above ``max_rate``. The other arguments are those of ``run``.
+    ``minutes`` is the approximate time budget, and ``max_rate`` is the highest request rate to try. The other arguments
+    are those of ``run``.
 
-    The report's ``capacity.rate`` is the result. If the search has no result, ``capacity`` is ``None``, and the
-    report's ``headlines`` say why.
+    The result is ``report.capacity.rate``. If the search has no result, ``report.capacity`` is ``None``, and the error
+    messages in ``report.headlines`` give the reason.
     """
     call = _ApiCall(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
     earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)

@@ -26,8 +26,11 @@ __all__ = ["NS_PER_SECOND", "Clock", "SystemClock"]
 
 NS_PER_SECOND = 1_000_000_000
 _MIN_WAKEUP_INTERVAL_NS = 150_000
-"""The minimum time between two timer wake-ups. A wake-up costs as much CPU as several operations, so one wake-up per
-operation would saturate a thread at a fraction of its possible rate."""
+"""The minimum time between two timer wake-ups.
+
+Each wake-up costs as much CPU as several operations. At high request rates, this limit makes one wake-up start several
+operations, so that the timer does not saturate the thread.
+"""
 
 
 class Clock(ABC):

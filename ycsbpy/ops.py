@@ -87,7 +87,7 @@ def error_name_for_exception(class_name: str) -> str:
 
 
 def is_error_from_python_exception(name: str) -> bool:
-    """Whether a ``Result.error`` stands for a Python exception."""
+    """Return whether an operation's error name, such as ``raised_KeyError``, was produced by a Python exception."""
     return name.startswith(_EXCEPTION_ERROR_PREFIX)
 
 

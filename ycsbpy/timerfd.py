@@ -48,6 +48,6 @@ class TimerFd:
         _check_errno(_libc.timerfd_settime(self._fd, TFD_TIMER_ABSTIME, new, None))
 
     def clear_expiration(self) -> None:
-        """Make the descriptor unreadable until the next deadline."""
+        """Acknowledge that the timer has fired, so that the event loop stops reporting it as ready."""
         with contextlib.suppress(BlockingIOError):  # the deadline has not passed
             os.read(self._fd, 8)

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 __all__ = ["rejection_reason"]
 
 LOCAL_DOMAIN_SUFFIXES = (".localhost", ".internal")
-"""Top-level domains that nobody can register."""
+"""Domain suffixes that are trusted in an HTTP ``Host`` header, because no attacker can register such a domain."""
 
 
 def rejection_reason(host: str, origin: str, server_names: Collection[str] = ()) -> str:

@@ -1,1 +1,1 @@
-"""Generators of the pages that are made from the code: commands, the Python interface and properties."""
+"""Generates the reference documentation for the command line, the Python API and the configuration properties."""

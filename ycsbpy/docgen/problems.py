@@ -60,7 +60,7 @@ _PROBLEM_KINDS_BY_DOC_LINK = {
     "why.md#when-the-server-stops-responding": "no_answers",
     "why.md#durability": "unequal_writes unequal_servers",
 }
-"""The kinds of problem that each section of the manual explains."""
+"""Maps a documentation link to the space-separated names of the errors and warnings that are explained there."""
 
 
 def render_problems_page() -> str:

@@ -1,7 +1,7 @@
-"""Runs a job's shards on a Dask cluster, with one ``Worker`` task on each Dask worker.
+"""Distributes a benchmark over a Dask cluster, by running one long-lived task on each Dask worker.
 
-Messages to a task go through ``_deliver_message_to_task``, which Dask runs in the same process. Messages from a task
-are Dask events.
+To send a message to a task, the coordinator calls ``_deliver_message_to_task`` remotely in that worker's process. Tasks
+reply by publishing Dask events.
 """
 
 from __future__ import annotations

@@ -23,7 +23,10 @@ _NO_TIMELINE_PROBLEM = make_problem(
 
 
 def merge_legacy_reports(documents: Mapping[str, Document]) -> Document:
-    """Merge legacy reports (schema 1), which have no shards because each load generator ran a separate command."""
+    """Merge the reports of load generators that ran at the same time, for reports in the old file format (schema 1).
+
+    That format has no shard numbers, so the runs are matched by their command and their overlap in time.
+    """
     (first_path, first), *others = documents.items()
     if not others:
         return first

@@ -47,7 +47,8 @@ _PER_SHARD_PROPERTIES = {"shard", "startat", "label"}
 """Properties that may differ between shards, in addition to output and connection properties."""
 
 _NUMBER_PATTERN = re.compile(r"(?<![\w.:-])\d[\d,.]*(?=[ %])")
-"""Matches the counts and times in a text, but no part of an address."""
+"""Matches counts and durations in a warning, so that warnings that differ only in these numbers can be grouped. IP
+addresses and ports do not match."""
 
 
 def merge_documents(documents: Mapping[str, Document]) -> Document:

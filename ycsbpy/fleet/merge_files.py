@@ -1,7 +1,7 @@
 """Reads the report files of several load generators, and merges them into one report.
 
-The files are validated first, because they can be damaged or come from an earlier ycsbpy version. If any report is
-flagged as private, the merged report gets that flag too.
+The files are validated first, because they can be damaged or come from an earlier ycsbpy version. The merged report is
+treated as confidential (``is_private``) if any input is.
 """
 
 from __future__ import annotations

@@ -112,7 +112,8 @@ class RunCapacitySearchStep:
 
 @dataclass(frozen=True, slots=True)
 class Stop:
-    """Forwards a stop request, either for the whole job or for the current step of a capacity search."""
+    """A message that instructs a worker process to stop its benchmark, or only the current trial of a capacity
+    search."""
 
     reason: str
     is_forced: bool

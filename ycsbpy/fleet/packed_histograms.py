@@ -28,7 +28,10 @@ class _PackedHistogram(NamedTuple):
 
 
 PackedSeries: TypeAlias = dict[str, list[_PackedHistogram]]
-"""Packed histograms by series name: the service times, then the response times if the phase has a target rate."""
+"""Serialised latency histograms, keyed by operation name such as ``READ``.
+
+Each list has the histogram of service times. A run with a target rate adds a second one, for response times.
+"""
 
 
 def pack_series(series: Mapping[str, Series]) -> PackedSeries:

@@ -133,7 +133,11 @@ class Worker:
         )
 
     async def _run_search_steps(self, job: Job, run: PhaseRunner, request: PhaseRequest) -> Summary:
-        """Run the steps that the parent's capacity search requests. The driver stays open between steps."""
+        """Run this worker's part of a search for the maximum throughput.
+
+        The coordinating process requests one trial at a time, each at a rate that it chooses. The driver stays open
+        between trials.
+        """
         summary, workload = None, request.workload
         while (received := await self._steps.get()) is not None:
             step, stop = received
@@ -203,7 +207,10 @@ def _to_picklable_error(error: Exception) -> YcsbpyError:
 
 
 def _request_stop(stop: StopSignal, reason: str, *, is_forced: bool) -> None:
-    """Request a stop idempotently: unlike a second Ctrl-C, a repeated message does not force the stop."""
+    """Request a graceful stop, or an immediate one if ``is_forced``.
+
+    Repeated calls are safe. Calling ``stop.request`` twice directly would force the stop, like a second Ctrl-C.
+    """
     if not stop.reason:
         stop.request(reason)
     if is_forced and not stop.forced:

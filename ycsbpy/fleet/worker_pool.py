@@ -109,8 +109,8 @@ class WorkerPool:
     async def finish(self) -> Document:
         """Wait for the workers to finish the job, and return their merged report.
 
-        After a capacity search, this report has no measurements. ``run_phase`` has already returned the measurements of
-        each tested rate.
+        If the job tested several request rates (a capacity search), the report omits the measurements, because
+        ``run_phase`` has already returned them rate by rate.
         """
         if self._result is not None:
             return self._result
@@ -373,7 +373,10 @@ def _send(worker: WorkerState, message: messages.MessageToWorker) -> None:
 
 
 def _plan_for_shard(plan: PhasePlan, shard: Shard) -> PhasePlan:
-    """Return the phase plan for one shard. It has no SLOs, because only the parent evaluates them."""
+    """Return one worker's share of a benchmark phase, with the clients divided among the workers.
+
+    The SLOs are removed, because they are checked against the combined results of all workers.
+    """
     return replace(
         plan, shard=shard, clients=shard.operations_in_shard(plan.clients), total_client_count=plan.clients, slos=()
     )

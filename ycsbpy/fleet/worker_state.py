@@ -99,7 +99,8 @@ class WorkerState:
     has_validated_job: bool = False
     """Whether the worker has built and validated its job."""
     pending_barrier_request: AtBarrier | ClientsReady | None = None
-    """The worker's barrier request that still awaits a response."""
+    """The message with which this worker announced that it is waiting for the other workers; ``None`` if it is not
+    waiting."""
     queued_barrier_release: ReleaseBarrier | None = None
     """The unsent message that lets this worker continue past a barrier.
 

@@ -39,10 +39,11 @@ _MEMORY_BYTES_PER_HISTORY_CALL = 1000  # a generous estimate of the memory used 
 
 
 class HistoryCall(NamedTuple):
-    """A read or write of one record.
+    """A logged read or write of one record, as input for the linearizability check.
 
-    ``ended_ns`` is infinite for a write whose outcome is unknown, because it can take effect at any later time.
-    ``may_have_applied`` is False for a write that certainly did not take effect.
+    - ``value``: a hash of the record that was read or written; ``None`` if there was no record.
+    - ``ended_ns``: infinite for a write whose outcome is unknown, because it can take effect at any later time.
+    - ``may_have_applied``: False for a write that certainly did not take effect.
     """
 
     key: str
@@ -67,7 +68,8 @@ def hash_row(row: Row | None) -> str | None:
 def write_call(
     file: TextIO, kind: str, key: bytes, value: str | None, began_ns: int, ended_ns: int, outcome: Outcome
 ) -> None:
-    """Append a call to a history. ``kind`` is ``read`` or ``write``."""
+    """Append one database call as a JSON line to the log for the linearizability check. ``kind`` is ``read`` or
+    ``write``."""
     line: dict[str, object] = {"kind": kind, "key": key.decode("utf-8", "backslashreplace"), "value": value}
     line |= {
         "began_ns": began_ns,

@@ -1,4 +1,4 @@
-"""Checks whether a history is linearizable: whether one order of the calls explains all results.
+"""Checks whether a log of reads and writes is linearizable: whether one order of the calls explains all results.
 
 Each call must take effect at one moment between its beginning and its end. Each record can be checked alone (Herlihy
 and Wing, 1990). Written values are unique, so each read can be matched to its write. This allows a check in O(n log n)
@@ -10,11 +10,11 @@ Take all calls that wrote or read one value. There are two cases:
   beginning. This is the value's *required interval*.
 - All calls overlap. The record need only have held the value at one moment of the overlap.
 
-The history is linearizable if and only if
+The log is linearizable if and only if
 
 1. no read ends before its write begins;
 2. no two required intervals intersect;
-3. no overlap of the second case lies entirely within another value's required interval.
+3. each value that needs only one moment can get that moment outside all required intervals.
 """
 
 from __future__ import annotations
@@ -76,10 +76,10 @@ class _WriteWithReads(NamedTuple):
 
     @property
     def has_non_overlapping_calls(self) -> bool:
-        """Whether the record must have held this value for an interval, rather than for a single moment.
+        """Whether one of the calls that wrote or read this value ended before another began.
 
-        For example, if the write ended at time 1 and a read of its value began at time 5, the record held the value
-        from 1 to 5.
+        If so, the record must have held the value for the whole time in between. For example, if the write ended at
+        time 1 and a read began at time 5, the record held the value from 1 to 5.
         """
         return self.earliest_end_ns < self.latest_begin_ns
 
@@ -126,8 +126,8 @@ def _find_record_violation(key: str, calls: list[HistoryCall]) -> Violation | No
 
 
 def _find_overlap_violation(key: str, groups: list[_WriteWithReads]) -> Violation | None:
-    """Return a linearizability violation if the calls could only be explained by the record having two values at the
-    same time."""
+    """Return a linearizability violation if the logged reads and writes of ``key`` imply that it had two values at
+    once."""
     required = sorted(
         (group for group in groups if group.has_non_overlapping_calls), key=lambda group: group.earliest_end_ns
     )

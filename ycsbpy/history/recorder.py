@@ -26,7 +26,8 @@ __all__ = ["HistoryFile", "check_history_settings", "require_async_driver"]
 _REQUIRED_SETTINGS = {"writeallfields": "true", "readallfields": "true", "dataintegrity": "false"}
 _UNSUPPORTED_MIX_PROPERTIES = ("scanproportion", "deleteproportion")
 _MIN_FIELD_BYTES = 8
-"""The minimum length in bytes at which random values can be assumed to be unique."""
+"""The minimum field length for the linearizability check, which requires every write to have a different value. Shorter
+random values could collide."""
 
 
 def check_history_settings(config: Config) -> Config:

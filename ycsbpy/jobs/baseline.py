@@ -38,7 +38,7 @@ __all__ = ["Baseline"]
 
 @dataclass(frozen=True, slots=True)
 class Baseline:
-    """The earlier reports to compare a run with, and the regressions that make the run fail."""
+    """The earlier benchmark reports to compare a run with, and the thresholds above which a slowdown fails the run."""
 
     runs: tuple[NamedReport, ...]
     fail_conditions: tuple[RegressionThreshold, ...] = ()

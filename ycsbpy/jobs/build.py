@@ -108,12 +108,9 @@ def _build_provisional_job(
 ) -> Job:
     """Build a preliminary job, so that the user's settings can be validated before connecting.
 
-    Some settings, such as ``recordcount``, are normally read from the database later. Until then, the first of these
-    configurations that gives a valid job is used:
-
-    1. the user's settings alone;
-    2. the user's settings, plus dummy values from ``placeholders``;
-    3. the user's settings, plus the real values, which are read now on a separate connection.
+    Required settings such as ``recordcount`` may still be missing, because they are stored in the database. If so,
+    dummy values from ``placeholders`` are used. If the job is still invalid, this function connects after all and reads
+    the real values.
     """
     config = deferred.config
     try:

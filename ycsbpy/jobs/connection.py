@@ -1,4 +1,4 @@
-"""Opens a driver for commands that send individual requests instead of running a job."""
+"""Connects to the database for one-off requests outside a benchmark, such as reading a table's metadata."""
 
 from __future__ import annotations
 
@@ -30,15 +30,14 @@ async def connect_driver(
     existing_driver: DriverBase | None = None,
     on_open: Callable[[DatabaseUnderTest], None] = lambda _: None,
 ) -> AsyncIterator[Driver | SyncDriver]:
-    """Yield an open driver for a command that sends individual requests instead of running a benchmark.
+    """Connect to the database for one-off requests, and yield the open driver.
 
-    On exit, close the driver, and stop the cluster if this function started it.
+    If no cluster is found, a local one is started for the duration of the context. Pass ``may_start=False`` to get
+    ``NoClusterError`` instead. Other connection failures raise ``YcsbpyError``.
 
-    - ``may_start``: start a local cluster if none is found. If false, raise ``NoClusterError`` instead.
     - ``existing_driver``: an open driver to reuse, or to copy the connection settings from.
-    - ``on_open``: a callback that receives the database. Call its ``check_writes_are_safe`` before any write.
-
-    Raises ``YcsbpyError`` if the driver or the cluster is unavailable.
+    - ``on_open``: called with the database after connecting. A caller that will write must run
+      ``check_writes_are_safe`` on that database.
     """
     database = make_database(name, config, existing_driver).for_other_event_loop()
     database.driver_for_validation()

@@ -86,12 +86,12 @@ def finalize_report(
     is_printed_later: bool = False,
     before_saving: Callable[[Document, list[str]], None] | None = None,
 ) -> tuple[Document, list[str]]:
-    """Compare a job's report with the baseline, and save the report.
+    """Compare a finished benchmark with earlier runs, if any were given, and write its report files.
 
-    Return the report with any new problems, and the comparison as text.
+    Return the updated report, and the comparison as lines of text.
 
-    This function normally deletes the partial results that were saved for crash recovery. With ``is_printed_later``, it
-    keeps them unless a report file was written. The caller must then delete them after printing the report.
+    Set ``is_printed_later`` if the caller has yet to print the report. If no report file was written, the crash
+    recovery files are then the only copy on disk. They are kept, and the caller must delete them after printing.
     """
     document = with_txn_conflicts_as_warning(job, with_resume_advice(job, with_consistency_check_hint(job, document)))
     comparison: list[str] = []

@@ -88,7 +88,8 @@ class Job:
 
     - ``driver``: an open driver passed by a library user. If ``None``, the configuration selects the driver.
     - ``warnings``: messages about settings that are valid but probably unintended.
-    - ``needs_existing_data``: if there are no data, raise ``ClusterError`` instead of starting and loading a cluster.
+    - ``needs_existing_data``: whether the job verifies data that were written earlier. Such a job raises
+      ``ClusterError`` rather than fall back to a new, temporary database.
     - ``baseline``: the earlier reports to compare the result with.
     - ``json_file``, ``html_file``, ``junit_file``: where to save the report.
     """
@@ -235,8 +236,8 @@ class Job:
     def config_matches_workload(self) -> bool:
         """Whether ``config`` matches the table name, record count and record format that the workload really uses.
 
-        A custom ``Workload`` may use settings of its own instead. A load then does not save the values from ``config``
-        in the database, because they would mislead later commands.
+        This can be false for a custom ``Workload``, which may ignore ``config``. Values that do not match are never
+        saved as table metadata, because they would mislead later runs.
         """
         if self.is_workload_user_supplied and (own := settings_of(self.workload)):
             named = WorkloadSettings.from_config(self.config)

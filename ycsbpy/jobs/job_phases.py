@@ -120,8 +120,8 @@ async def run_phases(
 async def _store_final_checkpoint(running: RunningJob, summary: Summary, idempotency_guard: IdempotencyGuard) -> None:
     """Save in the database how far a load got, so that ``--resume`` can continue it.
 
-    Some loads do not track their progress, and so cannot check afterwards that their records still exist. For those,
-    only add a warning about possible data loss if a connection broke.
+    If the load does not use checkpoints, nothing is saved. In that case, warn if a connection broke, because records
+    may have been lost unnoticed.
     """
     if (checkpointer := running.checkpointer) is not None:
         await checkpointer.store_final_checkpoint(summary)

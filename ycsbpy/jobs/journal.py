@@ -38,7 +38,8 @@ _FIRST_SAVE_DELAY_NS, _MAX_SAVE_INTERVAL_NS = 2 * NS_PER_SECOND, 30 * NS_PER_SEC
 The interval grows with the elapsed time, because each save can delay Python clients.
 """
 _LATE_OPERATION_GRACE_NS = 50_000_000
-"""How late a scheduled operation may start before the partial results count it as dropped (never sent)."""
+"""The grace period before an overdue operation that has not been sent yet counts as dropped. Applies to the partial
+results that are saved for crash recovery."""
 
 
 class RecoveryJournal(NullObserver):
@@ -141,7 +142,11 @@ class RecoveryJournal(NullObserver):
                 self._folders[-1].save_document(document)
 
     def _save_partial_results(self, counts: PhaseCounts, events: tuple[ClusterEvent, ...]) -> str:
-        """Save the partial results in the first writable folder. Return the error message, or an empty string."""
+        """Write the results so far to disk, for crash recovery.
+
+        If the write fails, try the remaining fallback folders. Return an error message if all fail, and otherwise an
+        empty string.
+        """
         document = replace(self._document, phases=(_summary_of_killed_run(self._plan, counts),), events=events)
         reason = ""
         while self._is_open or self._candidate_paths:

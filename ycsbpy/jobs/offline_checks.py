@@ -39,7 +39,8 @@ def check_job(
     """Validate a job without connecting, and return its ``DatabaseUnderTest``.
 
     - ``is_local``: whether the clients run on this machine. If so, its memory must suffice for the records.
-    - ``is_worker``: whether this process is a worker, which needs no ``--start-at`` to start with the others.
+    - ``is_worker``: whether this is a worker process. Workers are synchronised automatically, so the checks for
+      unsynchronised load generators are skipped.
 
     Raises ``UsageError`` if the job is invalid, and ``DriverError`` if the driver cannot be imported.
     """
@@ -97,7 +98,7 @@ def check_driver_supports_job(job: Job, driver: DriverBase, intent: PlannedJob) 
 def summarize_job_for_driver(job: Job, warn: Notify, *, is_new: bool) -> PlannedJob:
     """Summarise the job's operations and record sizes, so that a driver can check whether it supports them.
 
-    ``is_new`` means that the database starts empty, so that even a run has to load records first.
+    Set ``is_new`` if the database starts empty. The inserts that populate it are then included.
     """
     loads = job.command == "load" or is_new or bool(job.preload_record_count)
     operations = phase_operation_names(job.workload, Phase.RUN) if job.command == "run" else frozenset()

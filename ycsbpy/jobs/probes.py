@@ -1,5 +1,7 @@
-"""Probes the server when operations get no responses, to distinguish an outage from a wait for a lock or a connection
-pooler."""
+"""Checks whether the server is still alive when operations get no responses.
+
+This distinguishes an outage from operations that are only blocked, by a lock or by a full connection pool.
+"""
 
 from __future__ import annotations
 

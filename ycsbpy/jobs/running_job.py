@@ -30,7 +30,7 @@ __all__ = ["RunningJob", "file_write_problem"]
 
 
 def file_write_problem(reason: str) -> Problem:
-    """Return the problem for an output file that could not be written. ``reason`` includes the file name."""
+    """Build the report's error entry for a failure to write an output file. ``reason`` includes the file name."""
     return make_problem(ProblemKind.FILE_NOT_WRITTEN, reason, RunError.exit_code)
 
 

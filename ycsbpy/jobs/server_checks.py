@@ -1,4 +1,4 @@
-"""Step 2 of a job: opens the driver, reads the table's metadata, and validates the job against the server.
+"""Connects to the database before a benchmark, reads the table's metadata, and checks that the server supports the job.
 
 Nothing is written here.
 """
@@ -166,8 +166,8 @@ async def check_server(
 async def _check_clients_can_connect(running: RunningJob, driver: Driver | SyncDriver) -> None:
     """Check that the server accepts one connection for every client, before a load changes the table.
 
-    A load with several processes skips this check. One process's test connections would interleave with another's real
-    ones, so a load balancer could spread the real connections unevenly over the servers.
+    The check is skipped if several processes share the load. Its test connections could disturb a load balancer's
+    rotation while other processes are connecting, and leave the servers unevenly loaded.
     """
     job = running.job
     if job.settings.shard.is_unsharded:

@@ -1,4 +1,5 @@
-"""Proves that a table contains the acknowledged writes of earlier commands (``dataintegrity=strict``)."""
+"""Verifies that the database has lost no write that it acknowledged in earlier benchmarks
+(``dataintegrity=strict``)."""
 
 from __future__ import annotations
 
@@ -56,10 +57,10 @@ def save_write_log(workload: Workload, path: str, began_ns: int) -> list[str]:
 def workload_from_write_logs(
     logs: Sequence[str], config: Config, gaps: Iterable[RecordGap] = ()
 ) -> tuple[CoreWorkload, Config]:
-    """Build a workload that verifies a table against the logs of acknowledged writes from earlier commands.
+    """Build a workload that reads every record, and compares it with the ``logs`` of acknowledged writes.
 
-    ``gaps`` are the record ranges whose inserts were not acknowledged. For example, if the first gap starts at record
-    500, all records below 500 must exist. A later record must exist only if a log shows that it was written.
+    ``gaps`` are ranges of records whose inserts were not acknowledged. From the first gap on, a missing record is an
+    error only if a log shows that it was written.
 
     Return the workload, and a copy of ``config`` whose record count covers all logged records. Raises ``UsageError`` if
     the table was not loaded with ``dataintegrity=strict``, or if a log is incomplete.

@@ -123,7 +123,7 @@ def uses_table_metadata(database: str, config: Config, driver: DriverBase | None
 def must_fetch_table_metadata(database: str, config: Config, driver: DriverBase | None) -> bool:
     """Return whether a run must query the database for settings such as ``recordcount``.
 
-    These settings come from metadata that the load stored, or from measuring the existing tables.
+    These settings come from metadata that the load stored, or from a query such as ``SELECT MAX(id)``.
     """
     can_find_size = isinstance(config, LoadConfig) and config.has_table_size_callback
     return uses_table_metadata(database, config.without("ignoremanifest") if can_find_size else config, driver)

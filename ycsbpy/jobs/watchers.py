@@ -49,7 +49,10 @@ async def with_metrics_endpoint(observer: Observer, job: Job, notify: Notify) ->
 
 
 def with_server_monitoring(job: Job, database: DatabaseUnderTest, driver: DriverBase) -> Job:
-    """Return the job with server monitoring around each measured phase. Only the first shard monitors the servers."""
+    """Return a copy of the job that collects server statistics while the benchmark runs.
+
+    If there are several load generators, only the first collects them.
+    """
     new_watcher = database.capabilities.create_server_watcher
     if new_watcher is None or job.settings.shard.index:
         return job

@@ -63,13 +63,13 @@ class WorkerPoolProtocol(Protocol):
 async def connect_if_possible(
     running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack
 ) -> ConnectedJobContext | None:
-    """Connect the parent of remote workers to the database, to read the table's manifest or to drop the table.
+    """Connect the coordinator of a distributed benchmark to the database, to read table metadata or drop the table.
 
     Return ``None`` without connecting if the job needs neither.
 
     The database may be reachable only from the workers' machines. If the connection fails:
 
-    - for a run, add a warning and return ``None``, so that the run continues without the manifest;
+    - for a run, add a warning and return ``None``, so that the run continues without the metadata;
     - for a load, raise the error.
     """
     job = running.job

@@ -45,9 +45,9 @@ def ensure_consistency_checks_can_run(job: Job, *, is_worker: bool) -> None:
 
 
 async def run_workload_checks(running: RunningJob, driver: DriverBase) -> None:
-    """Run the workload's checks if ``--check`` is set, and record the result.
+    """Run the workload's data consistency checks, such as TPC-C's, if ``--check`` is set. Record the result.
 
-    With workers, the first worker runs the checks after all have finished.
+    With several worker processes, the first runs the checks after all have finished.
     """
     job = running.job
     if not job.config.boolean(_POST_RUN_CHECK_PROPERTY):

@@ -1,7 +1,5 @@
-"""Collects the throughput and latency that benchmarks report to a playground once a second.
-
-The playground's dashboard shows them on the same time axis as its Regions.
-"""
+"""Collects the per-second throughput and latency of running benchmarks, for the web dashboard of a local TiKV
+cluster."""
 
 from __future__ import annotations
 
@@ -31,10 +29,10 @@ _MetricSample = tuple[float, float, float | None, float | None]
 
 @dataclass(slots=True)
 class _BenchmarkSeries:
-    """The throughput and latency samples behind one line of a dashboard chart.
+    """The throughput and latency samples for one line of a dashboard chart.
 
-    Consecutive benchmarks with the same name share a line. Each sample is (benchmark id, (time, rate, p50, p99)). The
-    field ``benchmark_id`` identifies the latest of these benchmarks.
+    A benchmark that is run again under the same name continues the line. Each sample is therefore tagged with the id of
+    its run. ``benchmark_id`` is the id of the latest run.
     """
 
     benchmark_id: str

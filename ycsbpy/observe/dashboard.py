@@ -1,8 +1,10 @@
-"""The playground's web page: running benchmarks, and Regions and leaders per store, without Prometheus or Grafana.
+"""The web dashboard of a local TiKV cluster. It charts running benchmarks, and each store's Region and leader counts.
 
-``/dashboard`` is the page, ``/dashboard/picture`` the part that is refreshed, ``/dashboard/timeline.json`` the data
-behind it. PD's counts are sampled every two seconds from the start of the playground, so the page shows the full
-history whenever it is opened.
+It needs neither Prometheus nor Grafana. PD is polled every two seconds from the cluster's start, so the page shows the
+full history whenever it is opened.
+
+``/dashboard`` is the page, ``/dashboard/picture`` is the part that is refreshed, and ``/dashboard/timeline.json`` has
+the data.
 """
 
 from __future__ import annotations

@@ -39,7 +39,8 @@ __all__ = ["ClusterChangeDetector", "EventLog", "record_cluster_events", "with_d
 POLL_INTERVAL_S = 1.0
 PD_TIMEOUT_S = 2.0
 MAX_TRACKED_REGIONS = 1000
-"""The maximum Region count at which changes of individual Regions are still recorded."""
+"""In a cluster with more Regions than this, splits and leader changes are not recorded, because polling all Regions
+would cost PD too much."""
 _RECENT_EVENT_COUNT = 3
 
 

@@ -34,8 +34,8 @@ __all__ = ["Finding", "LeaderReads", "Spread", "Verdict", "balance", "replicatio
 MAX_EMPTY_REGION_SIZE_MIB = 1
 MIN_REGIONS_FOR_PD_TO_SKIP_EMPTY = 100
 MIN_REGIONS_TO_BALANCE = 5
-"""The number of Regions that some store must hold before PD is expected to move any to an empty store. PD does not even
-out smaller differences."""
+"""An empty store counts as an imbalance only if another store has at least this many Regions. With fewer, PD does not
+move any."""
 MAX_LISTED_IDS = 5
 SCHEDULING_HALTED_MESSAGE = "halt-scheduling is true, so PD does not move Regions"
 LATE_HEARTBEAT_S = 15.0
@@ -63,7 +63,8 @@ class Spread:
 
     @classmethod
     def of(cls, values: Collection[float]) -> Spread:
-        """Compute the minimum, the maximum and ``(max - min) / mean`` of one value per TiKV store."""
+        """Compute the minimum, the maximum and ``(max - min) / mean`` of ``values``, such as the stores' Region
+        counts."""
         if not values:
             return cls(0, 0, 0)
         mean = sum(values) / len(values)
@@ -155,8 +156,10 @@ def replication(snapshot: Snapshot) -> Verdict:
 
 
 def with_reads(verdict: Verdict, reads: LeaderReads, snapshot: Snapshot) -> Verdict:
-    """Return a copy of a cluster check's result, with a problem added for the stores and Region leaders that failed a
-    test read."""
+    """Add the results of test reads from the Region leaders to a copy of ``verdict``, the result of a health check.
+
+    Unresponsive stores and rejected reads make the check fail.
+    """
     findings = list(verdict.findings)
     for store_id, problem in sorted(reads.silent.items()):
         address = snapshot.stores[store_id].address

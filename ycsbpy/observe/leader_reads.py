@@ -121,7 +121,8 @@ class _RegionLeaderProber:
             snapshot = fetch_snapshot()
 
     def probe_remaining_regions(self, snapshot: Snapshot, timeout_s: float) -> None:
-        """Read the Regions that have not been read yet, from all stores in parallel."""
+        """Send a test read to the leader of each Region that has not yet passed the health check. All stores are tested
+        in parallel."""
         region_keys, api = self._group_by_leader(snapshot), self._api_version
         calls = [
             _StoreReadStream(store_id, some or [(snapshot.regions[0], b"\0")], self._api_version)
@@ -201,7 +202,7 @@ class _StoreReadStream:
         self._done = threading.Event()
 
     def run(self, channel: grpc.Channel, timeout_s: float, tls: TlsFiles | None) -> None:
-        """Send the reads and collect the responses within ``timeout_s``."""
+        """Send the store one test read for each of its Regions, and collect the responses within ``timeout_s``."""
         method: Any = channel.stream_stream(
             "/tikvpb.Tikv/BatchCommands",
             request_serializer=lambda message: message.SerializeToString(),

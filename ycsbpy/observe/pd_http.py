@@ -36,9 +36,10 @@ FallbackT = TypeVar("FallbackT")
 
 @dataclass(frozen=True, slots=True)
 class StoreView:
-    """A store as PD reports it; ``state`` is its ``state_name`` (Up, Offline, Tombstone, Disconnected, Down).
+    """The status of a TiKV store, as PD reports it.
 
-    ``started_at`` is the time when its process last joined, in whole seconds since 1970.
+    - ``state``: Up, Offline, Tombstone, Disconnected or Down.
+    - ``started_at``: when the store's process last started, in whole Unix seconds.
     """
 
     id: int

@@ -70,8 +70,8 @@ def read_rules(pd: PdHttp) -> tuple[PlacementRule, ...]:
 
     If placement rules are disabled, return one rule that is equivalent to PD's replication settings.
 
-    If any rule requires replicas in separate locations, the result is in PD's order of application. Otherwise the order
-    does not matter.
+    Later rules can override earlier ones. Only the check of replica isolation depends on that, so the rules are sorted
+    by PD's priority only if one of them sets an isolation level.
     """
     settings = pd.get("/config/replicate")
     if str(settings.get("enable-placement-rules", "false")).lower() == "false":

@@ -1,6 +1,6 @@
-"""Renders an HTML overview of a cluster's Regions for the dashboard and ``ycsbpy walk``: charts, stores and events.
+"""Renders an HTML overview of a TiKV cluster: charts of Region counts, a table of stores, and a list of events.
 
-All current values come from the timeline's last sample, so the table of stores and the charts always agree.
+The table and the charts use the same samples from PD, so they always agree.
 """
 
 from __future__ import annotations

@@ -45,7 +45,7 @@ class StoreFacts:
     """The state of one TiKV store, as PD reports it.
 
     ``state`` is a name such as Up or Down. ``regions`` and ``leaders`` are counts. ``score`` is the measure of the
-    store's load that PD tries to equalise by moving Regions.
+    store's load that PD tries to equalise by moving Regions. PD divides it by the store's configured Region weight.
     """
 
     id: int
@@ -79,8 +79,8 @@ class StoreFacts:
     def _is_low_on_disk_space(self) -> bool:
         """Whether PD treats this store as low on disk space when it balances Regions.
 
-        This is inferred from PD's load score for the store, to which PD adds a huge penalty when space is low. Without
-        the penalty, the score is at most 257 per MiB of data, so 1,000 per MiB is a safe threshold.
+        PD adds a huge penalty to the balancing score of such a store. PD's formula otherwise gives at most 257 points
+        per MiB of data, so more than 1,000 points per MiB reveal the penalty.
         """
         return self.score * self._weight > 1000 * (self.size_mib + 1)
 

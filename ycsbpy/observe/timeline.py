@@ -79,9 +79,9 @@ class Event:
 
 
 def fetch_cluster_counts(pd: PdHttp) -> Sample:
-    """Query PD for counts only, which is cheap even with many Regions. Raises ``ClusterError``.
+    """Fetch from PD the number of Regions, in total and per store, and the number of running scheduling operators.
 
-    The total number of Regions comes from ``/stats/region?count``, the counts per store from ``/stores``.
+    The Regions are not listed, so this is cheap even on a large cluster. Raises ``ClusterError`` if PD fails.
     """
     stores = stores_of(pd.get("/stores"))
     stats = pd.get("/stats/region?count")
@@ -133,7 +133,7 @@ class Timeline:
             self._samples.add(sample)
 
     def mark(self, kind: str, text: str) -> None:
-        """Add an event that does not come from PD, such as the start of a tutorial step."""
+        """Add a custom event to the timeline, at the current time."""
         with self._lock:
             self._add_event(Event(self.now_s(), kind, text))
 

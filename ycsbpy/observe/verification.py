@@ -5,11 +5,13 @@
     with Playground(kv=3) as playground:
         assert verify_replication(playground.endpoints, timeout_s=60).good
         new = [store.store_id for store in playground.scale_out(2)]
-        judged = verify_balance(playground.endpoints, new_stores=new)
-        print(judged.why or "balanced", judged.verdict.spreads)
+        result = verify_balance(playground.endpoints, new_stores=new)
+        print(result.why or "balanced", result.verdict.spreads)
+
+By default, a cluster must become balanced within ``BALANCED_WITHIN_S`` seconds, and stay so for ``STABLE_S`` seconds.
 
 A failed check does not raise an exception. The ``VerificationResult`` has the problem (``why``), possible causes
-(``verdict.hints``) and the state of the cluster (``snapshot``). ``ClusterError`` is raised if PD does not answer.
+(``verdict.hints``) and the state of the cluster (``snapshot``). ``ClusterError`` is raised if PD does not respond.
 """
 
 from __future__ import annotations

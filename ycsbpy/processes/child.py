@@ -234,8 +234,8 @@ class Child:
       ``{"ready": {…}}`` or ``{"error": "…"}``.
 
     For a program that does not support the pipes, pass the signal that stops it as ``stop_signal``. With
-    ``group=True``, the whole process group gets the signal, as from Ctrl-C in a terminal. Any processes left in the
-    child's session are then killed.
+    ``group=True``, ``stop`` signals the whole process group, waits for the child to exit, and kills any processes left
+    in its session.
     """
 
     def __init__(

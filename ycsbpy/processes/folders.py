@@ -14,7 +14,7 @@ __all__ = ["ensure_writable_folder"]
 
 
 _MIN_FREE_BYTES = 64 * 1024
-"""The free space that a folder must have. Logs and state files soon need more than this."""
+"""The size of the test file that is written to detect a full disk. Logs and state files alone would need more."""
 
 
 def ensure_writable_folder(folder: Path) -> None:

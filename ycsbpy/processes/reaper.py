@@ -179,7 +179,8 @@ class Reaper:
         self.is_owner_done = False
 
     def handle_message(self, line: bytes) -> None:
-        """Handle one JSON message from the owner process. Invalid lines are ignored."""
+        """Update the lists of processes and folders to clean up, from one JSON line that the monitored process has
+        sent. Invalid lines are ignored."""
         try:
             message: Any = json.loads(line)
         except ValueError:

@@ -1,1 +1,4 @@
-"""The statistical methods of ``capacity`` and ``compare``. They use no clock, network or other part of ycsbpy."""
+"""Statistical methods for finding a database's maximum throughput, and for comparing benchmark results.
+
+They use no clock, network or other part of ycsbpy.
+"""

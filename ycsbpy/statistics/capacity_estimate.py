@@ -30,10 +30,10 @@ A coarse pass finds the plausible range, and a fine pass searches within that ra
 _LOG_LIKELIHOOD_CUTOFF = 12.0
 """A candidate capacity is discarded if its log-likelihood is this far below that of the best candidate."""
 _LN_OF_MAX_SLO_VIOLATION_RATIO = 3.0
-"""Limits how much a request rate far from the capacity can influence the capacity estimate.
+"""Caps the modelled number of SLO violations at e**3 (about 20) times the allowed number, with a floor of 1/20.
 
-The estimator fits a curve to the number of SLO violations at each rate. The curve is valid only near the capacity, so
-it is clamped to between 1/20 and 20 times the allowed number. This constant is the natural logarithm of that factor.
+The model is accurate only near the database's capacity. Without these limits, a test at a much higher or lower request
+rate would distort the estimate.
 """
 _DEFAULT_SLO_VIOLATIONS_PER_BURST = 20.0
 
@@ -62,10 +62,9 @@ class CapacityQuantiles(NamedTuple):
 
 
 class _RateObservation(NamedTuple):
-    """The measurement at one tested rate, as input for the capacity model.
+    """The number of operations that violated the SLO at one tested request rate, and the number that the SLO allows.
 
-    ``slo_violations`` operations missed the SLO, which permits ``allowed_slo_violations``.
-    ``ln_of_slo_violation_ratio`` is ``log(slo_violations / allowed_misses)``.
+    The logarithms of the rate and of the ratio of these two numbers are precomputed for curve fitting.
     """
 
     log_rate: float

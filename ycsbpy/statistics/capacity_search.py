@@ -16,9 +16,8 @@ The search has up to four stages:
 2. Run steps at the estimated capacity until the estimate is precise. The estimate uses all steps so far (see
    ``capacity_estimate.py``).
 3. Confirm the resulting rate for half a minute.
-4. If most late operations fell into a few seconds, test a lower rate. Lateness from saturation disappears there, but
-   lateness from occasional stalls does not. Stalls make the result unreliable, because it depends on how many happened
-   to occur.
+4. If the late operations came in a few spikes, test a lower rate too. If operations are still late there, the cause is
+   random stalls rather than overload, and the result is flagged as unreliable.
 """
 
 from __future__ import annotations
@@ -136,14 +135,14 @@ class CapacitySearch:
         self._counts: list[MeasurementsAtTargetRate] = []
 
     def next_step(self) -> SearchStep | None:
-        """Return the next step, or ``None`` if the search has ended."""
+        """Return the next request rate to test and its duration, or ``None`` if the search has ended."""
         self._update_capacity_estimators()
         self._step = next(self._steps, None)
         self.restart_current_step()
         return self._step
 
     def restart_current_step(self) -> None:
-        """Discard the current step's counts, so that the step can run again."""
+        """Discard the measurements of the request rate that is being tested, so that the test can be repeated."""
         rate = self._step.rate if self._step else 0.0
         self._counts = [MeasurementsAtTargetRate(rate) for _ in self._estimators]
 
@@ -317,9 +316,10 @@ class CapacitySearch:
         return any(map(min, clear, missed)), all(clear) and not any(missed)
 
     def _worst_slo_violation_ratio(self) -> float:
-        """Return actual misses divided by allowed misses at the last tested rate, for the SLO with the highest ratio.
+        """Return how close the last tested rate came to failing an SLO. A value above 1 means that it failed.
 
-        A value above 1 means that the rate missed an SLO.
+        For example, a p99 limit allows 1 % slow operations, so 2 % slow operations give 2. With several SLOs, return
+        the highest value.
         """
         return max(estimator.slo_violation_ratio(estimator.steps[-1]) for estimator in self._estimators)
 

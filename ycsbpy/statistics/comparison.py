@@ -1,14 +1,13 @@
-"""Tests whether a new build is faster than, slower than or equal to an old one, or whether the runs are inconclusive.
+"""Tests whether the difference between two sets of benchmark runs is real or only noise.
 
-Metrics are compared on a natural log scale. The test allows for two sources of noise:
+There are two sources of noise:
 
-- *Error* is the sampling noise within one run. ``estimate_run_metrics`` derives it from time segments of the run.
-  Single operations are not independent samples, because slow ones come in bursts.
-- *Spread* is the standard deviation between runs, caused by changing conditions. Two or three runs are too few to
-  measure it, so ``compare`` combines them with a Bayesian prior. In a sweep, the runs with other settings also
-  contribute (see ``PooledRunToRunVariance``).
+- Noise within one run. It is measured by comparing time segments of the run. Single operations would not be independent
+  samples, because slow ones come in bursts.
+- Noise between runs, caused by changing conditions. Two or three runs are too few to measure it, so the estimate also
+  relies on typical values, and on runs with other settings if there are any.
 
-``docs/compare.md`` states the assumptions for users.
+Metrics are compared on a natural log scale. ``docs/compare.md`` states the assumptions for users.
 """
 
 from __future__ import annotations
@@ -53,7 +52,7 @@ MetricKey = str | float
 """Identifies a compared metric: ``THROUGHPUT_METRIC_KEY``, or a percentile from 0 to 100."""
 
 EQUIVALENCE_MARGIN = 0.1
-"""The verdict is "no difference" only if the relative change is known to be smaller than this."""
+"""Two benchmark results are reported as equal only if they are known to differ by less than this fraction."""
 THROUGHPUT_P_VALUE_THRESHOLD = 0.02
 """The significance level for throughput: the accepted probability that a report shows a change that is only noise.
 
@@ -63,9 +62,9 @@ unmodelled noise.
 TIME_SEGMENTS_PER_RUN, MIN_TIME_SEGMENTS = 20, 5
 _MIN_OPERATIONS_TO_ESTIMATE = 20
 _ASSUMED_OPS_PER_LATENCY_SPIKE = 10
-"""How many slow operations are assumed to occur together, if a run is too short to measure this.
+"""The assumed number of slow operations in one latency spike, for runs that are too short to measure it.
 
-Bursts increase the standard error of a percentile.
+The operations in a spike are not independent samples, so larger spikes make a measured percentile less certain.
 """
 _MIN_STANDARD_ERROR = 0.003
 """The minimum relative standard error assumed for a run when runs are averaged. It keeps a run that looks very precise
@@ -253,11 +252,8 @@ class _RunSegments:
     def estimate_percentile(self, percentile: float, level: float) -> Estimate:
         """Estimate a latency percentile and its standard error.
 
-        The standard error is derived from the lower half of the percentile's confidence interval, at the significance
-        ``level``. For example, if the true p99 could be as low as the measured p98.5, the gap between these two
-        latencies is used.
-
-        The upper half is not used, because too few operations lie above a high percentile to measure it.
+        The error is based on how much lower the true percentile could be, at the significance ``level``. How much
+        higher it could be is not measurable, because too few operations are slower than a high percentile.
         """
         z = _critical_z(level)
         t = critical_value(level, len(self._segments) - 1) if self._has_enough_segments else z
@@ -313,8 +309,8 @@ class PooledRunToRunVariance:
 
     A single configuration has too few runs for a reliable estimate.
 
-    ``rows`` has the measurements, indexed by ``[configuration][server][repetition]``. The rows must be independent, so
-    no run may appear in two rows, even with different metrics.
+    ``rows`` has one entry per configuration. Each entry holds a list of repeated measurements for every tested server.
+    The entries must be independent, so no run may contribute to two of them.
     """
 
     def __init__(self, rows: Iterable[Sequence[Sequence[Estimate]]]) -> None:
@@ -332,10 +328,11 @@ class PooledRunToRunVariance:
         self._prior = RunToRunStddevPrior(likelihoods)
 
     def predict_stddev_distribution(self, run_groups: Sequence[Sequence[Estimate]]) -> list[float]:
-        """Predict how much the results in ``run_groups`` vary between runs, judging only by the other benchmark
-        configurations.
+        """Estimate how much one benchmark's results vary between runs, from the other benchmarks passed to the
+        constructor.
 
-        Return a Bayesian prior: one probability for each possible noise level in ``STDDEV_MULTIPLIERS``.
+        ``run_groups`` identifies the benchmark by its runs. Return a probability for each candidate in
+        ``STDDEV_MULTIPLIERS``.
         """
         return self._prior.predict_from_other_benchmarks(
             {self._row_of[key] for key in map(_run_group_key, run_groups) if key in self._row_of}
@@ -391,13 +388,12 @@ def combine_estimates(runs: Sequence[Estimate], level: float = 0.05) -> Interval
 
 
 class _RunGroupMean(NamedTuple):
-    """The mean of a metric over repeated runs, in which more precise runs have more weight.
+    """The weighted mean of a metric over repeated runs, for one assumed standard deviation between runs.
 
-    The weights also depend on the standard deviation between runs. That is unknown, so callers try several guesses, and
-    create one instance for each.
+    More precise runs have more weight.
 
     - ``variance``: the variance of the mean.
-    - ``log_likelihood``: how well the guess matches the observed differences between the runs.
+    - ``log_likelihood``: how well the assumed standard deviation fits the runs.
     """
 
     mean: float
@@ -414,12 +410,10 @@ class _RunGroupMean(NamedTuple):
         return cls(mean, 1 / total, fit / 2, len(runs))
 
     def standard_error_of_difference(self, other: _RunGroupMean) -> float:
-        """Return a conservative standard error of ``self.mean - other.mean``, for testing whether ``self.mean`` is
-        higher.
+        """Return the standard error of ``self.mean - other.mean``, for testing whether ``self.mean`` is higher.
 
-        ``other.variance`` may be too low, because a percentile's error is estimated without the latencies above that
-        percentile. So the runs of ``other`` are treated as at least as noisy as those of ``self``, as they would be if
-        nothing had changed.
+        To avoid false positives, the runs of ``other`` are assumed to be at least as noisy as those of ``self``. Their
+        measured noise can be too low, because it ignores the slowest operations.
         """
         alike = self.variance * self.run_count / other.run_count
         return math.sqrt(self.variance + max(alike, min(other.variance, MAX_RUN_TO_RUN_STDDEV**2 / other.run_count)))
@@ -449,15 +443,14 @@ def _group_means_by_assumed_stddev(run_groups: Sequence[Sequence[Estimate]]) -> 
 def _posterior_of_group_means(
     run_groups: Sequence[Sequence[Estimate]], shared: PooledRunToRunVariance | None = None
 ) -> tuple[list[list[_RunGroupMean]], list[float]]:
-    """Compute the possible means of each group of runs, and how probable they are.
+    """Average each group of runs, once for each guess of the unknown standard deviation between runs.
 
-    A group's weighted mean depends on the standard deviation between runs. That is unknown, so a range of guesses is
-    tried. Return two lists:
+    Return two lists:
 
-    - The means, indexed by ``[guess][group]``.
+    - The weighted means, indexed by ``[guess][group]``.
     - The probability that each guess is right. Guesses above ``MAX_RUN_TO_RUN_STDDEV`` are treated as unlikely.
 
-    ``shared`` improves the probabilities with data from other benchmark configurations.
+    ``shared`` supplies results of other benchmarks, which make the probabilities more accurate.
     """
     fits, prior = (
         _group_means_by_assumed_stddev(run_groups),

@@ -1,14 +1,12 @@
 """Estimates a benchmark's *noise*: the standard deviation of its results between repeated runs.
 
-Three runs are too few to measure noise. But when many benchmarks run in one session, most are similarly noisy, so their
-data can be pooled, as in a moderated t-test. An unusually noisy benchmark still gets a wide confidence interval,
-without widening the others.
+Three runs are too few to measure noise. But benchmarks that are run together are mostly similarly noisy, so their data
+can be pooled, as in a moderated t-test. An unusually noisy benchmark still gets a wide confidence interval, without
+widening the others.
 
-The method is Bayesian:
-
-1. The fluctuation within each run gives a first guess of a benchmark's noise.
-2. The true noise is that guess times an unknown factor, one of ``STDDEV_MULTIPLIERS``.
-3. The other benchmarks show which factors are probable.
+For example, suppose that the fluctuation within a run suggests 2 % noise. If the other benchmarks turned out twice as
+noisy as their fluctuation suggested, the estimate moves towards 4 %. ``STDDEV_MULTIPLIERS`` lists the correction
+factors that are considered.
 
 The constants were chosen with the simulations in ``test_error_rates.py``.
 """
@@ -29,11 +27,11 @@ __all__ = ["STDDEV_MULTIPLIERS", "RunToRunStddevPrior", "normalize_log_weights"]
 
 
 class _NoiseDistributionShape(NamedTuple):
-    """A hypothesis about how alike benchmarks are in their repeatability, such as "nearly all are equally noisy".
+    """The parameters of a statistical model in which most benchmarks are similarly noisy, and a few are outliers.
 
-    - ``prior_probability``: the probability of the hypothesis before any results are seen.
+    - ``prior_probability``: the weight of this model among the alternatives, before any results are seen.
     - ``outlier_fraction``: the fraction of benchmarks that can be far noisier than the rest.
-    - ``log_noise_stddev``: how much the rest differ from each other, on a log scale (0.15 is about 15 %).
+    - ``log_noise_stddev``: how much the noise differs among the rest, on a log scale (0.15 is about 15 %).
     """
 
     prior_probability: float
@@ -50,21 +48,21 @@ _DISTRIBUTION_SHAPES = (
 )
 _CANDIDATE_NOISE_MODELS = tuple(product(_LN_OF_STDDEV_MULTIPLIERS, _DISTRIBUTION_SHAPES))
 _LOGNORMAL_PRIOR_SIGMA = 0.65
-"""How far the actual run-to-run noise may be from the expected noise, as the standard deviation of their log ratio.
+"""The uncertainty of the initial guess of how much results vary between runs, as a log-normal sigma.
 
-With this value, the actual noise is between half and twice the expected noise in about two of three cases.
+0.65 means that the guess is right to within a factor of two in about two of three cases.
 """
 _LOGNORMAL_SIGMA_FOR_OUTLIERS = 1.0
 
 
 class RunToRunStddevPrior:
-    """A Bayesian prior for how much a benchmark's result varies between runs, learned from other benchmarks in the same
-    session."""
+    """Predicts how much a benchmark's result varies between runs, from the variation seen in other benchmarks."""
 
     def __init__(self, rows: Sequence[Sequence[float]]) -> None:
         """Learn from several benchmarks how much results typically vary between runs.
 
-        ``rows[b][i]`` is the likelihood of benchmark ``b``'s results if its noise level is ``STDDEV_MULTIPLIERS[i]``.
+        ``rows`` is a table of likelihoods, with a row per benchmark and a column per candidate noise level
+        (``STDDEV_MULTIPLIERS``). A high value means that the level fits that benchmark's results well.
         """
         self._evidence = [
             [math.log(_dot_product(row, each)) for each in _candidate_noise_distributions()] for row in rows
@@ -80,8 +78,8 @@ class RunToRunStddevPrior:
     def predict_from_other_benchmarks(self, indexes: Collection[int]) -> list[float]:
         """Predict how noisy the benchmarks at ``indexes`` are, using only the results of the other benchmarks.
 
-        Return one probability for each noise level in ``STDDEV_MULTIPLIERS``. The benchmarks' own results are excluded
-        because the caller adds them afterwards, and they must not count twice.
+        Return one probability for each noise level in ``STDDEV_MULTIPLIERS``. This serves as a Bayesian prior for those
+        benchmarks, and so must not depend on their own results.
         """
         terms = zip(self._total, *(self._evidence[index] for index in indexes), strict=True)
         weights = normalize_log_weights(total - sum(excluded) for total, *excluded in terms)
@@ -99,9 +97,9 @@ def normalize_log_weights(log_weights: Iterable[float]) -> list[float]:
 
 @cache
 def _candidate_noise_distributions() -> list[list[float]]:
-    """Precompute the probability distribution of a benchmark's run-to-run noise under each hypothesis.
+    """Precompute a lookup table of how probable each level of run-to-run noise is.
 
-    The result has a row for each hypothesis in ``_CANDIDATE_NOISE_MODELS``, and a column for each noise level in
+    There is a row for each statistical model in ``_CANDIDATE_NOISE_MODELS``, and a column for each noise level in
     ``STDDEV_MULTIPLIERS``. Each row sums to 1.
     """
     distributions = []

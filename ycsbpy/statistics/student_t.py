@@ -19,7 +19,10 @@ def critical_value(level: float, degrees_of_freedom: int) -> float:
 
 
 def _cdf_of_absolute_t(arctan_of_scaled_t: float, degrees_of_freedom: int) -> float:
-    """Return the probability that ``|t| < sqrt(degrees_of_freedom) * tan(angle)`` under Student's t distribution."""
+    """Return the probability that a variable with Student's t distribution lies between ``-t`` and ``t``.
+
+    The caller passes ``t`` in the form ``atan(t / sqrt(degrees_of_freedom))``.
+    """
     cosine, odd = math.cos(arctan_of_scaled_t), degrees_of_freedom % 2
     term = total = cosine if odd else 1.0
     for step in range(2 + odd, degrees_of_freedom, 2):

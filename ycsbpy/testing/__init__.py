@@ -1,5 +1,8 @@
-"""Tools for testing drivers and workloads: a virtual clock, a driver that fails as scripted, and the driver contract as
-a test suite. The test suite, ``ycsbpy.testing.driver_contract``, needs pytest; this module does not."""
+"""Tools for testing drivers and workloads: a virtual clock, a fault-injecting driver, and conformance tests for
+drivers.
+
+Only the conformance tests, in ``ycsbpy.testing.driver_contract``, need pytest.
+"""
 
 import sys
 

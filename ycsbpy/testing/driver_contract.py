@@ -1,4 +1,5 @@
-"""The driver contract (``ycsbpy.drivers.base``) as a test suite for pytest.
+"""A pytest suite that checks whether a database driver, async or blocking, behaves as ``ycsbpy.drivers.base``
+specifies.
 
 Create a subclass of ``DriverContract`` in a test module, with a name that starts with ``Test``, and override the
 fixture ``driver``::
@@ -10,9 +11,11 @@ fixture ``driver``::
         def driver(self):
             return MyDriver("127.0.0.1:7000", fields=self.fields)
 
-Return a driver that is not open, for records with the fields in ``fields``. The suite opens and closes it. Each test
-uses its own tables with generated names. If your database needs existing tables, override ``table`` and ``neighbours``.
-Both forms of drivers are supported. The tests stay within the driver's ``data_limits``.
+Return a driver that is not open, for records with the fields in ``fields``. The suite opens and closes it, and stays
+within its ``data_limits``.
+
+Each test generates its own table names. If your database needs existing tables, override the fixtures ``table`` (the
+table to test) and ``neighbours`` (other tables, which must stay unaffected).
 """
 
 from __future__ import annotations
@@ -206,6 +209,7 @@ class DriverContract:
         "key", dict.fromkeys(_SAMPLE_BINARY_KEYS + _SAMPLE_UTF8_KEYS), ids=lambda key: repr(key)[:20]
     )
     def test_a_key_is_taken_as_it_is(self, session: Session, table: str, key: bytes) -> None:
+        """Check that keys with special characters or binary data are stored unchanged."""
         limits = capabilities_of(session.driver).data_limits
         if (not limits.any_bytes and not _is_text(key)) or len(key) >= (limits.key_bytes or 2**20):
             pytest.skip("this driver cannot hold the key")
@@ -278,6 +282,7 @@ class DriverContract:
         assert session.read(table, b"key").row == {**record, **change}
 
     def test_read_modify_write_of_a_missing_record_makes_none(self, session: Session, table: str) -> None:
+        """Check that a read-modify-write of a missing record does not create it."""
         assert session.read_modify_write(table, b"key", None, self.record()).outcome is Outcome.NOT_FOUND
         assert session.read(table, b"key").outcome is Outcome.NOT_FOUND
 
