@@ -9,8 +9,8 @@
 cdef class SchedulerBypassCoroutine:
     """Wraps a coroutine so that database responses resume it directly, which saves asyncio's scheduling overhead.
 
-    The wrapper implements two interfaces. As a coroutine, it is run by an asyncio task. As a future, it keeps that task
-    suspended while responses resume the wrapped coroutine.
+    The asyncio task that runs the wrapper stays asleep in the meantime. It wakes only when the coroutine ends or awaits
+    something other than the database.
     """
 
     cdef public object _asyncio_future_blocking
@@ -81,9 +81,9 @@ cdef class SchedulerBypassCoroutine:
         self.call._resume_with(self.on_result, context)
 
     def result(self):
-        """Do nothing. An asyncio task waits on this object as if it were a future, and calls this method on waking.
+        """Do nothing. This method exists only because asyncio requires every future-like object to have it.
 
-        The task ignores the return value. Database results and errors go directly to the coroutine that awaits them.
+        Database results and errors go directly to the coroutine that awaits them.
         """
 
     def cancel(self, msg=None):

@@ -12,8 +12,8 @@ import asyncio as _asyncio
 cdef class _Future:
     """A future that resumes its waiting task immediately, without another event loop iteration.
 
-    It also implements the coroutine protocol, for ``asyncio.create_task`` and ``gather``. To make a subclass awaitable,
-    call ``set_send_slot(subclass, send_to_future)``.
+    It can also be passed to ``asyncio.create_task`` and ``gather``. Each subclass must register the C function that
+    implements ``await``, with ``set_send_slot(subclass, send_to_future)``.
     """
 
     cdef public object _asyncio_future_blocking
@@ -88,9 +88,8 @@ cdef class _Future:
     cdef resume_task(self, done_future):
         """Immediately resume the task that awaits this future.
 
-        ``done_future`` is any successfully completed ``asyncio.Future``. It is passed to the task's wake-up callback
-        only for speed: asyncio checks a built-in future for errors much faster than a custom one. The ``await`` still
-        returns or raises this future's real outcome.
+        For ``done_future``, pass any ``asyncio.Future`` that has succeeded. It does not affect the result of the
+        ``await``. It only saves time, because asyncio wakes a task faster with its own type of future.
         """
         callback, self.callback = self.callback, None
         if callback is None:

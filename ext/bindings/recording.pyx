@@ -386,7 +386,8 @@ cdef class Recorder:
         dereference(self._recorder).flush_samples()
 
     def _cpp_pointer_capsule(self):
-        """Return a capsule with the C++ recorder, into which the engine merges its latencies."""
+        """Return a PyCapsule with a pointer to this recorder, so that the C++ load generator can add latencies to
+        it."""
         return PyCapsule_New(self._recorder.get(), "ycsbpy.Recorder", NULL)
 
     def take_histograms(self):

@@ -244,11 +244,10 @@ cdef class SqlChannel(DatabaseChannel):
         self.send_output()
 
     cdef bint handle_type_lookup_reply(self, Reply* reply) except -1:
-        """Process the reply to an internal query that determines a statement's parameter types.
+        """Process the reply to an internal query that probes the SQL types of a statement's parameters.
 
-        Return True if the reply was passed to the type lookup. This includes syntax and type errors, which are expected
-        while candidate types are tried. Return False for any other error, so that the caller fails the user's
-        statement.
+        Return False if the reply is an unexpected error, which must fail the user's statement. Syntax and type errors
+        are expected, because the types are found by trial and error.
         """
         code = reply.error_code.decode("utf-8", "replace")
         if code and (reply.has_run or not code.startswith(("0/42", "0/22", "0/0A"))):

@@ -125,9 +125,10 @@ cdef class InsertBuffer:
         self.take_batches()
 
     cdef bint can_append_to_batch(self, InsertBatch batch) except -1:
-        """Whether a new row can join an existing bulk insert without breaking a dependency, such as a foreign key.
+        """Whether a new row can be added to an earlier bulk insert without overtaking a row that it depends on.
 
-        Batches are sent oldest first, so the row would reach the server before the rows of all newer batches.
+        Bulk inserts are sent oldest first. For example, a child row must not join one that is sent before its parent
+        row.
         """
         cdef InsertBatch later
         cdef Py_ssize_t position

@@ -64,7 +64,7 @@ cdef class ScenarioFunctionCaller:
 
 @cython.final
 cdef class _OperationExecution(_DelegatingCoroutine):
-    """One execution of a scenario operation's function."""
+    """An awaitable that runs one benchmark operation by calling the user's Python function."""
 
     cdef ScenarioFunctionCaller step
     cdef uint64_t number

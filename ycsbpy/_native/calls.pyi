@@ -11,12 +11,10 @@ from typing import Self, final
 
 @final
 class TikvCallSender:
-    """Passes key-value calls from an asyncio event loop to the C++ TiKV client.
+    """Passes key-value calls from an asyncio event loop to the C++ TiKV client, ``TikvClientEngine``.
 
-    Use this object as the ``source`` argument of ``TikvClientEngine``. The constructor takes:
-
-    - ``contract``: the module with the exception classes to raise, ``ycsbpy.drivers.access``.
-    - ``timeout_ns``: how long a transaction may last before it fails.
+    Failed calls raise the exceptions of the module given as ``contract`` (``ycsbpy.drivers.access``). A transaction
+    fails if it lasts longer than ``timeout_ns``.
     """
 
     def __new__(cls, loop: AbstractEventLoop, contract: ModuleType, timeout_ns: int) -> Self: ...

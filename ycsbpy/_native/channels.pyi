@@ -21,11 +21,7 @@ class StatementCounter:
     keys_absent: int
     bytes_read: int
     bytes_written: int
-    """The total bytes of data that this Redis command has stored, over all its executions.
-
-    The Python Redis session updates this counter. It is later added to the statistics of the scenario operation that
-    sent the command.
-    """
+    """The total bytes of data that this Redis command has stored, over all its executions. Updated by the caller."""
     def record_call(self, ns: int, has_failed: bool) -> None: ...
 
 class DatabaseChannel:
@@ -69,7 +65,7 @@ class TransactionGuard:
 class SqlStatement:
     """A parsed SQL statement that can be executed with different values.
 
-    - ``id``: the key in the cache of prepared statements, or 0 if the statement must never be prepared.
+    - ``id``: identifies the prepared statement on each connection. 0 means that it must never be prepared.
     - ``order``: which of the caller's values to send for each parameter. For example, (1, 0) swaps two values.
     - ``returns_changed``: whether the statement returns the rows that it changed (``RETURNING``).
     - ``plain_value``: converts a value that the native code cannot encode, or raises ``TypeError``.
@@ -77,8 +73,8 @@ class SqlStatement:
 
     Only for PostgreSQL:
 
-    - ``types``: a cache of the placeholders' SQL types, which are fetched from the server.
-    - ``origins``: each parameter's index in that cache.
+    - ``types``: the placeholders' SQL types, which are fetched from the server once.
+    - ``origins``: for each parameter, the index of its type among those types.
     - ``is_uncached``: whether the server should not keep the prepared statement.
     """
 
@@ -126,7 +122,7 @@ class SqlChannel(DatabaseChannel):
     """
 
     has_committed: bool
-    """Whether a statement on this connection may have committed a change."""
+    """Whether a statement may have committed a change since the current session took this connection."""
     has_prepared_statements: bool
     """Whether statements were already prepared on this connection, so that later phases need not prepare them again.
     Set by the caller of ``prepare``."""
@@ -228,22 +224,19 @@ class TransactionSender(SqlSender):
         """Send an internal transaction control statement, such as ``ROLLBACK``."""
 
 class BufferedInsert:
-    """An ``INSERT`` statement whose rows can be buffered and sent in bulk. The native base class of
-    ``MergeableInsert``."""
+    """The base class of ``INSERT`` statements whose rows can be buffered and sent in bulk."""
 
     placeholder_count: int
     row_bytes: int
     table: str | None
-    """The table that the statement inserts into, or ``None`` if the inserts must not be reordered.
+    """The table that the statement inserts into. A bulk load uses it to decide which inserts it may reorder.
 
-    A bulk load normally reorders inserts to group them by statement. That is unsafe if, for example, a trigger depends
-    on their order.
+    It is ``None`` if the insert may have other effects, such as a trigger, that make reordering unsafe.
     """
     prerequisite_tables: frozenset[str] | None
     """The table of this ``INSERT``, and the tables that its foreign keys reference.
 
-    A bulk load uses this set when it reorders inserts. If one call of the load function inserts a parent row and then a
-    child row, the parent is still sent first.
+    A bulk load reorders inserts. It uses this set to avoid sending a record's child row before its parent row.
     """
     has_table_info: bool
     """Whether the table's definition was fetched from the server. The native code buffers no rows until then."""
@@ -263,9 +256,9 @@ class InsertBuffer:
     def __init__(self, inserts: dict[str, Any], max_bytes: int) -> None: ...
     @property
     def unbatched_rows(self) -> list[tuple[Any, tuple[object, ...]]]:
-        """The rows that the current call of the scenario's load function has inserted, as (statement, values).
+        """The buffered rows that have not yet been grouped into bulk inserts, as (statement, values).
 
-        They are not yet in a batch, and the caller may modify the list.
+        The caller may modify the list.
         """
 
     @property
@@ -286,7 +279,7 @@ class InsertBuffer:
     def end_record(self) -> None:
         """Group the newly buffered rows into batches by ``INSERT`` statement.
 
-        Call this each time the scenario's load function returns.
+        Call this after adding all rows of one logical record, such as an order and its order lines.
         """
 
     def take_batches(self) -> list[InsertBatch]:

@@ -33,10 +33,12 @@ class OperationQueue:
     ) -> None:
         """Create an empty queue for the operations that Python generates for the native engine.
 
-        - ``form``, ``limits``: which keys, values and operations the database supports.
+        - ``form``: the table's field names, and the database's restrictions on names and values.
+        - ``limits``: which keys, record sizes and operations the database supports.
         - ``blind_updates``: whether an update writes its record without reading it first.
         - ``keeps_key_order``: whether operations on the same key must run in the order of the queue.
-        - ``has_ttls``: if true, each insert's ``key_number`` field holds a TTL in seconds instead of a record number.
+        - ``has_ttls``: whether inserted records expire. ``Operation`` has no TTL field, so its ``key_number`` then
+          carries the seconds.
         - ``due_ns``: returns an operation's scheduled start, given its number. ``None`` uses the engine's schedule.
         """
 
@@ -53,7 +55,7 @@ class OperationQueue:
 
     @property
     def rejected_operation(self) -> Any:
-        """The operation that was not added because the engine cannot run it."""
+        """The operation that this queue rejected because the C++ load generator does not support it, or ``None``."""
 
     def generate_operations(
         self, draw: Callable[[Any, int], Any], phase: int, numbers: range, are_batches: bool
@@ -182,10 +184,10 @@ class TikvClientEngine(PhaseEngine):
     Threads and connections:
 
     - ``threads``: the maximum number of threads.
-    - ``clients_per_store``: limits the threads, so that each has this many clients for every store. For example, with
-      the value 8 and 3 stores, 48 clients get at most 2 threads.
-    - ``clients``, ``connections``: the number of clients, and of connections to each store. Both are divided among the
-      threads; each thread has at least one connection.
+    - ``clients``: the total number of simulated clients.
+    - ``clients_per_store``: the minimum number of clients per thread and store. Fewer threads are used if necessary:
+      with the value 8 and 3 stores, 48 clients get at most 2 threads.
+    - ``connections``: the total number of connections to each store. Each thread gets at least one.
     - ``batch_limit``: the maximum number of commands in one gRPC message.
     - ``tls``: the PEM contents of (CA, client certificate, key). An empty CA disables TLS. The client certificate is
       optional.
@@ -204,8 +206,8 @@ class TikvClientEngine(PhaseEngine):
     With ``transactions``, each operation or batch is one transaction. The caller must call ``set_pd_leader`` and poll
     ``take_lock_resolver_request``.
 
-    If ``source`` is a ``TikvCallSender``, the clients run in Python, and one thread serves their calls until
-    ``stop``. Leave the key range empty, because their keys already include the table's prefix.
+    If ``source`` is a ``TikvCallSender``, the clients run in Python, and one thread serves their calls until ``stop``.
+    Leave the key range empty, because their keys already include the table's prefix.
 
     Raises ``ValueError`` if ``batch_size`` is more than 1 and the workload has scans. Raises ``RuntimeError`` if a
     certificate is invalid, or if TLS is needed and ``HAS_TLS`` is false.
@@ -359,10 +361,10 @@ class NativeSocket:
 
 @final
 class DatabaseClientEngine(PhaseEngine):
-    """The native engine for databases other than TiKV. It runs one phase of a workload.
+    """The C++ load generator for databases other than TiKV. It runs one load, warm-up or run.
 
     - ``codec``: the name of the wire protocol's implementation in ``ext/servers/worker/codecs.cpp``.
-    - ``reply``: a callback through which the codec requests information from Python. It runs on the engine's threads.
+    - ``reply``: a Python function that the C++ threads call for database-specific details, such as SQL texts.
     - ``max_message_bytes``: the size limit of a message. A larger message closes its connection.
     """
 
@@ -397,7 +399,7 @@ class DatabaseClientEngine(PhaseEngine):
         """Set the error message for requests that time out because a pool cannot connect. An empty string clears it."""
 
     def broadcast(self, update: Sequence[bytes | str | int]) -> None:
-        """Send a message to the protocol codec of every engine thread."""
+        """Pass a database-specific update, such as a change of the cluster's topology, to every engine thread."""
 
     def statement_counts(self) -> list[dict[str, Any]]:
         """Return the execution counts and latencies of a scenario's SQL, with one dict per thread and statement.

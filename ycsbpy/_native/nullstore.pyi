@@ -34,7 +34,8 @@ class FakeTikvStores:
     def merge_latencies_into(self, recorder: Recorder) -> None:
         """Move the server-side latencies measured since the last call into ``recorder``.
 
-        The recorder must have one operation type and one outcome. Latencies are measured only if a delay is simulated.
+        All latencies go into a single histogram, so create the recorder with ``kinds=1, outcomes=1``. Latencies are
+        measured only if a delay is simulated.
         """
 
     def traffic_counters(self) -> dict[str, int]:

@@ -116,10 +116,10 @@ class SampleQueue:
     def __init__(self, names: Sequence[Sequence[tuple[str, str, bool]]], *, wide: bool, totals: bool) -> None:
         """Create a queue that formats each operation's latency as a CSV line.
 
-        - ``names``: the labels, indexed by operation type and then by outcome. Each entry is (operation name, outcome
-          name, in_total). An empty operation name suppresses the line.
+        - ``names``: the labels, indexed by operation type and then by outcome. Each is (operation name, outcome name,
+          whether it counts towards the total). An empty operation name suppresses the line.
         - ``wide``: adds columns for the response time and the outcome.
-        - ``totals``: writes each ``in_total`` line a second time with the name ``TOTAL``, as go-ycsb does.
+        - ``totals``: adds a second line labelled ``TOTAL``, like go-ycsb, for operations that count towards the total.
         """
 
     def configure_timestamps(self, offset_ns: int, *, paced: bool) -> None:

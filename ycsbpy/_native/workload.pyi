@@ -1,14 +1,10 @@
-"""The native parts of a workload: generating operations, scheduling them, and verifying data.
+"""Compiled code that generates a benchmark's operations, schedules them, and checks that no write was lost.
 
-`OperationSource` generates the operations of YCSB workloads (C++: ``ext/common/generators``; specified in
-``drawing.md`` there). `Schedule` computes when each one is due (``ext/common/pacing``). `IntegrityChecker` checks that
-no write was lost (``ext/common/integrity``).
+The C++ sources are in ``ext/common``: ``generators``, ``pacing`` and ``integrity``. The module also has the
+performance-critical base classes of the asyncio clients, whose Python subclasses handle the uncommon cases.
 
-`OperationDispenserBase`, `ClientLoop`, `OperationChooser`, `ScenarioFunctionCaller` and `DbHandleBase` are the fast
-path of clients that run as coroutines. Each has a Python subclass for the uncommon cases.
-
-This module does no network I/O. Objects are not thread-safe. Each thread needs its own copy of an `OperationSource`,
-made with `clone()`. Copies share the state of inserts and deletes.
+This module does no network I/O. Objects are not thread-safe, so each thread must `clone()` the operation generator. The
+clones share the state of inserts and deletes.
 """
 
 import builtins
@@ -99,16 +95,16 @@ class OperationSource:
     ) -> None:
         """Create a generator of YCSB operations. Most arguments are the workload properties of the same names.
 
-        - `proportions` has one number for each `OpKind`, in the same order.
-        - `fieldlengthhistogram` has the counts of the buckets. It is empty unless the distribution is ``histogram``.
-        - `insertorder` may also be ``hashed-big-endian``, which is the same as ``hashed`` in go-ycsb.
-        - `firstinsert` is the first record that the run inserts. It is raised to `recordcount` if it is lower.
-        - `gaps` are ranges of missing records, which a run never accesses. They must be sorted, and not start before
-          `insertstart`. `insertcount` excludes them.
-        - `shard` of `shards` is the part of the run to generate. It determines the keys of inserts.
-        - `go_ycsb_values` selects go-ycsb's values for `dataintegrity`, which differ from Java YCSB's.
-        - The remaining keywords are numeric and boolean properties, such as `recordcount`. All that `NumericProperties`
-          in `workload_spec.hpp` lists are required.
+        - `proportions`: the frequency of each operation type, in the order of `OpKind`.
+        - `fieldlengthhistogram`: the bucket counts if field lengths follow a histogram; otherwise empty.
+        - `insertorder`: also accepts ``hashed-big-endian``, which is go-ycsb's ``hashed``.
+        - `firstinsert`: the first record that the run inserts. A value below `recordcount` means `recordcount`.
+        - `gaps`: sorted ranges of missing records, from `insertstart` on. They are never accessed, and do not count in
+          `insertcount`.
+        - `shard`, `shards`: this process's index, and the number of processes. Each process inserts different keys.
+        - `go_ycsb_values`: whether `dataintegrity` uses go-ycsb's values instead of Java YCSB's.
+        - `numbers`: the other numeric and boolean properties, such as `recordcount`. All are required; see
+          `workload_spec.hpp`.
         """
 
     def clone(self) -> OperationSource: ...
@@ -116,10 +112,10 @@ class OperationSource:
         """Set a separate seed for the contents of field values (default 0). Copies made later by `clone` inherit it."""
 
     def draw(self, phase_kind: int, operation_number: int) -> Operation:
-        """Generate operation `operation_number` of the phase `phase_kind` (load, run or warm-up).
+        """Generate the operation with the given sequence number in the load, the run or the warm-up.
 
-        Inserts and deletes in the run and the warm-up take their keys from shared counters, so generating the same
-        operation again gives another key. Raises ``ValueError`` if the domain is unknown.
+        The result is reproducible, except that inserts and deletes after the load get a new key on each call. Raises
+        ``ValueError`` if `phase_kind` is invalid.
         """
 
     def draw_as(self, kind: int, phase_kind: int, operation_number: int) -> Operation:
@@ -137,7 +133,7 @@ class OperationSource:
         """
 
     def acknowledge_load_insert(self, number: int, ok: bool) -> None:
-        """Report whether the insert `number` of the load has succeeded."""
+        """Report whether an insert of the initial data load has succeeded. `number` is the insert's sequence number."""
 
     @property
     def loaded_record_count(self) -> int:
@@ -344,7 +340,8 @@ class Schedule:
     def interarrival_ns(self, operation_number: int) -> int:
         """Return the nanoseconds between the scheduled starts of an operation and the previous one.
 
-        Call ``due_ns(number)`` immediately before, because it caches the Poisson arrival times that this method reads.
+        The most recent call of ``due_ns`` must have been for the same operation, because this method reuses its cached
+        times.
         """
 
     def rate_at(self, offset_ns: int) -> float:
@@ -387,7 +384,10 @@ class IntegrityChecker:
         """One more than the highest record number that earlier runs wrote, according to their log files."""
 
     def set_first_optional_record(self, record: int) -> None:
-        """Treat records from this number on as optional: a missing one is an error only if a run logged writing it."""
+        """Set the exclusive end of the record numbers that the initial load wrote.
+
+        Verification requires all lower records to exist. Other records must exist only if a write to them was logged.
+        """
 
     def findings(self) -> list[tuple[bytes, int, int, str, str]]:
         """Return the records that are wrong or could not be verified exactly.
@@ -472,9 +472,9 @@ class SchedulerBypassCoroutine(Coroutine[Any, Any, None]):
     def cancel(self, msg: object = None) -> bool: ...
 
 class ClientLoop:
-    """The loop in which each coroutine client takes, executes and records operations.
+    """The main loop of an asyncio benchmark client: generate the next operation, execute it, and record its latency.
 
-    - ``shared``: the ``PhaseState`` of all clients.
+    - ``shared``: the workload, schedule and recorder that all clients share.
     - ``not_started``: the result to report for an operation that was never sent.
 
     The Python subclass must provide two methods that handle faulty drivers:
@@ -506,9 +506,10 @@ class ClientLoop:
         """
 
 class OperationChooser:
-    """Randomly chooses which of a scenario's functions to run next. ``weights`` are their relative frequencies.
+    """Randomly chooses which of the user's benchmark functions to run next. ``weights`` are their relative frequencies.
 
-    If function ``i`` is chosen, the returned operation has ``kind == first_kind + i``.
+    Each function is identified by an operation type id. The ids are consecutive, and start at the argument
+    ``first_kind``.
     """
 
     def __init__(self, seed: int, weights: Iterable[float], first_kind: int) -> None: ...
@@ -535,12 +536,12 @@ class ClientContext:
     db: DbHandleBase | None
 
 class ScenarioFunctionCaller:
-    """Calls a scenario's operation function, each time with a new database handle (``db``) and random generator.
+    """Calls one of the user's benchmark functions, each time with a new database handle and random generator.
 
     - ``db_type``: the class of the database handle.
-    - ``mode``: transaction options, such as the isolation level. With ``None``, no transaction is begun.
-    - ``client``: a ``ContextVar`` through which other code can find the running function's database handle.
-    - ``done``: the value that ``execute`` returns on success.
+    - ``mode``: transaction options, such as the isolation level, or ``None`` for no transaction.
+    - ``client``: a ``ContextVar`` that exposes the current database handle.
+    - ``done``: the result to return on success.
 
     If the function raises, the subclass's ``_result_of_error`` converts the exception to a result.
     """
@@ -562,10 +563,9 @@ class ScenarioFunctionCaller:
 
 @final
 class LoadFunctionLoop:
-    """Loads a range of records in one transaction, by calling the scenario's load function for each.
+    """Loads a non-empty range of records in one transaction, by calling the user's function once per record.
 
-    Awaiting it returns the number of records loaded. It stops early at the maximum transaction size,
-    ``blocks.max_transaction_records``. ``records`` must not be empty.
+    Awaiting it returns the number of records loaded. It stops early if the transaction reaches its maximum size.
     """
 
     def __init__(
@@ -626,8 +626,8 @@ class DbHandleBase:
     def _wrap_with_error_tracking(self, calls: Awaitable[_Item], writes: int) -> Coroutine[Any, Any, _Item]:
         """Wrap a coroutine, so that the operation reports an error if the coroutine fails or is never awaited.
 
-        Use this for helpers that make several database calls. It records no statistics, because each inner call already
-        does. ``writes`` is the number of writes that the helper attempts.
+        The wrapper records no statistics, because the coroutine's database calls record their own. ``writes`` is the
+        number of writes attempted; after an error, it shows whether data may have changed.
         """
 
     async def _run_transaction(

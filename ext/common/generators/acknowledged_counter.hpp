@@ -38,7 +38,7 @@ class BasicAcknowledgedCounter {
     static_assert(std::has_single_bit(kWords));
 
   public:
-    /// Create a counter that treats the insert numbers below `issued_insert_count` as already allocated.
+    /// Create a tracker of completed inserts. The first `issued_insert_count` inserts count as already started.
     explicit BasicAcknowledgedCounter(std::uint64_t issued_insert_count = 0) : _issued(issued_insert_count) {}
     BasicAcknowledgedCounter(const BasicAcknowledgedCounter&) = delete;
     BasicAcknowledgedCounter& operator=(const BasicAcknowledgedCounter&) = delete;
@@ -100,9 +100,10 @@ class BasicAcknowledgedCounter {
         return (word / kWords) % 2 == 0;
     }
 
-    /// Whether the bitmap of completed inserts can store word number `word` yet. Each word covers 64 inserts.
+    /// Whether the bitmap of completed inserts currently has space for the 64-bit word with this index.
     ///
-    /// The bitmap is a ring buffer. It reaches only `kWords` words ahead, counted from the first unfinished insert.
+    /// The bitmap has one bit per insert. It is a ring buffer of `kWords` words, which starts at the first unfinished
+    /// insert.
     [[nodiscard]] bool fits_in_completion_bitmap(std::uint64_t word) const noexcept {
         return word < _prefix.load() / 64 + kWords;
     }
@@ -116,8 +117,8 @@ class BasicAcknowledgedCounter {
         }
     }
 
-    /// Count the consecutive completed inserts that start at the given insert number. Counting stops at the next
-    /// multiple of 64, because only one word of the completion bitmap is read.
+    /// Count how many inserts in a row have completed after the first `completed_prefix_length` inserts. Reads only one
+    /// word of the bitmap, so counting stops at the next multiple of 64.
     [[nodiscard]] std::uint64_t count_consecutive_completions(std::uint64_t completed_prefix_length) const noexcept {
         const std::uint64_t word = completed_prefix_length / 64;
         const std::uint64_t bits = _ring[word % kWords].load();

@@ -124,11 +124,10 @@ class KeyChooser {
         });
     }
 
-    /// The number of records over which the hot keys of the Zipf distribution are scattered.
+    /// The number of records among which the Zipf distribution's hot keys are placed.
     ///
-    /// With YCSB's default exponent, this includes the records that the run will insert. With any other exponent, only
-    /// loaded records count: a large exponent sends most requests to one record, which must therefore exist from the
-    /// start.
+    /// With YCSB's default skew, this includes records that the run has yet to insert. A custom skew uses only
+    /// existing, preloaded records, because it may send most requests to a single one.
     [[nodiscard]] std::uint64_t shuffled_zipf_rank_count() const noexcept {
         return _exact_zipf.exponent() == kYcsbZipfExponent ? _slots.count() : std::max<std::uint64_t>(1, _loaded_count);
     }

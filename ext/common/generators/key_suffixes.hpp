@@ -20,18 +20,18 @@ class KeySuffixes {
         _zipf.set_item_count(_max - _min + 1);
     }
 
-    /// The spare bytes that a key's buffer needs for the longest suffix.
+    /// The extra buffer space, in bytes, needed to pad a key to the maximum key length.
     [[nodiscard]] std::size_t output_buffer_bytes() const noexcept { return _max + sizeof(std::uint64_t); }
 
     [[nodiscard]] bool needs_suffix(std::uint64_t record) const noexcept {
         return _max != 0 || targets_nonexistent_key(record);
     }
 
-    /// Pad a key of `size` bytes with letters to its configured length, and return the new length. The letters depend
-    /// only on the record number, so that a run generates the same keys as the load.
+    /// Pad a key of `size` bytes with letters to its configured length, and return the new length. The same record
+    /// always gets the same letters.
     ///
-    /// `record` has `kAbsentKeyFlag` set for a read that should find nothing. The padding then starts with '-', unlike
-    /// that of any stored key.
+    /// Some reads deliberately request a nonexistent key. Their padding starts with '-', so that it matches no stored
+    /// key.
     [[nodiscard]] std::size_t append(std::uint64_t record, char* key, std::size_t size) const noexcept {
         SplitMix64 rng(mix64(record & ~kAbsentKeyFlag), kGoldenGamma);
         const std::size_t length =

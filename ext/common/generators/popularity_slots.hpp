@@ -39,9 +39,8 @@ class ZipfianKeySpace {
 
     /// Map a Zipfian sample to the index of a record that has not been deleted.
     ///
-    /// Records are deleted oldest first, and a newer record inherits each deleted one's popularity. For example, if
-    /// samples range over 100 values and records 0 to 9 are deleted, sample 3 gives record 103, and sample 50 gives
-    /// record 50.
+    /// Normally the sample is the index. Records below `oldest_record` are deleted, so a lower sample wraps around to a
+    /// newer record: with 100 possible samples, deleted record 3 is replaced by record 103.
     [[nodiscard]] std::uint64_t sample_to_record_index(std::uint64_t oldest_record,
                                                        std::uint64_t sample) const noexcept {
         if (sample >= oldest_record) [[likely]] {
@@ -61,11 +60,9 @@ class ZipfianKeySpace {
         return spec.requestdistribution == RequestDistribution::zipfian ? 1 : 0;
     }
 
-    /// The number of keys to reserve in the Zipfian range for future inserts, so that inserts do not change which
-    /// records are hot.
+    /// The number of keys to reserve for future inserts, so that inserts do not change which records are hot.
     ///
-    /// As in YCSB, this is twice the expected number of inserts. It is capped so that loaded and reserved keys together
-    /// are at most `kMaxSlotsPerRecord` times the loaded keys.
+    /// As in YCSB, this is twice the expected number of inserts. The limit is nine reserved keys per loaded record.
     [[nodiscard]] static std::uint64_t key_count_reserved_for_inserts(const WorkloadSpec& spec) noexcept {
         const double proportion = spec.proportions[static_cast<std::size_t>(OpKind::insert)];
         const double expected = static_cast<double>(spec.operationcount) * proportion * 2;

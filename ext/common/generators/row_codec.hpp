@@ -18,8 +18,9 @@ inline constexpr unsigned char kVarintFlag = 8;
 inline constexpr unsigned char kBytesFlag = 2;
 inline constexpr char kEmptyRow = 0;
 inline constexpr std::size_t kMaxVarintBytes = 10;
-/// The first column number for extra fields, which the workload's configuration does not list. An extra field stores
-/// its name in front of its value. `kEndOfName`, a byte that never occurs in UTF-8, separates the two.
+/// The lowest column number used for fields that are not in the table's schema.
+///
+/// Such a field is stored as its name, the separator 0xFF (which never occurs in UTF-8), and its value.
 inline constexpr std::uint32_t kFirstNamedColumn = 1 << 25;
 inline constexpr char kEndOfName = '\xff';
 

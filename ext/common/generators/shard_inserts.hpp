@@ -48,11 +48,10 @@ class ShardInsertNumbering {
         return block.global_number + (local - block.local);
     }
 
-    /// Count this process's inserts that write consecutive records, starting at its insert number `local`. For example,
-    /// the count is 2 if the inserts write records 7, 8 and 12.
+    /// Return how many consecutive records this process inserts, starting with its `local`-th insert.
     ///
-    /// Call `to_global_insert_number(local)` first, because only inserts that already have a record assigned are
-    /// counted.
+    /// Processes take turns at ranges of records. If this one gets records 7, 8 and then 12, the result is 2. The
+    /// caller must first call `to_global_insert_number(local)`, which assigns the range.
     [[nodiscard]] std::uint64_t count_consecutive_inserts(std::uint64_t local) {
         if (_shards == 1) {
             return ~std::uint64_t{0};
@@ -80,19 +79,20 @@ class ShardInsertNumbering {
     }
 
   private:
-    /// The start of a range of consecutive insert numbers that belongs to this process. For example, {10, 40} means
-    /// that this process's inserts 10, 11, … are inserts 40, 41, … among all processes.
+    /// An entry of the table that maps this process's inserts to their positions among the inserts of all processes.
+    /// For example, {10, 40} means that its 10th insert is the 40th overall, its 11th the 41st, and so on.
     struct Block {
         std::uint64_t local;
         std::uint64_t global_number;
     };
 
     static constexpr std::uint64_t kBlockOperationsPerShard = 512;  ///< operations per shard in a block
-    /// The number of entries in the lookup table's first memory allocation. Each further allocation is twice as large.
+    /// The initial capacity of the table that lists which records this process inserts. The table grows in chunks, each
+    /// twice as large as the last.
     static constexpr std::size_t kFirstChunkEntries = 64;
 
-    /// Give each of this process's inserts a number that no other process uses. Covers at least its first `local + 1`
-    /// inserts.
+    /// Compute which records this process inserts, up to and including its `local`-th insert. No two processes get the
+    /// same record.
     void assign_insert_numbers_up_to(std::uint64_t local) {
         const std::lock_guard lock(_mutex);
         while (_counted.load(std::memory_order_relaxed) <= local) {
@@ -149,8 +149,9 @@ class ShardInsertNumbering {
         _blocks.store(index + 1, std::memory_order_release);
     }
 
-    /// Binary-search this process's ranges of insert numbers, and return the index of the last one that satisfies
-    /// `is_before`. The first range must satisfy it. The search starts at the end, because new records are requested
+    /// Return the index of the last entry for which `is_before` is true, by binary search. It must be true for entry 0.
+    ///
+    /// The entries list the records that this process inserts. The search starts at the newest, which are requested
     /// most often.
     template <class IsBefore>
     [[nodiscard]] std::size_t find_last_entry_where(IsBefore&& is_before) const noexcept {

@@ -62,11 +62,11 @@ inline char* fill_deterministic(std::string_view key, std::string_view field, ch
     return end;
 }
 
-/// Whether a field has the value that `dataintegrity` writes for its key.
+/// Whether a field has the expected value, which is computed from its key and name.
 ///
 /// - `scratch`: a work buffer, whose size must be the expected length of the value.
-/// - `as_go_ycsb`: accept go-ycsb's value as well as Java YCSB's. Both are valid, because ycsbpy's first release wrote
-///   Java YCSB's values even in go-ycsb mode.
+/// - `as_go_ycsb`: expect the value that go-ycsb computes. Java YCSB's value is always accepted, because ycsbpy's first
+///   release wrote no other.
 [[nodiscard]] inline bool matches_deterministic_value(std::string_view value, std::string_view key,
                                                       std::string_view field, std::string& scratch,
                                                       bool as_go_ycsb) noexcept {

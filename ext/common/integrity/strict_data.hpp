@@ -53,7 +53,9 @@ class IntegrityChecker {
     [[nodiscard]] std::uint64_t last_logged_record_plus_one() const noexcept {
         return _expected.last_logged_record_plus_one();
     }
-    /// Make verification accept missing records from this number on, unless a write log shows that they were written.
+    /// Set the exclusive end of the record numbers that the initial load wrote.
+    ///
+    /// Verification requires all lower records to exist. Other records must exist only if a write to them was logged.
     void set_first_optional_record(std::uint64_t record) noexcept { _loaded_end = record; }
 
     /// Embed the write's id and a checksum in a fully encoded row.

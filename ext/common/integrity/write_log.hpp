@@ -71,7 +71,8 @@ static_assert(sizeof(LogHeader) == 64);
 /// The in-memory log of the writes that may determine each record's final value. Thread-safe.
 class WriteLog {
   public:
-    /// Create an empty log for the records from `first` on. `origin_ns` is the current time of `loop::now_ns`.
+    /// Create an empty log of the writes to records numbered `first` or higher. Pass the current monotonic time as
+    /// `origin_ns`; the log stores times relative to it.
     WriteLog(std::uint64_t first, std::int64_t origin_ns) : _first(first), _origin_ns(origin_ns) {}
 
     /// Log a write with its start and end times. An unacknowledged write may take effect at any later time.

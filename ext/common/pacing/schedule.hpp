@@ -26,7 +26,8 @@ namespace ycsbpy::pacing {
 inline constexpr std::int64_t kSecond = 1'000'000'000;
 /// The due time that means "never", for operations beyond the end of the schedule.
 inline constexpr std::int64_t kNever = std::numeric_limits<std::int64_t>::max() / 2;
-/// The delay beyond which an operation counts as late. It exceeds the scheduling delays of a busy machine.
+/// The delay after its scheduled start beyond which an operation counts as late. It is large enough to ignore ordinary
+/// OS scheduling jitter.
 inline constexpr std::int64_t kLateThresholdNs = 10'000'000;
 
 /// The policy for operations that have missed their scheduled start.
@@ -207,11 +208,10 @@ class Schedule {
 
     // ---- Poisson arrivals
 
-    /// A time slice of a Poisson schedule, and the range of operations that start in it.
+    /// A time interval in a Poisson schedule, and the operations that start in it.
     ///
-    /// The slices form a binary tree: the root is one second, and each slice's children are its two halves. To find one
-    /// operation's start time, the schedule descends the tree instead of generating the whole second. `id` is 1 for the
-    /// root, and 2 * id and 2 * id + 1 for the children.
+    /// To find one operation's start time without generating all the others, the schedule halves its second repeatedly.
+    /// `id` numbers the resulting intervals as in a binary heap, with 1 for the whole second.
     struct ArrivalSlice {
         std::uint64_t first;  ///< number of its first operation
         std::uint64_t count;

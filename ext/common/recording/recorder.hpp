@@ -32,7 +32,8 @@ class Recorder {
     /// Record one operation's latency. Times are nanoseconds on the same clock, with intended ≤ start ≤ end. Allocates
     /// memory only when a histogram is first used.
     ///
-    /// Never blocks. If each latency is also queued for a CSV file, the caller must check `SampleQueue::is_full`.
+    /// Never blocks. If latencies are also exported to a CSV file, the caller must pause while the export queue is
+    /// full.
     void record(std::size_t kind, std::size_t outcome, std::int64_t intended, std::int64_t start, std::int64_t end) {
         const std::size_t index = histogram_index(kind, outcome);
         histogram(index).record(elapsed(start, end));
@@ -70,8 +71,8 @@ class Recorder {
     /// lifetime counter `recorded()` is not swapped.
     void swap(Recorder& other) noexcept { _histograms.swap(other._histograms); }
 
-    /// Merge another recorder's histograms into this one. Both must have the same number of outcomes. Operation types
-    /// that this recorder lacks are skipped.
+    /// Merge another recorder's histograms into this one. Both must distinguish the same outcomes (success, failure and
+    /// so on). Operation types that this recorder lacks are skipped.
     void add(const Recorder& other) {
         const std::size_t both = std::min(_histograms.size(), other._histograms.size());
         for (std::size_t index = 0; index < both; ++index) {

@@ -31,7 +31,7 @@ class SampleCsvFormatter {
     /// - `offset_ns`: converts the recorder's clock to wall-clock time.
     /// - `wide`: adds columns for the response time and the outcome.
     /// - `paced`: whether operations have scheduled starts. If not, the response time is empty.
-    /// - `with_totals`: repeats the lines marked `in_total` with the label TOTAL, like go-ycsb.
+    /// - `with_totals`: adds a second line labelled TOTAL, like go-ycsb, for operations that count towards the total.
     SampleCsvFormatter(std::vector<Name> names, std::size_t outcomes, std::int64_t offset_ns, bool wide, bool paced,
                        bool with_totals)
         : _names(std::move(names)),

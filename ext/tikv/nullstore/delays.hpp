@@ -31,8 +31,8 @@ class DelaySimulator {
 
     /// Compute when the fake store should respond to a batch of commands.
     ///
-    /// If the number of simulated workers is limited, each command waits for the first free one. The simulation uses
-    /// only computed finish times, so a response that is sent late does not delay the following ones.
+    /// If the number of simulated workers is limited, each command waits for the first free one. A worker becomes free
+    /// when its response is due, even if the response is actually sent later.
     [[nodiscard]] std::int64_t response_due_ns(std::int64_t arrived_ns, std::uint64_t commands) noexcept {
         if (_free_ns.empty()) {
             return arrived_ns + sample_delay_ns();

@@ -379,8 +379,7 @@ class RegionMap {
                (region.end.empty() || region.start < region.end);
     }
 
-    /// Whether one Region supersedes an overlapping Region, `other`, according to their epochs. `id` and `known` are
-    /// the first Region's id and epoch.
+    /// Whether the Region with the given id and epoch is more recent than `other`, which overlaps it.
     [[nodiscard]] static bool is_newer(std::uint64_t id, const kvproto::Epoch& known,
                                        const kvproto::Region& other) noexcept {
         if (known.version != other.epoch.version) {

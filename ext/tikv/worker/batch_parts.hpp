@@ -71,8 +71,7 @@ class BatchSplitter {
 
     /// Trim a batch request to the rows that fit in one request to `region`, and move the other rows to a new request.
     ///
-    /// The engine keeps each request's state in a `Client` object. Returns the index of the new one, or `kNoClient` if
-    /// all rows fit.
+    /// Returns the index of the client that will send the new request, or `kNoClient` if all rows fit.
     [[nodiscard]] std::uint32_t split_sub_batch(Client& sub_batch, const tikv::CachedRegion& region) {
         const Batch& batch = parent_batch_of(sub_batch);
         const std::size_t stay = count_rows_fitting_request(
@@ -124,7 +123,8 @@ class BatchSplitter {
 
     /// Whether the values from this batch get must be kept, because they will be modified and written back.
     ///
-    /// In RawKV mode, a read-modify-write reads each row twice, and only the second result is kept.
+    /// In RawKV mode, a read-modify-write is a plain read followed by an update, which fetches the row itself. Only the
+    /// update needs the values.
     [[nodiscard]] bool is_read_for_update(const Client& sub_batch) {
         return sub_batch.stage == RequestType::read_for_update ||
                (worker()._plan.transactions.enabled && sub_batch.op.kind != OpKind::read);
@@ -141,7 +141,8 @@ class BatchSplitter {
         }
     }
 
-    /// Verify one row of a batch get. Returns false if the row is missing or invalid, after setting its outcome.
+    /// Verify one row of a batch get. If the row is missing or invalid, record that as the row's final result and
+    /// return false.
     bool check_batch_row(const Client& sub_batch, Batch& batch, std::uint32_t number, const std::string_view* value) {
         BatchRow& row = batch.rows[number];
         if (const auto problem = worker().verify_read(row.op, sub_batch.stage, row.key, value);

@@ -193,8 +193,7 @@ class ConnectionPools {
 
     /// How many commands to put in one gRPC message before switching to the pool's next connection.
     ///
-    /// Each client has one operation in flight, so `clients / pool_size` spreads a full load over all connections. The
-    /// lower limit is `kMinCommandsPerMessage`.
+    /// The result spreads the clients' requests evenly over the connections, but is at least `kMinCommandsPerMessage`.
     [[nodiscard]] static std::size_t commands_per_message(std::uint32_t pool_size, std::uint64_t clients) noexcept {
         return static_cast<std::size_t>(std::max(kMinCommandsPerMessage, clients / pool_size));
     }

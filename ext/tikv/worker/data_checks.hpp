@@ -17,7 +17,8 @@
 
 namespace ycsbpy::engine {
 
-/// Verifies the rows that are read, and logs writes. A CRTP base of `Worker`.
+/// Verifies the rows that are read, and remembers each write so that lost writes can be detected later. A CRTP base of
+/// `Worker`.
 template <class Worker>
 class DataVerifier {
   protected:

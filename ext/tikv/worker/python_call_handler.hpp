@@ -210,9 +210,9 @@ class PythonCallHandler {
 
     /// Queue the request for a scan's next page.
     ///
-    /// A reverse scan needs the Region just below its exclusive upper bound. That Region is looked up with a slightly
-    /// smaller key: for the bound "b", the key is "a" followed by 0xFF bytes. `clamp_scan_to_region` corrects a wrong
-    /// guess.
+    /// A reverse scan is routed by a key slightly below its exclusive upper bound: for the bound "b", that is "a"
+    /// followed by 0xFF bytes. If another Region starts between the two keys, `clamp_scan_to_region` corrects the
+    /// route.
     void continue_scan(Client& client, std::uint32_t index) {
         const KeyValueCall& call = *client.call;
         client.key = call.is_reverse ? call.end : call.start;

@@ -113,8 +113,8 @@ class RegionLookup {
 
     /// Return the key range of the table that contains `key`.
     ///
-    /// A request from Python may access any table. The table's name is then read from the key, which has the form
-    /// `<keyspace prefix><table>:<rest>`.
+    /// A YCSB workload has only one table. A user's script may have several, so the table's name is then parsed from
+    /// the key: `<keyspace prefix><table>:<rest>`.
     [[nodiscard]] tikv::KeyRange table_range_of(std::string_view key) {
         const TikvPhasePlan& plan = worker()._plan;
         if (plan.calls == nullptr) {

@@ -24,8 +24,7 @@ class RowUpdate {
     /// Prepare to apply field `changes` to an encoded row, and compute the new size.
     ///
     /// - `layout`: a cache of field offsets, reused between rows.
-    /// - `external_bytes`: the buffer with the new values, if Python generated them. Needed only for fields that are
-    ///   stored by name instead of by column number.
+    /// - `external_bytes`: the names and new values of any changed fields that are not in the table's schema.
     RowUpdate(std::string_view row, RowLayout& layout, const std::vector<FieldValueSpec>& changes,
               std::span<const char> external_bytes = {}) {
         if (changes.size() != 1 || changes.front().field >= row::kFirstNamedColumn ||
@@ -85,8 +84,8 @@ class RowUpdate {
         return true;
     }
 
-    /// Replace or append a field that has no column number. Such a field is identified by its name, which is stored in
-    /// front of its value.
+    /// Replace or append a field that is not in the table's schema. Such a field is found by its name, which is stored
+    /// in front of its value.
     void update_field_by_name(const FieldValueSpec& change, std::span<const char> external_bytes) {
         const std::string_view value(external_bytes.data() + change.state, change.length);
         const std::string_view name = value.substr(0, value.find(row::kEndOfName) + 1);

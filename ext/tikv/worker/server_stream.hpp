@@ -208,7 +208,10 @@ class ServerStream {
         }
     }
 
-    /// Send a message as a unary call. `on_unary_rpc_ended` receives the `id`, unless the connection is lost first.
+    /// Send a message as a unary gRPC call.
+    ///
+    /// - `tag` identifies the message's buffer, and is passed to `on_buffer_released`.
+    /// - `id` identifies the call, and is passed to `on_unary_rpc_ended` unless the connection is lost first.
     void send_unary(std::string_view path, http2::Bytes message, std::uint64_t tag, std::uint64_t id) {
         const std::uint32_t stream = _http2.open(request_headers_for(path), id);
         if (stream != 0 && _http2.send(stream, message, tag, true)) {

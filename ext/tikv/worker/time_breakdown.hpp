@@ -19,7 +19,7 @@
 
 namespace ycsbpy::engine {
 
-/// The state needed to attribute one client's waiting time to retries or lock conflicts.
+/// Measures how long an operation is delayed by a failed attempt, and whether a lock conflict was the cause.
 struct RetryDelayState {
     static constexpr std::uint32_t kNone = 0xFFFFFFFF;
 

@@ -175,8 +175,8 @@ class TransactionWriter {
     /// - `has_all_keys`: whether the request has all keys of the transaction, as a one-phase commit requires.
     /// - `is_small`: whether the transaction is small enough for an async commit.
     ///
-    /// Unlike other TiKV clients, ycsbpy needs no second timestamp here for linearizability. An operation only has to
-    /// be ordered after the transactions that ended before it began, and its fresh `start_ts` already ensures that.
+    /// Other TiKV clients fetch a minimum commit timestamp from PD first, for linearizability. ycsbpy need not: the
+    /// fresh `start_ts` already orders an operation after all transactions that ended before it began.
     [[nodiscard]] kvproto::PrewriteOptions make_prewrite_options(Transaction& txn,
                                                                  const kvproto::KeyWithTablePrefix& primary,
                                                                  std::int64_t age_ns, std::size_t count,

@@ -576,8 +576,7 @@ class TransactionRunner {
 
     /// Ask the Python lock resolver whether a transaction with an unknown outcome was committed.
     ///
-    /// The operation gets a new, full timeout for this lookup. It moves to the end of `_operations`, which must stay
-    /// sorted by deadline.
+    /// This restarts the operation's timeout, and keeps the list of running operations sorted by deadline.
     void resolve_commit_status(Client& client, std::uint32_t index, std::string_view error, std::string_view detail,
                                std::int64_t now) {
         Transaction& txn = *client.transaction;
