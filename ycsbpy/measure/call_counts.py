@@ -57,7 +57,7 @@ class StatementCounts:
 
 
 class _StatementsWithLegacyNames(dict[str, StatementCounts]):
-    """Statement counts that can also be looked up by the statement names of releases before 0.7.0."""
+    """A dictionary of statistics by SQL text, which also accepts the truncated texts that were keys before 0.7.0."""
 
     def __missing__(self, name: str) -> StatementCounts:
         if name not in self:
@@ -127,10 +127,10 @@ class CallCounts:
 def reads_rows(counts: CallCounts) -> bool:
     """Whether an operation reads with SQL or MongoDB queries, rather than by key.
 
-    Reports show no hit ratio for queries, because one query can return many rows, while an empty result counts as a
-    single miss.
-
     The check uses the recorded statement texts, so that it also works for stored reports.
+
+    Callers use it to omit the hit ratio, which would mislead for queries: every returned row would count as a hit, but
+    an empty result as only one miss.
     """
     return not counts.key_calls and not all(map(_REDIS_COMMAND_PATTERN.fullmatch, counts.statements))
 
@@ -143,8 +143,8 @@ def first_attempts(counts: CallCounts) -> int:
 def timed_calls(counts: CallCounts) -> dict[str, StatementCounts]:
     """Return the count and latency of an operation's database calls, by call name or statement text.
 
-    On an SQL server, a key-value call such as ``db.get`` is timed twice: under its own name, and as SQL. So if there
-    are key-value calls, only they are returned.
+    If the operation makes key-value calls such as ``db.get``, only those are returned. Including the SQL that they
+    generate would count the same time twice.
 
     ``BEGIN`` and its equivalents are omitted, because they may be timed together with the next statement.
     """

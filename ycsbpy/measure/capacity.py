@@ -79,9 +79,10 @@ class Capacity:
 
     @property
     def charted_latency_slo(self) -> Objective:
-        """The latency SLO that the capacity chart shows.
+        """The latency SLO to draw in the chart of latency against throughput.
 
-        This is the SLO that limits the capacity. If that SLO is about the error rate, the first latency SLO is used.
+        The SLO that limited the throughput is preferred. An error rate SLO cannot be drawn, so the user's first latency
+        SLO is the fallback.
         """
         objectives = map(Objective.parse, (self.objective, *self.objectives))
         return next(objective for objective in objectives if objective.figure != "errors")

@@ -35,7 +35,7 @@ __all__ = ["ErrorLog", "LatencyCollector", "make_window", "new_latency_recorder"
 _EARLIEST_TIME_WINDOWS_KEPT = 60
 
 HistogramKey = tuple[int, int, bool]
-"""The kind of operation, its outcome, and whether the latencies are response times instead of service times."""
+"""Identifies a latency histogram: (operation type, outcome, whether it includes the wait before sending)."""
 HistogramsByKey = dict[HistogramKey, LatencyCounts]
 
 
@@ -67,7 +67,10 @@ class ErrorLog:
     def set_count(
         self, kind: int, outcome: int, error: str, count: int, example: str, *, is_script_error: bool = False
     ) -> None:
-        """Set the count of an error that the native engine counts."""
+        """Record that an error has occurred ``count`` times in total, replacing any earlier total.
+
+        This is for the C++ engine, which reports totals instead of single errors.
+        """
         key = (kind, outcome, error, is_script_error)
         self._counts[key] = count
         self._examples.setdefault(key, example)
@@ -124,8 +127,8 @@ class LatencyCollector:
         """End the current measurement interval (usually a second), and return the latencies recorded in it.
 
         ``dropped`` has (wait time, count) pairs for operations that were scheduled but never started. Their waits are
-        recorded as response times, so that a stalled database does not look fast. If 95 % of the successful operations
-        are reads, 95 % of these waits count as reads.
+        recorded as latencies, so that a stalled database does not look fast. They are assumed to have the same mix of
+        operation types as the successful operations.
         """
         fresh: HistogramsByKey = {}
         for recorder in self._recorders:
@@ -153,8 +156,8 @@ class LatencyCollector:
     def _drain_read_modify_write_recorder(self, waited: HistogramsByKey) -> HistogramsByKey:
         """Collect the newly recorded latencies of the read step and the update step of read-modify-writes.
 
-        ``waited`` has the queueing times of operations that never started. For a read-modify-write, this time is
-        recorded for both steps, because both were delayed.
+        ``waited`` has the waiting times of operations that were still queued when the run ended. A queued
+        read-modify-write delays both of its steps, so its wait is recorded for both.
         """
         fresh: HistogramsByKey = {}
         if self._inner is None:
@@ -171,10 +174,8 @@ class LatencyCollector:
         return fresh
 
     def close_interval(self) -> Interval:
-        """End the current reporting interval, and return its latencies together with the phase's totals.
-
-        The interval covers the time windows that were closed since the previous call.
-        """
+        """Return the latencies for a periodic status report: those collected since the previous call, and the
+        totals."""
         window, self._interval_counts = self._interval_counts, {}
         inner_window, self._inner_window = self._inner_window, {}
         start, self._interval_start_ns = self._interval_start_ns, self._last_window_end_ns
@@ -203,7 +204,7 @@ class LatencyCollector:
     def outcome_counts_by_operation(self) -> dict[str, Accounting]:
         """Count how many operations of each type succeeded, found no record, failed or had an unknown outcome.
 
-        The collector sees only finished operations, so each result's ``planned`` field is simply their total.
+        Operations that never ran are not included, not even in ``Accounting.planned``.
         """
         ended: dict[int, list[int]] = {}
         for (kind, outcome, response), counts in self._totals.items():

@@ -69,7 +69,7 @@ UNEXPLAINED_LATENCY_COMPONENTS = ("unexplained", "server")
 """The keys in ``Breakdown.parts_ns`` for latency whose cause is unknown.
 
 - ``unexplained``: the latency that is left after subtracting all measured components.
-- ``server``: used instead if the server's execution time could not be measured, and so includes that time.
+- ``server``: that remainder plus the server's execution time, if the two cannot be measured separately.
 """
 
 PARTS = {
@@ -134,8 +134,8 @@ class Breakdown:
     def of(self, *parts: str) -> float:
         """Return the sum of the named latency components, such as ``"network"``, in nanoseconds per operation.
 
-        For backward compatibility, ``of("server")`` returns the total time in database calls, on every database except
-        TiKV.
+        Earlier releases reported all time in database calls as one component, ``"server"``. ``of("server")`` still
+        returns that total, so that old programs keep working. TiKV has no such component.
         """
         if parts == ("server",) and not self.parts_ns.keys().isdisjoint(("tidb", *TIDB_STORE_WAIT_COMPONENTS)):
             parts = (

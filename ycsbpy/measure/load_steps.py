@@ -53,9 +53,10 @@ def count_batches_for_records(steps: Sequence[LoadStepSize], records: int) -> in
 
 
 def mean_batch_sizes(records_by_kind: Mapping[str, int], series: Mapping[str, LatencySeries]) -> dict[str, float]:
-    """Return the mean number of records per successful batch, for each step of a data load.
+    """Return the mean number of records per successful batch, for each function that loads data.
 
-    ``records_by_kind`` has the record counts and ``series`` the batch counts. Both must cover the same period.
+    The record counts come from ``records_by_kind``, and the batch counts from the latency histograms in ``series``.
+    Both are keyed by function name, and must cover the same period.
     """
     batches = {name: part.service.total for name, part in series.items()}
     return {name: records / (batches.get(name) or 1) for name, records in records_by_kind.items()}
@@ -81,10 +82,10 @@ class LoadedRecordCounter:
 
 
 def mean_planned_batch_size(series: Mapping[str, LatencySeries], steps: Sequence[LoadStepSize], batch: int) -> float:
-    """Return the mean configured batch size of a data load, for converting between records and batches.
+    """Return the average configured size of the batches that a data load has written.
 
-    Each of the load's ``steps`` has its own batch size. The mean is weighted by each step's number of successful
-    batches, taken from ``series``. Until a batch has succeeded, the default size ``batch`` is returned.
+    For example, three batches of size 100 and one of size 500 give 200. ``steps`` has the sizes, and ``series`` the
+    numbers of successful batches. If there are none yet, return the default size ``batch``.
     """
     sizes = {step.name: step.batch_size for step in steps}
     batches = {name: series[name].service.total for name in sizes if name in series}

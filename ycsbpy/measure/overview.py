@@ -19,11 +19,11 @@ __all__ = ["Glance", "HeadlineMetric", "ResultColumn", "downsample_max", "format
 class Glance:
     """The throughput, latencies and error counts of one operation type, or of all operations together.
 
-    Response times include the waits of operations that were scheduled but never started.
-
     - ``count``, ``rate``: the successful operations, in total and per second.
     - ``failed``: the operations that failed or have an unknown outcome.
     - ``p99_over_time_ns``: the p99 of each time window (``None`` if it has no latencies); empty unless requested.
+
+    If an operation was still queued when the run ended, its time in the queue counts as its response time.
     """
 
     name: str

@@ -53,10 +53,10 @@ def _merge_engine_names(left: str, right: str) -> str:
 
 
 def _cap_statement_max_latencies(calls: CallCounts, series: Mapping[str, Series], kind: str) -> CallCounts:
-    """Limit each statement's maximum latency to that of the operation ``kind``, which sent the statement.
+    """Remove warm-up outliers from the maximum latencies of the statements in ``calls``.
 
-    This removes outliers from the warm-up. The statement maximums in ``calls`` still include the warm-up, while the
-    operation latencies in ``series`` do not.
+    A statement cannot take longer than the operation that sends it. So each maximum is capped at the highest latency of
+    the operation ``kind`` in ``series``, which excludes the warm-up.
     """
     max_ns = max((one.service.max_ns for name, one in series.items() if operation_name_of(name) == kind), default=0)
     statements, key_calls = (
@@ -68,7 +68,10 @@ def _cap_statement_max_latencies(calls: CallCounts, series: Mapping[str, Series]
 
 @dataclass(frozen=True, slots=True)
 class PhaseCounts:
-    """The cumulative counters of a phase. ``Summary`` has the same fields, and documents them."""
+    """The cumulative counters of a benchmark phase.
+
+    ``Summary`` documents the fields under their public names, which ``SUMMARY_FIELD_NAMES`` lists.
+    """
 
     # From the plan: see ``PhasePlan.build_summary``.
     phase: str = merge_keeping_first("")

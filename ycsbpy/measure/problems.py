@@ -158,7 +158,7 @@ PROBLEM_KIND_BY_RULE = {
     SERVER_RESTARTED_RULE: ProblemKind.SERVER_RESTARTED,
     KEYS_EVICTED_RULE: ProblemKind.KEYS_EVICTED,
 }
-"""Maps the checks for a server restart and for evicted keys to the kind of message that each one reports."""
+"""The warning to show when the diagnosis detects a server restart or evicted keys, by the detecting rule's name."""
 
 # Titles that earlier releases exported as constants.
 TARGET_MISSED = ProblemKind.TARGET_MISSED.heading

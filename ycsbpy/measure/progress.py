@@ -34,13 +34,14 @@ def _merge_lost_stores(left: tuple[LostStore, ...], right: tuple[LostStore, ...]
 class PhaseProgress:
     """A snapshot of a running phase's progress.
 
-    - ``planned``: the total number of operations; ``None`` if there is no limit.
+    - ``ended``: the number of finished operations.
+    - ``planned``, ``seconds``: the limits on the operation count and the duration; ``None`` for no limit.
     - ``batch``: the maximum number of records per operation.
     - ``target``: the target in records per second, at the middle of the latest measurement interval.
     - ``objectives``: whether each SLO was met in that interval.
 
-    When several workers' snapshots are merged, counts and rates are added. Plain fields, such as ``phase``, keep the
-    first worker's value.
+    When several workers' snapshots are merged, counts and rates are added. Fields such as ``phase`` and ``elapsed_ns``
+    are taken from the first worker.
     """
 
     phase: Phase
@@ -65,12 +66,13 @@ class PhaseProgress:
     A request for several keys is listed under its first key.
     """
     steps: tuple[LoadStepSize, ...] = ()
-    """The record count and batch size of each of the scenario's load functions. The counts cover all workers."""
+    """The record count and batch size of each data-loading function in the user's script. Counts cover all workers."""
     records_in_window: Mapping[str, int] = merge_by_sum_per_key()
-    """The number of records that each step of a batched load wrote in the latest window."""
+    """The number of records that each data-loading function wrote in the latest measurement interval."""
 
     @property
     def begun(self) -> int:
+        """The number of operations started so far, including those in flight."""
         return self.counts.begun
 
     @property
@@ -79,7 +81,7 @@ class PhaseProgress:
 
     @property
     def block_sizes(self) -> dict[str, float]:
-        """For each step of a data load, the mean number of records per batch in the latest time window."""
+        """The mean number of records per batch in the latest measurement interval, for each data-loading function."""
         return mean_batch_sizes(self.records_in_window, self.window.series if self.window else {})
 
 

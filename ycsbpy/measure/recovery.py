@@ -47,9 +47,8 @@ class Recovery:
     - ``failed``, ``unknown``: the numbers of operations with these outcomes.
     - ``replicas_ns``: the time from the first error until all replicas were restored; ``None`` if not observed.
     - ``replicas_missing``: whether PD still reported missing replicas at the end.
-    - ``worst_rate``: the lowest rate of the whole phase.
-    - ``worst_ns``: when the lowest rate occurred, relative to the start of the phase; ``None`` in the usual case that
-      it occurred during the fault.
+    - ``worst_rate``: the lowest rate of the whole phase, which is normally caused by the fault.
+    - ``worst_ns``: if the lowest rate instead occurred outside the fault, its time since the start of the phase.
     """
 
     first_error_ns: int
@@ -101,10 +100,10 @@ def measure_recovery(
 ) -> Recovery | None:
     """Measure how the throughput recovered from a phase's first fault. Return ``None`` if there was no fault.
 
-    - ``windows``: the per-second metrics. A failed operation in them indicates a fault.
+    - ``windows``: the per-second metrics. A failed operation indicates a fault.
     - ``events``: the cluster events. An unreachable store indicates a fault. Events after the phase are ignored.
-    - ``conflicts``: how many operations failed from transaction conflicts or scenario bugs. In ``windows``, these look
-      like faults, so if there are any, only ``events`` is searched.
+    - ``conflicts``: the number of failures from transaction conflicts or script bugs. If there are any, a failed
+      operation no longer proves a fault, and only ``events`` is used.
     - ``is_steady``: whether the target rate is constant. If not, low throughput outside the fault is ignored, because
       it may be planned.
     """
@@ -152,8 +151,8 @@ def _measure_replica_recovery(events: Iterable[tuple[int, str, str]], fault_ns: 
     """Measure how long the cluster took to restore its replicas after a fault. Return a pair:
 
     - The nanoseconds from the fault until all replicas were restored; ``None`` if that was not observed.
-    - Whether replicas were still missing at the end. This is false if it is unknown, because PD stopped responding or
-      had too many Regions to read.
+    - Whether PD confirmed that replicas were still missing at the end. There is no confirmation if PD was unreachable,
+      or had too many Regions to list.
     """
     changed_ns, state, is_known = -1, REPLICAS_COMPLETE_TEXT, True
     for at_ns, kind, text in events:

@@ -1,8 +1,7 @@
-"""Distinguishes script errors (bugs in a scenario) from other failures, so that a command can stop early and show them.
+"""Detects bugs in the user's workload script, so that a command can stop early and show them.
 
-When an operation hits such a bug, ``scenario/step_executor.py`` returns a ``ScriptErrorResult``. The failure is then
-counted in an ``ErrorCount`` whose ``is_mistake`` is true. Detection needs only these counts, so it works for every
-database and for the merged results of several workers.
+Failures caused by such bugs are flagged in the error counts (``ErrorCount.is_mistake``). Detection needs only these
+counts, so it works for every database and for the merged results of several workers.
 """
 
 from __future__ import annotations
@@ -37,9 +36,9 @@ __all__ = [
 ]
 
 SCRIPT_ERROR_ABORT_FRACTION = 0.1
-"""The threshold for aborting a run because of bugs in the user's scenario.
+"""A run is aborted if bugs in the user's script break at least this fraction of its operations.
 
-The run is aborted if the operation types that always fail make up at least this fraction of all operations.
+Only operation types that have never succeeded count as broken.
 """
 _STATEMENT_SEPARATOR = "; the statement: "
 _MAX_LINE_CHARS = 300
@@ -69,9 +68,10 @@ class _ScriptErrorDetails(NamedTuple):
 
     @classmethod
     def from_stored_text(cls, text: str) -> _ScriptErrorDetails:
-        """Parse a string of the form ``MESSAGE; the statement: STATEMENT``.
+        """Split an error text from a report into the error message and the failed statement.
 
-        Reports store both in one string, because a separate field would change their JSON format.
+        An example is ``no such table; the statement: SELECT * FROM t``. Reports store a single string, to keep their
+        JSON format unchanged.
         """
         message, _, statement = text.partition(_STATEMENT_SEPARATOR)
         return cls(message, statement)
@@ -163,8 +163,8 @@ def _auto_increment_hint(errors: Iterable[ErrorCount], *, is_load: bool) -> str:
 def _failed_statements(calls: Mapping[str, CallCounts], error: ErrorCount) -> list[str]:
     """Return the statements that may have caused ``error``, the one with the most failures first.
 
-    The candidates are the operation's failed statements. If the error's message names a source line that sent some of
-    them, only those are returned.
+    The candidates are the operation's failed statements. If possible, they are narrowed down to those executed at the
+    error's location, such as ``shop.py:12``.
 
     The list is empty if the error is a Python exception rather than a database error.
     """

@@ -48,9 +48,9 @@ class MeasurementSinks:
     windows: tuple[WindowSink, ...] = ()
     logs_read_modify_write_steps: bool = False
     stores_all_windows: bool = False
-    """Whether one of the sinks stores the phase's complete time series.
+    """Whether the receivers of the per-second histograms already store all of them.
 
-    If so, the phase's ``Summary`` does not store a second copy. It keeps only the start and the end of the series,
+    If so, the phase's ``Summary`` does not store a second copy. It keeps only the earliest and the latest histograms,
     which are needed to compute warnings.
     """
 

@@ -1,6 +1,6 @@
 """Detects stalls: periods in which operations were waiting for the server and none got a response.
 
-Throughput lost in a stall must not be blamed on too few clients.
+Without this detection, a report could wrongly blame the resulting low throughput on too few clients.
 """
 
 from __future__ import annotations
@@ -34,10 +34,10 @@ Measurements are collected once a second. A gap this long between two collection
 reported as a server stall.
 """
 _MIN_STALL_TO_LATENCY_RATIO = 10
-"""The minimum length of a stall, as a multiple of the affected operations' lowest latency.
+"""A period without responses counts as a stall only if it lasts this many times the minimum operation latency.
 
-This keeps slow operations from being mistaken for stalls. If each takes at least 2 s, a period without responses is a
-stall only after 20 s.
+This keeps slow operations from being mistaken for stalls. For example, if every operation takes at least 2 s, a stall
+must last 20 s.
 """
 _NO_RESPONSE_ERRORS = ("timeout", "no_connection")
 _PROBE_TIMEOUT_NS = 0.9 * NS_PER_SECOND
@@ -82,8 +82,8 @@ def stall_warning(summary: Summary) -> Problem | None:
 def _describe_stall_cause(summary: Summary) -> str:
     """Describe why operations probably stalled although the server responded to liveness checks.
 
-    Successful checks do not rule out a failover. They may have reached the new leader, or a router that stayed up while
-    one of its shards had no leader.
+    A failover is one possible cause, because the new leader or a router can answer the checks while operations still
+    wait.
     """
     counters = get_server_counters(summary.diagnosis) if summary.diagnosis else None
     if counters is not None and counters.replaced:
@@ -190,7 +190,8 @@ def _find_stalls(summary: Summary) -> list[_Stall]:
 
 
 def _has_slow_scenario_code(summary: Summary, operation: str) -> bool:
-    """Whether an operation spends most of its time in scenario code, and is slow enough to look like a stall."""
+    """Whether an operation could be mistaken for a server stall because the user's own Python code is slow or
+    sleeps."""
     parts = [part.service for name, part in summary.series.items() if operation_name_of(name) == operation]
     is_mostly_scenario = summary.calls[operation].own_ns >= sum(each.sum_ns for each in parts) / 2
     return is_mostly_scenario and any(each.max_ns >= _MIN_STALL_NS for each in parts)

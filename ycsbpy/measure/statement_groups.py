@@ -58,7 +58,7 @@ def group_statements(statements: Mapping[str, StatementCounts], *, keep_slow: bo
 def sum_statement_groups(
     statements: Mapping[str, StatementCounts], *, keep_slow: bool = True
 ) -> dict[str, StatementCounts]:
-    """Sum the counts of statements that differ only in their table numbers (see ``group_statements``)."""
+    """Sum the statistics of statements that differ only in a table name's suffix, as in ``sbtest1`` and ``sbtest2``."""
     groups = group_statements(statements, keep_slow=keep_slow)
     return {name: sum((statements[text] for text in texts), StatementCounts()) for name, texts in groups.items()}
 

@@ -22,9 +22,10 @@ _SQL_TOKEN_PATTERN = re.compile(
     re.VERBOSE | re.IGNORECASE,
 )
 _IGNORED_TIME_CONVERSION_KEYWORDS = ("convert_tz", "interval", "microsecond")
-"""SQL keywords to ignore when matching a scenario's statement with the text in the server's statistics.
+"""SQL keywords to ignore when looking up a user's statement in the server's statistics.
 
-The driver adds them to time parameters, as in ``CONVERT_TZ(?, ...)``, so they may occur only in the server's text.
+The driver wraps date and time values in expressions such as ``CONVERT_TZ(?, ...)``. These added keywords would
+otherwise prevent a match.
 """
 
 

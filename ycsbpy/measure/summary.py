@@ -105,7 +105,7 @@ class LatencyStats:
 
     @classmethod
     def quick(cls, counts: LatencyCounts, ranks: Iterable[float] = PERCENTILES) -> LatencyStats:
-        """Compute a histogram's statistics. This is an alias of ``of``."""
+        """Compute a histogram's statistics, exactly as ``LatencyStats.of()`` does."""
         return cls.of(counts, ranks)
 
 
@@ -175,7 +175,7 @@ class Interval:
     block_sizes: Mapping[str, float] = field(default_factory=dict)
     """For each step of a data load, the mean number of records per batch in this interval."""
     records_by_kind: Mapping[str, int] = field(default_factory=dict)
-    """The number of records written since the phase began, by the name of the scenario's load function."""
+    """The number of records that each data-loading function has written since the phase began."""
 
     @property
     def seconds(self) -> float:
@@ -261,7 +261,7 @@ class Summary:
     why_python: str = ""
     """The reason why the clients ran in Python, although the native engine supports the database."""
     records_by_kind: Mapping[str, int] = field(default_factory=dict)
-    """The number of records written by each of a scenario's load functions. Empty unless they write in batches."""
+    """The number of records written by each data-loading function in the user's script. Set only for batched loads."""
     sql_scenario: str = ""
     """The name of the scenario, if it ran on an SQL server. Reports before version 0.7.0 have none."""
     tpmc_operation: str = ""
@@ -336,10 +336,10 @@ class Summary:
 
     @property
     def _unused_batch_capacity(self) -> int:
-        """The number of unused record slots in partly filled batches.
+        """The number of additional records that would have fitted into partly filled batches.
 
-        For example, 250 records in batches of 100 leave 50 slots unused. A record that a resumed load skips still uses
-        a slot, because it was scheduled like any other.
+        For example, 250 records in batches of 100 leave room for 50 more. Records that a resumed load skips are counted
+        as if they had been written, because they were scheduled too.
         """
         return self.short_batch - skipped_records(self.calls, self.records_by_kind)
 
@@ -359,8 +359,8 @@ class Summary:
     def target_share(self) -> float | None:
         """The achieved throughput as a fraction of the target rate; ``None`` without a target.
 
-        Waiting for the last responses makes every run end slightly late. So that this does not count as falling behind,
-        the mean latency of the last operations is subtracted from the run's duration.
+        The final wait for outstanding responses is excluded from the run's duration, because it would make every run
+        look slightly too slow. That wait is estimated as the mean latency of the last operations.
         """
         if not self.due_rate or not self.elapsed_ns:
             return None
@@ -374,10 +374,9 @@ class Summary:
 
     @property
     def last_service_ns(self) -> int:
-        """The highest service time (from sending to response) in the phase's last two time windows.
+        """The highest latency, from sending to response, in the phase's last two measurement intervals.
 
-        A phase waits for its last operations to finish. It can therefore end this much later than scheduled, even if it
-        kept up with the target rate.
+        It estimates how long the phase had to wait for outstanding responses at its end.
         """
         last = (part.service.max_ns for window in self.windows[-2:] for part in window.series.values())
         return max(last, default=0)
@@ -401,9 +400,9 @@ class Summary:
         return _mean_latency_ns(self._latencies(name)) / 1e6
 
     def _explain_missing_latencies(self, name: str) -> str:
-        """Return the error or problem that explains why the operation ``name`` has no successful executions.
+        """Explain why the operation ``name`` never succeeded, by quoting an error from the run.
 
-        Return an empty string if ``name`` is probably just misspelt: no such operation ran, but others succeeded.
+        Return an empty string if there was no error, or if ``name`` is probably just misspelt.
         """
         if matching_errors := [error for error in self.errors if error.kind == name]:
             return error_text(matching_errors[0])
@@ -447,7 +446,10 @@ class Summary:
         return [replace(glance, p99_over_time_ns=p99_over_time[glance.name]) for glance in glances]
 
     def to_pandas(self, *, over_time: bool = False) -> Any:
-        """Return the metrics as a ``pandas.DataFrame``, with one row per series, or per second and series."""
+        """Return the metrics as a ``pandas.DataFrame``, with a row per operation type and outcome.
+
+        With ``over_time``, these rows are given for each second of the run.
+        """
         return notebook.to_data_frame(
             self._time_series_rows() if over_time else self._rows_per_series(), None if over_time else "operation"
         )
@@ -503,7 +505,7 @@ _FIELDS_FROM_PHASE_COUNTS = tuple(one.name for one in fields(PhaseCounts) if one
 
 
 def summary_from_counts(counts: PhaseCounts) -> Summary:
-    """Build a phase's summary from its counters. SLO verdicts, recovery and diagnosis are added later."""
+    """Build a phase's summary from its counters. Analyses, such as SLO checks and the diagnosis, are added later."""
     values = {name: getattr(counts, name) for name in _FIELDS_FROM_PHASE_COUNTS}
     if counts.records_by_kind:  # each load step has its own batch size and a short last batch
         values["short_batch"] = counts.accounting.ok * counts.batch - sum(counts.records_by_kind.values())

@@ -80,9 +80,9 @@ class TimeSeriesCache:
 
 
 def index_windows(windows: Sequence[Window]) -> TimeSeriesCache:
-    """Return a ``TimeSeriesCache`` with the key metrics of each time window.
+    """Return an in-memory summary of a run's per-second metrics, such as the success counts and p99 latencies.
 
-    The index is cached on a ``WindowLog``, so a later call reads only the windows added since.
+    If ``windows`` is backed by a file, the summary is cached, and later calls read only the newly added entries.
     """
     index = TimeSeriesCache()
     if isinstance(windows, WindowLog):

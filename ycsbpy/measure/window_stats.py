@@ -67,7 +67,10 @@ class WindowStats(Window):
 
 @dataclass(frozen=True, slots=True)
 class _StatsAsHistogram:
-    """Emulates a ``CoarseCounts`` histogram from stored statistics. Queries that need the buckets raise an error."""
+    """Gives the latency statistics of an old report the interface of a histogram.
+
+    Methods that need bucket counts raise ``UsageError``.
+    """
 
     stats: LatencyStats
 

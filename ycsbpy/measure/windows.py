@@ -160,10 +160,10 @@ class Window:
 
 
 class WindowLog(Sequence[Window]):
-    """A sequence of time windows, backed by a temporary file that is deleted with the log.
+    """A sequence of per-second metrics, backed by a temporary file that is deleted with this object.
 
-    If the file cannot be written, for example because the disk is full, the windows stay in memory. Once that memory
-    reaches its limit, later windows are discarded and ``problem`` has the write error.
+    If the file cannot be written, for example because the disk is full, up to 256 MiB are kept in memory. Further
+    entries are discarded, and the attribute ``problem`` is set to the error message.
     """
 
     def __init__(self, windows: Iterable[Window] = ()) -> None:
@@ -227,7 +227,7 @@ class WindowLog(Sequence[Window]):
 
 
 def window_json_lines(windows: Sequence[Window]) -> Iterator[str]:
-    """Yield each window as one line of JSON. A ``WindowLog`` already stores its windows in this form."""
+    """Yield the metrics of each measurement interval as one line of JSON."""
     if isinstance(windows, WindowLog):
         return map(windows._read_json, range(len(windows)))  # noqa: SLF001  ours
     return (json.dumps(window.to_json(), separators=(",", ":")) for window in windows)

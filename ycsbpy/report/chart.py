@@ -213,7 +213,10 @@ def _line_to_json(line: ChartLine, panel: Panel, axes: _SharedXCoordinates) -> d
 
 
 def _rounded_value(value: float | None, *, exact: bool = False) -> float | None:
-    """Round a chart value to keep the HTML small: to three significant digits, or with ``exact`` to one decimal."""
+    """Round a chart value to three significant digits, to keep the HTML small.
+
+    Pass ``exact`` for counts, to keep all digits up to the first decimal place.
+    """
     if value is None:
         return None
     if exact:

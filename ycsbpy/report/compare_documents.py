@@ -67,8 +67,8 @@ COMPARED_PERCENTILES = (50.0, 99.0, 99.9)
 _LATENCY_SIGNIFICANCE_LEVEL = 0.02
 """The accepted probability that a comparison reports any latency change that is only noise.
 
-Each latency metric is tested at this level divided by the number of metrics (Bonferroni's correction). Metrics with a
-``--fail-on`` condition use ``bonferroni_significance_level`` instead.
+It is divided equally among the compared metrics (Bonferroni's correction). It does not apply to metrics that
+``--fail-on`` checks.
 """
 _RECOMMENDED_DURATION_S = 120
 _MAX_ADVISED_RUNS = 30
@@ -80,9 +80,10 @@ class Comparison:
     """The result of comparing old and new runs, with a row for each metric.
 
     - ``old``, ``new``: the file names of the reports.
-    - ``warnings``: messages on failed old runs and differing settings, which are shown first.
-    - ``notes``: remarks below the table, such as which query's latency changed most, or how many more runs are needed.
+    - ``warnings``: reasons to doubt the comparison, such as differing settings or errors in the old runs.
+    - ``notes``: remarks below the table, such as how many more runs are needed.
     - ``labels``: the user's labels for the old and the new runs, or empty strings.
+    - ``conditions``: the regression thresholds given with ``--fail-on``.
     - ``is_service``: whether latencies are measured from sending, rather than from the scheduled start.
 
     Two fields list problems that count as regressions even if no metric got worse:
@@ -320,9 +321,9 @@ def _label_shared_by_runs(side: Sequence[NamedReport]) -> str:
 
 
 def _worst_problem_of_run(named: NamedReport) -> Problem | None:
-    """Return a run's most serious error, or ``None`` if nothing went wrong.
+    """Return the error that made a run fail.
 
-    If some operations failed, but few enough to be tolerated, the result is only a warning.
+    If the run passed although some operations failed, return a warning about them. Otherwise return ``None``.
     """
     if worst := named.failure:
         return Problem(f"{named.name}: {worst.title}", worst.text, ObjectiveMissed.exit_code, worst.kind, worst.cause)

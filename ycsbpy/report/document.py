@@ -76,7 +76,7 @@ _ENVIRONMENT_FIELD_TYPES = {
 register_field_types(Capacity, ClusterEvent, Summary)
 
 _TIME_SERIES_JSON_PREFIX = '\n   "windows": ['
-"""The text that opens a phase's list of windows in the JSON file."""
+"""The text that opens the array of per-second metrics in a JSON report."""
 
 _REPORTED_PACKAGES = ("hdrhistogram", "uvloop", "grpcio", "tikv-client", "protobuf", "rocksdict")
 
@@ -142,10 +142,8 @@ class Document:
 
     @property
     def is_embedded(self) -> bool:
-        """Whether the run used ycsbpy's embedded test cluster instead of a real TiKV.
-
-        An embedded cluster that was started separately is recognised by ``+ycsbpy`` in its version.
-        """
+        """Whether the run used ycsbpy's own small implementation of TiKV, which is meant for tests, instead of a real
+        TiKV."""
         return self.cluster.get("kind") == "embedded" or "+ycsbpy" in self.cluster.get("version", "")
 
     @property
@@ -165,8 +163,8 @@ def deduplicated_warnings(document: Document) -> tuple[str, ...]:
 def replace_document_fields(document: Document, **changes: Any) -> Document:
     """Return a copy of a report with changed fields.
 
-    Use this instead of ``dataclasses.replace``. The ``warnings`` field repeats the text of each non-fatal ``Problem``,
-    and this function refreshes those copies.
+    Use this instead of ``dataclasses.replace``, to keep ``warnings`` in sync: that field must also list the report's
+    non-fatal ``problems``.
     """
     changed = replace(document, **{"warnings": deduplicated_warnings(document), **changes})
     repeated = (str(problem) for problem in changed.headlines if not problem.exit_code)
@@ -279,7 +277,7 @@ def _validate_capacity_result(capacity: Capacity) -> None:
 
 
 def to_json(document: Document, *, windows: bool = True) -> dict[str, Any]:
-    """Convert a document to plain dictionaries, lists, strings and numbers."""
+    """Convert a report to JSON-compatible values. Pass ``windows=False`` to omit the per-second metrics."""
     data = dataclass_to_json(
         document,
         phases=[summary_to_json(phase, windows=windows) for phase in document.phases],

@@ -1,7 +1,7 @@
-"""Writes a run's output files atomically, and checks beforehand that they are writable. Errors are one line.
+"""Writes a run's output files atomically, and checks beforehand that they are writable.
 
 An existing file is kept until its replacement is complete. A result that cannot be written is saved in a fallback
-folder.
+folder. I/O errors are converted to one-line messages for the user.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Reconstructs what the reports of earlier releases did not store, such as the problems of a failed run."""
+"""Derives the fields that are missing in reports from earlier releases.
+
+For example, whether a run failed is inferred from its error counts.
+"""
 
 from __future__ import annotations
 
@@ -88,12 +91,12 @@ def _reconstruct_phase_problems(phase: Summary, allowed: AllowedErrors) -> Itera
 
 
 def classify_errors_in_legacy_report(summary: Summary) -> Summary:
-    """Fill in ``ErrorCount.is_mistake`` for a report from before ycsbpy 0.7.0, which did not store that flag.
+    """Flag the errors in an old report that were caused by bugs in the user's script.
 
-    The flag means that a bug in the user's scenario caused the error. It is set in two cases:
+    Reports from before ycsbpy 0.7.0 lack this flag (``ErrorCount.is_mistake``). It is set in two cases:
 
-    - One of ``summary.problems`` reports such a bug, and quotes the error's message.
-    - The error is a Python exception that a scenario's operation raised.
+    - The report's failure messages quote the error as a script bug.
+    - The error is a Python exception that the script raised.
     """
     quotes = [problem.text for problem in keep_only_script_errors(summary.problems)]
     errors = []

@@ -41,7 +41,7 @@ __all__ = ["NamedReport", "differing_settings", "fill_default_session_variables"
 _MIN_FULL_WINDOW_S = 0.9
 """Measurement intervals shorter than this many seconds are incomplete. Only a run's last interval can be."""
 _RATE_LIMITED_THROUGHPUT_STDDEV = 0.002
-"""The relative standard deviation of throughput between runs that reach their target rate."""
+"""The assumed run-to-run variation in the throughput of rate-limited runs, as a relative standard deviation."""
 _POST_RUN_PROBLEM_KINDS = (
     ProblemKind.GOT_SLOWER,
     ProblemKind.NOT_COMPARED,
@@ -70,7 +70,7 @@ class NamedReport:
 
     @property
     def settings(self) -> dict[str, str]:
-        """The properties that change what is measured."""
+        """The run's settings that can affect its results, such as the number of clients."""
         excluded = _PROPERTIES_NOT_AFFECTING_RESULTS | set(
             str(self.document.environment.get("not_affecting", "")).split()
         )
@@ -128,9 +128,10 @@ class NamedReport:
 
     @property
     def has_valid_response_times(self) -> bool:
-        """Whether the run has response times that can be compared.
+        """Whether the run's latencies, measured from each operation's scheduled start, can be compared.
 
-        If a run misses its target rate, its response times keep growing, and reflect only its duration.
+        The run must have kept up with a target rate. Otherwise a backlog builds up, and the longer the run lasts, the
+        higher these latencies get.
         """
         return self.measured_phase.series[TOTAL].response is not None and not self.has_missed_target_rate
 

@@ -79,14 +79,14 @@ _TREND_BASELINE_RUNS = 10
 
 @dataclass(frozen=True, repr=False)
 class SweepResult:
-    """The result of a sweep: its ``variants`` with their runs and metrics.
+    """The results of benchmarking several configurations. ``variants`` has the runs and metrics of each.
 
-    Print it for a table. Check ``problems`` before you use the metrics.
+    ``print(result)`` shows them as a table. Check ``problems`` before you use the metrics.
     """
 
     variants: tuple[Variant, ...]
     is_sweep: bool = True
-    """Whether the runs come from one sweep, rather than from separate reports that may span months."""
+    """Whether one ``ycsbpy sweep`` command made all the runs. False for a collection of independent reports."""
 
     @classmethod
     def read(cls, folder: Path, state: SweepState) -> SweepResult:
@@ -121,7 +121,7 @@ class SweepResult:
 
     @property
     def exit_code(self) -> int:
-        """The exit code of the worst problem."""
+        """The process exit code: 0 on success, or the code of the most serious failure."""
         return self.problems[0].exit_code if self.problems else 0
 
     @cached_property
@@ -158,7 +158,7 @@ class SweepResult:
     def rows(self) -> tuple[Variant, ...]:
         """The rows of the result table: one per tested configuration.
 
-        If the result tracks a single configuration over time, each run gets a row.
+        For independent reports that all have the same settings, such as nightly runs, there is a row per run.
         """
         if not self.is_trend:
             return self.variants
@@ -189,8 +189,8 @@ class SweepResult:
     def to_csv(self) -> str:
         """Return the results as CSV text, with a row for each tested configuration.
 
-        If the result tracks a single configuration over time, each run gets a row. Text that a spreadsheet would
-        evaluate is prefixed with an apostrophe.
+        For independent reports that all have the same settings, such as nightly runs, there is a row per run. Text that
+        a spreadsheet would evaluate is prefixed with an apostrophe.
         """
         records, file = self._export_rows(runs=self.is_trend), io.StringIO()
         names = list(dict.fromkeys(name for record in records for name in record))

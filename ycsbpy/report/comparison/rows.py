@@ -104,7 +104,7 @@ class RegressionThreshold:
         return float(digits)
 
     def applies_to_metric(self, kind: str, rank: float | None) -> bool:
-        """Whether the condition applies to this operation and percentile."""
+        """Whether this regression threshold applies to the operation type ``kind`` and the percentile ``rank``."""
         if rank is None:
             return self.name in (THROUGHPUT_METRIC_KEY, kind)
         condition_kind, _, _ = self.name.rpartition(".p")

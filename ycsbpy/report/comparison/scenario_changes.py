@@ -17,10 +17,10 @@ __all__ = ["changed_statement_warnings", "dataset_mismatch_warnings", "workload_
 
 
 def workload_defining_parameters(document: Document) -> tuple[str, ...]:
-    """Return the names of the scenario parameters that determine which test runs, or on how much data.
+    """Return the names of the script parameters that determine which test runs, or on how much data.
 
-    A sweep ranks runs against each other only if they agree in these parameters. Other parameters may differ, for
-    example to compare two implementations of the same work.
+    Runs are ranked against each other only if they agree in these parameters. Other parameters may differ, for example
+    to compare two implementations of the same work.
     """
     names = set(document.environment.get("load_parameters", ()))
     scenario = document.everything.get("workload", "").removeprefix("scenario ")
@@ -33,9 +33,10 @@ def workload_defining_parameters(document: Document) -> tuple[str, ...]:
 
 
 def changed_statement_warnings(settings: Sequence[Mapping[str, str]]) -> list[str]:
-    """Return a warning for each built-in scenario that sent different SQL in different runs.
+    """Return a warning for each built-in benchmark whose SQL differs between the compared runs.
 
-    This happens if only some runs were made before ycsbpy 0.7.0. ``settings`` has the properties of each run.
+    The SQL changed in ycsbpy 0.7.0, so runs from before and after that release are not comparable. ``settings`` has the
+    properties of each run.
     """
     checksums = {each.get(CHECKSUM_PROPERTY) for each in settings}
     return [

@@ -51,7 +51,8 @@ class DatabaseCallTotals(NamedTuple):
     def timings_by_statement(self) -> dict[str, StatementCounts]:
         """The execution count and latency of each statement.
 
-        Statement texts are truncated to 300 characters, so that they match those in reports from before ycsbpy 0.7.0.
+        Before ycsbpy 0.7.0, reports stored only the first 300 characters of a statement. The keys are truncated in the
+        same way, so that old and new reports can be compared.
         """
         timed = timed_calls(self.call_counts).items()
         return sum_statement_groups(added({legacy_statement_name(text): each} for text, each in timed), keep_slow=False)

@@ -62,7 +62,7 @@ def build_stats_rows(
     - ``batch_sizes``: the records per batch in a data load. Pass it to count the records written instead of the
       batches.
 
-    Operations that were scheduled but never started affect only the response times, not a row's count or rate.
+    Counts and rates include only the operations that were actually sent.
     """
     shown: dict[str, LatencyStats] = {}
     for name, entry in series.items():
@@ -86,7 +86,10 @@ def count_records(name: str, series: Mapping[str, Series], batch_sizes: Mapping[
 
 
 def as_go_ycsb_names(series: Mapping[str, Series]) -> dict[str, Series]:
-    """Rename the series to go-ycsb's names. go-ycsb has only one series for all failures of a kind of operation."""
+    """Return latency histograms under go-ycsb's names.
+
+    For example, ``READ-FAILED`` and ``READ-UNKNOWN`` are merged into ``READ_ERROR``.
+    """
     return added({go_ycsb_name(name): part} for name, part in series.items())
 
 

@@ -1,4 +1,4 @@
-"""Manages a phase's measurement files: opens them beforehand, feeds them during the phase, and completes them."""
+"""Opens, writes and closes the measurement files of a benchmark phase, such as histogram logs."""
 
 from __future__ import annotations
 
@@ -139,7 +139,10 @@ class MeasurementWriters:
             write_file(self._settings.tables_file, format_final_metrics(self._settings, summary, self._latency_mode))
 
     def abandon_blocked_writes(self) -> None:
-        """Make ``finish`` and ``close`` give up if raw latencies go to a pipe that nobody is reading. Thread-safe."""
+        """Stop waiting for blocked writes, so that ``finish`` and ``close`` cannot hang. Thread-safe.
+
+        Writes block if the per-operation latency log is piped to a program that has stopped reading.
+        """
         if self._raw is not None:
             self._raw.abandon_blocked_writes()
 

@@ -43,7 +43,7 @@ _NEGLIGIBLE_MISS_RATIO = 0.001
 
 
 def phase_details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[str, str]]:
-    """Return details of a phase as pairs of a title and a sentence."""
+    """Return the (title, sentence) pairs shown below a result table, such as operation counts, errors and CPU usage."""
     lines = [("Operations", _format_operation_counts(summary))]
     if summary.records_by_kind:
         lines.insert(0, ("Records", _format_loaded_records(summary)))
@@ -158,7 +158,7 @@ def stop_reason(summary: Summary) -> str:
 
 
 def _format_loaded_records(summary: Summary) -> str:
-    """Format the number of records that a batched load wrote, in total and per step."""
+    """Format the number of records loaded, as in ``300 loaded: 100 by load_users, 200 by load_orders``."""
     text = f"{summary.records:,} loaded"
     if len(summary.records_by_kind) == 1:
         return text

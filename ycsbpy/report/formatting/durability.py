@@ -97,7 +97,7 @@ def durability_mismatch_warning(runs: Iterable[tuple[str, DatabaseSetup | None]]
 
 
 def _quote_table_description(layout: str) -> str:
-    """Quote a table layout for use in a list, because it can contain commas."""
+    """Put quotes around a description of a table's sharding or indexes, so that it can be in a comma-separated list."""
     return f'"{layout}"' if layout else "none named"
 
 

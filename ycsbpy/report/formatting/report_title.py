@@ -39,7 +39,7 @@ class ReportTitle(NamedTuple):
     database: str
     clients: str
     workload_name: str = ""
-    """The name alone, such as ``A`` for ``workload A``. Empty for loads, traces and scenarios."""
+    """The workload's name, such as ``A``. Empty if the report is of a data load, a trace replay or a user's script."""
 
     @classmethod
     def from_document(cls, document: Document) -> ReportTitle:

@@ -1,4 +1,4 @@
-"""Tables and sentences that fit a terminal of 80 columns."""
+"""Formats tables and wraps text for a terminal that is 80 columns wide."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Renders the HTML report of a sweep or of several runs: the best variant, a table of all variants, and charts."""
+"""Renders an HTML report that compares several benchmark configurations, with a table, charts and the winner."""
 
 from __future__ import annotations
 
@@ -188,9 +188,10 @@ def _render_metric_vs_setting_charts(variants: Sequence[Variant]) -> list[str]:
 
 
 def _latency_throughput_chart(groups: Mapping[str, Sequence[Variant]]) -> str:
-    """Chart p99 latency against throughput, with a point per tested configuration and a line per group.
+    """Chart p99 latency against throughput, with a point per tested configuration and a line per entry of ``groups``.
 
-    If the runs were capacity searches, each configuration gets its own curve, from its last search.
+    A run of ``ycsbpy capacity`` measures many rates. For such runs, each configuration's latest run is drawn as a whole
+    curve.
     """
     variants = [variant for group in groups.values() for variant in group if variant.figures]
     searches = {each.name: point.capacity for each in variants for point in each.points if point.capacity}

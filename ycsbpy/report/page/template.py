@@ -1,4 +1,4 @@
-"""The HTML around all pages: reports and the live page of playgrounds share one style sheet and one script."""
+"""The HTML template, CSS and JavaScript shared by reports and by the status page of a local test cluster."""
 
 from __future__ import annotations
 

@@ -133,7 +133,7 @@ def _store_latency_panel(windows: Sequence[Window]) -> Panel:
 
 
 def _store_metrics_panels(summary: Summary, windows: Sequence[Window]) -> list[Panel]:
-    """Return panels of each store's Region counts, CPU use and Raft log sync time. Each store keeps its colour."""
+    """Return charts of each TiKV store's Region counts, CPU use and Raft log sync time, with one colour per store."""
     if summary.diagnosis is None or summary.diagnosis.rate != summary.throughput:  # from another search step
         return []
     stores = summary.diagnosis.stores

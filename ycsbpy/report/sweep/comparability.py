@@ -1,4 +1,4 @@
-"""Decides which variants of a sweep can be compared fairly.
+"""Decides which of several benchmarked configurations can be compared fairly.
 
 They must run the same workload on the same amount of data, and differ in a setting that has an effect.
 """
@@ -69,7 +69,7 @@ def group_by_workload_and_size(variants: Sequence[Variant]) -> list[list[Variant
 def describe_workload_mismatch(variants: Sequence[Variant]) -> str:
     """Explain why these runs of one workload cannot be compared fairly; empty if they can.
 
-    Either they sent different SQL, or some found their rows more often than others.
+    The possible reasons are different SQL, and different rates of "row not found" results.
     """
     if has_sql_changed_between_runs(variants):
         return "the runs sent different statements"
@@ -115,7 +115,7 @@ def find_varied_server_setting(variants: Sequence[Variant]) -> str:
 def pair_with_baseline_server(variants: Sequence[Variant]) -> list[tuple[Variant, Variant]]:
     """Return (baseline, other) pairs of configurations that differ only in the server.
 
-    The baseline is the first server that the sweep lists.
+    The server of the first configuration is the baseline.
     """
     if not (variable := find_varied_server_setting(variants)):
         return []
@@ -125,13 +125,16 @@ def pair_with_baseline_server(variants: Sequence[Variant]) -> list[tuple[Variant
 
 
 def bonferroni_significance_level(variants: Sequence[Variant], metric: str) -> float:
-    """Return the significance level for comparing a metric between servers, with Bonferroni's correction."""
+    """Return the p-value threshold for a difference in ``metric`` between two servers.
+
+    The threshold is divided by the number of such comparisons among ``variants`` (Bonferroni's correction).
+    """
     level = THROUGHPUT_P_VALUE_THRESHOLD if metric in (THROUGHPUT_METRIC_KEY, "tpmc") else _LATENCY_SIGNIFICANCE_LEVEL
     return level / pairs if (pairs := len(pair_with_baseline_server(variants))) else SIGNIFICANCE_LEVEL
 
 
 def estimate_pooled_noise(variants: Sequence[Variant], metric: str) -> PooledRunToRunVariance:
-    """Estimate a metric's run-to-run noise from the repetitions of all variants."""
+    """Estimate how much a metric varies between repeated runs, pooled over all tested configurations."""
     variable = find_varied_server_setting(variants)
     rows: dict[str, list[Variant]] = {}
     for variant in variants:

@@ -140,7 +140,10 @@ def summarize_server_comparisons(changes: Sequence[ServerComparison]) -> Iterato
 
 
 def server_comparison_table(changes: Sequence[ServerComparison]) -> list[list[str]]:
-    """Return the header and rows of the server comparison. A metric with several rows gets a subheading."""
+    """Return a table of each metric's value on the old and the new server, with the change and a verdict.
+
+    The first row is the header. A metric with several rows gets a subheading.
+    """
     names = differing_settings([row.new.values for row in changes])
     names = [name for name in changes[0].new.values if name in names]  # in the user's order
     table = [[", ".join(names), "old", "new", "change", "95% interval", "verdict"]]

@@ -86,8 +86,9 @@ class SweepState:
         write_whole(str(folder / STATE_FILE), [text, "\n"], private=False)
 
     def table_name(self, table: SweepOwnedTable) -> str:
-        """Return the name of one of the sweep's tables.
+        """Return the name of a table that ``ycsbpy sweep`` created, such as ``sweep_1a2b3c4d_2``.
 
-        The name is built from numbers only, so that an edited state file cannot make a sweep drop a user's table.
+        The state file stores two integers instead of the name, so that editing the file cannot cause a user's table to
+        be dropped.
         """
         return f"sweep_{self.identity:08x}_{table.number}"

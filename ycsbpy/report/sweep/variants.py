@@ -56,11 +56,13 @@ class SweepRunResult:
     """A compact summary of one run's report, so that hundreds of runs fit into memory.
 
     - ``file``: the report's path.
-    - ``figures``: the metrics, such as ``rate``, ``p99`` and ``READ.p99``. Empty after any ``failure`` other than a
-      missed SLO.
+    - ``figures``: the metrics, such as ``rate`` and ``READ.p99``. Empty if the run failed, unless it only missed an
+      SLO.
     - ``started_s``, ``target``: the run's Unix start time and its target rate.
     - ``subject``: the workload, database and client count, for titles.
-    - ``capacity``, ``is_embedded``, ``is_private``: copied from the report's ``Document``.
+    - ``capacity``: the result of a search for the maximum throughput, if the run was one.
+    - ``is_embedded``: whether the database was ycsbpy's built-in test cluster.
+    - ``is_private``: whether files with this result should be readable only by their owner.
     """
 
     file: str
@@ -187,12 +189,16 @@ class Variant:
 
     @property
     def limit_rule(self) -> str:
-        """The identifier of these runs' most frequent bottleneck, such as ``few_clients``; empty if it has none."""
+        """The identifier of this configuration's most frequent bottleneck, such as ``few_clients``, or an empty
+        string."""
         return next((each.limit_rule for each in self.points if each.limit == self.limit), "")
 
     @cached_property
     def figures(self) -> dict[str, IntervalEstimate]:
-        """The metrics combined over the variant's runs, with 95 % intervals. Latencies are in nanoseconds."""
+        """The metrics of this configuration, combined over its runs, with 95 % confidence intervals.
+
+        Latencies are in nanoseconds.
+        """
         names = dict.fromkeys(name for point in self.points for name in point.figures)
         partial = {
             name
@@ -227,10 +233,10 @@ def variant_name(values: Mapping[str, str]) -> str:
 
 
 def group_into_variants(points: Sequence[SweepRunResult]) -> tuple[Variant, ...]:
-    """Group runs into variants, which are sets of runs with equal settings.
+    """Group the runs that have equal settings.
 
-    The user's ``label`` property counts as a setting only if every label occurs on at least two runs. A label that
-    occurs once suggests that the labels name single runs, such as nightly builds, rather than groups.
+    Runs are also grouped by the user's labels, such as ``before`` and ``after``. If any label occurs only once, labels
+    do not split groups, because they probably name single runs, such as nightly builds.
     """
     points = sorted(points, key=lambda point: point.started_s)
     names = differing_settings([point.settings for point in points])

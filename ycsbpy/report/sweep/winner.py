@@ -44,10 +44,10 @@ class WinnerDecision(NamedTuple):
     summary: str
     """The outcome in words, such as ``Best throughput: threadcount=32``."""
     detail: str = ""
-    """The winner's lead, or the names of the variants that prevented a decision."""
+    """How far ahead the winner is. Without a winner, the configurations that were tied or not fully measured."""
     notes: tuple[str, ...] = ()
     inconclusive_comparisons: Sequence[MetricChange] = ()
-    """The differences between the fastest configuration and each other one. Set only if it was too close to call."""
+    """The differences between the fastest configuration and the others. Set only if its lead is not significant."""
 
     @property
     def text(self) -> str:
@@ -86,7 +86,7 @@ def ranking_metric(variants: Sequence[Variant]) -> str:
 
 
 def select_client_limited_variants(variants: Sequence[Variant]) -> list[Variant]:
-    """Return the variants with a run in which the client was the bottleneck."""
+    """Return the tested configurations for which the client was the bottleneck in at least one run."""
     return [each for each in variants if any(get_run_environment(point).is_limited_by_client for point in each.points)]
 
 
@@ -146,7 +146,10 @@ def _metric_title(metric: str) -> str:
 
 
 def _disk_sync_settings(variant: Variant) -> set[bool | None]:
-    """Return whether writes waited for a disk sync in a configuration's runs, as a set. ``None`` means unknown."""
+    """Return the distinct disk sync modes of a configuration's runs.
+
+    ``True`` means that writes waited for a sync, ``False`` that they did not, and ``None`` that the mode is unknown.
+    """
     return {
         info.server_settings.syncs
         for info in map(get_run_environment, variant.points)
