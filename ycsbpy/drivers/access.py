@@ -51,7 +51,7 @@ MAX_BACKOFFS_MS = tuple(retry**2 for retry in range(1, 11))
 """The maximum random backoff before each retry of a scenario's transaction. Further retries use the last value."""
 
 ISOLATION_LEVELS = ("read uncommitted", "read committed", "repeatable read", "serializable")
-"""The isolation levels that ``transaction=`` accepts on an SQL server."""
+"""The SQL isolation levels that a benchmark script can request for a transaction."""
 
 LOCK_HEARTBEAT_INTERVAL_S = 10.0
 """The heartbeat interval of a transaction with pessimistic locks. The locks expire after two intervals."""
@@ -78,8 +78,8 @@ class DatabaseCallError(Exception):
     ends_transaction = True
     """Whether the transaction must be rolled back after this error."""
     is_already_counted_in_stats = False
-    """Whether the statistics already include this error as one that the scenario expects (``expect=``). This prevents
-    counting it twice."""
+    """Whether this error has already been counted as an expected error (one that the script lists in ``expect=``). This
+    prevents counting it twice."""
 
     def __init__(self, outcome: int, error: str, detail: str = "") -> None:
         super().__init__(outcome, error, detail)
@@ -127,8 +127,11 @@ class KeyValueCalls(Protocol):
 
     @abstractmethod
     def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> Awaitable[None]:
-        """Write a key's value. ``ttl`` is the time to live in seconds, which TiKV supports only with ``tikv.type=raw``.
-        0 never expires, and ``None`` uses ``tikv.ttl``."""
+        """Write a key's value.
+
+        ``ttl`` is the time to live in seconds. Pass 0 for no expiry, or ``None`` to use the property ``tikv.ttl``. TiKV
+        supports expiry only with ``tikv.type=raw``.
+        """
 
     @abstractmethod
     def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> Awaitable[None]:
@@ -185,8 +188,8 @@ class KeyValueApi(KeyValueCalls, Protocol):
         """Begin a transaction. Nothing is sent yet."""
 
     def copy_for_operation_type(self, kind: int) -> KeyValueApi:
-        """Return a view of this table for one type of scenario operation, so that the driver can time each type's calls
-        separately."""
+        """Return a handle to the same table that attributes its calls to the operation type ``kind``, so that each type
+        can be timed separately. By default, return ``self``."""
         return self
 
 

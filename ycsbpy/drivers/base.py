@@ -118,7 +118,8 @@ class DriverBase(ABC):
     def unreachable_stores(self) -> Sequence[tuple[int, str]]:
         """Return the id and address of each database server that is currently unreachable.
 
-        This is called on a separate thread while no operation succeeds, and may take a few seconds.
+        ycsbpy calls this method to explain why a benchmark has stalled. It runs on a separate thread, and may take a
+        few seconds.
         """
         return ()
 

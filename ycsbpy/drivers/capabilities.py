@@ -46,9 +46,9 @@ _DRIVER_FLAG_TYPES = {
     "any_loop": int,
     "data_limits": DataLimits,
 }
-"""The expected type of each class attribute with which a driver declares a feature.
+"""The expected types of a driver's feature flags, by attribute name. A flag of the wrong type is ignored.
 
-A value of another type is ignored. The type ``object`` disables this check, for compatibility with early plugins.
+Three flags accept any type, for compatibility with early plugins.
 """
 
 _TIKV_CATALOG_IMPORT_PATH = "ycsbpy.databases.tikv.catalog:TikvCatalog"
@@ -80,9 +80,10 @@ class PlannedJob:
     """Whether the workload is a Python script with custom queries (a scenario), rather than standard YCSB
     operations."""
     scenario_tables: Sequence[str] = ()
-    """The tables that a scenario declares with ``tables=``."""
+    """The names of the tables that the benchmark script declares with ``tables=``."""
     transaction_modes: Sequence[bool | str] = ()
-    """The values of ``transaction=`` with which the functions of a scenario are declared."""
+    """The transaction modes that the benchmark script uses, such as ``"serializable"``, or ``True`` for the default
+    mode."""
     resumes_load: bool = False
     """Whether the job continues a load (``--resume``), and so may write some records again."""
     verifies_data: bool = False
@@ -104,9 +105,9 @@ class ServerStatsWatcher(Protocol):
     """
 
     async def read_baseline_stats(self, *, reads: bool) -> None:
-        """Read the servers' settings and counters before the phase, as a baseline.
+        """Read the servers' settings and counters before a benchmark phase, as a baseline.
 
-        Pass ``reads=False`` to skip all queries, if the user has turned off the bottleneck diagnosis.
+        ``reads`` is false if the user has disabled server monitoring. The method then does nothing.
         """
 
     @property
@@ -225,8 +226,8 @@ def catalog_of(
 ) -> Catalog | None:
     """Return the ``Catalog`` that manages an open driver's tables and metadata, or ``None``.
 
-    ``known_metadata_names`` returns the names of the metadata entries that a table may have. If TiKV's catalog cannot
-    list a table's entries, it looks up these names instead.
+    ``known_metadata_names`` is only for TiKV. It returns the metadata keys to fetch one by one if they cannot be
+    listed.
     """
     if overrides_method(driver, Driver, "catalog") and hasattr(own := driver.catalog(), "write_note"):
         return own

@@ -28,10 +28,10 @@ class Selection(Protocol):
     all_keys: bool
     """Whether to delete the whole table, even data that no benchmark wrote (``--all-keys``)."""
     start: bytes
-    """The prefix of the keys that ``Catalog.drop`` must scan. It is normally empty, which means the whole table.
+    """The key prefix to which the deletion is limited. It is normally empty, which means the whole table.
 
-    Stored keys have the form ``table:key``, so a colon in the ``keyprefix`` property acts as a nested table name. For
-    example, ``keyprefix=b:user`` limits the drop to keys that begin with ``b:``.
+    It is set only if the property ``keyprefix`` contains a colon. For example, with ``keyprefix=b:user``, only keys
+    that begin with ``b:`` are deleted.
     """
 
     async def choose(
@@ -44,8 +44,8 @@ class Selection(Protocol):
         """
 
     def check_fields(self, names: Iterable[str]) -> None:
-        """Raise ``UsageError`` unless the column names are those of a benchmark table, or ``all_keys`` is set. Call
-        this before dropping a whole table."""
+        """Raise ``UsageError`` unless the column names are those of a benchmark table. Call this before dropping a
+        whole table, to protect application data. The flag ``--all-keys`` disables the check."""
 
     async def check_records(
         self, keys: Sequence[bytes], rows: Callable[[Sequence[bytes]], Awaitable[Mapping[bytes, Row | None]]]

@@ -76,7 +76,8 @@ class ConnectionLog:
         return bool(self._reconnect_rounds)
 
     def record_excluded_server(self, server: str, reason: str) -> None:
-        """Record that one of several servers gets no load, because it rejected a connection or lost its last one."""
+        """Record that the benchmark continues without this server, because connecting failed or all connections to it
+        were lost."""
         self._excluded_servers.setdefault(server, reason)
         self.notify_failover()
 

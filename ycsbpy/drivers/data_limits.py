@@ -9,7 +9,8 @@ __all__ = ["DataLimits"]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DataLimits:
-    """The limits of a driver and its database; by default, none. The driver contract tests stay within these limits."""
+    """A driver's restrictions on key size, record size, binary data and scans. By default, there are none. The driver
+    contract tests respect these restrictions."""
 
     scans: bool = True
     """Whether records can be read in key order. If not, ``scan`` returns ``FAILED``."""

@@ -69,8 +69,8 @@ class RecordConstraints:
     needs_utf8_values: bool = False
     """Whether values must be UTF-8 without NUL."""
     unsupported_batch_reason: Callable[[Sequence[Operation]], str] = lambda _: ""
-    """Returns why the native engine cannot send a batch, or an empty string if it can. The text completes a message
-    that begins with "operation N"."""
+    """Returns why the C++ engine cannot send a batch of operations, or an empty string if it can. The caller prefixes
+    the text with "operation N"."""
     operations_are_raw_sql: bool = False
     """Whether the operations passed to the native engine are SQL statements (``SqlCall``) instead of YCSB ``Operation``
     objects."""
@@ -89,8 +89,8 @@ class SingleStatementOperation:
     source_location: str
     """The source location of the statement, such as ``oltp.py:12``."""
     counter_increments_if_no_rows: Mapping[str, int]
-    """The increments of user-defined counters (``db.count``), by name, to apply each time this operation's SQL finds no
-    row."""
+    """The script's custom counters to increase whenever the statement finds no row. Maps each counter's name to the
+    amount to add."""
     failure_if_no_rows: Result | None
     max_retries: int
     """The maximum number of retries after conflicts."""
@@ -123,7 +123,8 @@ class NativeEngine(ABC):
 
 
 class NativeEngineAdapter(ABC):
-    """Adapts a database driver to the native engine."""
+    """The interface that a database driver implements so that the C++ load generator (the native engine) can run its
+    workloads."""
 
     @abstractmethod
     def unsupported_reason(self, work: EngineRequirements) -> str:
@@ -138,11 +139,11 @@ class NativeEngineAdapter(ABC):
     def create_phase_engine(
         self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
     ) -> NativeEngine:
-        """Create the native engine that runs one phase. The driver must be open. If ``threads`` is 0, the adapter
-        chooses the number.
+        """Create the C++ engine that runs one benchmark phase. The driver must be open. If ``threads`` is 0, the
+        adapter chooses the number.
 
-        ``plan`` has the keyword arguments for the engine's constructor, such as the number of clients. Adapters for
-        databases other than TiKV must remove the two TiKV-only arguments, ``strict`` and ``retries_inserts``.
+        ``plan`` has the keyword arguments for the engine's constructor, such as the number of clients. Only TiKV's
+        engine accepts ``strict`` and ``retries_inserts``, so other adapters must delete these from ``plan``.
         """
 
     def create_adapter_for_custom_sql(self, work: SingleStatementOperation) -> NativeEngineAdapter:

@@ -101,7 +101,8 @@ class MemoryTables:
         return _OK_RESULT
 
     def pairs(self, table: str) -> MemoryKeyValueStore:
-        """Return a table's key-value store, which is separate from its YCSB records."""
+        """Return the store for a table's raw key-value calls, such as ``db.get`` and ``db.put``. YCSB records, which
+        have fields, are stored separately."""
         return self._table(table).pairs
 
     def clear(self) -> None:

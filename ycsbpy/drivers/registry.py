@@ -48,7 +48,7 @@ __all__ = [
 
 ENTRY_POINT_GROUP = "ycsbpy.drivers"
 DATABASE_TIKV = "tikv"
-"""The DB argument for TiKV. The property ``tikv.driver`` selects its driver."""
+"""TiKV's name on the command line, as in ``ycsbpy run tikv``. The property ``tikv.driver`` selects the driver."""
 
 _BUILT_IN_DRIVERS: Mapping[str, str] = {
     "memory": "ycsbpy.drivers.memory:MemoryDriver",
@@ -64,8 +64,11 @@ two-phase commit, and fails if another transaction holds a lock for long."""
 _DROPDATA_PROPERTY = dataclasses.replace(
     PROPERTY_TABLE["dropdata"], meaning="Drop the table before a load.", ignored=""
 )
-"""The definition of the ``dropdata`` property for databases other than TiKV. On TiKV the property is ignored, as in
-go-ycsb, because existing scripts may set it without intending a drop."""
+"""The definition of the ``dropdata`` property, which drops the table before a load.
+
+It does not apply to TiKV. go-ycsb ignores the property there, so honouring it could make existing scripts delete data
+unexpectedly.
+"""
 
 
 class DriverChoice(NamedTuple):
@@ -124,13 +127,11 @@ def choose_driver(database: str, config: Config) -> DriverChoice:
 
 
 def driver_properties(database: str, tikv_driver: str | None = None) -> list[Property]:
-    """Return the definitions of the properties that a database's driver adds, for ``load_config(extra=…)``. This works
+    """Return the definitions of a database's driver-specific properties, for ``load_config(extra=…)``. This works
     before any configuration is loaded.
 
-    For ``tikv``, the result is empty unless driver plugins are installed. It then contains:
-
-    - the property ``tikv.driver``, with the plugins' names added to its choices;
-    - the properties of the plugin that ``tikv_driver`` names, if any.
+    For ``tikv``, only driver plugins add properties. Their names become choices of ``tikv.driver``, and the selected
+    plugin (``tikv_driver``) adds its own properties.
 
     Raises the same errors as ``driver_class``.
     """

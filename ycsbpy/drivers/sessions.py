@@ -39,7 +39,7 @@ __all__ = [
 ]
 
 ExampleStatement = tuple[str, tuple[object, ...]]
-"""A statement with values for its parameters."""
+"""An SQL text with sample parameter values, used to prepare the statement before a run."""
 
 READ_ONLY_HOOK_MESSAGE = "a check cannot write, and neither can a function of before_run without writes=True"
 NO_KEY_VALUE_API_MESSAGE = "a scenario with tables= cannot use the key-value API; write db.sql(…), or leave out tables="
@@ -163,20 +163,21 @@ class Session(KeyValueApi):
 
 
 class SessionFactory(ABC):
-    """Creates a database session for each scenario operation, and keeps statistics on the SQL statements or commands
-    that these sessions send."""
+    """Creates the database sessions that a benchmark script uses, and keeps statistics on the SQL statements or
+    commands that they send."""
 
     call_timeout_s: float
     """The timeout of one call, and of a transaction including its retries."""
     statement_counters: StatementCountersByText
     has_scenario_tables = False
-    """Whether the scenario declares its own tables with ``tables=``.
+    """Whether the benchmark script declares its own tables with ``tables=``.
 
-    On an SQL server, this disables key-value calls such as ``db.get``. They would need an extra table, and ycsbpy
-    manages either that table or the declared ones, not both.
+    On an SQL server, such a script cannot use key-value calls such as ``db.get``, because ycsbpy then does not manage a
+    key-value table.
     """
     skips_row_decoding = False
-    """Whether the operations ignore the values in SQL results, so that rows may be returned as empty tuples."""
+    """Whether to return result rows as empty tuples. This saves decoding them if the benchmark script never reads their
+    values."""
     transactions_survive_errors = False
     """Whether a transaction can continue after one of its statements fails.
 
@@ -195,8 +196,8 @@ class SessionFactory(ABC):
 
     @abstractmethod
     def copy_for_operation_type(self, kind: int) -> Self:
-        """Return a copy of this factory for one type of scenario operation. The copy shares the connections, but counts
-        its statements separately."""
+        """Return a copy of this factory that shares the connections, but has its own statement statistics. Each
+        operation type, such as TPC-C's payment, gets one copy."""
 
     @abstractmethod
     def copy_for_setup_and_checks(self, *, only_reads: bool) -> Self:

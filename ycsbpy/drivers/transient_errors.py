@@ -49,8 +49,8 @@ TRANSIENT_ERRORS = ALWAYS_RETRIED_ERRORS | {
     "no_timestamp", "pd_error", "pd_unreachable", "recovery_in_progress", "region_error", "store_not_match",
     "store_silent", "store_unreachable", "txn_aborted",
 }  # fmt: skip
-"""The errors that a load retries once one of its operations has succeeded.
+"""The errors that indicate a temporary failure, and that a load therefore retries.
 
-Until then, only ``ALWAYS_RETRIED_ERRORS`` are retried, because an error such as "read only" at the start indicates a
-wrong address or setting rather than an outage.
+Before the load's first successful operation, only ``ALWAYS_RETRIED_ERRORS`` are retried. At that point, an error such
+as "read only" suggests a wrong address or setting rather than an outage.
 """

@@ -48,9 +48,10 @@ class _ScanRange(NamedTuple):
 
 
 class _OverwrittenRanges:
-    """Key ranges that scans can skip, because the transaction has overwritten or deleted every stored key in them.
+    """Key ranges that scans need not fetch from the server, because the transaction has overwritten or deleted every
+    key in them.
 
-    Otherwise, a transaction that drains a queue would reread all deleted entries to find each next entry.
+    This avoids quadratic cost when a transaction repeatedly scans for the first key and deletes it.
     """
 
     def __init__(self) -> None:
@@ -140,11 +141,11 @@ class WriteOverlay:
         return found
 
     def tighten_scan_end(self, start: bytes, end: bytes, count: int) -> bytes:
-        """Return an end key that narrows a forward scan without changing its first ``count`` results.
+        """Return an earlier end key for a forward scan, if the transaction's own writes already supply ``count``
+        results before that key. Otherwise return ``end``.
 
-        A scan also returns the transaction's own writes. So if the range contains more than ``count`` written keys, the
-        scan can end at written key number ``count + 1``. The narrower range is faster with client libraries that visit
-        every buffered write in it.
+        The narrower range gives the same results. It is faster with client libraries that visit every buffered write in
+        the range.
         """
         keys = _ScanRange(start, end or None, reverse=False).keys_in_range(
             self._present_and_deleted_keys().written_keys

@@ -27,20 +27,19 @@ __all__ = ["AbandonedCall", "CallCanceller", "CannotCancelError", "duplicate_soc
 _MAX_CONCURRENT_CANCELS = 8
 """The maximum number of concurrent cancel attempts per server."""
 _MAX_CANCEL_ATTEMPTS = 20
-"""The maximum number of cancel requests for one statement. Only requests that reach a server count.
+"""How often to ask the server to cancel one statement before giving up. Only requests that reach a server count.
 
-A request can have no effect for two reasons:
+Several requests may be needed, because a load balancer can send a request to the wrong server.
 
-- A load balancer has sent the request to the wrong server.
-- The statement is still queued in a connection pooler, behind other statements. To allow for long queues, the count
-  restarts whenever another statement is successfully cancelled.
+A request also has no effect while the statement is queued in a connection pooler. To allow for long queues, the count
+restarts whenever another statement has been cancelled.
 """
 _ATTEMPT_TIMEOUT_S = 5.0
 _INITIAL_BACKOFF_S, _MAX_BACKOFF_S = 0.05, 0.5
 _EXPEDITED_CANCEL_DELAY_S = 0.005
 _PENDING_CANCELS_TIMEOUT_S = 3.0
-"""The timeout for pending statement cancellations. If none completes within this time, ``wait_for_cancellations`` gives
-up."""
+"""How long to wait for the server to cancel abandoned statements. The timer restarts each time a cancellation
+finishes."""
 
 
 class CannotCancelError(Exception):

@@ -112,8 +112,7 @@ class ConnectionSource(ABC, Generic[ConnectionT]):
 
     @abstractmethod
     def discard(self, connection: ConnectionT, *, is_lost: bool = True) -> None:
-        """Close a connection that no call can use any more. Pass ``is_lost=False`` if we end the connection ourselves;
-        the report then does not count it."""
+        """Close an unusable connection. The report counts it as a lost connection, unless ``is_lost`` is false."""
 
     def cancel_and_discard(self, connection: ConnectionT, *, is_lost: bool = True) -> None:
         """Cancel the connection's call on the server, then discard the connection."""
@@ -258,8 +257,8 @@ class Pool(ConnectionSource[ConnectionT]):
     def _log_lost_connection(self, connection: ConnectionT) -> None:
         """Log a lost connection for the report.
 
-        If it was the last connection to one of several servers, also log that this server gets no load. At a low
-        request rate, the outage might otherwise go unnoticed.
+        If only connections to other servers remain, also log that this server no longer receives requests. At a low
+        request rate, its outage might otherwise go unnoticed.
         """
         log, lost_server = connection_log(), self.connector.server_label_for_disconnect(connection)
         log.record_lost_connection(lost_server)

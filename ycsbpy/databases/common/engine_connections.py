@@ -57,8 +57,8 @@ class _ConnectionSlot:
     server_label: str = ""
     """The name of the server that was last connected to, such as ``mysql at 127.0.0.1:3306``."""
     failover_count_at_connect: int = 0
-    """The value of the driver's failover counter when this connection was opened. A connection that is older than its
-    server's last suspected failover must be reopened."""
+    """The number of suspected failovers before this connection was opened. It is used to find the connections that may
+    still lead to the old primary."""
     is_being_replaced: bool = False
     """Whether the connection is being replaced on purpose, and so must not be reported as lost."""
     cancel_call: Callable[[socket.socket | None], None] | None = None
@@ -216,8 +216,8 @@ class EngineConnections(NativeEngine):
     async def _reconnect_with_backoff(self, slot: _ConnectionSlot) -> None:
         """Reopen a lost connection, retrying with backoff until it succeeds or its pool is removed.
 
-        A failed attempt keeps the login semaphore while it sleeps. This limits the total retry rate when thousands of
-        connections are lost at once.
+        Only a limited number of connections retry at a time, so that thousands of lost connections do not flood the
+        server.
         """
         pause, server_before = _MIN_BACKOFF_S, slot.server_label
         while not slot.is_open and slot.pool_id in self._pools:

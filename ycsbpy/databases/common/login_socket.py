@@ -1,4 +1,4 @@
-"""A native engine connection during login. Python exchanges the login messages, and the engine handles TLS."""
+"""Lets Python log in to a database on a socket that the C++ engine then takes over. The engine handles TLS."""
 
 from __future__ import annotations
 

@@ -31,12 +31,11 @@ class _ReconnectRound(NamedTuple):
 
 
 class ReconnectTracker:
-    """Decides which connections must be reopened after a suspected failover.
+    """Decides which connections must be reopened after a suspected failover. All connections of a driver share one
+    tracker.
 
     A failover is suspected when a server returns one of ``failover_errors``, which are error names or whole messages.
     Servers are identified by labels such as ``redis at 127.0.0.1:6379``.
-
-    A driver has one tracker, so its metadata connections are reopened together with the workload's connections.
     """
 
     def __init__(self, failover_errors: Iterable[str] = (), clock: Callable[[], float] = monotonic) -> None:

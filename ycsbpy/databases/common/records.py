@@ -54,7 +54,8 @@ class FieldOrder:
         return {name: found[name] for name in names}
 
     def build_read_result(self, found: dict[str, bytes] | None, wanted: Sequence[str] | None) -> Result:
-        """Build the result of a read. ``found`` is ``None`` if the stored value is not a valid record."""
+        """Build a read's result from the stored fields (``found``), keeping only the ``wanted`` fields, if given. The
+        read fails if ``found`` is ``None``, which means an undecodable record."""
         return BAD_RECORD_RESULT if found is None else Result(Outcome.OK, self.ordered_row(found, wanted))
 
 

@@ -45,10 +45,8 @@ _MAX_STATEMENT_CHARS = 300
 _MAX_TIME_BUCKETS = 240
 _LITERAL_PATTERN = re.compile(r"""\$\d+|(?:\b_\w+ ?)?'(?:[^'\\]|\\.)*'?|-?\b\d[\w.]*""")
 _MIN_SQL_TEXT_MATCH_FRACTION = 0.6
-"""The fraction of a benchmark statement, counted from its start, that must match the SQL shown by the server.
-
-An exact match is not required, because a driver may rewrite the rest of the statement.
-"""
+"""The threshold for recognising a benchmark statement in the server's list of running queries: the first 60% of the SQL
+text must match. The rest may differ, because a driver may rewrite it."""
 
 
 def session_application_name(config: Config) -> str:

@@ -69,10 +69,10 @@ class NativeProtocolAdapter(NativeEngineAdapter):
     """The timeout for initialising connections after login, for subclasses that prepare many statements on each
     connection. It applies only if it is longer than the normal connect timeout."""
     reconnect_tracker = ReconnectTracker()
-    """The failover state, shared with the Python driver's connections."""
+    """Decides which connections to reopen after a failover. The Python driver uses the same tracker."""
     max_client_threads_per_core = 0
-    """The threshold, in clients per CPU core, up to which each client gets its own engine thread. With more clients,
-    sharing threads is faster. 0 disables dedicated threads."""
+    """The maximum number of threads per CPU core in thread-per-client mode; 0 disables that mode. If there are more
+    clients, they share threads, which is then faster."""
 
     # -- set before the engine's first query
     table: str
@@ -94,11 +94,11 @@ class NativeProtocolAdapter(NativeEngineAdapter):
         Clients normally share threads. Each client gets its own thread only if:
 
         - there are few clients,
-        - ycsbpy uses the same CPU cores as an SQL server, and
+        - the SQL server is on this machine, and ycsbpy may use all CPU cores, and
         - the phase is a run without a target rate.
 
-        The kernel can then keep each client on the same core as the server thread that serves it. In other cases, the
-        extra threads would only cost CPU time.
+        The kernel can then run each client on the same core as its server thread. In other cases, the extra threads
+        would only cost CPU time.
         """
         max_dedicated = min(self.max_client_threads_per_core * max_engine_threads(), _MAX_CLIENTS_WITH_OWN_THREAD)
         if is_closed_loop_run and clients <= max_dedicated and can_use_all_cores():

@@ -31,8 +31,8 @@ def tag_as_go_ycsb(*properties: Property) -> tuple[Property, ...]:
 
 
 def timeout_property(prefix: str, *, differs: str = "go-ycsb waits forever") -> Property:
-    """Define the property ``PREFIX.timeout``, the timeout of one call. ``differs`` is a remark for the manual on how
-    go-ycsb behaves differently."""
+    """Define a driver's request timeout property, such as ``mysql.timeout``. The text ``differs`` appears in the
+    property's documentation, and describes go-ycsb's behaviour."""
     return Property(
         f"{prefix}.timeout",
         Kind.DURATION,
@@ -52,8 +52,8 @@ def go_duration_property(name: str, default: str | None, meaning: str) -> Proper
 
 
 def read_go_duration_s(config: Config, name: str) -> float:
-    """Return the value of a ``go_duration_property`` in seconds. As in go-ycsb, 0 means the default. Raises
-    ``PropertyError``."""
+    """Parse a duration property, such as ``2s``, and return seconds. As in go-ycsb, a bare number means nanoseconds,
+    and 0 means the default. Raises ``PropertyError``."""
     text = str(config.value(name) or "0").strip()
     if text == "0":
         return parse_duration(config.properties[name].default or "0")

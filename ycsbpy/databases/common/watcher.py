@@ -71,10 +71,11 @@ __all__ = [
 ]
 
 SETTINGS_AND_COUNTERS_LABEL = "the server's settings and counters"
-"""The phrase that names the missing data in a warning, if no server statistics could be read."""
+"""The text that a warning uses for the server's statistics, when reporting that they could not be read."""
 
 CounterNameAndScaleMap = Mapping[str, tuple[str, float]]
-"""Maps each server counter to the ycsbpy counter that it is added to, and a scale factor."""
+"""A table for converting a server's counters to ycsbpy's names and units. For example, ``{"blk_read_time": ("miss_s",
+1e-3)}`` renames a counter and converts milliseconds to seconds."""
 
 ResultT = TypeVar("ResultT")
 
@@ -110,8 +111,8 @@ class StatsCollector(Protocol):
     async def read_baseline_stats(self) -> None: ...
 
     async def collect_phase_stats(self, phase: Summary, counters: ServerCounters) -> tuple[ServerCounters, str]:
-        """Return ``counters`` extended by the statistics since ``read_baseline_stats``, and the reason for any missing
-        data."""
+        """Collect the statistics at the end of a benchmark phase, and add them to a copy of ``counters``. Return the
+        copy and a warning text, which is empty unless data is missing."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,8 +144,8 @@ class ServerStatsSnapshot:
     extra_stats_collectors: Mapping[str, StatsCollector] = field(default_factory=dict)
     is_tidb: bool = False
     unresponsive_server: str = ""
-    """The address of the server that ``missing_data_reason`` reports as unresponsive, or an empty string. It is used to
-    avoid a second warning about the same server."""
+    """The address of a server that did not respond to the request for statistics, or an empty string. It prevents a
+    second warning about that server."""
 
 
 def translate_counters(mapping: CounterNameAndScaleMap, values: Mapping[str, object]) -> dict[str, float]:
@@ -286,14 +287,11 @@ class ServerWatcher:
 
 
 def _filter_relevant_counters(growth: Mapping[str, float], summary: Summary) -> dict[str, float]:
-    """Return the server counter deltas that can help to diagnose a bottleneck.
+    """Filter out the server counters that cannot help to diagnose a bottleneck: commands that took no time, and full
+    scans of small tables.
 
-    The counters of commands that took no time are dropped. The full scan counters of each table are:
-
-    - dropped, if the table is small;
-    - kept, if a benchmark statement names the table;
-    - kept, if the table was scanned often, because the benchmark's foreign keys or triggers may be the cause;
-    - added to a total for all other tables, in the remaining cases.
+    Full scans of unrelated tables are merged into one total. A table counts as unrelated if no benchmark statement
+    names it and it was rarely scanned. (Frequent scans may come from the benchmark's foreign keys or triggers.)
     """
     min_scans = max(
         _MIN_FULL_SCANS_TO_NAME_TABLE, min((ended.done for ended in summary.by_kind.values()), default=0) / 2

@@ -93,8 +93,7 @@ class DurabilitySettings:
         )
 
     def drop_unconfirmed_guarantees(self, setup: DatabaseSetup, counter_deltas: Mapping[str, float]) -> DatabaseSetup:
-        """Check the configured durability (``setup``) against the server's counters, and return it without the
-        unconfirmed guarantees.
+        """Return a copy of ``setup`` with only those durability guarantees that the server's counters confirm.
 
         For example, semi-synchronous replication may be enabled although no commit of the phase waited for a replica.
         """
@@ -144,7 +143,8 @@ class DurabilitySettings:
         return _ReplicationPolicy(1 + int(self.variables.get(_REPLICA_COUNT_VARIABLES[role], 1)), settings)
 
     def _is_replica_count_unknown(self) -> bool:
-        """Return whether writes may be replicated by means other than semi-synchronous replication."""
+        """Return whether the number of replicas is unknown, as with Galera, Group Replication or mirrored cloud
+        disks."""
         is_galera = self.status_variables.get("wsrep_cluster_size", "0") != "0"
         is_group = bool(self.variables.get("group_replication_group_name"))
         is_rds = self.variables.get("basedir", "").startswith("/rdsdbbin/")

@@ -192,11 +192,11 @@ class MysqlObjects(SchemaObjects):
         return first.lower() == second.lower()
 
     async def table_ids(self) -> set[str]:
-        """Return the storage engine's ids of all tables. An id survives a rename, so the caller can distinguish a
-        renamed table from a new one.
+        """Return the storage engine's ids of all tables, for detecting renames: a table with a new name but a known id
+        was renamed, not created.
 
-        On TiDB, the result is empty. This is harmless: only a rename inside a stored routine could go unnoticed, and
-        TiDB has no stored routines.
+        On TiDB, the result is empty. The ids are needed only to detect renames made by stored routines, which TiDB does
+        not have.
         """
         return set((await self._fetch_table_ids("%")).values())
 
@@ -304,10 +304,10 @@ class MysqlObjects(SchemaObjects):
         return [key for key in keys if key.referenced_table in tables]
 
     async def drop(self, objects: Sequence[DatabaseObject], *, all_or_nothing: bool) -> None:
-        """Drop the objects, first removing the foreign keys between them if necessary.
+        """Drop the objects. If necessary, first drop the foreign keys between them, because MariaDB cannot drop tables
+        that reference each other.
 
-        MariaDB cannot drop tables that reference each other. Disabling foreign key checks instead would also ignore
-        foreign keys that the user cannot see.
+        Foreign key checks stay enabled, to protect referencing tables that the user has no privilege to see.
         """
         errors: list[ClusterError] = []
 

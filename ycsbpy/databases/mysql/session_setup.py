@@ -1,8 +1,8 @@
-"""Normalises a MySQL, MariaDB or TiDB session to autocommit, strict mode and no row limit, so that results can be
-trusted.
+"""Sets each MySQL, MariaDB or TiDB session to autocommit, strict mode and no row limit, so that results can be trusted.
 
-An administrator can change the session defaults through global variables or ``init_connect``. The login response does
-not reveal this: it is sent before ``init_connect`` runs, and TiDB's always reports autocommit.
+An administrator may have changed these defaults, through global variables or ``init_connect``. The status flags
+received at login do not reliably show this. They are sent before ``init_connect`` runs, and TiDB always sets the
+autocommit flag.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
-"""Parses ``SHOW CREATE TABLE`` on MySQL, MariaDB and TiDB for customisations such as partitions, indexes and options.
+"""Parses ``SHOW CREATE TABLE`` on MySQL, MariaDB and TiDB to find a table's partitions, indexes and options.
 
-Non-default options are reported verbatim, so the options of other servers need no extra code.
+Unrecognised table options are reported verbatim, so vendor-specific options need no extra code.
 """
 
 from __future__ import annotations

@@ -59,11 +59,10 @@ Do not add ``transaction_read_only`` here. It must apply to all connections, bec
 data.
 """
 _MAX_STALE_READ_LAG_S = 30
-"""The maximum delay before a run with stale reads (``tidb_read_staleness``), so that freshly loaded rows become
-visible.
+"""The maximum time to wait for freshly loaded rows to become visible to stale reads (``tidb_read_staleness``). The
+benchmark starts after this wait.
 
-This is enough for any staleness setting: TiDB reads the newest snapshot that all replicas have, and that snapshot
-advances every 20 s.
+30 s is always enough: TiDB reads the newest snapshot that all replicas have, and that snapshot advances every 20 s.
 """
 
 

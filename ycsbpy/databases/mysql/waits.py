@@ -1,15 +1,15 @@
-"""Samples the activity of the benchmark's sessions in MySQL and MariaDB, from the process list. Users need no privilege
-to see their own sessions.
+"""Polls the process list of MySQL or MariaDB to find out what the benchmark's sessions wait for. This needs no
+privilege.
 
-The process list has no application names, and a worker does not have the session ids of other workers. So a benchmark
-session is recognised in one of two ways:
+The list has no application names, and the sessions may come from several ycsbpy processes. So a benchmark session is
+recognised in one of two ways:
 
-- It holds the named lock that ycsbpy takes at login (``TAG_SESSION_SQL``).
-- It has the benchmark's user and database, and executes a prepared statement, which shells and most scripts never do.
-  This rule is for proxies and Galera, where the named lock is missing.
+- It holds a marker lock, which ycsbpy takes with ``GET_LOCK`` at login.
+- It executes a prepared statement with the benchmark's user and database. Shells and most scripts never prepare
+  statements. This rule is for proxies and Galera, where the lock is missing.
 
-Row lock waits need a separate InnoDB query, because the process list shows them as running. That query requires the
-``PROCESS`` privilege. Without the privilege, only the total wait time is known (the counter ``lock_s``).
+The process list does not show row lock waits, so these are read from InnoDB. That requires the ``PROCESS`` privilege.
+Without it, only the total lock wait time is known.
 """
 
 from __future__ import annotations

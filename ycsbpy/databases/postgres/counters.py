@@ -1,7 +1,7 @@
 """Reads PostgreSQL's settings and counters, which requires no privileges.
 
-The counters lag: a busy session publishes its statistics at most once a second, and one that becomes idle only after
-ten seconds. So a phase's counters can include earlier work. Only the count of write transactions has no delay.
+Sessions publish their statistics with a delay: about a second while busy, and ten seconds after becoming idle. So the
+counters of a benchmark phase can include earlier work. Only the count of write transactions has no delay.
 """
 
 from __future__ import annotations

@@ -279,8 +279,8 @@ class PostgresDialect(Dialect):
     def sql_to_trim_padding(self, column: str) -> str:
         """Return an SQL expression that strips a column's trailing spaces.
 
-        A cast is avoided, because its result keeps the column's name. ``ORDER BY`` would then sort by that result,
-        without the index.
+        ``column::text`` would strip them too, but its result has the column's name. ``ORDER BY column`` would then sort
+        by that result, and could not use the index.
         """
         return f"rtrim({column})"
 
@@ -355,9 +355,8 @@ async def _does_proxy_forward_login(connection: SqlConnection, name: str) -> boo
 async def _is_pgpool(connection: SqlConnection) -> bool:
     """Return whether the connection goes through Pgpool-II.
 
-    The driver detects connection poolers by a mismatch between the pid reported at login and the backend's real pid.
-    Pgpool-II can show this mismatch too. But it gives each client dedicated sessions, so it must not be treated as a
-    pooler.
+    Unlike PgBouncer, Pgpool-II gives each client dedicated server sessions. It needs this separate test, because both
+    proxies can report a false backend pid at login.
     """
     try:
         await connection.execute_unprepared("SHOW pool_version")
@@ -402,11 +401,11 @@ class PostgresAdapter(SqlAdapter):
         self._must_read_leader = must_read_leader()  # the engine's threads and logins run in other contexts
 
     def handle_engine_request(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
-        """Supply settings or an SQL text to the native engine, rewriting queries that must run on the primary server.
+        """Return the settings or the SQL text that the C++ engine requests.
 
-        The rewrite adds an unused ``WITH`` clause on a system catalog, because Pgpool-II sends catalog queries to the
-        primary. An outer ``SELECT * FROM (…)`` is added too, because the engine requires a query to begin with
-        ``SELECT``.
+        If reads must go to the primary server, each query is wrapped in a ``SELECT`` that mentions a system catalog.
+        Pgpool-II sends such queries to the primary. (A leading ``WITH`` would not work, because the engine requires
+        queries to begin with ``SELECT``.)
         """
         response = super().handle_engine_request(topic, args)
         if self._must_read_leader and topic in ("read", "read_many"):

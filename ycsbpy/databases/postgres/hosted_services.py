@@ -29,10 +29,11 @@ UNION ALL SELECT proname::text FROM pg_catalog.pg_proc WHERE proname = 'aurora_v
 
 
 def adjust_for_hosted_service(setup: DatabaseSetup, markers: Collection[str]) -> DatabaseSetup:
-    """Return the durability information ``setup``, corrected for a hosted service such as Aurora.
+    """Correct the reported durability of writes (``setup``) for a hosted service such as Aurora.
 
-    Such a service may replicate the storage regardless of PostgreSQL's settings, so the affected values become unknown.
-    ``markers`` are the service-specific setting and function names found on the server.
+    Such a service may replicate its storage regardless of PostgreSQL's settings. So the number of copies, and on some
+    services the fsync behaviour, is reported as unknown. ``markers`` are the setting and function names that identify
+    the service.
     """
     if any(marker.startswith(_REMOTE_STORAGE_SETTING_PREFIXES) for marker in markers):
         return DatabaseSetup(settings=setup.settings)

@@ -1,14 +1,14 @@
 """Fills in unset ``pg.*`` properties as libpq does: from a service file, then from environment variables such as
 ``PGOPTIONS``.
 
-The values become properties, so reports show them and workers on other machines receive them. The exceptions are
-``PGPASSWORD`` and the variables that name files, which each machine reads from its own environment.
+These values appear in reports, and are sent to workers on other machines. ``PGPASSWORD`` and file paths are not sent;
+each machine uses its own.
 
-The environment must not redirect a command to a database that the user did not name. So some variables are ignored,
-with a warning:
+The environment must not redirect a benchmark to an unintended database. So these variables are ignored, with a warning,
+except in the following cases:
 
-- ``PGHOST`` and the others that select a server or database, unless the database argument is a URL without a host;
-- ``PGUSER``, unless the database argument is a URL.
+- ``PGHOST``, ``PGDATABASE`` and the like apply if the user passes a URL without a host.
+- ``PGUSER`` applies if the user passes any URL.
 """
 
 from __future__ import annotations
@@ -110,10 +110,9 @@ def apply_libpq_defaults(config: Config, *, is_url: bool) -> Config:
 
 
 def _unmet_env_var_requirement(variable: str, *, is_url: bool, has_host: bool) -> str:
-    """Return the unmet requirement for using a libpq environment variable, or an empty string if the variable can be
-    used.
+    """Check whether a libpq environment variable applies to this command, and return an empty string if it does.
 
-    For example, ``PGUSER`` applies only if the database is given as a URL. If it is not, the result is ``"a URL"``.
+    Otherwise, return the end of the warning "it applies only to …", such as ``"a URL"`` for ``PGUSER``.
     """
     if variable in _TARGET_ENV_VARIABLES and (has_host or not is_url):
         return "a URL without a host"

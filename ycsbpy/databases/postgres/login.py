@@ -78,7 +78,7 @@ class ConnectAttempt(NamedTuple):
     server: ServerAddress
     tls: TlsContext | None
     target_session_attrs: str
-    """The required server role, as a value of ``target_session_attrs``."""
+    """The role that the server must have, such as ``primary``, ``standby`` or ``any``."""
 
 
 class AuthRequest(NamedTuple):
@@ -247,7 +247,7 @@ class Handshake:
         await self._channel.send(kind + struct.pack(">I", 4 + len(body)) + body)
 
     async def _receive(self, error_class: type[ConnectionError] = ConnectionError) -> _Message:
-        """Read one message. Raises the given exception class for an error message."""
+        """Read one protocol message from the server. Raise ``error_class`` if the server sends an ErrorResponse."""
         kind, size = struct.unpack(">cI", await self._channel.receive(5))
         body = await self._channel.receive(size - 4)
         if kind == b"E":

@@ -131,8 +131,11 @@ class LoginStream(asyncio.Protocol):
         self._readable.set()
 
     def hand_over_to_asyncpg(self, protocol: asyncio.Protocol, replayed_message: bytes) -> Any:
-        """Transfer the connection to asyncpg's ``protocol`` in the middle of the login, and return the transport. The
-        protocol receives ``replayed_message`` as the response to its startup message."""
+        """Pass the connection to asyncpg in the middle of the login, and return the transport.
+
+        ``replayed_message`` is the last authentication message read from the server. It is fed to asyncpg's
+        ``protocol``, which continues the login from there.
+        """
         transport: Any = _AsyncpgHandoverTransport(self._transport)
         self.handed_over = transport
         protocol.connection_made(transport)
@@ -164,14 +167,14 @@ class _AsyncpgHandoverTransport:
         self.write = self._transport.write
 
     def detach_socket(self) -> socket.socket | None:
-        """Send nothing more, and return a duplicate of the socket."""
+        """Return a duplicate of the socket, and discard all further writes by asyncpg."""
         self.write = lambda _goodbye: None
         own = self._transport.get_extra_info("socket")
         return None if own is None else duplicate_socket(own.fileno())
 
     def get_extra_info(self, _name: str) -> None:
-        """Return ``None``, so that asyncpg does not configure the socket. It is already configured, and may be
-        closed."""
+        """Hide the socket from asyncpg by returning ``None``. Otherwise asyncpg would set socket options, which is
+        redundant, and fails if the connection has been lost."""
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._transport, name)

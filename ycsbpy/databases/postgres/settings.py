@@ -69,7 +69,7 @@ class PostgresSettings:
     """The credentials, with the address of the first server."""
     servers: tuple[ServerAddress, ...]
     target_session_attrs: str
-    """The required server role, as a value of ``target_session_attrs``."""
+    """The role that the server must have, such as ``primary``, ``standby`` or ``any``."""
     balances_load: bool
     connect_timeout_s: float
     """The connect timeout for each server."""

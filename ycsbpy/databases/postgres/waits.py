@@ -35,9 +35,9 @@ UNION ALL (SELECT state, wait_event_type, wait_event, pid::text, 0 FROM queue LE
 WHERE depth > 0 AND pid IS NOT NULL ORDER BY depth DESC LIMIT 1)"""  # noqa: S608  our own name
 """The query that counts the benchmark's sessions by state, wait event and statement.
 
-If sessions are waiting for locks, the query also follows the chain of blockers from the oldest waiter. It returns the
-session at the head of that chain as an extra row, with the count 0 and the pid in place of the statement. Only one
-chain is followed, because each blocker lookup stalls the lock manager.
+If sessions wait for locks, an additional row identifies the root blocker of the oldest waiter. That row has the count
+0, and the blocker's pid in the statement column. Other waiters are not traced, because ``pg_blocking_pids`` stalls the
+lock manager.
 
 The query avoids the view ``pg_stat_activity``, whose joins take longer to plan.
 """

@@ -175,7 +175,7 @@ class SqlCatalog(Catalog):
 
         - the records do not fit its columns;
         - it contradicts a setting, such as the requested type of primary key; or
-        - it has non-default columns, and no customisations worth keeping.
+        - only its column count or column sizes differ from those of a new table.
         """
         layout = self._statements.layout(table)
         reason = self._why_table_is_unusable(layout, writes=True) or self.why_inserts_would_fail(layout, max_key_bytes)

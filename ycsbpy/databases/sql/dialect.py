@@ -75,7 +75,7 @@ class SqlConnection(ABC):
     """
 
     server_label: str
-    """The server's label, for messages."""
+    """The server's name in messages, such as ``mysql at 127.0.0.1:3306``."""
     _in_explicit_transaction = False
 
     async def begin(self) -> None:
@@ -187,8 +187,8 @@ class Dialect(Connector[SqlConnection]):
         self.product_name, self.server_label = name, f"{name} at {self.address}"
 
     def connection_count_for(self, clients: int) -> int:
-        """Return the number of connections to open, normally one per client. If one process runs the whole benchmark,
-        each server gets at least one connection."""
+        """Return the number of connections to open: one per client, but at least one per server. The minimum does not
+        apply in a multi-process run, where the processes divide the servers among them."""
         return max(clients, len(self.addresses)) if self.worker_shard.is_unsharded else clients
 
     def address_for_connection(self, number: int, skipped: int = 0) -> tuple[str, int]:

@@ -234,10 +234,10 @@ class SqlDriver(Driver):
         return reading
 
     async def _fetch_workload_table_layout(self) -> TableLayout:
-        """Return the definition of the table that the workload writes to, for reporting the durability of writes.
+        """Return the definition of the benchmark's table, whose storage engine determines how durable writes are.
 
-        A scenario can have several tables. If all have the same storage engine or persistence, the first table
-        represents them. If not, the result is a dummy table, whose durability is reported as unknown.
+        If the benchmark has several tables, return the first. If their storage engines differ, return an empty
+        definition, so that durability is reported as unknown.
         """
         usual = self.statements.layout(self._table)
         if usual.exists and not self._scenario_table_names:
@@ -248,7 +248,7 @@ class SqlDriver(Driver):
         return await self._catalog.refresh_layout(names[0])
 
     async def _send_to_idle_sessions(self, sql: str) -> None:
-        """Send a statement on each idle scenario connection, ignoring errors."""
+        """Send a statement on each idle connection in the pool that benchmark scripts use. Errors are ignored."""
         if self._channels is not None:
             await self.access(self._table).send_on_idle_connections(sql)
 

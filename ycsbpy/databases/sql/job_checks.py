@@ -27,8 +27,8 @@ _UPDATE_OPERATIONS = frozenset({"UPDATE", "READ_MODIFY_WRITE"})
 _ALL_OPERATIONS = _READ_OPERATIONS | _UPDATE_OPERATIONS | {"INSERT", "DELETE"}
 """All YCSB operation types.
 
-This is also the default for a workload that does not declare which types it uses. So a job with this full set is not
-rejected for lacking a privilege, such as DELETE, that it may never need.
+The privilege check treats this full set as "unknown", because it is the default for workloads that do not declare their
+operations.
 """
 _DATABASES_WITHOUT_WIDTH_LIMIT = ("cockroach", "cdb")
 """The databases that use PostgreSQL's protocol, but do not have its table width limits."""

@@ -41,8 +41,7 @@ class KeyIndexInfo(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class TableDdlOptions:
-    """A table's customisations, such as partitions, indexes and grants. The defaults describe a table created by
-    ycsbpy."""
+    """A table's customisations, such as partitions, indexes and grants. A table that ycsbpy has created has none."""
 
     non_default_options: tuple[str, ...] = ()
     """The customisations that can affect performance, such as ``4 partitions by key``. Reports list them."""
@@ -56,7 +55,8 @@ class TableDdlOptions:
     has_reliable_insert_count: bool = True
     """Whether an INSERT's affected row count is reliable. It is not if triggers may route rows to child tables."""
     defaults_to_report: tuple[str, ...] = ()
-    """Features that the table has by default and that reports still mention, such as TiDB's clustered primary key."""
+    """Table features to list in the report even though the user did not customise them, such as TiDB's clustered
+    primary key."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,12 +75,13 @@ class TableLayout:
 
     @property
     def is_key_value_table(self) -> bool:
-        """Whether this is a key-value table that ycsbpy created for a scenario."""
+        """Whether ycsbpy created this table to store the data of key-value calls, such as ``db.put``."""
         return self.columns.keys() == {"k", "v", VERSION_COLUMN}
 
     @property
     def non_default_ddl_options(self) -> tuple[str, ...]:
-        """The differences from a table created by ycsbpy that can affect performance."""
+        """Descriptions of the table's customisations that can affect performance, such as extra indexes or unusual
+        column types."""
         types = {column.type.partition("(")[0] for column in self.columns.values()} - _DEFAULT_COLUMN_TYPES
         if self.is_key_value_table:
             return self.ddl_options.non_default_options

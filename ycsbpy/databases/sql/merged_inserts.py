@@ -68,7 +68,8 @@ class LoadBatchTransaction(SqlTransaction):
             self._sent.clear()  # the statements contain their rows
 
     def attach_source_line(self, error: BaseException) -> None:
-        """Attach the scenario's source line to an error that a buffered insert has caused."""
+        """If a buffered INSERT caused ``error``, record in the error which line of the user's script issued that
+        INSERT."""
         guard = self.guard
         if isinstance(error, StatementError) and guard is not None and guard.failed_statement in self._sent:
             error.line = self._sent[guard.failed_statement].caller

@@ -105,8 +105,8 @@ def _is_mergeable_row(row: str) -> bool:
 
 
 class MergeableInsert(BufferedInsert):
-    """A scenario's single-row INSERT, whose executions a load merges into multi-row statements. All of the load's
-    transactions share one instance."""
+    """Combines repeated executions of one single-row INSERT into multi-row statements, to load data faster. All
+    transactions of a load share the instance."""
 
     def __init__(
         self, parts: _InsertParts, dialect: Dialect, counts: StatementCounter, caller: tuple[str, int]

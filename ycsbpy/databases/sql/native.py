@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 __all__ = ["SqlAdapter"]
 
 _MAX_CLIENT_THREADS_PER_CORE = {"mysql": 8, "postgres": 4}
-"""The maximum number of clients per CPU core for running one thread per client, by protocol.
+"""The maximum number of threads per CPU core in thread-per-client mode, by database protocol.
 
 For example, on 2 cores, up to 16 MySQL clients get a thread each. Clients share threads if there are more, or if the
 server is on another machine (``docs/performance.md``).
@@ -67,7 +67,11 @@ class SqlAdapter(NativeProtocolAdapter):
         return result
 
     def handle_engine_request(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
-        """Return the settings or the SQL text that ``ext/servers/sql/statements.hpp`` requests."""
+        """Supply the C++ engine with its settings, or with the SQL for a YCSB operation.
+
+        ``topic`` is ``"settings"``, or an operation such as ``"read"``. For an operation, ``args`` has the row count
+        and the field names. The calling code is in ``ext/servers/sql/statements.hpp``.
+        """
         dialect, statements, table = self._dialect, self._driver.statements, self.table
         if topic == "settings":
             prepared = STATEMENT_CACHE_SIZE if dialect.prepares_statements else 0

@@ -33,10 +33,11 @@ if TYPE_CHECKING:
 __all__ = ["CustomSqlAdapter"]
 
 _SQL_DISCOVERY_SAMPLE_SIZE = 20
-"""The sample size for discovering which SQL statements to prepare before a run.
+"""The number of trial statements to generate per distinct SQL text, when searching for the texts to prepare before a
+run.
 
-Random statements are generated until each distinct one has appeared this many times on average. A statement that is
-missed is prepared at its first use.
+The search is needed because an operation may pick its table at random. A text that is missed is prepared at its first
+use.
 """
 
 
@@ -168,8 +169,8 @@ class CustomSqlAdapter(NativeProtocolAdapter):
 def _discover_sql_texts(operation: SingleStatementOperation) -> list[str]:
     """Return the distinct SQL texts that an operation sends, so that they can be prepared before the run.
 
-    The text can vary, for example with a random table name. So this function generates sample statements without
-    sending them, until it has ``_SQL_DISCOVERY_SAMPLE_SIZE`` samples per distinct text on average.
+    The text can vary, for example with a random table name. So this function generates statements, without sending
+    them, until further texts are unlikely to appear.
     """
     texts: dict[str, None] = {}
     number = 0

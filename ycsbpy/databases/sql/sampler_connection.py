@@ -20,13 +20,11 @@ _SAMPLING_QUERY_TIMEOUT_S = 3600.0
 
 
 class SamplerConnection:
-    """Provides the connection for the queries that sample session activity.
+    """Provides the connection for polling what the server's sessions are doing.
 
-    Sampling normally borrows the driver's metadata connection, because the workload may have reached the server's
-    connection limit. If the metadata connection is busy, for example waiting for a replica:
-
-    - Without a connection pooler, sampling opens an extra connection.
-    - Behind a pooler, sampling waits, because an extra connection would only queue in the pooler.
+    Polling borrows the connection that the driver keeps for catalog queries, because the server may accept no more
+    connections. If that connection is busy, an extra one is opened. Behind a connection pooler, polling waits instead,
+    because an extra connection would only queue.
     """
 
     def __init__(self, calls: CallRunner, admin_pool: Pool[SqlConnection], *, has_pooler: bool = False) -> None:

@@ -246,7 +246,8 @@ class SqlSessionFactory(SessionFactory):
 
 
 class SqlSession(SqlSender, Session):
-    """The SQL session of one operation, in autocommit mode."""
+    """Sends SQL statements in autocommit mode. A session keeps one pooled connection until the current benchmark
+    operation ends."""
 
     session_factory: SqlSessionFactory
     _waiting: list[SqlRequest]
@@ -314,7 +315,8 @@ class SqlSession(SqlSender, Session):
 class SqlTransaction(TransactionSender, SqlSession):
     """An SQL transaction, which begins lazily at its first statement.
 
-    If its first call uses the key-value API, it delegates all calls to a transaction from ``key_value_api.py``.
+    It accepts either SQL statements or key-value calls such as ``get`` and ``put``, but not both. The first call
+    decides.
     """
 
     _owning_session: SqlSession

@@ -1,4 +1,4 @@
-"""Reads the properties that the URL of an SQL database sets."""
+"""Converts a MySQL or PostgreSQL connection URL to properties such as host, port and user."""
 
 from __future__ import annotations
 

@@ -30,8 +30,11 @@ _CLIENT_ADDRESS_QUERY = "SELECT host FROM information_schema.processlist WHERE i
 CLUSTER_SESSION_IDENTITY_QUERY = (
     f"SELECT CONCAT_WS(x'0a', {SESSION_IDENTITY_SQL}, ({_CLIENT_ADDRESS_QUERY}), ({_NODE_IDS_QUERY})) LIMIT 1"
 )
-"""The query that identifies a session across the whole TiDB cluster. It needs PD, so the connections that send ``KILL``
-do not run it: cancelling must work while PD is down."""
+"""The query that identifies the current session across all TiDB nodes, so that the session can be killed later.
+
+This query fails while PD is down. Cancelling must still work then, so connections opened only to send ``KILL`` skip the
+query.
+"""
 
 _NODE_PROCESSLIST, _CLUSTER_PROCESSLIST = "processlist", "cluster_processlist"
 _NODE_ID_SHIFT = 21

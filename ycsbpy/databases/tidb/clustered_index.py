@@ -35,11 +35,11 @@ class ClusteredIndexSetting:
         return _CLUSTERED_CLAUSE if self.wants_clustered else ""
 
     def add_to_table_ddl_options(self, design: TableDdlOptions, definition: str) -> TableDdlOptions:
-        """Return a copy of ``design`` that records whether the table's primary key is clustered. ``definition`` is the
-        table's ``CREATE TABLE`` statement.
+        """Return a copy of the table options (``design``) that records whether the primary key is clustered.
+        ``definition`` is the table's ``CREATE TABLE`` statement.
 
-        If the user's ``tidb.cluster_index`` setting could produce a different type of key, the copy also marks the
-        table to be recreated by a load with ``dropdata=true``.
+        If the key may contradict the user's ``tidb.cluster_index`` setting, also record that the table must be
+        recreated rather than truncated.
         """
         if _CLUSTERED_CLAUSE in definition:
             design = replace(design, defaults_to_report=(_CLUSTERED_KEY_LABEL,))

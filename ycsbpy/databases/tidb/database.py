@@ -1,5 +1,5 @@
-"""Adds TiDB's pre-splitting and cluster observation to jobs that use the MySQL driver. Whether the server is TiDB is
-known only after connecting."""
+"""Adds two TiDB features to the MySQL driver: splitting tables into Regions before a load, and collecting metrics from
+TiKV. Whether the server is TiDB is known only after connecting."""
 
 from __future__ import annotations
 

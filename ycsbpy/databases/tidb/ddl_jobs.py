@@ -36,8 +36,8 @@ class DdlJobCollector:
         self._ended_before: set[int] = set()
 
     async def read_baseline_stats(self) -> None:
-        """Remember the ids of the DDL jobs that have already ended, to exclude them from the phase's report. Their end
-        times cannot be used for this, because PD's clock may differ."""
+        """Remember the ids of the DDL jobs that have already ended, to exclude them from the report. Filtering by end
+        time would be unreliable, because of clock skew between PD and the other machines."""
         self._ended_before = {
             number for number, *_, ended_us in await self._query(_DDL_JOBS_QUERY) if ended_us is not None
         }

@@ -1,10 +1,10 @@
-"""Splits tables in TiDB into Regions before a load, and lets PD scatter the Regions.
+"""Splits TiDB tables into Regions before a load, and lets PD scatter the Regions over the stores.
 
-The YCSB table is split at the same keys as on TiKV. If its primary key is NONCLUSTERED, the index and the rows (ordered
-by a hidden row id) are stored separately, and each gets the requested number of Regions.
+Each table gets the requested number of Regions. With a NONCLUSTERED primary key, the index and the rows are stored
+separately, and each gets that number.
 
-A benchmark script with its own tables, such as ``tpcc``, declares their primary key ranges (``key_ranges``). Each of
-these tables gets the requested number of Regions.
+For the YCSB table, the split points are computed from the workload's keys. A benchmark script with its own tables, such
+as ``tpcc``, declares their primary key ranges (``key_ranges``).
 """
 
 from __future__ import annotations

@@ -64,11 +64,9 @@ _FROM_RECENT_SUMMARY_SQL = (
     "FROM information_schema.cluster_statements_summary_history "
     "WHERE summary_end_time > NOW() - INTERVAL {seconds:.0f} SECOND AND summary_begin_time < NOW() + INTERVAL 1 DAY"
 )
-"""The FROM and WHERE clauses that select recent rows of TiDB's statement summary history. ``{seconds}`` is how far to
-look back.
+"""The FROM and WHERE clauses that select the last ``{seconds}`` of TiDB's statement summary history.
 
-The condition on ``summary_begin_time`` is always true, but must stay. Without an upper time bound, TiDB reads only one
-hour of a history that is stored on disk.
+Keep the upper time bound, although it looks redundant. Without it, TiDB reads only one hour of an on-disk history.
 """
 _TRUNCATION_SUFFIX_PATTERN = re.compile(r"\(len:\d+\)$")
 _PLAN_COUNT_BY_SQL_PATTERN = {r" in [( ]+\.\.\.": 16, r" limit [?.]": 100, "": 1}
@@ -166,7 +164,7 @@ def row_deltas(first: Mapping[str, SummaryRow], last: Mapping[str, SummaryRow]) 
 
 
 def reads_many_rows(row: SummaryRow) -> bool:
-    """Return whether a statement reads enough rows per execution to check its plan for a full scan."""
+    """Return whether a statement reads so many rows per execution that it may be doing a full table scan."""
     return row.metric_totals["read_rows"] >= _MIN_ROWS_FOR_FULL_SCAN_CHECK * row.metric_totals["executions"]
 
 
@@ -219,7 +217,8 @@ def compute_workload_counters(
 
 
 def uncacheable_plan_reasons(rows: Sequence[SummaryRow], statements: Collection[str], table: str) -> dict[str, str]:
-    """Return TiDB's reason for each workload statement whose plan it cannot cache. Quoted values are redacted."""
+    """Return why TiDB cannot cache the plans of benchmark statements, keyed by statement. Quoted values are
+    redacted."""
     ours = [
         (statement_key, row)
         for statement_key, row in _select_workload_rows(rows, statements, table)
@@ -293,9 +292,9 @@ def _add_row_to_counters(counters: defaultdict[str, float], statement_key: str, 
 def _latency_by_activity(row: SummaryRow, commit_ns: float | None) -> Mapping[SessionActivity, float]:
     """Divide a statement's total latency into activities, such as lock waits and TiKV reads, in nanoseconds.
 
-    TiDB does not report every lock wait. So if a statement that takes locks has much more unexplained time than a
-    typical commit takes, the excess counts as a lock wait. ``commit_ns`` is the workload's mean commit time, or
-    ``None`` if there were too few commits for this estimate.
+    TiDB does not report every lock wait, so some are estimated. Taking a free lock is faster than a commit, so
+    unexplained time far above the mean commit time (``commit_ns``) counts as a lock wait. If ``commit_ns`` is ``None``,
+    this estimate is skipped.
     """
     sums = row.metric_totals
     met_locks = "txnLock" in row.backoff_types

@@ -47,8 +47,8 @@ def validate_sql_call(syntax: Syntax, text: str, values: Sequence[object]) -> li
 
 
 class StatementBuilder:
-    """Builds the native engine's ``SqlStatement`` objects from SQL texts. All statements from one builder are counted
-    together in ``counts``."""
+    """Builds executable ``SqlStatement`` objects from SQL texts. The statements record their execution counts and
+    latencies in ``counts``."""
 
     def __init__(
         self,
@@ -58,8 +58,8 @@ class StatementBuilder:
         *,
         is_insert_only: bool = False,
     ) -> None:
-        """Create the builder. ``types`` is a shared cache of PostgreSQL parameter types. Pass ``is_insert_only`` if all
-        parameters are values in an INSERT's row."""
+        """Create the builder. ``types`` is a shared cache of PostgreSQL parameter types. Pass ``is_insert_only`` for a
+        plain ``INSERT … VALUES``, so that parameters can take the types of their columns."""
         self._known_types = {} if types is None else types
         self._syntax, self._counts, self._is_insert_only = syntax, counts, is_insert_only
 

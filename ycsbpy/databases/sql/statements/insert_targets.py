@@ -45,9 +45,9 @@ class TargetColumn(NamedTuple):
 
 
 class InsertTarget(NamedTuple):
-    """The columns and foreign keys of a table that a load inserts into, used to reorder and merge the inserts safely.
+    """The columns and foreign keys of a table whose inserts can safely be reordered and merged.
 
-    Only plain tables get an instance: no views, and no tables with triggers, rules or defaults that read data.
+    This excludes views, and tables with triggers, rules or column defaults that read data.
     """
 
     table: str
@@ -64,8 +64,8 @@ async def inspect_postgres_table(query: Query, name: str) -> InsertTarget | None
     Return ``None`` in two cases:
 
     - Inserts into the table may have side effects, such as triggers.
-    - The server is only compatible with PostgreSQL, like CockroachDB. The catalog queries might fail there, which would
-      abort the load's transaction.
+    - The server is another product, such as CockroachDB. The catalog queries might fail there, which would abort the
+      load's transaction.
     """
     [(version,)] = await query("SELECT version()")
     if not re.match(r"PostgreSQL \d\d(?!.*-YB-)", version):
@@ -78,13 +78,10 @@ async def inspect_postgres_table(query: Query, name: str) -> InsertTarget | None
 
 
 async def inspect_mysql_table(query: Query, name: str) -> InsertTarget | None:
-    """Fetch the tables that a MySQL table's foreign keys reference. Return ``None`` if inserts may have side effects,
-    such as triggers.
+    """Fetch the tables that a MySQL table's foreign keys reference, so that a load can insert parent rows first. Return
+    ``None`` if inserts may have side effects, such as triggers.
 
-    A load groups its inserts by table, and uses this result to keep parent rows ahead of child rows.
-
-    The names are in lower case and have no database prefix. Two tables may therefore be mistaken for one, which at
-    worst makes the groups smaller.
+    The names are in lower case and have no database prefix. If two names collide, the load merely merges fewer inserts.
     """
     *given_schema, table = (part.strip('"`') for part in name.split("."))
     [(usual_schema,)] = await query("SELECT DATABASE()")

@@ -1,4 +1,7 @@
-"""Safety checks for ``mysql.prepare=never``, which embeds values as literals (``ext/servers/mysql/literals.hpp``)."""
+"""Checks that parameter values can safely be embedded in MySQL statements as literals.
+
+Values are embedded if ``mysql.prepare=never`` is set (see ``ext/servers/mysql/literals.hpp``).
+"""
 
 from __future__ import annotations
 

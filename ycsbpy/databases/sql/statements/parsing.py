@@ -40,7 +40,8 @@ class StatementEffect(IntEnum):
     READS = 0
     WRITES = 1
     CONTROLS_TRANSACTION = 2
-    """A statement that neither accesses nor commits data, such as ``BEGIN``, ``ROLLBACK``, ``SAVEPOINT`` or ``SET``."""
+    """A transaction or session control statement other than ``COMMIT``, such as ``BEGIN``, ``ROLLBACK``, ``SAVEPOINT``
+    or ``SET``."""
     COMMITS = 3
     UNKNOWN = 4
     """The statement may write and commit, like a procedure call or DDL."""
@@ -124,7 +125,7 @@ prepared."""
 MAX_PARAMETERS = 65_535
 _SHORT_SQL_CACHE_SIZE, _LONG_SQL_CACHE_SIZE, _MAX_SHORT_SQL_LENGTH = 25_000, 2000, 200
 _MYSQL_PLACEHOLDER = "\0"
-"""The internal placeholder character for MySQL. It must match ``kPlaceholder`` in
+"""The character that replaces ``$1``, ``$2`` and so on in a parsed MySQL statement. It must match ``kPlaceholder`` in
 ``ext/servers/mysql/literals.hpp``."""
 _PLACEHOLDER_OR_WORD_PATTERN = r"\$(?P<mark>[0-9]+)|(?P<word>[^\W0-9][\w$]*)|(?P<end>;)"
 _OPERATOR_PATTERN = re.compile(r"[<>=!]+|\S")
@@ -136,10 +137,10 @@ _statement_ids = itertools.count(1)
 
 
 def parse_cache_capacity(text: str) -> int:
-    """Return the maximum number of entries in the parsed-statement cache that ``text`` belongs in.
+    """Return how many parsed statements to cache, depending on the length of ``text``.
 
-    There are two caches. The one for short SQL texts is large enough for the ``oltp`` scenario with all its tables. The
-    one for long texts has fewer entries, to limit memory use.
+    Short SQL texts have a large cache, enough for the ``oltp`` benchmark on many tables. Long texts have a smaller
+    cache, to limit memory use.
     """
     return _SHORT_SQL_CACHE_SIZE if len(text) <= _MAX_SHORT_SQL_LENGTH else _LONG_SQL_CACHE_SIZE
 

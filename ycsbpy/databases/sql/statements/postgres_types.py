@@ -52,7 +52,8 @@ _PREFERRED_TYPES = {
     ValueKind.BYTES: _BYTEA,
     ValueKind.INTERVAL: _INTERVAL,
 }
-"""The type OID to try first for each value kind. For other kinds, the server infers the type."""
+"""The PostgreSQL type in which to send each kind of Python value by default. For unlisted kinds, the server infers the
+type."""
 _FALLBACK_TYPES = {
     ValueKind.DATE: _DATE,
     ValueKind.TIME: _TIME,
@@ -107,8 +108,11 @@ class ParameterTypes:
     def __init__(self, text: bytes, parameter_count: int, *, compared: Collection[int], is_insert_only: bool) -> None:
         """Create an empty cache of parameter types for the SQL statement ``text``.
 
-        ``compared`` has the indexes of the parameters that are compared directly, as in ``id = $1``. Pass
-        ``is_insert_only`` if all parameters are values in an INSERT's row.
+        Two arguments identify the parameters whose type should suit a column:
+
+        - ``compared``: the positions of the parameters in comparisons such as ``id = $1``, where a wrong type prevents
+          index use.
+        - ``is_insert_only``: whether all parameters are values in an INSERT's row.
         """
         self.text, self.parameter_count, self.compared, self.is_insert_only = (
             text,
@@ -153,11 +157,11 @@ class ParameterTypes:
         return None
 
     def _next_value_types_to_resolve(self, values: Iterable[tuple[int, int]]) -> list[ValueKind] | None:
-        """Return the next combination of Python value types that needs PostgreSQL types, or ``None`` if all are cached.
+        """Return the Python type (``ValueKind``) of each parameter, as input for the next PostgreSQL type lookup.
+        Return ``None`` if no more lookups are needed.
 
-        ``values`` are pairs of parameter index and ``ValueKind``. The result has one ``ValueKind`` per parameter.
-
-        For example, ``IN ($1)`` with ``[1, 2.5]`` needs two lookups: one for ``[FLOAT]``, and one for ``[INTEGER]``.
+        ``values`` are pairs of parameter index and ``ValueKind``. A lookup handles one type per parameter, so a mixed
+        list such as ``[1, 2.5]`` needs two lookups.
         """
         kinds = [ValueKind.NULL] * self.parameter_count
         is_missing = False

@@ -54,7 +54,7 @@ class _RewrittenStatement(NamedTuple):
     first_placeholder_by_parameter: dict[tuple[int, _BindMode], int]
     """Maps each original parameter to the index of its first placeholder in the rewritten SQL.
 
-    The key is (parameter index, ``_BindMode``), because one statement can use a list both as a single value and
+    The key also says how the parameter is sent, because one statement can use a list both as a single value and
     expanded in ``IN (…)``.
     """
 
@@ -93,8 +93,10 @@ class StatementRewriter:
         self.needs_column_types = False
 
     def rewrite_for_values(self, values: Sequence[Any]) -> tuple[SqlStatement, tuple[object, ...]] | None:
-        """Return the rewritten statement and parameters for these values, or ``None`` if no rewrite is needed. Raises
-        ``TypeError``."""
+        """Adapt the SQL to its parameter values, for example by giving each item of an ``IN`` list a placeholder.
+
+        Return the new statement and parameters, or ``None`` if no change is needed. Raises ``TypeError``.
+        """
         if self._is_mysql and self._has_list_instead_of_scalar(values):
             raise TypeError(f"MySQL would get a value as JSON; {LIST_PARAMETER_HINT}; for JSON, pass json.dumps(value)")
         lists = {
@@ -141,10 +143,11 @@ class StatementRewriter:
         return self._variants[shapes]
 
     def _build_rewrite(self, shapes: tuple[ParameterShape, ...]) -> _RewrittenStatement:
-        """Build the rewritten statement for parameters with the given list lengths and SQL conversions.
+        """Build a variant of the statement with new placeholders. ``shapes`` has an SQL template for each parameter, or
+        for each item of a list parameter.
 
-        To save lookups on the server, longer lists reuse the parameter types of the statement for one-item lists. For
-        example, both placeholders of ``IN ($1, $2)`` get the type of the placeholder in ``IN ($1)``.
+        When ``IN ($1)`` expands to ``IN ($1, $2)``, both placeholders reuse the type of the original. This saves a type
+        lookup on the server.
         """
         text, first_placeholders = self._render_sql(shapes)
         short_shapes = tuple(
@@ -196,10 +199,11 @@ class StatementRewriter:
         return f"{', '.join(items)})" if placeholders else self._render_empty_in_list(items[0], placeholder)
 
     def _render_empty_in_list(self, nulls: str, placeholder: Placeholder) -> str:
-        """Return the SQL that completes ``x IN (`` for an empty list, because ``IN ()`` is invalid.
+        """Build a substitute for an empty ``IN ()`` list, which is invalid SQL. Return the text after the opening
+        parenthesis.
 
-        For example, PostgreSQL gets ``x IN (NULL) IS TRUE``. This is always false, so the server need not read the
-        table.
+        For example, on PostgreSQL, ``x IN ()`` becomes ``x IN (NULL) IS TRUE``. This is always false, so the server
+        need not read the table.
         """
         if placeholder.context is PlaceholderContext.NOT_IN_LIST:
             return f"{nulls}) IS NOT FALSE"

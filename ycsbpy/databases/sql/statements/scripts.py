@@ -1,6 +1,6 @@
 """Splits an SQL script into statements, as ``psql`` and ``mysql`` do. It accepts the output of their dump tools.
 
-Text that the server could parse differently is rejected, because it could conceal a statement.
+Ambiguous text, such as an unclosed quote, is rejected, because it could conceal a statement.
 """
 
 from __future__ import annotations
@@ -133,10 +133,11 @@ def _token_pattern(syntax: Syntax, delimiter: str, *, has_commands: bool = True)
 def _split_at_delimiters(
     text: str, syntax: Syntax, commands: list[str], *, caller: str, keeps_hints: bool = False
 ) -> Iterator[_StatementFragment]:
-    """Yield the script's segments between delimiters, and append client commands such as DELIMITER to ``commands``.
+    """Split an SQL script at its delimiters (normally semicolons), and yield the pieces.
 
-    With ``keeps_hints``, a segment can begin with an optimizer hint, which is where pg_hint_plan expects one.
-    ``caller`` is the public function that error messages name.
+    - ``commands``: receives the client commands found, such as DELIMITER.
+    - ``caller``: the function name to show in error messages.
+    - ``keeps_hints``: whether to keep a leading ``/*+ … */`` comment, which pg_hint_plan needs.
     """
     delimiter, offset, depth = ";", 0, 0
     start: int | None = None

@@ -57,7 +57,7 @@ class ValueKind(IntEnum):
 
 
 class TextEncodedValue(NamedTuple):
-    """A parameter value encoded as text, with its original kind."""
+    """An SQL parameter encoded as text. ``kind`` is its type before encoding, such as date or UUID."""
 
     kind: ValueKind
     text: str
