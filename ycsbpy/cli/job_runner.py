@@ -109,10 +109,11 @@ def _announce_written_files(job: Job, document: Document, notify: Callable[[str]
 
 
 def _keep_or_remove_recovery_journal(job: Job, document: Document, *, was_printed: bool) -> None:
-    """Keep a finished run's crash-recovery file only while it holds the sole copy of the result.
+    """Update or delete the crash-recovery file of a finished run.
 
-    If printing the result failed, the result is saved in that file for ``ycsbpy report``. Otherwise the file is
-    deleted: here, or by the report writer if the job has a JSON or HTML report.
+    - If the result could not be printed, save it in that file, from which ``ycsbpy report`` can recover it.
+    - Otherwise, if a JSON or HTML report was requested, do nothing: saving the report deletes the file.
+    - Otherwise, delete the file.
     """
     if not was_printed:
         with ignore_first_interrupt():

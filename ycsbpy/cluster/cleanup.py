@@ -60,7 +60,7 @@ def clean(
 
 
 def surviving_processes(topology: Topology) -> list[Instance]:
-    """Return the playground's processes that are still running."""
+    """Return the local cluster's processes that are still running."""
     if topology.boot_id != statedir.boot_id():
         return []
     return [

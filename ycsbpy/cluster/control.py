@@ -75,8 +75,10 @@ def send_command(
 
 
 def stop(home: PlaygroundDir, wait_s: float) -> bool:
-    """Stop a playground and wait until it has ended. Returns whether it was running. Raises ``ClusterError`` if it does
-    not end within ``wait_s``."""
+    """Stop a local TiKV cluster, wait for its shutdown, and return whether it was running.
+
+    Raises ``ClusterError`` if it does not stop within ``wait_s``.
+    """
     if not home.is_running():
         return False
     owner = home.read_topology()
@@ -121,7 +123,7 @@ def _socket_path(home: PlaygroundDir) -> Iterator[str]:
 
 
 class ControlServer:
-    """Serves commands on a playground's control socket, as an async context manager."""
+    """Serves commands, such as scale-out, on a local TiKV cluster's control socket. Use it with ``async with``."""
 
     def __init__(self, home: PlaygroundDir, handler: Callable[..., Awaitable[Any]]) -> None:
         self._home = home

@@ -76,7 +76,7 @@ class ParentProcess:
     liveness_pipe_fd: int | None = None
     startup_message_fd: int | None = None
     failure_logs: Path | None = None
-    """The folder that gets the servers' logs if the playground fails."""
+    """The folder in which the servers' logs are saved if the local cluster fails."""
 
     def send(self, line: Mapping[str, Any]) -> None:
         """Send a startup message to the parent process as JSON. Does nothing if there is no parent.
@@ -99,10 +99,10 @@ def run(
     home: statedir.PlaygroundDir | None = None,
     owner: ParentProcess | None = None,
 ) -> None:
-    """Run a playground until it is stopped.
+    """Run a local TiKV cluster until it is stopped.
 
-    Raises ``UsageError`` or ``ClusterError`` if the playground cannot start or its cluster ends by itself, and
-    ``Interrupted`` if it is stopped before it is ready.
+    Raises ``UsageError`` or ``ClusterError`` if the cluster cannot start or exits unexpectedly, and ``Interrupted`` if
+    it is stopped before it is ready.
     """
     raise_file_limit()  # TiKV needs many files, and inherits the limit
     home = home or statedir.create_playground_dir(spec)
@@ -295,8 +295,8 @@ class Host:
         await stopping
 
     def _write_final_state(self, data_dir: Path) -> None:
-        """Save the stopped playground's topology for a restart, or remove the state folder of a temporary
-        playground."""
+        """Save the stopped cluster's topology for a restart. If the cluster is temporary, remove its state folder
+        instead."""
         if not self._keeps_data or not self._home.path.exists():
             self._home.remove()
             return
@@ -475,7 +475,7 @@ def _get_integer_argument(arguments: Mapping[str, Any], name: str) -> int:
 
 @contextlib.contextmanager
 def _lock_data_dir(data_dir: Path) -> Iterator[None]:
-    """Lock a data folder, so that two playgrounds with different tags cannot use it at once."""
+    """Lock a data folder, so that two local clusters cannot use it at once."""
     try:
         with statedir.PlaygroundDir(data_dir, DATA_LOCK).lock():
             yield

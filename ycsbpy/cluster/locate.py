@@ -1,7 +1,11 @@
-"""Chooses the cluster that a command uses.
+"""Chooses the TiKV cluster that a command uses, and prints one line that explains the choice.
 
-The order is: the cluster that the user names, a running playground, a PD at go-ycsb's default address, and finally an
-embedded cluster that is started for the command. One line tells the user which cluster was chosen and why.
+In order of preference:
+
+1. the cluster that the user specifies;
+2. a local cluster that is already running (``ycsbpy playground``);
+3. a PD at go-ycsb's default address;
+4. ycsbpy's own small TiKV implementation, started just for this command.
 """
 
 from __future__ import annotations
@@ -78,10 +82,10 @@ class LocatedCluster:
 
 
 def running_playground() -> LocatedCluster | None:
-    """Return this user's running playground, or ``None``.
+    """Return the running local cluster that this user started with ``ycsbpy playground``, or ``None``.
 
     Raises ``UsageError`` if several are running, because the choice would be arbitrary, and ``ClusterError`` if the
-    playground's PD does not respond.
+    cluster's PD does not respond.
     """
     from ycsbpy.cluster import statedir
     from ycsbpy.cluster.topology import Phase

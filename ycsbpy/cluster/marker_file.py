@@ -1,9 +1,9 @@
 """Reads and writes ``playground.json``, the list of a local TiKV cluster's servers in its data folder.
 
-The file lets the cluster restart with the same stores on the same ports. It is first written when the cluster is ready.
+The file lets the cluster restart with the same stores on the same ports.
 
-The file's presence also stops the cleanup after a failure from deleting store folders. In a working cluster, even a
-store that has just joined may hold replicas.
+It is first written when the cluster is ready. From then on, any store may hold replicas, even one that has just joined.
+The cleanup after a failure therefore keeps the store folders if this file exists.
 """
 
 from __future__ import annotations
@@ -57,10 +57,10 @@ def write_data_dir_topology(folder: Path, topology: Topology) -> None:
 
 
 def record_new_store(folder: Path, store: Instance) -> None:
-    """Add a new store to a data folder's ``playground.json`` before the store starts.
+    """Add a TiKV store to the local cluster's server list (``playground.json``) before the store starts.
 
-    If the scale-out is interrupted, the next start of the playground still includes the store. Does nothing during the
-    playground's first start, when the file does not exist yet.
+    If the scale-out is interrupted, the cluster's next start still includes the store. Does nothing during the
+    cluster's first start, when the file does not exist yet.
     """
     topology = read_data_dir_topology(folder)
     if topology is not None:

@@ -1,4 +1,4 @@
-"""The Python interface of playgrounds: start one, add and remove stores, inspect it, stop it.
+"""The Python API for a playground, a TiKV cluster on this machine: start, scale, inspect and stop it.
 
     from ycsbpy.cluster import Playground
 
@@ -8,9 +8,9 @@
         for row in playground.display().rows:
             print(row.name, row.regions, row.leaders)
 
-The cluster's processes belong to a separate host process (``ycsbpy.cluster.host``), and a ``Playground`` object
-controls it. If your program ends in any way, even by SIGKILL, the host stops the cluster. ``keep`` lets the cluster run
-on. ``Playground.attach`` connects to a playground that is already running.
+The servers run under a separate supervisor process (``ycsbpy.cluster.host``), which a ``Playground`` object controls.
+If your program ends in any way, even by SIGKILL, the supervisor stops the cluster. Call ``Playground.keep`` to leave it
+running instead. ``Playground.attach`` connects to a playground that is already running.
 
 Calls block and are safe from any thread. In an asyncio program, use ``asyncio.to_thread``.
 """
@@ -82,7 +82,7 @@ class Playground:
 
     @property
     def tag(self) -> str:
-        """The playground's name."""
+        """The name of this local cluster."""
         return self.topology.tag
 
     @property

@@ -81,7 +81,7 @@ class ServerFolderAndPorts:
 
     @property
     def address(self) -> str:
-        """The client address, as host:port."""
+        """The host:port at which this server accepts client connections."""
         return f"{self.host}:{self.port}"
 
     @property
@@ -149,7 +149,7 @@ def tikv_command(program: Path, layout: ServerFolderAndPorts, endpoints: tuple[s
 
 
 def pd_config(user_config: Mapping[str, Any]) -> dict[str, Any]:
-    """Build the content of pd.toml from the playground defaults and the user's settings."""
+    """Build the content of pd.toml from ycsbpy's defaults for local clusters and the user's settings."""
     config = merge_configs(DEFAULT_PD_CONFIG, user_config)
     with suppress(TypeError):  # leave it to PD to report a setting of the wrong type
         high_space_ratio = 0.99999 * config["schedule"]["low-space-ratio"]  # must be below low-space-ratio

@@ -66,7 +66,7 @@ Retries are needed because other processes take the lock briefly to test whether
 
 
 def playgrounds_root() -> Path:
-    """Return the parent folder of this user's playgrounds. It may not exist yet."""
+    """Return the folder that holds the state of all this user's local TiKV clusters. It may not exist yet."""
     return state_folder() / "playgrounds"
 
 
@@ -113,19 +113,22 @@ def read_json(path: Path) -> Any:
 
 
 class AlreadyRunningError(ClusterError):
-    """Another process owns the playground."""
+    """Raised if another process is already running this local cluster."""
 
 
 @dataclass(frozen=True)
 class PlaygroundDir:
-    """A playground's state folder. The host process locks the file ``lock_name`` in it while running."""
+    """The state folder of a local TiKV cluster.
+
+    While the cluster runs, its supervisor process locks the file ``lock_name`` in this folder.
+    """
 
     path: Path
     lock_name: str = "lock"
 
     @property
     def tag(self) -> str:
-        """The playground's name."""
+        """The local cluster's name."""
         return self.path.name
 
     @property
@@ -135,7 +138,7 @@ class PlaygroundDir:
 
     @property
     def log_path(self) -> Path:
-        """The path of the log file of a playground that runs in the background."""
+        """The path of the log file that is used when the local cluster runs in the background."""
         return self.path / "playground.log"
 
     @property
@@ -166,7 +169,7 @@ class PlaygroundDir:
             raise ClusterError(f"cannot write the playground's state in {self.path}: {error.strerror}") from None
 
     def is_running(self) -> bool:
-        """Return whether the playground's host process is running."""
+        """Return whether the process that supervises this local cluster is running."""
         handle = self._try_lock(fcntl.LOCK_SH)
         if handle is None:
             return (self.path / self.lock_name).exists()
@@ -187,7 +190,7 @@ class PlaygroundDir:
             os.close(handle)
 
     def remove(self) -> None:
-        """Remove the folder. Call this only while holding its lock, or if its host process has died."""
+        """Remove the cluster's state folder. Call this only while holding its lock, or if the lock's owner has died."""
         with contextlib.suppress(OSError):
             self.socket_path.unlink(missing_ok=True)  # first, so that no client connects any more
         shutil.rmtree(self.path, ignore_errors=True)
@@ -222,7 +225,7 @@ class PlaygroundDir:
 
 
 def list_playgrounds() -> list[PlaygroundDir]:
-    """Return the state folders of all this user's playgrounds, running or not, sorted by name."""
+    """Return the state folders of all this user's local TiKV clusters, running or not, sorted by name."""
     try:
         return [
             PlaygroundDir(path)
@@ -234,9 +237,9 @@ def list_playgrounds() -> list[PlaygroundDir]:
 
 
 def create_playground_dir(spec: Spec) -> PlaygroundDir:
-    """Create the folder for a playground, with a random name if it has no tag.
+    """Create the state folder for a local TiKV cluster. Its name is ``spec.tag``, or random if that is empty.
 
-    Raises ``UsageError`` for an invalid tag, and ``ClusterError`` if the playground is already running or the folder
+    Raises ``UsageError`` for an invalid name, and ``ClusterError`` if the cluster is already running or the folder
     cannot be written.
     """
     tag = validate_tag(spec.tag) if spec.tag else _random_playground_name()

@@ -1,6 +1,6 @@
-"""Data classes that describe a playground. They also define the format of its state file and command responses.
+"""Data classes that describe a local TiKV cluster. They also define the format of its state file and command responses.
 
-``Spec`` has the requested settings: the number of stores, the backend and the ports. ``Topology`` has a playground's
+``Spec`` has the requested settings: the number of stores, the backend and the ports. ``Topology`` has the cluster's
 processes and addresses. ``Display`` adds the state of the stores according to PD. All convert to and from JSON, because
 several processes exchange them.
 """
@@ -32,9 +32,10 @@ class Role(enum.StrEnum):
 
 
 class Phase(enum.StrEnum):
-    """The lifecycle phase of a playground.
+    """The lifecycle phase of a local TiKV cluster, such as starting.
 
-    The stored phase is outdated if the host process was killed; check with ``PlaygroundDir.is_running``.
+    The phase saved on disk is outdated if the cluster's supervisor process was killed; check with
+    ``PlaygroundDir.is_running``.
     """
 
     STARTING = "starting"
@@ -144,9 +145,11 @@ class Instance:
 class Topology:
     """The processes and addresses of a playground (a local TiKV cluster).
 
+    - ``tag``: the playground's name.
     - ``why``: one line that explains the choice of ``backend``.
     - ``endpoints``: PD's addresses (host:port).
     - ``dashboard``: the dashboard's URL, if there is one.
+    - ``prometheus``: the path of the generated Prometheus configuration, if there is one.
     - ``keeps_data``: whether the data are kept when the cluster stops.
     - ``data_id``: a random id that identifies the data folder, and is also stored there.
     - ``owns_data``: whether this playground created the data, and so may delete them.

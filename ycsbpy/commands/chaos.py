@@ -153,10 +153,10 @@ def run_consistency_checks(checks: Iterable[Callable[[], str]], document: Docume
 
 
 def _mark_replicas_recovered(document: Document) -> Document:
-    """Return a chaos test's report with the current time recorded as the moment when replication recovered.
+    """Add the time that replication took to recover to a chaos test's report, and return the new report.
 
-    Call this when a check after the run finds all Regions fully replicated. The report changes only if replicas were
-    still missing when the run ended.
+    This covers a cluster that recovers only after the workload has ended. Call it as soon as all Regions are fully
+    replicated, because it reads the clock. If no replicas were missing at the workload's end, the report is unchanged.
     """
     *earlier, phase = document.phases
     if phase.recovery is None or not phase.recovery.replicas_missing:
@@ -168,9 +168,10 @@ def _mark_replicas_recovered(document: Document) -> Document:
 
 
 class FaultInjector:
-    """Injects faults into the playground stores that lead the tables' Regions, until ``stop_event`` is set.
+    """Injects faults into a local TiKV cluster until ``stop_event`` is set.
 
-    ``faults`` lists the injected faults, and ``failures`` has a message for each one that failed.
+    It targets the stores that hold Region leaders of the benchmark's tables. ``faults`` lists the injected faults, and
+    ``failures`` has a message for each one that failed.
     """
 
     def __init__(

@@ -1,4 +1,5 @@
-"""Validates a scenario for ``ycsbpy chaos``, and runs its data checks afterwards."""
+"""Supports users' workload scripts in ``ycsbpy chaos``: validates the script, and runs its data checks after the
+test."""
 
 from __future__ import annotations
 

@@ -282,12 +282,11 @@ class _SloViolationCounter(NullObserver):
     ) -> None:
         """Count the SLO violations in one second of a trial run, and pass them to the capacity search.
 
-        Stops the trial once the search has enough data. The search does not receive:
+        Stops the trial once the search has enough data. The warm-up is skipped. So is the trial's last interval, if it
+        is shorter than half a second and has no violations.
 
-        - seconds of the warm-up;
-        - a final fragment of under half a second that has no violations.
-
-        ``series`` has the measurements by operation type, and ``inner`` those of the steps of read-modify-writes.
+        ``series`` has the latencies by operation type. ``inner`` has the separate read and write latencies of
+        read-modify-write operations.
         """
         if (start_ns + end_ns) // 2 < self._begin_ns:
             return
@@ -597,8 +596,10 @@ class RateSearch:
     def _summarize_rate_trial(self, step: _RateTrialMeasurements, full_summary: Summary, plan: PhasePlan) -> Summary:
         """Return the summary of one trial run of the capacity search, excluding the trial's warm-up.
 
-        ``full_summary`` covers the whole trial, including the warm-up. ``plan`` supplies the user's limit on failed
-        operations, which is checked here unless an error-rate SLO replaces it.
+        ``full_summary`` covers the whole trial, including the warm-up.
+
+        Also checks that no more operations failed than ``plan`` allows. That check is skipped if there is an error-rate
+        SLO.
         """
         summary = summary_from_counts(
             counts_from_summary(full_summary).delta_since(
@@ -630,8 +631,8 @@ def _choose_slo_to_display(slos: Sequence[Objective], limiting_index: int = 0) -
 def _mark_failed_if_script_errors(probe: Summary, plan: PhasePlan) -> Summary:
     """Return a run's summary, marked as failed if the user's script raised more errors than ``plan`` allows.
 
-    The short first run of a capacity search has no error limit, so the limit is applied here afterwards. A failed
-    summary lists the script errors and omits all warnings.
+    This is needed for the first run of a capacity search, which runs without an error limit. On failure, the summary
+    lists only the script errors and other fatal problems.
     """
     if script_errors := find_script_errors(plan, probe):
         return replace(probe, problems=worst_first((*script_errors, *(one for one in probe.problems if one.exit_code))))

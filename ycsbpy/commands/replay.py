@@ -47,9 +47,9 @@ if TYPE_CHECKING:
 __all__ = ["replay_job"]
 
 _ASSUMED_MAX_OPS_PER_SECOND = 300_000
-"""An optimistic replay rate, in operations per second, for estimating how much of a trace a fixed-duration run needs.
+"""An optimistic replay rate, for estimating how many operations to read from a trace for a fixed-duration run.
 
-If the replay is faster still, it runs out of operations, starts again from the first one, and prints a warning.
+Only that many are read. A faster replay uses them up early, so it starts over from the first one and prints a warning.
 """
 _MIN_OPS_PER_SECOND = 0.001
 _READ_AHEAD_OPERATIONS = 10_000

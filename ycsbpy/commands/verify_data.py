@@ -82,11 +82,11 @@ def verify_data(
 ) -> Verification:
     """Verify that a table's records exist and are correct.
 
-    - ``logs``: files that list acknowledged writes. If given, the table must contain all those writes.
+    - ``logs``: files that list acknowledged writes. If given, the table must contain every listed write.
     - ``execute_job``: the function that runs the job which reads the records.
 
-    Without ``logs``, a workload that defines its own data checks is verified by those instead. Raises ``YcsbpyError``
-    if such a check fails, or if the job cannot start.
+    If the workload defines its own data checks and there are no ``logs``, only the workload's checks run. Raises
+    ``YcsbpyError`` if one of them fails, or if the job cannot start.
     """
     if logs and on_workers:
         raise UsageError("--log: cannot be used with --workers")
@@ -118,8 +118,8 @@ def verify_data(
 def _merge_results(results: Sequence[Verification], expected_records: RecordsToVerify) -> Verification:
     """Combine the verification results for several ranges of a table into one result.
 
-    Records outside the ranges were not verified, because an earlier run may have deleted them or failed to insert them.
-    The result's message mentions this first. If more records are missing than the table's metadata explains, the result
+    The combined message starts with a notice about any records that were skipped because an earlier run may have
+    deleted them or failed to insert them. If more records are missing than the table's metadata explains, the result
     reports possible data loss as an error.
     """
     texts, error = [result.text for result in results], results[-1].error

@@ -94,8 +94,10 @@ class Plan:
 
     @property
     def all_records(self) -> int:
-        """The final number of records in the table. The tutorial loads it twice from the first key, so the larger load
-        counts."""
+        """The final number of records in the table: the larger of ``records`` and ``more_records``.
+
+        It is not their sum, because both loads start at the same key.
+        """
         return max(self.records, self.more_records)
 
 
@@ -120,9 +122,13 @@ class Step:
 
 @dataclass(slots=True)
 class Proof:
-    """The results of the scale-out tutorial (``walk``).
+    """The results of ``ycsbpy walk``, which adds stores to a local TiKV cluster under load and verifies the
+    rebalancing.
 
-    ``error`` is set if a step failed. ``timeline`` has PD's Region counts over time.
+    - ``plan``: the settings that were used.
+    - ``steps``: the result of each step, such as loading data or adding stores.
+    - ``error``: set if a step failed.
+    - ``timeline``: PD's Region counts over time.
     """
 
     plan: Plan
@@ -136,8 +142,7 @@ class Proof:
         return self.error is None and bool(self.steps) and all(step.good for step in self.steps)
 
     def to_json(self) -> dict[str, Any]:
-        """Return the scale-out tutorial's settings, step results and Region counts over time as a JSON-compatible
-        dict."""
+        """Return the settings, the result of each step and the Region counts over time as a JSON-compatible dict."""
         return {
             **VersionedFormat("walk document").version_field,
             "good": self.good,
@@ -202,7 +207,7 @@ class _TutorialRunner:
         self._playground._failure_logs = self._logs  # noqa: SLF001  hidden from users
 
     def save_server_logs(self) -> None:
-        """Save the servers' logs after a failed step, and report their location."""
+        """Save the PD and TiKV logs after a failure, and print where they are."""
         with suppress(ClusterError):  # a playground that did not start has saved them itself
             topology = self._playground.topology
             save_logs(Path(topology.data_dir), topology.instances, self._logs)
@@ -387,14 +392,15 @@ class _TutorialRunner:
 
 
 def _wait_for_first_metrics(load: Child, log: Path) -> None:
-    """Wait until the workload has reported its first second: on a busy machine, it takes a while to start."""
+    """Wait until the benchmark process logs its first throughput line. On a busy machine, it takes a while to start."""
     until = time.monotonic() + STALL_TIMEOUT_S
     while load.returncode is None and time.monotonic() < until and " ops/s" not in log_tail(log):
         time.sleep(0.1)
 
 
 def _deduplicate_messages(notify: Callable[[str], None]) -> Callable[[str], None]:
-    """Suppress repeated messages, because each load prints the same ones."""
+    """Wrap ``notify`` so that each distinct message is shown only once. Loading a table twice would otherwise repeat
+    them."""
     seen: set[str] = set()
 
     def once(line: str) -> None:

@@ -118,7 +118,7 @@ class Config:
     unknown: Mapping[str, str] = dataclasses.field(default_factory=dict, repr=False)
     """The unknown properties that were tolerated, with their unparsed values."""
     as_go_ycsb: bool = False
-    """Whether the program was started under go-ycsb's name."""
+    """Whether go-ycsb compatibility mode is on, because the program was started through a link named ``go-ycsb``."""
     files: tuple[str, ...] = dataclasses.field(default=(), compare=False, repr=False, kw_only=True)
     """The files from which the configuration was read."""
     _unused: frozenset[str] = dataclasses.field(default=frozenset(), compare=False, repr=False, kw_only=True)
@@ -335,7 +335,7 @@ def written_value(
     flags: Mapping[str, str] | None = None,
     user_file: Path | None = None,
 ) -> str | None:
-    """Return the raw, unvalidated text that the command line and its files set for one property, or None.
+    """Return a property's raw, unvalidated text from the command line or the property files, or None if it is not set.
 
     The driver's name must be read this way before the full parse, because the driver declares further properties.
     """
@@ -578,10 +578,10 @@ def _property_from_wildcard(wildcard: Property, item: _RawSetting) -> Property:
 
 
 def _has_secret(item: _RawSetting, entry: Property | None) -> bool:
-    """Return whether a property's unexpanded value contains a secret, such as a password.
+    """Return whether a property's text contains a secret, such as a password, before ``${name}`` substitution.
 
-    The caller then masks variable names in warnings. For the password ``ab${cd}``, the warning "${cd} is not set" would
-    reveal part of the password.
+    Warnings must not quote any part of such text. For the password ``ab${cd}``, even the warning "${cd} is not set"
+    would leak part of it.
 
     A value that is only a reference, such as ``${DB_PASSWORD}``, does not count as a secret.
     """
@@ -596,7 +596,7 @@ def _unset_variable_warnings(item: _RawSetting, unset: Sequence[str], *, has_sec
 
 
 def _expand_variable(name: str, last_by_name: Mapping[str, _RawSetting]) -> str:
-    """Return the expansion of ``${name}``."""
+    """Return the text that replaces ``${name}`` in a property value, given the assignments in ``last_by_name``."""
     return _expand_variables(_RawSetting(name, f"${{{name}}}", "", Rank.DEFAULT), last_by_name).setting.text
 
 

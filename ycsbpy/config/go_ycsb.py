@@ -70,7 +70,8 @@ def should_use_default(entry: Property, text: str) -> bool:
 def normalize_disabled_value(name: str, text: str) -> str:
     """Translate go-ycsb's way of disabling a setting, zero or a negative number, to ycsbpy's equivalent.
 
-    For example, ``batch.size=0`` becomes ``1``. Other values are returned unchanged.
+    For example, "no batching" is ``batch.size=0`` in go-ycsb, but ``1`` (one record per operation) in ycsbpy. Other
+    values are returned unchanged.
     """
     number = text.strip()
     is_off = number == "0" or (number.startswith("-") and number[1:].isdecimal())

@@ -2,7 +2,8 @@
 
 A file can be compressed with gzip, zstd, xz or bzip2, regardless of its name; ``-`` is standard input. Text is UTF-8
 unless a byte order mark indicates otherwise, and lines end with LF, CR LF or CR. Invalid UTF-8 bytes become lone
-surrogates, so ``text.encode(errors="surrogateescape")`` restores them. Sizes and nesting are limited.
+surrogates, so ``text.encode(errors="surrogateescape")`` restores them. Input sizes and the nesting depth of JSON are
+limited.
 """
 
 from __future__ import annotations
@@ -51,7 +52,7 @@ _NON_JSON_OUTPUT_PREFIXES = {
     "*****": "the printed result",
     "\n✓ ": "the printed result",
 }
-"""Prefixes that identify ycsbpy's non-JSON outputs, which users may pass instead of a JSON report."""
+"""The first characters of ycsbpy's non-JSON output files. Used to recognise one that is mistaken for a JSON report."""
 _BOM = "\ufeff"
 
 

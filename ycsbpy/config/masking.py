@@ -203,9 +203,10 @@ def legacy_mask_property_value(name: str, text: str) -> str:
 
 @lru_cache(maxsize=1024)
 def secret_fingerprint(secret: str) -> str:
-    """Return a short fingerprint of a secret, so that a later command can detect a changed value.
+    """Return a short hash of a secret, so that a later command can detect that the secret has changed.
 
-    The fingerprint is stored, so it is deliberately slow to compute and too short to confirm a guess.
+    The hash is saved to disk, so it must not reveal the secret. It is slow to compute, and has only 16 bits, so that
+    many wrong guesses match it too.
     """
     return hashlib.pbkdf2_hmac("sha256", secret.encode(errors="replace"), b"ycsbpy sweep", 20_000, 2).hex()
 

@@ -1,7 +1,7 @@
 """Warnings about settings that have no effect.
 
-Reports store the names of such settings. If ``ycsbpy sweep`` varies one of them, any difference is noise, so no value
-is declared the best.
+Each warning carries the settings' names, which are saved in the run's report. ``ycsbpy sweep``, which compares runs
+with different settings, uses them to avoid recommending a value that cannot have mattered.
 """
 
 from __future__ import annotations

@@ -23,13 +23,13 @@ class Origin(StrEnum):
     PYTHON_ARGUMENT = "argument"
     URL = "the URL"
     URL_SCHEME = "the URL's scheme"
-    """The value is implied by the scheme of the database URL (the text before ``://``). Any user setting overrides
+    """Marks a setting that is implied by the database URL's scheme (the text before ``://``). The user can override
     it."""
     SCENARIO = "the scenario"
     DERIVED_FROM_LOAD_SIZE = "the size of the load"
     """A ``batch.size`` that was chosen automatically."""
     DETECTED_FROM_TABLES = "the contents of the tables"
-    """The setting is a data size, which the workload script detected by inspecting the existing tables."""
+    """Marks a size parameter that the workload script detected by inspecting the existing tables."""
     MULTIPART_LOAD_DEFAULT = "a load in parts"
     """The setting was chosen automatically because the table is loaded in parts, by several ``ycsbpy load``
     commands."""
@@ -38,9 +38,10 @@ class Origin(StrEnum):
     RESUME = "--resume"
     """A value that a resumed load restored from its checkpoint."""
     RESUME_REINSERTING_RECORDS = "--resume, which repeats records"
-    """The setting (``insertcount``) was computed by ``load --resume``, and may cover records that already exist.
+    """Marks an ``insertcount`` that ``load --resume`` computed, and whose range may include records that are already
+    loaded.
 
-    The loading code checks for this enum member to find out that it may be inserting records for the second time.
+    The loading code checks for this origin to find out that it may be inserting records for the second time.
     """
 
 
@@ -61,8 +62,8 @@ class FileOrigin(str):
 def is_origin_one_of(origin: str, *members: Origin) -> bool:
     """Return whether a setting came from one of the given sources, such as ``Origin.URL``.
 
-    Use this instead of ``origin in members``, which compares strings. A free-form label that happened to read "the URL"
-    would then be mistaken for ``Origin.URL``.
+    An origin is either an ``Origin`` member or arbitrary text. Unlike ``origin in members``, this function does not
+    match text that merely equals a member's value.
     """
     return isinstance(origin, Origin) and origin in members
 

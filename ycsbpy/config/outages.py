@@ -38,8 +38,10 @@ def max_load_outage_seconds(config: Config) -> float:
 def max_run_outage_seconds(config: Config) -> float:
     """Return how many seconds a fixed-duration run waits for an unresponsive database before aborting; 0 for no limit.
 
-    The limit is the property ``giveupafter``. Its default does not apply in go-ycsb compatibility mode. Nor does it
-    apply if the user allows 100% errors, because such a run may be meant to measure an outage.
+    The limit is the property ``giveupafter``. Unless the user sets it, there is no limit in two cases:
+
+    - in go-ycsb compatibility mode;
+    - if 100% errors are allowed, because such a run may be meant to measure an outage.
     """
     allows_outage = config.as_go_ycsb or config.allowed_errors().percent == 100
     return 0.0 if allows_outage and not config.was_set("giveupafter") else config.number("giveupafter")

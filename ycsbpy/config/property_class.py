@@ -25,7 +25,11 @@ class Tool(enum.Enum):
 
 
 class Section(enum.Enum):
-    """The sections of the property reference, in order."""
+    """The sections of the manual's list of properties, in order.
+
+    ``PEERS`` has the properties of go-ycsb and Java YCSB that ycsbpy accepts but ignores. It is unrelated to Raft
+    peers.
+    """
 
     RECORDS = "The table and its records"
     OPERATIONS = "Operations"

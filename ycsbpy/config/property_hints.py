@@ -30,7 +30,10 @@ _PROPERTY_SYNONYMS = {
     "tikv.conncount": ("connections",),
 }
 _MIN_SIMILARITY = 0.7
-"""The minimum difflib ratio for a "did you mean" hint. It rules out pairs such as ``smile`` and ``silence``."""
+"""The minimum difflib similarity for a "did you mean" hint.
+
+A lower value would suggest unrelated names, such as the property ``silence`` for the input ``smile``.
+"""
 _MIN_TYPO_SIMILARITY = 0.85
 _SEPARATOR_PATTERN = re.compile(r"[._-]")
 
@@ -113,9 +116,9 @@ def hint_for_argument(name: str) -> str:
 
 
 def guess_property(name: str, table: Mapping[str, Property]) -> str:
-    """Guess which property an unknown name means, or return "".
+    """Guess which property the user meant by an unknown name, or return "".
 
-    The name may be the property's flag, a common synonym, or a spelling with other separators.
+    Recognises flag names (``threads`` for ``threadcount``), common synonyms, and spellings with other separators.
     """
     effective = [entry for entry in table.values() if not entry.name.endswith(".*") and not entry.ignored]
     meanings = {word: meant for meant, synonyms in _PROPERTY_SYNONYMS.items() for word in synonyms}

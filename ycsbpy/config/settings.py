@@ -63,10 +63,10 @@ _HOST_PORT_PATTERN = re.compile(r"(?P<host>\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):(
 
 @dataclass(frozen=True, slots=True)
 class WorkloadSettings:
-    """The settings of the core workload.
+    """The settings of YCSB's core workload.
 
-    Each field mirrors the property of the same name (with ``_`` for a dot), unless ``from_config`` computes it.
-    ``proportions`` are in the order of ``OpKind``.
+    Most fields hold the property of the same name, with ``_`` for a dot. The others are derived from properties.
+    ``proportions`` has the weight of each operation type, in the order of ``OpKind``.
     """
 
     table: str
@@ -189,7 +189,8 @@ class RunSettings:
 
     threadcount: int
     operations: int | None
-    """The planned operations of all clients: the records of a load, or ``operationcount`` of a run."""
+    """The total number of operations to perform: the number of records to insert in a load, or ``operationcount`` in a
+    run."""
     target: float | None
     """The target rate of all clients together, in operations per second; None if unlimited or set by ``stages``."""
     max_seconds: float | None
@@ -285,7 +286,7 @@ class TikvSettings:
     - ``pd``: PD's addresses; empty if none is set.
     - ``type``: the TiKV API to use, ``raw`` or ``txn``.
     - ``ca``, ``cert``, ``key``: the CA certificate, client certificate and private key files; None without TLS.
-    - ``txn_timestamps``: the value of the property ``txn.timestamps``.
+    - ``txn_timestamps``: how many timestamps (1 or 2) a transaction fetches from PD for a one-phase or async commit.
     """
 
     pd: tuple[str, ...]
@@ -731,7 +732,8 @@ def _choose_latency_to_show(config: Config, *, paced: bool) -> tuple[Latency, li
 def _status_interval_seconds(config: Config) -> float:
     """Return the seconds between status lines, or 0 for none.
 
-    The value comes from ``status.interval`` or go-ycsb's ``measurement.interval``, whichever has higher precedence.
+    The value comes from ``status.interval`` or go-ycsb's ``measurement.interval``. If both are set, their sources
+    decide: for example, the command line overrides a file.
     """
     seconds = config.number("status.interval")
     other = config.interval().seconds

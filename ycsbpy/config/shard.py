@@ -14,7 +14,10 @@ MAX_SHARDS = 1000
 
 @dataclass(frozen=True, slots=True)
 class Shard:
-    """One load generator's part of a job: operations ``index``, ``index + count``, and so on, counted from 0."""
+    """One load generator's part of a job that is split among ``count`` generators.
+
+    It runs the operations numbered ``index``, ``index + count``, and so on, counted from 0.
+    """
 
     index: int = 0
     count: int = 1

@@ -9,7 +9,7 @@ __all__ = ["config_folder", "state_folder"]
 
 
 def state_folder() -> Path:
-    """Return ``$XDG_STATE_HOME/ycsbpy``, which holds playgrounds and the shell history. It may not exist yet."""
+    """Return ``$XDG_STATE_HOME/ycsbpy``, the folder for local clusters and the shell history. It may not exist yet."""
     return _xdg_base_dir("XDG_STATE_HOME", ".local/state") / "ycsbpy"
 
 

@@ -23,8 +23,14 @@ namespace ycsbpy::etcd {
 
 class Session final : public servers::Session {
   public:
-    /// Create the session of a new connection. `login` holds the member's address, a TLS flag, the auth token (may be
-    /// empty), the timeout for the server's SETTINGS in milliseconds, and the error messages for an expired token.
+    /// Create the protocol state for a new connection to etcd.
+    ///
+    /// The strings in `login` are, in order:
+    /// - the etcd member's address;
+    /// - whether TLS is used;
+    /// - the auth token, which may be empty;
+    /// - how many milliseconds to wait for the server's HTTP/2 SETTINGS frame;
+    /// - the error messages that indicate an expired token.
     Session(SharedTableState& table, const servers::CodecArgs& login)
         : _table(table),
           _settings_timeout_ns(static_cast<std::int64_t>(servers::parse_uint(login.at(3))) * 1'000'000),
@@ -74,10 +80,10 @@ class Session final : public servers::Session {
         }
     }
 
-    /// Copy pending HTTP/2 frames to the output buffer.
+    /// Copy pending HTTP/2 frames to the connection's output buffer.
     ///
-    /// A pending frame only points into the buffer of its request. Copying the frame makes that buffer safe to reuse,
-    /// even if the request's stream is reset.
+    /// Until then, a frame only points to its request's memory. Afterwards, that memory can be reused safely, even if
+    /// the request is cancelled before it is sent.
     void flush_to_output_buffer() override {
         std::array<iovec, 64> places;
         while (const std::size_t count = _http.gather(places)) {

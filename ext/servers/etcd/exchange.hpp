@@ -57,7 +57,8 @@ class OperationRequests {
 
     [[nodiscard]] Call& call() const noexcept { return *_call; }
 
-    /// Start a driver call: encode an etcd request for each of its records that has no final outcome yet.
+    /// Start or retry a database operation by encoding an etcd request for each of its records. Records that an earlier
+    /// attempt completed are skipped.
     void begin(Call& call) {
         _call = &call;
         _first = _end = 0;
@@ -281,7 +282,9 @@ class OperationRequests {
         }
     }
 
-    /// Queue the put that writes back an updated record, with the changes of all batch rows that have this key.
+    /// Queue the etcd put that writes back an updated record.
+    ///
+    /// If a batch updates the same key several times, all those changes are merged into this one put.
     void queue_update_put(std::uint32_t row_index, std::string_view key) {
         std::string_view value;
         for_each_row_of_request(row_index, [&](const Row& row) {

@@ -97,10 +97,11 @@ class Session final : public servers::Session {
         for_each_unfinished_row(records, [this](Row& row) { _call->mark_not_found(row); });
     }
 
-    /// Set the outcome of these records from a MongoDB error.
+    /// Record a MongoDB error for the given records.
     ///
-    /// `kind` is "concern" for a write concern error, and "error" for any other. The Python driver (`native.py`)
-    /// decides the outcome from a string of the form "KIND CODE NAME".
+    /// `kind` is "concern" for a write concern error, and "error" for any other. It is joined with the error's code and
+    /// name, as in "error 11000 DuplicateKey". The Python driver (`native.py`) maps that string to an outcome, such as
+    /// failed.
     void on_error(RowIndexes records, std::string_view kind, const Error& error) {
         const std::string code = std::string(kind) + ' ' + std::to_string(error.code) + ' ' + std::string(error.name);
         for_each_unfinished_row(records, [&](Row& row) { _call->on_error({&row, 1}, code, error.message); });

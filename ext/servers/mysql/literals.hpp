@@ -48,8 +48,10 @@ inline void write_string(servers::Output& out, std::string_view text) {
     out.append_byte(')');
 }
 
-/// Write binary data as the SQL expression UNHEX('…'). The literal X'…' is avoided, because TiDB treats it as a number
-/// in an integer column, even after _binary: X'37', the text "7", would be stored as 55.
+/// Write binary data as the SQL expression UNHEX('…').
+///
+/// A hex literal would be wrong in an integer column, where TiDB reads it as a number, even after _binary. For example,
+/// the text "7" is X'37', which would be stored as 55 (0x37).
 inline void write_binary(servers::Output& out, std::string_view data) {
     static constexpr char kDigits[] = "0123456789ABCDEF";
     out.append_bytes("UNHEX('");

@@ -14,8 +14,10 @@ class Codec final : public servers::Codec {
     explicit Codec(servers::CodecContext& context)
         : _common(context, context.call_python_driver({"settings"})), _json(context.source().field_names()) {}
 
-    /// Create the session of a new connection, for records stored as hashes or as JSON strings. `login[0]` is the index
-    /// of the connection's pool; each Redis node has one pool.
+    /// Create the protocol handler for a new Redis connection.
+    ///
+    /// The handler's class depends on whether records are stored as hashes or as JSON strings. `login[0]` identifies
+    /// the Redis node by the index of its connection pool.
     [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::CodecArgs& login) override {
         const auto pool = static_cast<std::uint32_t>(servers::parse_uint(login.at(0)));
         if (_common.is_hash) {

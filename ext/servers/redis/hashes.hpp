@@ -16,9 +16,11 @@
 
 namespace ycsbpy::redis {
 
-/// Predicts from one thread's recent writes whether records already exist in Redis. The prediction decides which extra
-/// commands a write sends:
-/// - If records are expected to exist, an insert also sends HKEYS, to find old fields that it must delete.
+/// Predicts from one thread's recent writes whether records already exist in Redis.
+///
+/// The prediction decides which extra commands a write sends:
+/// - An insert must replace the whole record, but HSET keeps other fields. If records are expected to exist, the insert
+///   also sends HKEYS to find the fields to delete.
 /// - If records were recently missing, an update first sends HLEN, to check that its record exists.
 struct RecordExistenceHints {
     bool expects_existing = true;
@@ -232,7 +234,8 @@ class HashSession final : public Session {
 
     /// Whether an earlier update of the same key and field in this batch is still in progress.
     ///
-    /// If so, HSET's reply cannot show whether the record existed: the earlier update may have just created the field.
+    /// Normally, an HSET that adds no new field proves that the record existed. That does not hold if an earlier update
+    /// may have just created the field.
     [[nodiscard]] static bool has_earlier_pending_update(Call& call, const Row& row) {
         if (call.rows.data() + call.finished_row_count() >= &row) {
             return false;

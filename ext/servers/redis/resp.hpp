@@ -56,7 +56,7 @@ class Reply {
         return true;
     }
 
-    /// Return an integer reply. Throws `BadReply` unless it is between 0 and `maximum`.
+    /// Return the value of this Redis reply as a count. Throws `BadReply` unless it is an integer from 0 to `maximum`.
     [[nodiscard]] std::size_t as_bounded_integer(std::size_t maximum) const {
         expect(kind == Kind::integer && _number >= 0 && static_cast<std::size_t>(_number) <= maximum,
                "it is not a possible count");

@@ -193,8 +193,9 @@ class Session : public servers::Session {
         end_call_if_finished(call);
     }
 
-    /// Discard the reply to the next pipelined command on a record. An insert sends HSET and HKEYS together; if the
-    /// HSET fails, the HKEYS reply is no longer needed.
+    /// Discard the next pipelined reply that an operation is waiting for.
+    ///
+    /// For example, an insert sends HSET and HKEYS together. If the HSET fails, the HKEYS reply is no longer needed.
     void ignore_next_reply() noexcept {
         for (PendingCommand& command : _sent) {
             if (command.call != nullptr) {

@@ -99,7 +99,10 @@ class Reply {
         _data.append(data);
     }
 
-    /// Add a number given as text. It becomes an integer if possible, because MySQL returns integer sums as decimals.
+    /// Append a numeric column value, given as text, to the query result.
+    ///
+    /// The value is stored as an integer if possible, and otherwise as a decimal. This keeps the SUM of an integer
+    /// column an integer, although MySQL sends it as a DECIMAL.
     void add_number_from_text(std::string_view digits) {
         std::int64_t value = 0;
         const auto [end, problem] = std::from_chars(digits.data(), digits.data() + digits.size(), value);

@@ -157,7 +157,7 @@ class SingleStatementCodec final : public servers::Codec {
         /// Prepare the workload's next SQL statement on the server, ahead of its first use.
         ///
         /// PostgreSQL needs the parameter types, which are copied from a sample operation. One sample is enough,
-        /// because the statements differ only in their table.
+        /// because this kind of workload runs the same SQL on each of its tables.
         void prepare_next_statement() {
             const std::vector<Operation>& examples = _codec._context.source().python_workload_info()->examples;
             if (_prepared == _codec._to_prepare.size() || examples.empty()) {

@@ -66,7 +66,9 @@ class SqlSession : public servers::Session {
     /// Write a request that prepares the current statement without executing it. When the reply arrives, the subclass
     /// must call `prepare_next_statement` or `on_error`.
     virtual void write_prepare_request() = 0;
-    /// Write a request that executes `statement()`. On the reply, call `on_statement_committed` or `on_error`.
+    /// Write the request that executes the SQL statement to the output buffer.
+    ///
+    /// When the reply arrives, the subclass must call `on_statement_committed` or `on_error`.
     virtual void execute() = 0;
 
     [[nodiscard]] const Settings& settings() const noexcept { return _statements.settings(); }
@@ -74,7 +76,8 @@ class SqlSession : public servers::Session {
     [[nodiscard]] bool has_call_in_progress() const noexcept { return _call != nullptr; }
     [[nodiscard]] bool is_scan() const noexcept { return _call->verb == Verb::scan; }
 
-    /// Find the current statement in `_prepared`; returns `end()` if it is not prepared.
+    /// Look up the SQL statement being executed in this connection's cache of prepared statements. Returns the end
+    /// iterator if it is not cached.
     [[nodiscard]] std::vector<Prepared>::iterator find_prepared() noexcept {
         return std::ranges::find(_prepared, _statement->id, &Prepared::statement);
     }

@@ -6,8 +6,10 @@
 
 namespace ycsbpy::servers {
 
-/// A non-blocking byte stream that is shared between Python extension modules. Errors are return values, not
-/// exceptions: each module has its own copy of the C++ runtime, so an exception must not cross from one to another.
+/// The interface for non-blocking reads and writes on a connection.
+///
+/// Errors are return values, because the caller may be in another Python extension module. Each module has its own copy
+/// of the C++ runtime, so exceptions must not cross between them.
 class ByteStream {
   public:
     virtual ~ByteStream() = default;

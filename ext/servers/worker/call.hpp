@@ -77,8 +77,10 @@ class Call {
         }
     }
 
-    /// Change the provisional outcome of these writes from "unknown" back to "failed". Used before a retry, when the
-    /// server has certainly not applied them.
+    /// Record that the server has certainly not applied these writes.
+    ///
+    /// A write that was sent has the outcome "unknown". This sets it to "failed", which is reported unless a retry
+    /// changes it.
     static void mark_not_written(Rows some) noexcept {
         for (Row& row : some) {
             row.outcome = Outcome::failed;

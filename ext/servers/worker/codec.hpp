@@ -36,8 +36,9 @@ class Session {
     /// Whether the connection can take another call now.
     [[nodiscard]] virtual bool accepts_call() const noexcept = 0;
 
-    /// Start a driver call by writing its first request to the output buffer. The session may send further requests,
-    /// and may use `call` until it passes it to `end`.
+    /// Start a database operation by writing its first request to the output buffer. Further requests may follow.
+    ///
+    /// `call` stays valid until the session reports completion with `end(call)`.
     virtual void begin(Call& call) = 0;
 
     /// Parse the complete messages in `bytes`, and return the bytes consumed. The remainder is passed again with the
@@ -88,7 +89,7 @@ class Codec {
 
     // ---- for a codec that counts a scenario's statements
 
-    /// Called after each attempt of a call, even one without a reply, so that the codec can record its duration.
+    /// A hook for recording how long one attempt of a database operation took. It is called even if no reply arrived.
     virtual void on_call_ended(const Call&, std::int64_t /*elapsed_ns*/) {}
     /// Return the delay in nanoseconds before a failed call is retried, or nothing to give up. `total_ns` is the time
     /// spent on all attempts so far.

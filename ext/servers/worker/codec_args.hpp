@@ -10,8 +10,10 @@ namespace ycsbpy::servers {
 
 using CodecArgs = std::vector<std::string>;
 
-/// A callback with which a codec requests information from its Python driver. The first string names the request, such
-/// as "settings". Any thread may call it. Throws if Python raises.
+/// A function through which C++ protocol code requests information from the Python database driver.
+///
+/// The argument and the result are lists of strings. The argument starts with the request's name: for example,
+/// {"settings"} fetches the driver's settings. Any thread may call it. Throws if Python raises.
 using QueryCallback = std::function<CodecArgs(const CodecArgs&)>;
 
 /// Parse an integer or boolean that Python has sent as a string.

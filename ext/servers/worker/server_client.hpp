@@ -45,9 +45,10 @@ class Client : public engine::ClientStateBase {
         return true;
     }
 
-    /// Return the operation's outcome, such as success or failure. A batch has one combined outcome.
+    /// Return the finished operation's outcome, such as success or failure. A batch has one combined outcome.
     ///
-    /// Call this only after the operation has finished, which `begin_update_after_read` signals by returning false.
+    /// Call `begin_update_after_read` first. If that starts the write half of a read-modify-write, the operation has
+    /// not finished yet.
     [[nodiscard]] Outcome outcome() const noexcept {
         return batch == nullptr ? call.rows.front().outcome : batch->outcome(op.kind != OpKind::read);
     }

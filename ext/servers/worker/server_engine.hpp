@@ -33,9 +33,10 @@ struct DatabaseClientPlan : engine::PhasePlan {
 /// Create a TLS context. Throws std::runtime_error if a file is invalid, or if the engine was built without TLS.
 [[nodiscard]] std::shared_ptr<loop::TlsContext> make_tls(const loop::TlsFiles& files, const loop::TlsOptions& rules);
 
-/// A non-blocking socket, optionally with TLS. Python uses it to log in, and to send a scenario's requests. If
-/// the connection is lost, the methods inherited from `ByteStream` return an error, and the others throw
-/// std::runtime_error.
+/// A non-blocking socket, optionally with TLS.
+///
+/// Python code uses it to log in to the database, and to send the queries of workload scripts. If the connection is
+/// lost, the methods inherited from `ByteStream` return an error, and the others throw std::runtime_error.
 class NonBlockingSocket final : public ByteStream {
   public:
     /// Take ownership of a connected, non-blocking socket.
@@ -87,7 +88,7 @@ class DatabaseClientEngine final : public engine::PhaseEngine {
     /// Each item has the connection's `slot_id` and a duplicate of its socket, or -1 if duplicating failed. The caller
     /// must close the duplicate.
     ///
-    /// These connections appear here first, and only then in `take_lost_connections`.
+    /// `take_lost_connections` also lists these connections, but never before they are available here.
     [[nodiscard]] std::vector<std::pair<std::uint64_t, int>> take_interrupted_connections();
 
     /// Record why connecting to a database server failed. `pool` is the index of that server's connection pool.

@@ -39,8 +39,8 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
     /// Take over the connections that Python has opened, and wait until they are ready for operations. `until` is the
     /// deadline.
     ///
-    /// Nothing else services the connections before the benchmark starts. If the start is delayed, call this method
-    /// again every few seconds.
+    /// Before the benchmark starts, only this method reads from the connections. If the start is delayed, call it every
+    /// few seconds, so that messages from the server are still handled.
     void connect(std::int64_t until) override {
         const auto is_opening = [](const auto& connection) { return connection != nullptr && !connection->is_free; };
         for (std::int64_t wait_until = 0;; wait_until = std::min(until, _next_tick_ns)) {

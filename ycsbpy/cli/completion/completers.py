@@ -117,7 +117,7 @@ def complete_tags(_ctx: click.Context, _parameter: click.Parameter, prefix: str)
 
 
 def complete_pd_addresses(_ctx: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
-    """Complete ``--pd`` with the addresses of running playgrounds and PD's default address."""
+    """Return shell completions for ``--pd``: the PD addresses of running local clusters, and PD's default address."""
     return _matching_completions(_known_pd_addresses(), prefix)
 
 

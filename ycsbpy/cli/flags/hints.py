@@ -1,8 +1,9 @@
 """Suggests corrections for unknown commands, flags and arguments.
 
-Users often type the names from pgbench, sysbench, go-tpc, memtier_benchmark or k6. This module covers command-line
-names; ``config/property_hints.py`` covers properties, for the library too. A hint is a suffix for an error message,
-such as ``"; write --target OPS"``, or empty if there is no likely match.
+Users often type the names from pgbench, sysbench, go-tpc, memtier_benchmark or k6. A hint is a suffix for an error
+message, such as ``"; write --target OPS"``, or empty if there is no likely match.
+
+Hints for property names are in ``config/property_hints.py``, because the Python API also needs them.
 """
 
 from __future__ import annotations

@@ -442,7 +442,7 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
 
 
 def remove_options(command: click.Command, *names: str) -> None:
-    """Remove the named ``bench_options`` flags from a command to which they do not apply."""
+    """Remove the named flags from a command. Used for shared benchmark flags that do not apply to that command."""
     command.params = [one for one in command.params if one.name not in names or hide_flag_if_deprecated(command, one)]
 
 

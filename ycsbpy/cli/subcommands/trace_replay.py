@@ -94,9 +94,10 @@ remove_options(trace, *MEASUREMENT_FLAGS, "threads", "duration", "json_file")
 
 
 def _with_trace_file_arguments(command: Callable[..., None]) -> Callable[..., None]:
-    """Decorate a command to parse the arguments ``FILE... [DATABASE]`` into its parameters ``files`` and ``database``.
+    """Decorate a command so that its positional arguments ``FILE... [DATABASE]`` are split into ``files`` and
+    ``database``.
 
-    The command also needs the decorator ``@bench_options``, which declares the database argument.
+    Use it together with ``@bench_options``, which declares the database argument.
     """
 
     @wraps(command)

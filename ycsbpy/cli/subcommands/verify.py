@@ -1,4 +1,4 @@
-"""The command ``ycsbpy verify``: checks replication, balance, data and histories."""
+"""The command ``ycsbpy verify``: checks Region replication, Region balance, stored records and linearizability."""
 
 from __future__ import annotations
 

@@ -22,7 +22,7 @@ __all__ = ["STORE_TABLE_HEADER", "format_store_table", "live_cluster_view", "spa
 STORE_TABLE_HEADER = ("Store", "Address", "State", "Regions", "Leaders", "Size (MiB)", "Score")
 LIVE_VIEW_HEADER = (*STORE_TABLE_HEADER[:5], "MiB", *STORE_TABLE_HEADER[6:])
 LEFT_ALIGNED_COLUMNS = {"Address", "State"}
-"""Columns that do not contain numbers."""
+"""The text columns in the table of TiKV stores, which are aligned left, unlike the numeric columns."""
 
 SPARKLINE_TITLE, SPARKLINE_COLUMN = "over time", 4
 SPARKLINE_CHARS = " ▁▂▃▄▅▆▇█"

@@ -54,7 +54,11 @@ class FailSafeOutputBuffer(BufferedWriter):
             return memoryview(data).nbytes
 
     def flush(self) -> None:
-        """Flush the buffer, and handle a closed pipe or an error from the background writer."""
+        """Flush the buffer.
+
+        If a write has failed or the pipe is closed, further output is discarded. The error is passed to
+        ``on_write_error`` if that is set, and otherwise ends the command.
+        """
         try:
             if self.background_writer is not None and (
                 problem := self.background_writer.error or _detect_broken_pipe(self)
@@ -107,8 +111,8 @@ class _BackgroundWriter(WritingThread):
 def _detect_broken_pipe(output: FailSafeOutputBuffer) -> OSError | None:
     """Return a ``BrokenPipeError`` if ``output`` is a pipe whose reader has closed it, else None.
 
-    This polls the pipe, because a write to ``output`` that reveals the error may never come. For example, per-operation
-    latencies reach the pipe without going through ``output``.
+    The pipe is polled, because ``output`` may never see a failed write: some data, such as the raw latency log, are
+    written to the same pipe by other code.
     """
     poll = select.poll()
     poll.register(output, 0)

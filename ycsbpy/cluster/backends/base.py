@@ -82,7 +82,8 @@ class BackendContext:
         return path
 
     def remove_store_folder(self, folder: Path) -> None:
-        """Remove the folder of a store that has left the cluster, if this playground created the data."""
+        """Remove the folder of a TiKV store that has left the local cluster. Data that this cluster did not create are
+        kept."""
         if self.owns_data:
             shutil.rmtree(folder, ignore_errors=True)
         else:
@@ -109,7 +110,7 @@ class Backend(Protocol):
         """Add ``store_count`` TiKV stores to the cluster, and return them when they are Up.
 
         Raises ``ClusterError`` if not all of them join; the message says how many did. Stores that PD has registered
-        stay in the cluster. The unregistered stores are removed, unless the playground is already stopping.
+        stay in the cluster. The unregistered stores are removed, unless the cluster is already stopping.
         """
 
     def scale_in(self, instance: Instance) -> str:
@@ -117,7 +118,7 @@ class Backend(Protocol):
         away.
 
         Raises ``ClusterError`` if PD refuses, for example because too few stores would remain. Raises
-        ``NotSupportedError`` if the backend would be unable to restart the playground after the removal.
+        ``NotSupportedError`` if the cluster could not be restarted after the removal.
         """
 
     def restart_store(self, instance: Instance, down_s: float) -> Instance:

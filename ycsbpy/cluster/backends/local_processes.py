@@ -1,8 +1,10 @@
-"""The common part of the backends ``binaries`` and ``minicluster``, which start PD and each store themselves.
+"""Runs a local cluster by starting PD and each TiKV store as a child process.
 
-They differ only in their command lines. Both query PD over HTTP to find out when the cluster is ready: PD has a leader,
-every store is Up, and every Region has a leader. The last check is needed because a store is Up before its Regions have
-elected leaders.
+The servers are either the real programs (``--backend binaries``) or ycsbpy's own small implementation (``--backend
+minicluster``). Only their command lines differ.
+
+PD is polled over HTTP until the cluster is ready: PD has a leader, every store is Up, and every Region has a leader.
+The last check is needed because a store is Up before its Regions have elected leaders.
 """
 
 from __future__ import annotations
@@ -68,7 +70,7 @@ def format_exit_message(name: str, exit_status: str, last_line: str) -> str:
 
 
 def describe_exit_status(status: int) -> str:
-    """Describe an exit status."""
+    """Format a process's return code as text, such as "exit status 1" or "signal 9"."""
     return f"signal {-status}" if status < 0 else f"exit status {status}"
 
 
@@ -82,7 +84,7 @@ def environment_without_proxies() -> dict[str, str]:
 
 
 class ProcessBackend(ABC):
-    """The base class of playground backends that start PD and each store as child processes."""
+    """The base class for running a local cluster whose PD and TiKV servers are child processes."""
 
     name = ""
 
@@ -337,7 +339,7 @@ class ProcessBackend(ABC):
         return format_exit_message(running.instance.name, describe_exit_status(status), tail)
 
     def _startup_error(self, child: Child) -> str:
-        """Return the startup error that the child reported, or an empty string if its program reports none."""
+        """Return the error message of a server process that failed to start, or "" if none is available."""
         return ""
 
     def _is_absent_from_pd(self, running: _ServerProcess) -> bool:

@@ -451,7 +451,7 @@ def tiup_home() -> Path:
 
 
 def remove_tiup_data(topology: Topology, notify: Callable[[str], None]) -> None:
-    """Remove TiUP's data for a stopped playground."""
+    """Remove the data that TiUP keeps for a stopped local cluster."""
     program = shutil.which("tiup")
     tag = TIUP_TAG_PREFIX + topology.tag
     if program is not None:
