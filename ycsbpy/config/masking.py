@@ -14,8 +14,8 @@ contain a scheme, a port, a path or an IP address:
 The secrets of all parsed properties are remembered for the whole process. They can then be masked in any text, such as
 a driver's error message.
 
-Use masked text only for display and storage, and never compare it: all secrets become the same ``***``. A sweep over
-several secrets tells them apart by a number, as in ``*** (1)``.
+Use masked text only for display and storage, and never compare it: all secrets become the same ``***``. When ``ycsbpy
+sweep`` compares runs that differ in a secret value, it numbers the masks, as in ``*** (1)``.
 """
 
 from __future__ import annotations
