@@ -247,7 +247,8 @@ def _are_standard_ycsb_operations(names: Collection[str]) -> bool:
 def _estimate_tikv_request_stats(
     summary: Summary, stores: Sequence[Store], names: Collection[str]
 ) -> dict[str, NsByLatencyComponent]:
-    """Estimate the TiKV requests that each operation type sent, for drivers that do not count them."""
+    """Estimate how many TiKV requests of each type were sent per operation type. Used if the driver does not count
+    them."""
     seen = {
         request_type: sum(store.rate(f"{request_type}.count") for store in stores) * summary.seconds
         for request_type in (*READ_REQUEST_TYPES, *WRITE_REQUEST_TYPES)

@@ -46,7 +46,8 @@ class _HeatmapColumn:
 
 
 class KeySamples:
-    """Collects a phase's sampled keys for the heat map. Adjacent time columns are merged to keep memory constant."""
+    """Collects sampled keys for a heat map of key accesses over time. Adjacent time windows are merged to limit memory
+    use."""
 
     def __init__(self) -> None:
         self._columns: list[_HeatmapColumn] = []
@@ -108,9 +109,10 @@ class KeySamples:
 def _assign_keys_to_buckets(keys: Sequence[bytes], begin: float, width: float) -> Iterator[tuple[bytes, int]]:
     """Assign sorted keys to ``width`` heat map buckets, numbered from ``begin``. Yield each key and its bucket.
 
-    The buckets are divided equally among the key prefixes that occur, recursively, as in a trie. For example, with the
-    keys ``a1``, ``a2`` and ``z1``, the prefixes ``a`` and ``z`` each get half. A prefix with many requests gets no
-    extra buckets, so it stands out as hot.
+    Keys are grouped by their first differing byte, and each group gets an equal number of buckets. This repeats within
+    each group. For example, ``a1`` and ``a2`` share one half of the buckets, and ``z1`` gets the other half.
+
+    Request counts do not affect the assignment, so busy key ranges stand out.
     """
     if len(keys) == 1 or width < 1 / 16:
         yield from ((key, int(begin + width / 2)) for key in keys)

@@ -165,11 +165,10 @@ class PhaseMetrics:
         return round_trip_ns(self.summary, ping_times_s(self.stores))
 
     def summarize_latency_source(self, extract_ns: Callable[[Breakdown], float]) -> LatencyComponent:
-        """Return the mean time per operation spent on one source of latency, and the operation type that is most
-        affected.
+        """Return the mean time that operations spent on one activity, such as lock waits, and the most affected
+        operation type.
 
-        ``extract_ns`` is a function that extracts the source's nanoseconds, such as lock wait time, from a latency
-        breakdown.
+        The callback ``extract_ns`` selects the activity's time from an operation's latency breakdown.
         """
         mean = sum(extract_ns(each) * each.count for each in self.latency_breakdowns) / self.operation_count
         frequent = [
@@ -257,7 +256,7 @@ class PhaseMetrics:
 
     @cached_property
     def host_loads(self) -> list[HostLoad]:
-        """The machines of the stores, the busiest first."""
+        """The CPU load of each machine that runs TiKV stores, highest first."""
         groups = defaultdict(list)
         for store in self.stores:
             if store.cores and store.rate("cpu"):

@@ -65,9 +65,9 @@ _MIB = 1 << 20
 _STORE_QUEUE_COMPONENTS = ("read_queue", "scheduler", "raft_queue", "apply_queue", "grpc")
 _CPU_STARVED_FRACTION = 0.6
 _DOMINANT_CAUSE_TIME_FRACTION = 0.4
-"""The fraction of the mean service time that a bottleneck must cause to count as the main limit on throughput.
+"""A bottleneck counts as the main limit on throughput if it accounts for at least this fraction of the mean latency.
 
-If there is such a bottleneck, more clients would not help, so the diagnosis does not suggest them.
+The diagnosis then does not suggest adding clients, because they would not help.
 """
 _CAUSES_NOT_FIXED_BY_MORE_CLIENTS = ("large_results", "round_trips", "client_cpu", "full_host", "one_stream")
 _SYMPTOM_CAUSE_PAIRS = {
@@ -137,8 +137,8 @@ def _is_explained_by(finding: Finding, other: Finding, run: PhaseMetrics) -> boo
 def detect_too_few_clients(run: PhaseMetrics, *, has_write_timings: bool = False) -> Finding | None:
     """Detect that throughput is limited by the number of clients: all are busy, but the database has spare capacity.
 
-    Slow writes can mean that the database is the limit after all. They suppress this diagnosis, unless the server has
-    measured its fsync and replication waits (``has_write_timings``).
+    ``has_write_timings`` says whether the server measures its fsync and replication waits. Without those measurements,
+    a disk or replica bottleneck cannot be ruled out, so nothing is reported if writes are slow.
     """
     summary, waited = run.summary, run.time_spent_on("client")
     if (
@@ -210,7 +210,8 @@ def detect_slow_timestamps(run: PhaseMetrics) -> Finding | None:
 def detect_other_traffic(run: PhaseMetrics) -> Finding | None:
     """Detect that programs other than this benchmark send many requests to the TiKV stores.
 
-    Their cost is estimated as their fraction of all requests, multiplied by the CPU-bound part of the latency.
+    For example, if they send 30 % of all requests, they are blamed for 30 % of the latency that depends on the stores'
+    CPU.
     """
     received, others = run.total_and_external_qps
     return other_traffic_finding(others, received, "requests per second to the stores", _cpu_bound_latency_ns(run))
@@ -507,7 +508,8 @@ def _raft_log_fsync_wait_time(run: PhaseMetrics) -> LatencyComponent:
 
 
 def _cpu_bound_latency_ns(run: PhaseMetrics) -> float:
-    """Return the part of the mean service time that grows when the stores lack CPU."""
+    """Return the mean latency minus the waits that more store CPU would not shorten, such as for locks, disk or
+    network."""
     other_ns = run.time_spent_on(
         "scenario", "timestamps", "locks", "retries", "latch", "throttle", "block_read", "network"
     ).mean_ns
@@ -515,10 +517,9 @@ def _cpu_bound_latency_ns(run: PhaseMetrics) -> float:
 
 
 def _fraction_blamed_on_cpu_shortage(run: PhaseMetrics, stores: Sequence[int]) -> float:
-    """Return the fraction of the stores' load that would remain without hotspots and without other programs' requests.
+    """Return the fraction of the stores' load that is caused neither by hotspots nor by other programs.
 
-    Only this fraction of the CPU-bound latency is blamed on a lack of CPU. Hotspots and other programs are reported
-    separately, and must not be counted twice.
+    The estimated cost of a CPU shortage is scaled by this fraction, because those two causes are reported separately.
     """
     (received, others), (busiest, excess) = run.total_and_external_qps, find_overloaded_store(run)
     return (1 - others / (received or 1)) * (1 - excess if [*stores] == [busiest] else 1)

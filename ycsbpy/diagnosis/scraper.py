@@ -1,11 +1,10 @@
 """Lists the TiKV stores through PD, and reads each store's settings and metrics.
 
-During a phase, this module runs as a subprocess, so that it does not compete with the benchmark's clients for the GIL.
-The parent controls it with three lines on stdin:
+This module runs as a subprocess, so that it does not compete with the benchmark for the GIL:
 
-1. The cluster's addresses: find the stores.
-2. An empty line: start reading metrics, because the benchmark is running.
-3. The phase's start time: finish, and print the stores' metrics as JSON.
+1. It reads the cluster's addresses from stdin, and finds the stores.
+2. It waits for an empty line, which is the signal to start collecting metrics.
+3. When the benchmark ends, the parent sends the time at which it began. The subprocess then prints the metrics as JSON.
 
 The subprocess exits when stdin closes.
 """
@@ -208,8 +207,8 @@ class Scraper:
     def start_scraping(self) -> None:
         """Start reading the stores' metrics periodically.
 
-        Call this only after the benchmark has run for a while. An idle TiKV thread publishes its buffered measurements
-        when it gets new work. If scraping began sooner, measurements from an earlier run would be counted for this run.
+        Call this only after the benchmark has run for a while. Idle TiKV threads hold back the previous run's metrics
+        until they get new requests. The first reading is the baseline, so it must already include those late metrics.
         """
         self._begun.set()
 

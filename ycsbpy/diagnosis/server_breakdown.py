@@ -62,13 +62,11 @@ def _break_down_call_latency(breakdown: Breakdown, server: ServerMetrics, unexpl
 
 
 def _split_tikv_time_into_stages(parts: defaultdict[str, float], stores: Sequence[Store]) -> None:
-    """Split the time that TiDB waited for TiKV into stages such as queueing, fsync and apply.
+    """Split the time that TiDB waited for TiKV into stages such as queueing, fsync and apply, using the stores'
+    metrics.
 
-    ``parts`` maps latency components to nanoseconds, and is updated in place. The stores' metrics give each stage's
-    proportion.
-
-    Also renames ``parts["running"]`` to ``parts["tidb"]``, so that reports label it as execution time in TiDB. That
-    time can include TiKV requests that TiDB does not measure separately.
+    ``parts`` maps latency components to nanoseconds, and is updated in place. Its ``"running"`` entry is relabelled
+    ``"tidb"``, although it can include some unmeasured TiKV time.
     """
     parts["tidb"] = parts.pop("running", 0.0)
     for part, kinds in (("store_reads", READ_REQUEST_TYPES), ("store_writes", ("kv_prewrite", "kv_commit"))):

@@ -34,9 +34,10 @@ _MIN_LOCK_HOLDER_SAMPLES = 3
 _SATURATED_CPU_FRACTION = 0.95
 _SLOW_FSYNC_ON_BUSY_HOST_S = 0.01
 _SETUP_REQUESTS_PER_CONNECTION, _EXTRA_REQUESTS_PER_FAILURE = 8, 4
-"""The maximum number of extra requests that ycsbpy sends per new connection, and per unsuccessful operation.
+"""Upper bounds for ycsbpy's overhead requests: those that set up a connection, and those that follow a failed
+operation.
 
-Other programs' traffic is estimated as the server's request count minus ycsbpy's own requests, including these.
+They are subtracted from the server's request count, so that they are not mistaken for another program's traffic.
 """
 _METADATA_REQUESTS_PER_S, _REQUESTS_PER_SAMPLE = 6, 2
 _METADATA_REQUESTS_PER_PROCESS = 50
@@ -88,8 +89,8 @@ class ServerMetrics:
 
     @cached_property
     def benchmark_traffic_fraction(self) -> float:
-        """The fraction of the server's requests that came from the measured clients rather than from other programs or
-        workers. 0 if unknown."""
+        """The fraction of the server's requests that this benchmark sent, or 0 if unknown. If the results cover only
+        one of several benchmark processes, only its requests count."""
         requests = self.counters.counter_delta("requests")
         if self.phase_metrics.covers_all_shards:
             return 1 - self.request_count_of_other_programs("requests") / (requests or 1)

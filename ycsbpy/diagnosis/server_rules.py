@@ -1,8 +1,8 @@
-"""Finds the bottleneck of a phase, for all databases except TiKV.
+"""Finds the bottleneck of a benchmark phase, for all databases except TiKV.
 
-Latency is split into components, such as network, lock waits and disk reads. Starting with the largest component, rules
-check whether the time spent there is abnormal, and why. Size alone is not reported, because even a healthy run has a
-largest component.
+Latency is split into components, such as network, lock waits and disk reads. Rules examine the components from largest
+to smallest. A component is reported only if it is abnormally slow, because even a healthy run spends its time
+somewhere.
 """
 
 from __future__ import annotations
@@ -118,10 +118,10 @@ class _LatencyComponentTime(NamedTuple):
 
     @property
     def is_worth_diagnosing(self) -> bool:
-        """Whether this source of latency accounts for at least a quarter of the operation's service time.
+        """Whether this component, such as lock waits, accounts for at least a quarter of the operation's latency.
 
-        Time that the load generator waited for a CPU is deducted first, because it makes every other source look small.
-        The deduction is capped at 50 % of the service time.
+        For this comparison, the operation's latency is reduced by the load generator's own wait for a CPU, but at most
+        halved. That wait would otherwise hide server problems.
         """
         service_ns = self.breakdown.service_ns
         return self.breakdown.of(*self.component_names) >= MIN_BOTTLENECK_TIME_FRACTION * max(
@@ -130,7 +130,8 @@ class _LatencyComponentTime(NamedTuple):
 
 
 def server_event_findings(counters: ServerCounters) -> tuple[Finding, ...]:
-    """Return findings for restarts, evictions and schema changes. These are reported even for a short phase."""
+    """Report the server restarts, key evictions and schema changes that occurred during a benchmark phase of any
+    length."""
     found = []
     if counters.restarted:
         evidence = f"{', '.join(counters.restarted)} has restarted during this phase"
@@ -207,8 +208,8 @@ def _diagnose_latency_components(
 ) -> list[BottleneckCause]:
     """Apply the diagnosis rules to the latency components, largest first, and return the bottlenecks found.
 
-    The search stops at the first component with a bottleneck. The exception is an overloaded load generator, which may
-    only be a symptom of a busy machine: it is added to the result, and the search continues.
+    The search stops at the first bottleneck other than the client's CPU. A client CPU shortage does not stop it,
+    because a busy server on the same machine may be the real cause.
     """
     causes: list[BottleneckCause] = []
     for component in components:

@@ -57,7 +57,7 @@ _SERVER_ACTIVITY_BY_METRIC_NAME = {
 }
 """Maps each of the server's time counters to the activity that it measures, such as waiting for a row lock.
 
-``sync_s`` is excluded. Many commits wait for the same fsync, so the fsync time is not the time that statements waited.
+The counter of fsync time is omitted. Many commits share one fsync, so it would understate their total wait.
 """
 
 
@@ -85,10 +85,8 @@ def attribute_server_time(server: ServerMetrics) -> ActivityTimesByCall:
 def _attribute_statement_timings(times_by_call: ActivityTimesByCall, server: ServerMetrics) -> None:
     """Add the execution and wait times from the server's per-statement statistics to ``times_by_call``.
 
-    One entry in the server's statistics can match several benchmark statements. Its time is then divided among them.
-    Each statement's weight is its client-side latency minus the server time that it was already given.
-
-    The entries named just ``select`` or ``begin`` match many statements, so they are processed last.
+    If one server entry matches several benchmark statements, its time is split in proportion to their still unexplained
+    latency. Generic entries (a bare ``select`` or ``begin``) are processed last, so that exact matches take priority.
     """
     counters = server.counters
     executions = counters.deltas_by_table_or_command("executions")
@@ -110,8 +108,8 @@ def _attribute_statement_timings(times_by_call: ActivityTimesByCall, server: Ser
 
 
 def calls_matching_fingerprint(calls: Sequence[CallProfile], fingerprint: str) -> list[CallProfile]:
-    """Return the benchmark calls that may correspond to a statement in the server's statistics. ``fingerprint`` is the
-    statement's normalised text."""
+    """Return the benchmark's statements that may match ``fingerprint``, a normalised SQL text from the server's
+    statistics."""
     if fingerprint == "begin":
         beginnings = [call for call in calls if call.statement.startswith(BEGINNINGS)]
         return beginnings or [call for call in calls if call.operation not in READING_KINDS]
@@ -168,8 +166,8 @@ def _distribute_time_over_statements(
 ) -> None:
     """Divide the server's total time in one activity, such as lock waits, among the statements in ``times_by_call``.
 
-    ``ns`` is the total from a server counter. Time that is already assigned is not added again. For example, if the
-    counter shows 10 s of lock waits and session sampling has found 7 s, the remaining 3 s are divided.
+    Each statement's part is proportional to its latency, excluding known waits. Nothing is counted twice: if the total
+    is 10 s of lock waits and the statements already have 7 s, only 3 s are divided.
     """
     calls = _calls_that_may_have_waited(server.phase_metrics.call_profiles, activity, "")
     if ns > MAX_SERVER_TO_CLIENT_TIME_RATIO * sum(
@@ -262,9 +260,11 @@ def _attribute_redis_command_time(times_by_call: ActivityTimesByCall, server: Se
 
 
 def is_ycsb_redis_command(server: ServerMetrics, command: str) -> bool:
-    """Return whether ycsbpy's Redis driver may have sent this command, such as ``HSET`` or ``GET``, to access records.
+    """Return whether ycsbpy's Redis driver may have generated this command, such as ``HSET`` or ``GET``, to access
+    records.
 
-    Always ``False`` for a scenario that sends its own Redis commands instead of using the key-value API.
+    If the benchmark script sends raw Redis commands, the command is attributed to the script, and the result is
+    ``False``.
     """
     has_own_commands = any(
         counts.statements and not counts.key_calls for counts in server.phase_metrics.summary.calls.values()
@@ -273,7 +273,8 @@ def is_ycsb_redis_command(server: ServerMetrics, command: str) -> bool:
 
 
 def find_profile_of_redis_command(calls: Sequence[CallProfile], name: str) -> CallProfile | None:
-    """Return the scenario call that sends a Redis command, such as ``GET`` or ``XINFO STREAM``."""
+    """Return the client-side timings of a Redis command such as ``GET``, or ``None``. Subcommands are not
+    distinguished."""
     first_word = re.split(r"[ |]", name)[0]
     return next((call for call in calls if call.statement.upper().split(" ")[0] == first_word), None)
 

@@ -1,7 +1,7 @@
-"""Parses the metrics that the diagnosis needs from a TiKV store's ``/metrics``, and accumulates their increases.
+"""Parses a TiKV store's Prometheus ``/metrics`` page, and accumulates the increases of its counters.
 
-A scrape has 20,000 lines, most of them buckets and zeros. One regular expression skips those, so Python sees about 200.
-A timer becomes two metrics, ``NAME.count`` and ``NAME.sum`` in seconds.
+For speed, one regular expression selects the roughly 200 relevant lines out of 20,000. A latency histogram is reduced
+to ``NAME.count`` and ``NAME.sum`` (in seconds).
 """
 
 from __future__ import annotations
@@ -34,10 +34,7 @@ WRITE_REQUEST_TYPES = (
     *("raw_put", "raw_batch_put", "raw_delete", "raw_batch_delete", "raw_compare_and_swap"),
     *("kv_prewrite", "kv_commit", "kv_pessimistic_lock"),
 )
-"""TiKV's gRPC request types that write.
-
-Each name also identifies that request type's latency metric. Only reads have a second metric, for processing time.
-"""
+"""TiKV's gRPC request types that write, as they are named in the stores' latency metrics."""
 
 SLOW_SYNC_S = 0.004
 """The duration from which an fsync counts as slow. SSDs sync in less than 1 ms, and cloud disks in 1 to 3 ms.
@@ -217,11 +214,10 @@ class _RocksdbDeltas:
                 self._deltas[name] += value
 
     def extrapolate_to(self, seconds: float) -> dict[str, float]:
-        """Estimate how much each RocksDB counter grows in ``seconds``, at the rate observed so far.
+        """Estimate how much each RocksDB counter grows in ``seconds``, at the average rate observed so far.
 
-        TiKV updates these counters every ten seconds, so three observed updates count as 30 s of growth. An update can
-        go unnoticed if it changes nothing, or if scrapes are far apart. The period is therefore never taken to be less
-        than the monitoring time minus ten seconds.
+        The rate is approximate, because TiKV publishes these counters only every ten seconds, and a scrape can miss an
+        update.
         """
         covered_s = max(self._updates_seen * _ROCKSDB_UPDATE_INTERVAL_S, self._seconds - _ROCKSDB_UPDATE_INTERVAL_S)
         return {name: value * seconds / covered_s for name, value in self._deltas.items()}

@@ -1,7 +1,7 @@
 """Rules that detect bottlenecks in a TiDB cluster: in TiDB itself, in PD or in the TiKV stores.
 
-TiDB's statement statistics show how long a statement waited for TiKV, but not for which store or why. That needs the
-stores' metrics, which are read only if the user gives PD's address. The rules for TiKV are then applied too.
+TiDB's statistics show how long a statement waited for TiKV, but not why. If the user gives PD's address, ycsbpy can
+discover the stores and read their metrics to find the reason.
 
 A store metric with the prefix ``tidb.``, such as ``tidb.kv_get``, is the store's latency as measured by TiDB.
 """
@@ -53,7 +53,7 @@ _SLOW_STORE_CHECK_REQUEST_TYPES = (*READ_REQUEST_TYPES, "kv_prewrite", "kv_commi
 their latency depends on other transactions."""
 _SLOW_TIMESTAMP_NS, _SLOW_COMMIT_NS = 5_000_000, 50_000_000
 _BUSY_HOST_LATENCY_MULTIPLIER, _BUSY_CPU_FRACTION = 4, 0.85
-"""On a machine with at least 85 % CPU utilisation, latencies must be 4 times higher to be reported as slow.
+"""The thresholds for reporting a latency as slow are multiplied by 4 if the machine's CPU utilisation is at least 85 %.
 
 Higher latencies are normal on such a machine, because TiDB, PD and TiKV each wait for a core.
 """
@@ -175,7 +175,7 @@ def detect_cluster_bottleneck(server: ServerMetrics, operation: Breakdown) -> Bo
 
 
 def _detect_slow_commits(server: ServerMetrics, operation: Breakdown) -> Finding | None:
-    """Detect small commits that take long in the stores."""
+    """Detect that TiKV commits transactions slowly although they write few keys (at most 30 on average)."""
     counters, time = server.counters, _latency_component(server, operation, "store_writes")
     commits = counters.counter_delta("commits")
     each_ns = sum(counters.deltas_by_table_or_command("store_write_s").values()) * NS_PER_SECOND / (commits or math.inf)

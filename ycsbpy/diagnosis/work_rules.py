@@ -132,8 +132,8 @@ def detect_wasteful_scans(server: ServerMetrics, operation: Breakdown) -> Bottle
 def _counter_by_table(server: ServerMetrics, counter: str) -> dict[str, float]:
     """Return how much a per-table server counter, such as ``scanned_rows``, grew for each table.
 
-    Tables such as ``sbtest1`` and ``sbtest2`` are summed under ``sbtest*`` if the benchmark's statement statistics use
-    that wildcard name.
+    Tables are grouped as in the benchmark's report. If the report shows ``sbtest1`` and ``sbtest2`` together as
+    ``sbtest*``, their values are summed under that name.
     """
     sums: dict[str, float] = {}
     for table, value in server.counters.deltas_by_table_or_command(counter).items():
@@ -231,11 +231,10 @@ def _is_source_of_excess_row_reads(server: ServerMetrics, call: CallProfile, rea
 def _ran_long_enough_to_scan_rows(server: ServerMetrics, call: CallProfile, rows: float, min_latency_ns: float) -> bool:
     """Return whether a statement ran long enough to have scanned ``rows`` rows per execution on MySQL.
 
-    MySQL's scan counters include all sessions, so this check avoids blaming a quick statement for other sessions'
-    scans.
+    MySQL's scan counters include all sessions. This check avoids blaming a quick statement for another session's scans.
 
-    The check uses the fastest execution time, ``min_latency_ns``, because waits for a CPU inflate the mean. It uses the
-    mean only if ``is_slow_statement`` finds the statement expensive in itself.
+    Queueing inflates the mean latency, so the fastest execution (``min_latency_ns``) is used unless queueing has been
+    ruled out.
     """
     if (
         not call.statement
@@ -264,8 +263,8 @@ def _reads_no_rows(server: ServerMetrics, call: CallProfile) -> bool:
 def _estimate_rows_read(call: CallProfile, reads: _RowsRead) -> float:
     """Estimate the total number of rows that a statement read, from the server's counters in ``reads``.
 
-    Normally, all counted rows are attributed to the statement. But if, for example, the whole server did 10,000 scans
-    and the statement ran only 1,000 times, it gets a tenth of the rows.
+    Normally, all counted rows are attributed to the statement. If the server counted far more scans than the statement
+    had executions, other statements scanned too. The rows are then scaled by ``executions / scans``.
     """
     if reads.full_scan_count and not reads.table and reads.full_scan_count > 2 * call.counts.count + MIN_SAMPLE_SIZE**2:
         return reads.rows * call.counts.count / reads.full_scan_count
@@ -389,14 +388,13 @@ def _describe_temp_file_spills(server: ServerMetrics, call: CallProfile) -> str:
 
 
 def is_slow_statement(server: ServerMetrics, call: CallProfile, ns: float) -> bool:
-    """Return whether a statement is expensive to execute, as opposed to merely queueing behind other clients.
+    """Return whether a statement is slow to execute, as opposed to merely queueing behind other clients.
 
-    ``ns`` is the total time of all its executions. The mean must be at least 5 ms. Queueing also raises the mean, so at
-    least one of these conditions must hold too:
+    ``ns`` is the total time of all its executions. The mean must be at least 5 ms. To rule out queueing, one of these
+    must also hold:
 
     - Even the fastest execution is estimated to be slow.
-    - The statement completes at most 100 times per second. A cheap statement would complete more often, however long
-      the queue.
+    - Throughput is at most 100 executions per second. Queueing raises latency, but does not lower throughput.
     """
     summary = server.phase_metrics.summary
     if summary.phase == "load" and summary.calls:  # a statement inserts a whole batch

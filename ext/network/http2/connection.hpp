@@ -474,7 +474,7 @@ class Connection : public ConnectionCore {
         return _streams.at(slot).part == MessageState::head ? on_initial_headers(slot) : on_trailers_block(slot);
     }
 
-    /// Accept a request on a new stream. Returns its slot, or `kNone` if it is refused.
+    /// Accept a request on a new stream. Returns the stream's index in the stream table, or `kNone` if it is refused.
     [[nodiscard]] std::uint32_t accept_stream() {
         if (_goaway_sent || _streams.size() >= _config.max_concurrent_streams) {
             _streams.skip_peer_stream_id(_block_stream);

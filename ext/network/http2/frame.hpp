@@ -98,8 +98,7 @@ struct FrameRule {
     std::uint32_t max_length;
 };
 
-/// For each frame type, whether it needs a stream id, and its minimum and maximum payload length. `check_frame` also
-/// validates SETTINGS and padding.
+/// For each frame type, whether it needs a stream id, and its minimum and maximum payload length.
 inline constexpr std::array<FrameRule, kFrameTypeCount> kFrameRules{{
     {StreamIdRule::always, 0, kMaxMaxFrameSize},  // DATA
     {StreamIdRule::always, 0, kMaxMaxFrameSize},  // HEADERS

@@ -255,11 +255,10 @@ class Decoder {
         return _arena.get();
     }
 
-    /// Discard the strings decoded so far if the headers are larger than `list_limit`. Oversized headers are dropped,
-    /// but must still be decoded to their end without overflowing the string buffer.
+    /// Empty the buffer of decoded strings if the headers have exceeded the size limit. Call this before each field.
     ///
-    /// This runs before each field. So the buffer holds at most the earlier fields, one name and one value, each of up
-    /// to `list_limit` bytes.
+    /// Oversized headers are dropped, but HPACK requires decoding them to the end. Emptying the buffer keeps its use
+    /// below three times the limit (earlier fields, one name, one value).
     void discard_oversized_headers() noexcept {
         if (_list_size > _list_limit) {
             _arena_used = 0;

@@ -109,8 +109,8 @@ struct DecodedSymbol {
     return {kTables.in_order[level.index + (bits >> (32 - length)) - level.first], length};
 }
 
-/// Decode a string into `out` and return its length. Returns nothing if `in` is invalid (it contains the end-of-string
-/// symbol, or its padding is not up to seven ones) or does not fit.
+/// Decode a Huffman-coded string into `out` and return its length. Returns nothing if `out` is too small, or if the
+/// input has invalid padding or contains the end-of-string symbol (RFC 7541, section 5.2).
 [[nodiscard]] inline std::optional<std::size_t> decode(std::span<const std::byte> in, std::span<char> out) noexcept {
     std::uint64_t bits = 0;  // the lowest `count` bits are not decoded yet
     unsigned count = 0;

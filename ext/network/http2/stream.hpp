@@ -148,7 +148,7 @@ class StreamTable {
         --_size;
     }
 
-    /// Number of slots, for iteration. Slots with id 0 are empty.
+    /// The length of the array that stores the streams. It includes unused entries, whose stream id is 0.
     [[nodiscard]] std::uint32_t slot_count() const noexcept { return static_cast<std::uint32_t>(_slots.size()); }
 
   private:

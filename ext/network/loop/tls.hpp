@@ -226,9 +226,10 @@ class TlsSession {
         return static_cast<std::ptrdiff_t>(filled);
     }
 
-    /// Encrypt and send data, with the return values of `write_some`. Accepted data may stay buffered; see
-    /// `has_unsent`. If the connection breaks after a partial write, this returns the bytes accepted, and the next call
-    /// fails.
+    /// Encrypt and send data. Returns the number of bytes accepted, 0 if the socket is full, or `kConnectionLost`.
+    ///
+    /// Accepted data may stay buffered; see `has_unsent`. If the connection breaks after a partial write, the next call
+    /// reports the failure.
     [[nodiscard]] std::ptrdiff_t write(int fd, std::span<const iovec> iovecs) {
         std::size_t taken = 0;
         std::size_t at = 0;  // offset in iovecs.front()

@@ -29,8 +29,8 @@ Request = TypeVar("Request", bound="Message")
 MAX_TXN_REQUESTS = 127
 """The maximum number of requests that ycsbpy puts into one etcd transaction.
 
-This is one less than etcd's default limit of 128, because etcd counts one extra request for the nested transactions of
-a batch update.
+etcd's default limit is 128. Batch updates wrap each put in a sub-transaction, and that nesting level uses up one of the
+128.
 """
 MAX_TXN_BYTES = 1_400_000
 """The maximum size of one transaction. By default, etcd rejects requests above 1.5 MiB."""

@@ -122,7 +122,8 @@ def _uses_fsync(metrics: Mapping[str, str]) -> bool | None:
 
 
 def _fetch_metrics(member: EtcdConnector) -> dict[str, str] | str:
-    """Fetch a member's metrics, or return the reason for the failure. Proxies and redirects are ignored."""
+    """Fetch an etcd member's ``/metrics``, or return an error message. Does not use an HTTP proxy or follow
+    redirects."""
     connection = HTTPConnection(member.host, member.port, timeout=_HTTP_TIMEOUT_S)
     if member.tls is not None:
         connection = HTTPSConnection(member.host, member.port, timeout=_HTTP_TIMEOUT_S, context=member.tls)

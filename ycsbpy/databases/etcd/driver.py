@@ -238,8 +238,7 @@ def _apply_update(read_response: Any, values: Mapping[str, bytes]) -> bytes | Re
 def _put_if_exists(key: bytes, value: bytes) -> TxnRequest:
     """Build an etcd transaction that writes a key only if the key exists.
 
-    A batch update nests one such transaction per key, so that missing keys are skipped. Single updates instead set
-    ``ignore_lease``, which makes etcd reject a put of a missing key. That rejection would fail a whole batch.
+    A missing key causes no error, so it cannot make the rest of a batch update fail.
     """
     return TxnRequest(compare=[Compare(key=key)], failure=[RequestOp(put=PutRequest(key=key, value=value))])
 

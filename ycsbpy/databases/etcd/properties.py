@@ -75,9 +75,10 @@ def make_connectors(config: Config) -> list[EtcdConnector]:
 
 
 def _with_default_ca(config: Config) -> Config:
-    """Return the configuration with a default CA file, unless the user has set one.
+    """Fill in the TLS CA file if the user has set none, from gRPC's environment variable or else the system's CA
+    bundle.
 
-    Without a file, gRPC would trust its bundled CAs, while the native engine would trust the system's CAs.
+    This makes the Python client and the C++ client trust the same CAs. Their built-in defaults differ.
     """
     if config.text(_CA_PROPERTY):
         return config

@@ -20,7 +20,7 @@ __all__ = ["MemberWatcher"]
 
 
 class MemberWatcher(ServerWatcher):
-    """Reads etcd's counters during a phase, and warns about unreachable members, whose load went to the others."""
+    """Reads etcd's metrics during a benchmark phase, and warns if some cluster members were unreachable."""
 
     def __init__(self, members: MemberConnections, send: Callable[[object], Awaitable[object]]) -> None:
         super().__init__(lambda: read_etcd_stats(members.connectors, send), lambda: send(MemberListRequest()))

@@ -47,8 +47,7 @@ class MongoAbandonedCall(AbandonedCall):
         self.server_label, self._client, self._session = address, client, session
 
     def __eq__(self, other: object) -> bool:
-        """Compare by session ID, to avoid killing a session twice. A transaction can be abandoned both when its command
-        is cancelled and when it ends."""
+        """Compare by session ID, so that a session is killed only once even if its cancellation is requested twice."""
         return isinstance(other, MongoAbandonedCall) and self._session == other._session
 
     def __hash__(self) -> int:

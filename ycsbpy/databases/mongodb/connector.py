@@ -132,8 +132,11 @@ def classify_server_error(error: Mapping[str, Any]) -> Result:
 
 
 def classify_error(error: Exception) -> Result | None:
-    """Convert a PyMongo exception to a write's ``Result``. Return ``None`` for other errors, such as a lost
-    connection."""
+    """Convert a PyMongo exception to the ``Result`` of a write.
+
+    Handles server errors, server selection timeouts and invalid BSON. Returns ``None`` for anything else, such as a
+    lost connection.
+    """
     if isinstance(error, OperationFailure | NotPrimaryError) and isinstance(error.details, Mapping):
         return classify_server_error(error.details)
     if isinstance(error, ServerSelectionTimeoutError):

@@ -58,11 +58,8 @@ class MongoDatabaseHandles(NamedTuple):
 class DatabaseLocator:
     """Determines which MongoDB database contains each table.
 
-    Normally, the property ``mongodb.db`` names the database. But tables that an older ycsbpy version loaded may be in
-    ``admin``.
-
-    If ``must_search_admin_db`` is true, call ``cache_admin_db_table_names`` before ``database_of``. The constructor
-    raises ``PropertyError`` for an invalid database name.
+    This is normally the database in the property ``mongodb.db``; an invalid name raises ``PropertyError``. Older ycsbpy
+    versions may have put a table in the ``admin`` database instead.
     """
 
     def __init__(self, config: Config, client: AsyncMongoClient[Document]) -> None:
@@ -81,10 +78,11 @@ class DatabaseLocator:
         self._by_table: dict[str, MongoDatabaseHandles] = {}
 
     async def cache_admin_db_table_names(self) -> None:
-        """Find and remember the tables in the ``admin`` database, so that ``database_of`` can locate them.
+        """Find and cache the tables in the ``admin`` database, where older ycsbpy versions sometimes stored them.
 
-        A table counts if it has a collection or ycsbpy metadata there. A killed load may have written only the
-        metadata.
+        This includes tables that have ycsbpy metadata but no collection, because loading them was interrupted.
+
+        If ``must_search_admin_db`` is true, call this before looking up any table's database.
         """
         listing = await self._run_admin_command({"listCollections": 1, "nameOnly": True, "authorizedCollections": True})
         names = {collection["name"] for collection in first_cursor_batch(listing)}

@@ -182,7 +182,7 @@ class MongoDriver(Driver):
     async def _run_if_supported(self, command: Document) -> Document:
         """Run a command, and return an empty response if the server rejects it.
 
-        MongoDB-compatible servers lack some commands, and the checks must work without them.
+        Use this for optional commands, which MongoDB-compatible servers may not implement.
         """
         try:
             return await self._run_command(command)
@@ -216,7 +216,7 @@ class MongoDriver(Driver):
         }
 
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Any:
-        """Return the session factory that scenarios use to send commands."""
+        """Return a factory for the MongoDB sessions through which benchmark scripts send their commands."""
         return MongoSessions(self._scenario_state, self.databases.database_of(table))
 
     def catalog(self) -> MongoCatalog:

@@ -1,4 +1,4 @@
-"""Merges the inserts in one batch of a scenario's load, so that one command writes many records."""
+"""Combines a benchmark script's separate inserts into multi-document ``insert`` commands, to load data faster."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ class MergedInsert:
 class InsertBuffer:
     """A buffer of inserts that will be sent together.
 
-    Documents are encoded immediately, because the scenario may modify them after its call.
+    Each document is encoded as BSON when it is added, so the caller may safely modify the original afterwards.
     """
 
     def __init__(self, codec: CodecOptions[Any]) -> None:

@@ -451,10 +451,10 @@ def _document_ids(insert: Command) -> list[object]:
 
 
 def _reject_cross_database_rename(rename: Document, database: str) -> None:
-    """Reject a ``renameCollection`` that moves a collection from another database to one of the scenario's table names.
+    """Reject a ``renameCollection`` that would turn a collection from another database into a benchmark table.
 
-    This protects the user's data. A moved collection gets a new UUID, so it would look as if the scenario had created
-    it. Dropping the scenario's tables would then delete it.
+    ycsbpy recognises the user's existing collections by UUID, to avoid dropping them. A move between databases changes
+    the UUID, so the user's data would lose that protection.
     """
     guard = CURRENT_SCHEMA_GUARD.get()
     if (

@@ -1,7 +1,6 @@
 """Warns about MongoDB URL options and properties that have no effect.
 
-An option needs no warning if ycsbpy honours it by running the benchmark with PyMongo instead of the native engine (see
-``native.py``).
+Options that only PyMongo supports cause no warning, because ycsbpy then runs the benchmark with PyMongo.
 """
 
 from __future__ import annotations

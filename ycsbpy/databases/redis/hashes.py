@@ -37,10 +37,10 @@ The safer path checks that the key exists before sending ``HSET``. Otherwise, ``
 which readers could see until the driver deletes it.
 """
 _HSET_ROLLBACK_TIMEOUT_S = 0.2
-"""How long to wait before concluding that an incomplete record really exists.
+"""How long to wait for another client to delete a Redis hash that it created by accident.
 
-The record may be temporary. When another client updates a missing key, its ``HSET`` creates the key, and that client
-then deletes the key again.
+Updating a missing record with ``HSET`` creates a hash, which the updating client then deletes. A hash that outlasts
+this wait is treated as a real record.
 """
 _MAX_HSET_ROLLBACK_ATTEMPTS = 3
 _MAX_TRACKED_HSET_ROLLBACKS = 10_000
@@ -134,11 +134,11 @@ class HashLayout(RecordLayout):
         return list(map(parse_count_reply, await self._router.send_all(LOST_WRITE_OUTCOME, commands)))
 
     async def _undo_updates_of_missing_records(self, added: dict[bytes, dict[str, bytes]]) -> dict[bytes, Result]:
-        """Undo updates of records that did not exist. This is needed because ``HSET`` creates a missing key.
+        """Delete the hashes that ``HSET`` created by accident when it updated records that did not exist.
 
-        1. Delete the newly created fields (``added``, by key). Concurrent updates do the same, and Redis removes the
-           hash once it is empty.
-        2. If the hash remains, the record did exist and the update was valid. Write the deleted fields again.
+        ``added`` holds the fields that ``HSET`` created, by key. Deleting these fields makes an accidental hash
+        disappear, because Redis removes empty hashes. If the hash survives, it is a real record, so the fields are
+        restored.
 
         Return the result of each update that failed or found no record, by key.
         """
@@ -166,11 +166,10 @@ class HashLayout(RecordLayout):
     async def _find_missing_records(self, keys: Sequence[bytes]) -> dict[bytes, Result]:
         """Check which records exist. Map each missing key to ``NOT_FOUND_RESULT``, and each failed check to its error.
 
-        A missing record can briefly appear to exist: when another client updates it, ``HSET`` creates the key, and that
-        client then deletes the key again. So a record that lacks fields, or was recently missing, is polled to see
-        whether it disappears.
+        A hash with too few fields is polled briefly, and so is a key that was recently missing. Another client may have
+        created it by accident with ``HSET``, and be about to delete it.
 
-        Polling is turned off once the table proves to have permanently incomplete records.
+        Polling is turned off once the table is known to contain real records with too few fields.
         """
         unsuccessful: dict[bytes, Result] = {}
         deadline = monotonic() + _HSET_ROLLBACK_TIMEOUT_S

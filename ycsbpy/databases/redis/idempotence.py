@@ -1,4 +1,4 @@
-"""Decides which commands of a scenario's load are idempotent, so that ``--resume`` may send them again."""
+"""Decides which Redis commands are idempotent, and thus safe to send again when an interrupted data load is resumed."""
 
 from __future__ import annotations
 

@@ -70,10 +70,8 @@ class RedisAdapter(NativeProtocolAdapter):
     def _unsupported_batch_reason(self, rows: Sequence[Operation]) -> str:
         """Return the reason why the native engine cannot send this batch, or an empty string if it can.
 
-        The engine cannot keep several updates of one key in order. It therefore accepts them only in two cases:
-
-        - All of them write the same fields.
-        - Each writes a single field of a multi-field record, as in the built-in workloads.
+        The engine may reorder updates, so it rejects a batch that updates one key twice with different fields. Updates
+        of a single field of a multi-field record are exempt, because the built-in workloads send them.
         """
         if rows[0].kind not in (OpKind.UPDATE, OpKind.READ_MODIFY_WRITE):
             return ""

@@ -19,12 +19,11 @@ __all__ = ["RenameCommandValidator"]
 
 
 class RenameCommandValidator:
-    """Rejects a ``RENAME`` that would move a user's existing Redis key into a benchmark table.
+    """Prevents a benchmark script from renaming the user's existing Redis keys to a benchmark table's key prefix.
 
-    A table is a key prefix, so dropping the table would delete the renamed key too.
+    Dropping the table deletes all keys with that prefix, so the user's data would be lost.
 
-    Each instance checks the commands of one function in the benchmark script, such as its setup function. That function
-    may rename keys that it wrote itself.
+    Use one instance per script function. Renaming a key that the same function wrote is allowed.
     """
 
     def __init__(self, rights: DdlSafetyContext) -> None:

@@ -76,7 +76,8 @@ class _CommandType:
     """1 if the command may write, otherwise 0. A session sums these values to track whether it may have changed
     data."""
     reads_key: bool
-    """Whether replies are counted as key hits or misses. False for scripts."""
+    """Whether the command reads a key, so that its reply counts as a hit or a miss. False for Lua scripts
+    (``EVAL_RO``)."""
 
     def count_success(self, reply: object, ns: int) -> None:
         self.stats.record_call(ns, False)
@@ -154,10 +155,10 @@ class RedisSessions(SessionFactory):
             connections.close()
 
     def resolve_command(self, args: CommandArgs) -> _CommandType:
-        """Validate a Redis command, and return its properties and statistics counter. Called when the command cache
-        misses.
+        """Validate a Redis command, and return its properties and statistics counter.
 
-        Raises ``UsageError`` if the scenario may not send the command.
+        Where possible, the result is cached by command name so that later calls can skip validation. Raises
+        ``UsageError`` if the command is not allowed.
         """
         info = self.command_table.find(args)
         if self.only_reads and not info.only_reads:

@@ -1,7 +1,7 @@
 """Reads Redis's counters before and after a benchmark phase.
 
-Also warns if updates hit missing records, because later updates then need an extra round trip to check that their key
-exists.
+Also warns if updates were slowed down by missing records. ``HSET`` would create a missing record, so once the driver
+has seen one, it checks that keys exist before updating them.
 """
 
 from __future__ import annotations

@@ -228,12 +228,12 @@ def _metadata_text(row: Row | None) -> str:
 
 
 def _row_if_ycsb_encoded(value: bytes, first_field: str) -> Row | None:
-    """Check whether a stored value is a YCSB record, so that dropping a table does not delete an application's data.
+    """Wrap a stored value in a one-field row if it is a valid YCSB record, or return ``None`` if it is not.
 
-    Return ``None`` if it is not. Otherwise return ``{first_field: value}``, because the real field names are not
-    stored.
+    This check keeps a table drop from deleting an application's data. The row is ``{first_field: value}``, because the
+    real field names are not stored.
 
-    An empty record also gives ``None``: it is a single zero byte, which any application could have written.
+    An empty record counts as invalid: it is a single zero byte, which any application could have written.
     """
     try:
         _ROW_CODEC.decode(value)

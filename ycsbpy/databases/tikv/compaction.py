@@ -36,18 +36,17 @@ _MIN_COMPACTION_BYTES = 10_000_000
 """The minimum size of a dropped table for which its key range is compacted. Smaller tables are not worth the cost,
 which includes flushing the stores' memtables."""
 _MIN_BYTES_PER_DELETED_KEY = 1000
-"""The minimum number of bytes counted per deleted key, when deciding whether a dropped table is worth compacting.
+"""The minimum record size to assume when estimating whether a dropped table is large enough to need compaction.
 
-This minimum makes a table with many tiny records qualify too. Such a table uses little space, but its tombstones slow
-down scans.
+Tiny records are rounded up to this size, because their tombstones slow down scans even though they use little space.
 """
 _WAITING_MESSAGE_DELAY_S = 1.0
 _SIGNIFICANT_FREED_SPACE_RATIO = 0.1
 _WAIT_FOR_STORE_HEARTBEAT_S, _DISK_MEASURE_INTERVAL_S = 12, 60
-"""How long to wait until PD shows the disk space that a compaction has freed.
+"""The two delays, in seconds, before freed disk space shows up in PD's statistics.
 
-- 12 s for the next store heartbeat, which is sent every 10 s.
-- Up to 60 s more, because some TiKV versions measure their disk usage only once a minute.
+- 12: the wait for the next store heartbeat, which is sent every 10 s.
+- 60: the interval at which some TiKV versions measure their disk usage.
 """
 
 
@@ -91,7 +90,11 @@ async def reclaim_space(
 
 
 async def _wait_for_disk_stats(size: int, settings: TikvSettings, notify: Callable[[str], None]) -> None:
-    """Wait until PD shows the freed disk space, if the amount is significant, so that the next load can use it."""
+    """Wait until PD's disk statistics reflect that ``size`` bytes were freed.
+
+    With stale statistics, the next data load could be rejected for lack of space. The wait is skipped if ``size`` is at
+    most 10 % of each store's free space.
+    """
     with closing(PdDirectory(settings)) as directory, suppress(ClusterError):
         before = await asyncio.to_thread(directory.disks)
         stale = {disk for disk in before if size > disk.available * _SIGNIFICANT_FREED_SPACE_RATIO}
@@ -125,7 +128,7 @@ def _compaction_notices(failures: dict[int, str]) -> list[str]:
 async def _compact_deleted_range(deleted: DeletionStats, settings: TikvSettings) -> dict[int, str]:
     """Compact the deleted range on all its stores. Return each store's error name, which is empty on success.
 
-    After a ``timeout``, the store continues compacting.
+    If a request times out, the store still continues compacting.
     """
     families = ("default", "write") if settings.type == "txn" else (settings.cf,)
     ranges = dict.fromkeys(

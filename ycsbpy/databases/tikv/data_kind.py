@@ -56,8 +56,8 @@ def raw_txn_mismatch_error(table: str, stored_mode: str) -> PropertyError:
 def is_mvcc_key(key: bytes) -> bool:
     """Return whether a key has the format of transactional (MVCC) data: a memcomparable key followed by a timestamp.
 
-    Used to filter MVCC keys out of raw scans. Transactions store long values in the same column family as raw data. The
-    encoding keeps a key's first eight bytes, so a scan for a short prefix such as ``users:`` finds both kinds of key.
+    Raw and transactional data share a column family, so a raw scan for a short prefix can return MVCC keys too. This
+    function is used to filter them out.
     """
     if key.isascii():  # an encoded key never is, and decoding is slow
         return False

@@ -299,8 +299,8 @@ class _TxnKeyDeleter(KeyDeleter):
             await asyncio.sleep(_LOCK_POLL_INTERVAL_S)
 
     async def _resolve_lock(self, lock: kvrpcpb.LockInfo, now: int) -> int:
-        """Resolve a lock and return 0. If its transaction is still running, return the milliseconds until it
-        expires."""
+        """Try to resolve a lock. Return 0 on success, or the lock's remaining TTL in ms if its owner is still
+        running."""
         return (await self._client.locks.resolve(lock, now, self._deadline(), is_write=True)).retry_delay_ms
 
     async def _delete_keys(self, keys: Sequence[bytes]) -> None:

@@ -27,8 +27,8 @@ _MAX_CONCURRENT_REQUESTS = 32
 
 
 class DiskReserve(NamedTuple):
-    """The disk space that a TiKV store keeps free, with a text for messages that explains where the amount comes
-    from."""
+    """The number of bytes that a TiKV store keeps free on its disk, and the setting or rule that determines this
+    number."""
 
     reserved_bytes: int
     source_description: str = "storage.reserve-space"
@@ -42,7 +42,8 @@ NO_RESERVE = DiskReserve(0)
 
 
 def compute_disk_reserve(disk: Disk, setting: str = "") -> DiskReserve:
-    """Compute a store's disk reserve from ``storage.reserve-space``, or from TiKV's default if that is unknown."""
+    """Compute how much disk space a TiKV store keeps free. ``setting`` is the store's ``storage.reserve-space``; if it
+    is empty, TiKV's default is assumed."""
     size, minimum = size_in_bytes(setting), int(disk.capacity * MIN_RESERVE_FRACTION)
     if size is None:
         return DiskReserve(max(_DEFAULT_RESERVE_BYTES, minimum), "assuming the default of storage.reserve-space")

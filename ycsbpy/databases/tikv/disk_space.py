@@ -34,10 +34,9 @@ __all__ = ["DiskSpaceMonitor", "check_free_space", "watch_disks"]
 
 DISK_POLL_INTERVAL_S = 1.0
 _SMALL_LOAD_MAX_DISK_FRACTION = 0.1
-"""The size limit for loading data onto an almost full disk, as a fraction of the store's usable free space.
+"""A data load counts as small if it needs less than this fraction of a store's usable free space.
 
-A load below this limit is exempt from the usual minimum of free space. It may fill up to half of the usable space that
-is left.
+Small loads are allowed even on an almost full disk.
 """
 _DISK_USAGE_FORECAST_S = 12
 """How many seconds ahead a load's disk usage is predicted. This must cover the ten seconds until a store next reports
@@ -52,9 +51,9 @@ _DISK_FULL_ADVICE = "add space, or restart the stores with a smaller storage.res
 
 
 class DiskSpaceMonitor(NullObserver):
-    """Predicts from a load's progress when the load must stop to avoid filling a disk.
+    """Tracks the stores' free disk space while data is loaded, so that loading can stop before a disk is full.
 
-    - ``size``: the load's total size in bytes, or 0 if unknown.
+    - ``size``: the total bytes to load, or 0 if unknown.
     - ``reserves``: the disk space that each TiKV store keeps free, by store ID. For a store that joins later, the
       largest of these values is assumed.
     """

@@ -177,7 +177,7 @@ class TikvDriver(Driver):
     # -- the Driver interface
 
     def reports_waits_to(self, say: Callable[[str], None]) -> None:
-        """Set the callback with which ``open`` reports long waits."""
+        """Set the callback that shows a message to the user when connecting is delayed by a leader election."""
         self._notify = say
 
     async def open(self) -> None:
@@ -218,8 +218,8 @@ class TikvDriver(Driver):
         return None
 
     async def _should_await_election(self, failure: Failure) -> bool:
-        """Return whether a failed connection attempt should wait for the table's Region to elect a new leader. If so,
-        notify the user."""
+        """Return whether a leader election could fix this connection error, so that the driver should keep retrying. If
+        so, notify the user of the delay."""
         if failure.name not in _ERRORS_FIXED_BY_ELECTION:
             return False
         key, store = self.codec.add_prefix(record_key(self._table, b"")), 0
@@ -331,7 +331,8 @@ class TikvDriver(Driver):
     async def change(
         self, table: str, keys: Sequence[bytes], change: Callable[[Sequence[Row]], Sequence[Row]]
     ) -> Result:
-        """Read several records, pass them to the callback ``change``, and write the fields that it returns."""
+        """Read several records, compute their new field values with the callback ``change``, and write the records
+        back. This is atomic only with ``tikv.type=txn``."""
 
         async def work(calls: KeyValueCalls) -> Result:
             stored = await calls.get_many(keys, to_write=True)

@@ -133,10 +133,10 @@ applied, as after a disk error, a storage engine error or a dropped callback.
 """
 
 _REGION_NOT_FOUND_MESSAGE = "region is not found"
-"""The one ``region_not_found`` message which proves that a request was never proposed to Raft.
+"""The text of TiKV's ``region_not_found`` error for a request that was never proposed to Raft, and so had no effect.
 
-TiKV sends it for requests that were still queued when the peer was removed, usually by a merge. Other requests get
-"region N not found".
+The request was still queued when the peer was removed, usually by a merge. The similar text "region N not found" gives
+no such guarantee.
 """
 
 _INVALID_REQUEST_PATTERNS = _compile_patterns(
@@ -147,8 +147,7 @@ _INVALID_REQUEST_PATTERNS = _compile_patterns(
     (r"api version in request does not match|ApiVersionNotMatched", "api_version_not_matched"),
     (r"key mode mismatched|InvalidKey(Range)?Mode", "invalid_key_mode"),
 )
-"""Patterns in a response's ``error`` which mean that the request is invalid. Other errors may occur after the write was
-applied."""
+"""Patterns for TiKV's error messages about invalid requests, such as an oversized key. These requests wrote nothing."""
 
 GUARANTEE_BY_GRPC_STATUS: Mapping[str, ApplyCertainty] = {
     # The gRPC layer returns this before any handler runs. A broken connection can cause any of the other codes.

@@ -85,7 +85,8 @@ class CancellablePdCalls:
         self._is_cancelled = False
 
     def cancel(self) -> None:
-        """Make all running and future calls of this group raise ``ClusterError``."""
+        """Cancel the PD calls that were started through this object. They raise ``ClusterError``, as do all later
+        calls."""
         with self._lock:
             self._is_cancelled = True
             running = list(self._running)

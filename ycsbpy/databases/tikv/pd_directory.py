@@ -83,8 +83,12 @@ class RegionRoute(NamedTuple):
 
 
 class Disk(NamedTuple):
-    """A TiKV store's disk capacity and free space in bytes, as last reported to PD. ``sharers`` is the number of stores
-    on the same disk."""
+    """A TiKV store's disk space, as last reported to PD.
+
+    - ``capacity``, ``available``: the total and the free space, in bytes.
+    - ``sharers``: the number of stores on the same disk.
+    - ``address``, ``status_address``: the store's gRPC and HTTP addresses.
+    """
 
     store: int
     capacity: int
@@ -155,7 +159,9 @@ class PdDirectory:
     def scan(self, ranges: Sequence[tuple[bytes, bytes]], learn: Callable[[bytes, int], tuple[int, bytes]]) -> None:
         """Fetch the Regions of sorted key ranges from PD, and pass each unparsed response to the callback ``learn``.
 
-        The native engine parses the responses, because Python would take seconds for 100,000 Regions.
+        The callback receives the response and the protobuf field number of its Region list. It returns the number of
+        Regions and the start key of the next page. This allows parsing in C++; Python would take seconds for 100,000
+        Regions.
         """
         bounds = [(start and self._codec.to_pd_key(start), end and self._codec.to_pd_key(end)) for start, end in ranges]
         if len(bounds) > 1:
@@ -204,8 +210,8 @@ class PdDirectory:
         """Return the disk capacity and free space of each TiKV store. Stores without statistics, or being removed, are
         skipped.
 
-        Stores on localhost with equal capacity are counted as sharing one disk. The exception is a store whose used and
-        free space add up exactly to its capacity, which indicates a configured quota.
+        Stores on localhost with equal capacity are assumed to share one disk, unless that capacity appears to be a
+        configured quota.
         """
         disks, local, stores = [], {}, self.stores()
         with ThreadPoolExecutor(_MAX_CONCURRENT_CALLS) as pool:

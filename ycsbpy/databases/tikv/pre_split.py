@@ -89,7 +89,8 @@ def _split_regions_via_pd_operators(
     """Split Regions at the keys in ``boundaries`` with PD's ``split-region`` operator. Return how many of the keys now
     start a Region.
 
-    Used for Regions that lack replicas, where PD's ``SplitRegions`` call would wait a minute and then give up.
+    Used if the cluster has fewer stores than its replication factor. PD's usual ``SplitRegions`` call would then wait a
+    minute and give up.
     """
     deadline, requested = time.monotonic() + _PD_SPLIT_OPERATOR_TIMEOUT_S, set[int]()
     while True:

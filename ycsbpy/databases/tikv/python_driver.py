@@ -114,7 +114,8 @@ class TikvPythonDriver(TikvDriver):
         await check_table(self.settings, self._table, self._pd)
 
     def use_reserve(self) -> None:
-        """Allow transactions to write to almost full disks, as ``drop`` requires. The driver must be open."""
+        """Allow transactions to write to almost full disks, so that they can delete data to free space. The driver must
+        be open."""
         if self._txn_client is not None:
             self._txn_client.regions.may_use_disk_reserve = True
 
@@ -134,7 +135,8 @@ class TikvPythonDriver(TikvDriver):
             pd.close()
 
     def directory(self) -> PdDirectory:
-        """Create a ``PdDirectory`` that shares this driver's PD connection and key codec. The caller must close it."""
+        """Create a client that looks up Regions and stores over this driver's PD connection. The caller must close
+        it."""
         return PdDirectory(self.settings, self.codec, self._pd)
 
     @property

@@ -56,10 +56,9 @@ _SLOW_RESPONSE_THRESHOLD_S = 1.0
 """How long to wait for a store's response before asking PD whether the Region has a new leader. PD is then polled at
 this same interval."""
 _MIN_WRITE_RESPONSE_TIMEOUT_S = 4.0
-"""The minimum time to wait for the response to a write.
+"""The minimum time to wait for the response to a write, even if the Region's leader has changed meanwhile.
 
-A request to an unresponsive store is normally cancelled once another store becomes the Region's leader. Writes get this
-extra time, because they cannot safely be retried.
+A read can simply be cancelled and sent to the new leader, but a write cannot safely be retried.
 """
 _STALLED_STORE_FAILURE = Failure(
     "store_silent", ApplyCertainty.MAYBE_APPLIED, "the store did not respond, and another one is now the leader"

@@ -409,7 +409,8 @@ def _roll_back_abandoned_txn(txn_future: asyncio.Future[Any]) -> None:
 
 
 def text_failure(text: str) -> Failure:
-    """Classify a tikv-client error message, which describes only the call's last attempt."""
+    """Parse a tikv-client error message into an error name and whether the write may have been applied. If the library
+    retried, the result covers only the last attempt."""
     for pattern, make in _ERROR_PATTERNS:
         if match := pattern.search(text):
             return make(match)

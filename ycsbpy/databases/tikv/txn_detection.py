@@ -3,13 +3,9 @@
 The search takes about a second, and looks for two signs:
 
 - Region boundaries that are encoded like transactional keys.
-- MVCC keys inside Regions. A small cluster is checked completely. In a large cluster, a few Regions are sampled for
-  each key prefix.
+- MVCC keys inside Regions. In a large cluster, only a few Regions are sampled for each key prefix.
 
-ycsbpy's own leftovers are ignored:
-
-- The boundaries of a dropped table's empty Regions, which remain until PD merges the Regions.
-- MVCC versions of ycsbpy's metadata, which even a rejected command leaves behind.
+Leftovers of earlier ycsbpy runs do not count: ycsbpy's metadata, and the empty Regions of dropped tables.
 """
 
 from __future__ import annotations
@@ -81,7 +77,7 @@ async def detect_txn_data(
     """Search a TiKV cluster for transactional data, without writing anything.
 
     - ``table_key``: a key whose Region is always included, even if a large cluster is only sampled.
-    - ``seconds``: the timeout for reading the Regions whose boundaries look transactional.
+    - ``seconds``: the timeout for scanning the Regions that are most likely to hold such data.
     - ``check_gc_safe_point``: whether a nonzero GC safe point in PD counts as evidence.
     - ``directory``: the PD client to use. This function closes it.
     """
@@ -218,18 +214,17 @@ def _decode_key(key: bytes) -> bytes | None:
 def _may_hold_txn_data(region: RegionBounds) -> bool:
     """Return whether a Region could contain transactional data, judging by its start and end keys.
 
-    Transactional clients need Region boundaries in the memcomparable encoding. So a Region with an unencoded boundary
-    is ruled out, unless its other boundary is a transactional key.
+    This is true if transactional clients can decode both keys, or if either key is itself a transactional key.
     """
     is_usable = all(not bound or _decode_key(bound) is not None for bound in region)
     return is_usable or any(map(_is_txn_key_boundary, region))
 
 
 def _region_bound_implies_txn_data(bound: bytes) -> bool:
-    """Return whether a Region's start or end key shows that an application, such as TiDB, stores transactional data.
+    """Return whether a Region's start or end key is a transactional key of an application, such as TiDB.
 
-    Transactional keys are recognised by their memcomparable encoding. Benchmark keys, such as ``usertable:user1``, are
-    ignored, because they remain as Region boundaries even after their table is dropped.
+    Benchmark keys, such as ``usertable:user1``, give ``False``. They may be left over from a dropped table, and so do
+    not prove that any data exists.
     """
     key = _decode_key(bound) or b""
     return _is_txn_key_boundary(bound) and (

@@ -67,7 +67,7 @@ class TxnClient:
 
 
 class Transaction:
-    """One transaction. Keys do not include the keyspace's prefix. The coroutines raise ``CallFailed``."""
+    """A TiKV transaction. Pass keys without the keyspace prefix. A failed read or commit raises ``CallFailed``."""
 
     def __init__(
         self,

@@ -68,7 +68,10 @@ class CommitOptions:
 
 
 def lock_ttl_ms(size: int, age_ms: int) -> int:
-    """Return the lock TTL for a transaction of ``size`` bytes, counted from its start timestamp."""
+    """Return the lock TTL for a transaction that writes ``size`` bytes.
+
+    TiKV counts the TTL from the transaction's start, so the time that has already passed (``age_ms``) is added.
+    """
     by_size = int(_TTL_MS_PER_SQRT_MIB * (size / 2**20) ** 0.5) if size >= _PREWRITE_BATCH_BYTES else 0
     return min(max(by_size, _MIN_LOCK_TTL_MS), _MAX_LOCK_TTL_MS) + age_ms
 

@@ -76,7 +76,8 @@ def check_key_error(response: Any) -> None:
 
 
 class LockManager:
-    """Resolves and cleans up transaction locks in one cluster, on one event loop. All methods raise ``CallFailed``."""
+    """Resolves and cleans up TiKV transaction locks. Bound to one event loop. A failed request raises
+    ``CallFailed``."""
 
     def __init__(self, regions: RegionClient, timestamps: TsoClient) -> None:
         self.regions = regions
@@ -94,8 +95,10 @@ class LockManager:
             task.cancel()
 
     def run_in_background(self, call: Coroutine[Any, Any, None]) -> None:
-        """Run lock cleanup in the background. Failures are ignored, because the next client to hit a lock resolves
-        it."""
+        """Run lock cleanup in the background.
+
+        Errors are ignored. A leftover lock is harmless, because any TiKV client that it blocks will clean it up.
+        """
 
         async def run() -> None:
             with suppress(CallFailed):
@@ -108,7 +111,11 @@ class LockManager:
     async def resolve(
         self, lock: kvrpcpb.LockInfo, start_ts: int, deadline: float, *, is_write: bool
     ) -> LockResolution:
-        """Resolve a lock that blocks the transaction ``start_ts``, and return how to retry. See ``LockState``."""
+        """Try to resolve another transaction's lock. Return whether the lock was removed, can be bypassed, or is still
+        held.
+
+        ``start_ts`` is the start timestamp of the blocked transaction.
+        """
         status = await self._txn_status(lock, 0 if is_write else start_ts, deadline)
         if status.ttl_left_ms:
             if status.is_min_commit_ts_pushed and not is_write:
@@ -310,5 +317,5 @@ class LockManager:
 
 
 def background_cleanup_deadline() -> float:
-    """Return the deadline for a background call that starts now."""
+    """Return the deadline for a background lock cleanup that starts now, on the event loop's clock."""
     return asyncio.get_running_loop().time() + _BACKGROUND_TIMEOUT_S

@@ -1,7 +1,9 @@
 """Locks keys before a transaction writes them (``tikv.pessimistic``).
 
-Other transactions then wait, instead of failing with a conflict. A transaction that locks out of key order aborts when
-its lock wait times out. This breaks deadlocks, even if no store detects them.
+Other transactions then wait, instead of failing with a conflict.
+
+A deadlock is only possible if some transaction waits for a key while it holds a greater key. Such a transaction aborts
+when its wait times out, even if no store detects the deadlock.
 
 Locks expire after 20 seconds unless a heartbeat renews them, so a killed client's locks do not stay long.
 """

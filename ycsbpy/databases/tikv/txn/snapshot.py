@@ -93,7 +93,10 @@ class Snapshot:
         return kvrpcpb.Context(resolved_locks=self._ignored_txns, committed_locks=self._committed_txns)
 
     async def _read_resolving_locks(self, call: StoreRpc[Any], key: bytes) -> Any:
-        """Send a read, and retry while the whole request fails because of a lock."""
+        """Send a read request. If TiKV rejects it because of a lock, resolve the lock and retry.
+
+        The caller must handle lock errors on individual rows of the response.
+        """
         backoff = LockBackoff(_INITIAL_BACKOFF_S)
         while True:
             response = await self._locks.regions.run(call, key, self._deadline)
