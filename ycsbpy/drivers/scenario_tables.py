@@ -58,7 +58,7 @@ class DatabaseObject(NamedTuple):
     identity: str
     """A value that distinguishes this object from a later one with the same name."""
     table: str = ""
-    """The table or extension whose drop also drops this object, such as an index's table."""
+    """The name of the table or extension that this object belongs to, such as an index's table."""
     parent: str = ""
     """The qualified SQL name of the table or extension that this object belongs to, such as an index's table."""
 
@@ -71,16 +71,15 @@ class ObjectsNamedInDdl(NamedTuple):
 
     created: Sequence[DatabaseObject] = ()
     renamed: Sequence[DatabaseObject] = ()
-    """The existing database objects that have the new name in one of the script's renames, such as ``b`` in ``RENAME
-    TABLE a TO b``."""
+    """The existing objects whose name follows ``TO`` in a rename statement, such as the table ``b`` for ``RENAME TABLE
+    a TO b``."""
 
 
 class ScenarioOwnedObjects(NamedTuple):
-    """The tables, views and other database objects that a scenario has created, as found after a hook such as
-    ``schema`` has run."""
+    """The tables, views and other database objects that a benchmark script's setup code has created."""
 
     tables: Sequence[str]
-    """The names of the benchmark's tables that the benchmark script is known to have created itself."""
+    """The names of the tables that the benchmark script has created."""
     objects: Sequence[DatabaseObject]
     """The views, types and other objects that the load created, apart from those in ``Scenario(tables=…)``."""
     objects_script_may_recreate: Sequence[DatabaseObject]
@@ -115,24 +114,23 @@ class DdlSafetyContext:
     declared_tables: Sequence[str]
     """The names of all tables that the benchmark script lists in ``Scenario(tables=…)``."""
     owned_tables: Sequence[str]
-    """The names of the benchmark's tables that the benchmark script is known to have created itself."""
+    """The names of the tables that the benchmark script has created."""
     owned_objects: Sequence[DatabaseObject]
     """The views, functions and other database objects that the benchmark script has created in addition to its main
     tables."""
     objects_script_may_recreate: Sequence[DatabaseObject]
-    """Additional database objects that the benchmark script may drop and recreate, such as a scratch table left by the
-    previous run.
+    """The objects that ``ycsbpy drop`` never deletes, but that the benchmark script may drop and recreate.
 
-    ``ycsbpy drop`` never deletes these objects, because the data load is not known to have created them.
+    An example is a scratch table that the script rebuilds before each run.
     """
     notify: Callable[[str], None]
     unowned_table_ids: Collection[str] = ()
-    """The server's internal ids of all tables that existed before the hook ran and do not belong to the scenario."""
+    """The server's internal ids of the user's tables, read before the benchmark script runs its DDL."""
     user_tables_with_name_clash: set[str] = field(default_factory=set)
     """The user's existing tables that have the same name as a table that the scenario tried to create. Writes to them
     are rejected as accidental."""
     may_remove_user_objects: bool = False
-    """Whether the hook may also drop or truncate objects that the scenario did not create. Always false during a
+    """Whether the benchmark script may drop or truncate objects that it did not create. Always false during a data
     load."""
     hint_for_rejected_sql: str = ""
     """Advice to append to the error message when an SQL statement is rejected as unsafe, such as which flag overrides
@@ -146,21 +144,20 @@ class DdlSafetyContext:
     ``None`` if the interrupted load used a release that did not record checksums.
     """
     sent_ddl_checksums: set[str] = field(default_factory=set)
-    """Checksums of the DDL statements that the current ``after_load`` call has sent."""
+    """Checksums of the DDL statements, such as ``CREATE INDEX``, that were sent after loading the data. A resumed load
+    uses them to recognise statements that have already run."""
     save_ddl_checksums: Callable[[], Awaitable[None]] | None = None
-    """A callback that saves the checksums of the DDL sent so far in the database, so that a resumed load can recognise
-    those statements. Set only for the ``after_load`` hook."""
+    """A callback that persists the checksums of the DDL statements sent so far, so that a resumed load can recognise
+    those statements. Set only for DDL that runs after the rows are loaded."""
     save_planned_objects: Callable[[Sequence[DatabaseObject]], Awaitable[None]] | None = None
     """A callback that saves the names of objects before they are created, so that they can be found even if ycsbpy is
     killed. Set only during a load."""
 
 
 class DestructiveStatementGuard:
-    """Keeps a benchmark script's setup and cleanup code from destroying the user's data, and tracks the database
-    objects that the code creates.
+    """The base class for validators that keep a benchmark script's DDL from destroying the user's data.
 
-    This base class checks nothing. It serves non-SQL databases, where a script creates only the tables that it lists in
-    advance.
+    The SQL subclass checks each statement, and tracks the created objects. Non-SQL databases use this class as a no-op.
     """
 
     statement_may_be_running = True
@@ -173,16 +170,19 @@ class DestructiveStatementGuard:
         self.permissions = permissions
 
     async def find_write_to_user_table(self, texts: Sequence[str], *, only_removals: bool = False) -> str:
-        """Search the SQL strings ``texts`` for an accidental write to one of the user's tables. Return a description of
-        the write, or an empty string.
+        """Check whether the SQL strings ``texts`` write to a user's table because of a name collision. Return an error
+        message, or an empty string.
 
-        A write is accidental if the scenario tried to create a table, but the user already had one with that name.
+        For example, ``CREATE TABLE IF NOT EXISTS orders`` does nothing if the user already has that table. The
+        benchmark's inserts would then go into the user's table.
         """
         return ""
 
     async def owned_objects(self, *, has_failed: bool) -> ScenarioOwnedObjects:
-        """Return the tables and other database objects that the benchmark script has created. Call this after the
-        script's setup function has ended."""
+        """Return the tables and other database objects that the benchmark script has created.
+
+        Call this after the script's setup function has ended. Set ``has_failed`` if that function raised an exception.
+        """
         return ScenarioOwnedObjects(
             self.permissions.declared_tables,
             self.permissions.owned_objects,
@@ -253,10 +253,9 @@ class ScenarioTableManager(ABC):
         return [name for name, identity in present.items() if recorded.get(name) == identity]
 
     def table_id_unaffected_by_ddl(self, identity: str) -> str:
-        """Strip from a table's composite id the parts that ``ALTER`` or ``TRUNCATE`` can change, so that the table is
-        still recognised afterwards.
+        """Return the part of a table's unique id string that stays the same after ``ALTER`` or ``TRUNCATE``.
 
-        ``tables_not_recreated`` accepts both the full and the stripped id.
+        The result can be passed to ``tables_not_recreated`` in place of the full id.
         """
         return identity
 
@@ -359,10 +358,10 @@ class ScenarioTableManager(ABC):
         first that ``table`` is such a table."""
 
     async def why_not_durable(self, names: Sequence[str]) -> str:
-        """Return the reason why these tables are not crash-safe or not transactional, such as being unlogged. Return an
-        empty string if they are both.
+        """Check that the tables are crash-safe and transactional. Return a description of the problem, such as an
+        unlogged table, or an empty string.
 
-        Such tables can disagree with the load's record of which batches were committed.
+        A load cannot safely resume on tables that fail this check, because their rows may not match the saved progress.
         """
         return ""
 

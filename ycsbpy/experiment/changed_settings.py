@@ -1,8 +1,8 @@
-"""Explains which settings the user has changed since a parameter sweep was started, when that prevents resuming it.
+"""Explains which changed settings prevent a parameter sweep from being resumed.
 
-The old values are read from a saved report, because ``sweep.json`` has only their checksum. Some values in the report
-were filled in automatically, so a difference there may not be the user's change: the label, cluster address, table name
-and record format.
+The old values are read from a saved report, because the sweep's state file has only their checksum. ycsbpy may have
+filled in the report's label, cluster address, table name and record format itself, so differences in those are only
+possible causes.
 """
 
 from __future__ import annotations

@@ -24,10 +24,10 @@ __all__ = ["SweepClusters"]
 
 
 class SweepClusters:
-    """Finds or starts the clusters and servers that a sweep runs against.
+    """Finds or starts the database clusters for a series of benchmark runs.
 
-    Runs that use TiKV's raw API and runs that use its transactional API get separate embedded clusters. Embedded
-    clusters stop when ``stack`` closes.
+    TiKV's raw and transactional APIs get separate test clusters. Clusters started here are stopped by the
+    ``AsyncExitStack`` passed to the constructor.
     """
 
     def __init__(self, stack: AsyncExitStack, notify: Notify) -> None:

@@ -1,7 +1,9 @@
-"""Plans which tables each run of a parameter sweep uses, so that servers are compared fairly.
+"""Plans which tables each run of a parameter sweep uses.
 
-Runs that need the same records get the same amount of data on every server. Between runs, either all of those servers
-get fresh data or none does. This module only reads from the servers; ``tables.py`` loads and drops.
+For a fair comparison, all servers get the same amount of data. If one server's data are reloaded between runs, so are
+the others'.
+
+This module only reads from the servers; ``tables.py`` loads and drops.
 """
 
 from __future__ import annotations
@@ -44,7 +46,7 @@ _PG_READ_ONLY_PATTERN = re.compile(r"(?<=default.transaction.read.only=)\S+", re
 
 
 class SweepDatasetPlanner:
-    """Decides which tables each variant of a sweep runs on: the user's existing tables, or newly loaded ones.
+    """Decides for each benchmark configuration whether to use the user's existing tables or to load new ones.
 
     It also chooses the size of the new tables, so that all compared servers have the same amount of data.
     """
@@ -73,7 +75,7 @@ class SweepDatasetPlanner:
         match."""
 
     def find_and_check_existing_data(self, config_of: Callable[[SweepCase], Config]) -> None:
-        """Look for tables that the user has already loaded on the sweep's servers.
+        """Look for tables that the user has already loaded on the database servers being compared.
 
         Raises ``UsageError`` if those tables would make the comparison unfair, for example because their sizes differ.
         """
@@ -115,17 +117,16 @@ class SweepDatasetPlanner:
         return config
 
     def uses_existing_tables(self, case: SweepCase) -> bool:
-        """Return whether a sweep variant runs on the user's existing tables, rather than on tables that the sweep
-        loads.
+        """Return whether a benchmark configuration runs on the user's existing tables, rather than on newly loaded
+        ones.
 
-        Normally that requires all of these conditions:
+        The tables must have the needed records. In addition:
 
-        - every compared server has suitable tables, because comparing used tables with fresh ones is unfair;
-        - the variant does not change the row count;
-        - ``--reload always`` is not set.
+        - every compared server must have such tables, to keep the comparison fair;
+        - the benchmark must not change the row count;
+        - ``--reload always`` must not be set.
 
-        A scenario with hard-coded table names always uses suitable existing tables, because no second copy can be
-        loaded.
+        These three rules do not apply if the table names are hard-coded, because no second copy can be loaded then.
         """
         found = self._existing_data(case)
         if case.has_external_tables or (found.has_needed_records and found.has_hardcoded_table_names):
@@ -223,10 +224,12 @@ class SweepDatasetPlanner:
             )
 
     def _check_can_load(self, case: SweepCase, config: Config) -> None:
-        """Raise ``UsageError`` if the data for the benchmark configuration ``case`` can be neither loaded nor reused.
+        """Check that a benchmark configuration can get the data that it needs.
 
-        - New tables need a known record count, and names that are not taken.
-        - The user's existing tables are never reloaded, so a run must not delete rows that later runs need.
+        Raises ``UsageError`` if:
+
+        - new tables must be loaded, but their names are taken or the record count is unknown;
+        - existing tables must be reused, but one run would delete rows that later runs need.
         """
         if self._existing_data(case).has_needed_records or case.has_external_tables:
             if self._existing_data(case).has_hardcoded_table_names:

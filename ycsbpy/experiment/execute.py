@@ -97,8 +97,11 @@ class _SweepRunner:
         self._has_report = len(folder.remaining_runs) < len(plan.runs)
 
     async def run_all(self, *, is_temporary: bool) -> None:
-        """Execute all remaining benchmark runs. With ``is_temporary``, they will never be resumed, so their tables are
-        dropped even after an interruption."""
+        """Execute all remaining benchmark runs.
+
+        After an interruption, the loaded tables are kept so that the work can be resumed. Set ``is_temporary`` to drop
+        them instead.
+        """
         await self._stop.unless_requested(self._check_servers_and_data())
         left, total, began = self._folder.remaining_runs, len(self._plan.runs), time.monotonic()
         last_use, key = {run.case: index for index, run in enumerate(left)}, self._tables.table_key
@@ -184,8 +187,8 @@ class _SweepRunner:
         return document
 
     async def _run_load_locally(self, job: Job) -> Document:
-        """Load a table from this machine. ``--workers`` is ignored, because the user chose that number for the measured
-        runs."""
+        """Load a table from this machine. The ``--workers`` option applies only to the measured runs, not to
+        loading."""
         return await self._run_job(job, make_worker_executor(None if self._options.workers is None else "1"))
 
     async def _run_job(self, job: Job, executor: JobExecutor) -> Document:

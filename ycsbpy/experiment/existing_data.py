@@ -40,7 +40,8 @@ class PreloadedTableInfo(NamedTuple):
 
 
 def find_existing_data(case: SweepCase, config: Config, state: SweepState) -> PreloadedTableInfo:
-    """Look for already loaded tables on the server that ``case`` runs against. Raises ``YcsbpyError``."""
+    """Look for already loaded tables on a benchmark configuration's database server. Raises ``YcsbpyError`` on
+    failure."""
     database = case.database
     if case.has_external_tables:
         return PreloadedTableInfo(
@@ -99,10 +100,10 @@ def _apply_manifest(stored: Manifest, config: Config) -> tuple[Config, bool]:
 
 
 def _may_use_externally_loaded_tables(case: SweepCase, config: Config, state: SweepState) -> bool:
-    """Whether the sweep may run on existing tables that have no record of a ycsbpy load (no manifest), such as a
-    restored backup.
+    """Return whether the benchmark may run on existing tables that ycsbpy did not load, such as a restored backup.
 
-    This is allowed if the user has selected the tables, and they are not left over from a sweep.
+    The user must have asked for those tables, for example with ``--table``. Tables left over from a parameter sweep do
+    not qualify.
     """
     if not case.hardcoded_table_names:
         return config.was_set("table") or config.boolean("ignoremanifest")

@@ -32,7 +32,11 @@ def legacy_settings_checksums(plan: SweepPlan, case: SweepCase) -> list[str]:
 
 
 def default_output_folder(plan: SweepPlan) -> Path:
-    """Return the folder for a sweep without ``--out``, reusing one that an earlier release created."""
+    """Return the default output folder of a parameter sweep.
+
+    The folder's name is a hash of the settings. Older ycsbpy releases hashed differently, so if only a folder with an
+    old name exists, return that one.
+    """
     current = Path(plan.folder_name)
     by_release = zip(*(legacy_settings_checksums(plan, case) for case in plan.cases), strict=True)
     released = (Path(f"sweep-{checksum(*checksums)}") for checksums in by_release)
@@ -42,8 +46,7 @@ def default_output_folder(plan: SweepPlan) -> Path:
 def _checksum_v0_6(plan: SweepPlan, case: SweepCase) -> str:
     """Hash a run's settings as ycsbpy 0.6 did, so that results saved by that version are recognised.
 
-    The hash covers the benchmark script, and some built-in scripts have changed since 0.6. The final report warns about
-    such a change.
+    One input of the hash is the benchmark script's checksum. For a built-in script, its checksum in 0.6 is used.
     """
     if case.scenario_identity is None or not case.scenario_identity.legacy_checksum_0_6:
         return plan.checksum(case)
@@ -65,7 +68,7 @@ def _checksum_v0_5(plan: SweepPlan, case: SweepCase) -> str:
 def _checksum_v0_4(plan: SweepPlan, case: SweepCase) -> str:
     """Hash a run's settings as ycsbpy 0.4 did, so that results saved by that version are recognised.
 
-    The hash covers that version's built-in benchmark scripts.
+    One input of the hash is the benchmark script's checksum. For a built-in script, its checksum in 0.4 is used.
     """
     if case.scenario_identity is None or not case.scenario_identity.legacy_checksum_0_4:
         return plan.checksum(case)
@@ -73,9 +76,10 @@ def _checksum_v0_4(plan: SweepPlan, case: SweepCase) -> str:
 
 
 def _oldest_legacy_settings_checksum(plan: SweepPlan, case: SweepCase) -> str:
-    """Hash a run's settings as the ycsbpy release at commit b6362a7 did, so that results saved by it are recognised.
+    """Hash a run's settings as ycsbpy did before 0.4 (commit b6362a7), so that results saved then are recognised.
 
-    That release masked more values as secrets, and ignored the modules that a benchmark script imports.
+    That release replaced more values with ``***`` before hashing, and did not hash the modules that a benchmark script
+    imports.
     """
     config, scenario_checksum = case.config, None
     if case.scenario_identity is not None:

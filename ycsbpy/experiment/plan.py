@@ -87,7 +87,7 @@ _TABLE_STORAGE_SETTING_PATTERN = re.compile(
     r"storage_engine|cluster(ed)?_index|row_id_bits|row_format|pre_split|scatter|compression|collation|primary_key"
     r"|search_path|role|tablespace|access_method|datatype|^mysql\.db=.*\?"
 )
-"""Settings that may decide where or how a load stores its rows."""
+"""Matches the driver settings that can affect how tables are stored, such as the storage engine or tablespace."""
 _ROW_COUNT_PRESERVING_OPERATIONS = {"READ", "UPDATE", "SCAN", "READ_MODIFY_WRITE", "BATCH_READ", "BATCH_UPDATE"}
 _VARIED_SETTING_ALIASES = {
     "db": _DATABASE_VARIABLE,
@@ -101,15 +101,13 @@ _MAX_VARIANTS, _MAX_RUNS = 1000, 10_000
 
 @dataclass(frozen=True, slots=True)
 class SweepOptions:
-    """The options that apply to all runs of a parameter sweep. The field names must match the command-line options.
+    """The options that apply to all runs of a parameter sweep.
 
     - ``database``: the default database.
-    - ``capacity``: whether each run searches for the highest sustainable rate, within ``minutes`` and up to
-      ``max_rate``.
-    - ``before``: a setup command to execute before each run, within ``before_timeout`` seconds.
-    - ``reload``: when to reload tables between runs: ``always``, ``never``, or once a run has ``changed`` the row
-      count.
-    - ``workers``: the unparsed value of ``--workers``, such as a process count.
+    - ``is_capacity_search``: whether each run searches for the highest sustainable rate, up to ``max_rate``.
+    - ``table_reload_mode``: when to reload tables between runs: ``always``, ``never``, or once a run has ``changed``
+      the row count.
+    - ``workers_flag_value``: the unparsed value of ``--workers``, such as a process count.
     """
 
     database: str
@@ -529,7 +527,8 @@ def _disambiguate_masked_secrets(cases: Sequence[SweepCase]) -> list[SweepCase]:
 
 
 def _serialize_settings_with_secrets(case: SweepCase) -> str:
-    """Serialise a variant's settings, to detect duplicates. The result has secrets: never show or store it."""
+    """Serialise a benchmark configuration, to detect duplicates. The result can contain passwords: never show or store
+    it."""
     config = case.config
     values = {name: config.value(name) for name, entry in config.properties.items() if not entry.ignored}
     return ascii((case.database, values, case.varied_env_var_values))
@@ -538,7 +537,8 @@ def _serialize_settings_with_secrets(case: SweepCase) -> str:
 def _secrets_affecting_loaded_data(config: Config) -> tuple[object, ...]:
     """Return the values of the secrets, such as an encryption key, that affect which data a benchmark script loads.
 
-    Secrets are never saved in a table's metadata, so the metadata cannot show which value a table was loaded with.
+    If these values differ between runs, the table must be reloaded for every run, because its metadata does not record
+    secrets.
     """
     if not isinstance(config, ScenarioConfig):
         return ()

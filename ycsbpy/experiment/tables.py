@@ -130,12 +130,10 @@ class SweepDatabaseTables:
             self._notify("warning: --reload always has no effect on tables that the sweep has not loaded")
 
     async def _resolve_name_collisions(self, case: SweepCase, config: Config) -> None:
-        """Reuse or drop an earlier run's tables if they have the names that ``case`` needs.
+        """Handle tables left by an earlier benchmark run that have the names which the next run needs.
 
-        They are reused if they have the right records and storage settings.
-
-        Such tables are found by querying the server. Comparing server addresses would not be enough, because a proxy
-        gives one database a second address.
+        Reuse them if their records and storage settings match, and drop them otherwise. The server is queried even if
+        the two runs use different addresses, because both may lead to one database through a proxy.
         """
         own = self._state.tables.get(self.table_key[case])
         if own is not None and own.state == "ready":
@@ -177,7 +175,8 @@ class SweepDatabaseTables:
             self._notify(remark)
 
     def untrack_table(self, case: SweepCase) -> None:
-        """Remove the table of ``case`` from the saved list of tables to clean up, without dropping it."""
+        """Remove a benchmark configuration's table from the saved list of tables to clean up, without dropping the
+        table."""
         if self._state.tables.pop(self.table_key[case], None):
             self._folder.save()
 
@@ -192,8 +191,8 @@ class SweepDatabaseTables:
     async def _load_table_with_fixed_name(self, case: SweepCase, config: Config) -> None:
         """Load the table of a workload class that hard-codes its table name.
 
-        That table may hold the user's data, so it is never dropped. Its records are overwritten before each run
-        instead.
+        The table is never dropped, because it may also hold other rows. Instead, the benchmark's records are rewritten
+        before each run.
         """
         workload = case.job.workload
         name = f"{type(workload).__name__} keeps its own table {printable(workload.table)}"
@@ -235,9 +234,9 @@ class SweepDatabaseTables:
             raise type(error)(f"its table was not loaded: {error}")
 
     def _save_table_state(self, key: str, state: str) -> SweepOwnedTable:
-        """Record in ``sweep.json`` that a table is ``loading``, ``ready`` or ``changed``.
+        """Save a table's state (``loading``, ``ready`` or ``changed``) in the progress file, ``sweep.json``.
 
-        Call this before modifying the table, so that a killed sweep does not later mistake it for a fresh one.
+        Call this before modifying the table, so that the file never lists a modified table as ``ready`` after a crash.
         """
         table = self._state.tables[key] = SweepOwnedTable(self._state.tables[key].number, state)
         self._folder.save()
@@ -248,8 +247,8 @@ class SweepDatabaseTables:
 
 
 def _describe_tables(case: SweepCase, table: str) -> str:
-    """Name a run's tables for a message: ``table NAME``, or ``scenario's tables`` if a benchmark script chooses the
-    names."""
+    """Return the phrase by which messages refer to a run's tables: ``table NAME``, or ``scenario's tables`` if a
+    benchmark script chooses the names."""
     return (
         "scenario's tables"
         if case.hardcoded_table_names or case.may_create_unknown_tables

@@ -133,8 +133,8 @@ async def _find_live_writer(
 
     A process counts as running if it updates its heartbeat in the database within a few seconds.
 
-    Two processes that start together would find each other and both quit. To avoid that, the one with the smaller id
-    (``own_name``) waits for the other to quit.
+    The caller exits if it finds such a process. If two start at once, only one should exit, so the one with the smaller
+    id (``own_name``) waits for the other to do so.
     """
     first_seen: dict[str, WriterProcessInfo] = {}
     deadline = time.monotonic() + HEARTBEAT_TIMEOUT_S
@@ -250,8 +250,8 @@ class Heartbeat:
         return time.monotonic() > self._renewed_s + HEARTBEAT_TIMEOUT_S / 2
 
     async def poll_table_metadata(self, timeout_s: float) -> bool:
-        """Read the table's metadata, and stop the command if the table was dropped or replaced. Return whether the read
-        succeeded."""
+        """Read the table's metadata, and stop this process's job if the table was dropped or replaced. Return whether
+        the read succeeded."""
         expected = set(self._table.last_known_metadata)
         try:
             async with asyncio.timeout(timeout_s):
@@ -272,11 +272,11 @@ class Heartbeat:
         return True
 
     async def _recover_after_failover(self) -> bool:
-        """Rewrite the table metadata that a failover has lost, so that the load stays resumable. Return whether it was
+        """Rewrite the table metadata that a failover has lost, so that the load can continue. Return whether it was
         rewritten.
 
-        Missing metadata is also the warning sign for lost records. So it is rewritten only if the load will check for
-        lost records at its end anyway.
+        The failover may have lost records too, and restoring the metadata would hide that. So this is done only for
+        loads that check for lost records when they finish.
         """
         table, load = self._table, self._table.failover_watch
         if (

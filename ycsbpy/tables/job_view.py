@@ -18,7 +18,8 @@ __all__ = ["BroadcastToWorkersFunction", "JobView", "ProblemCallback"]
 ProblemCallback = Callable[[Problem], None]
 """A callback that shows a problem now, and keeps it for the report."""
 BroadcastToWorkersFunction = Callable[[Any], Awaitable[Any]]
-"""A callback that broadcasts the first worker's value to all workers. It returns ``None`` if that worker has exited."""
+"""A broadcast function, like ``MPI_Bcast``: every worker process calls it, and all receive the argument that worker 0
+passed. It returns ``None`` if worker 0 has exited."""
 
 
 class JobView(Protocol):

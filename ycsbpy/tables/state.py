@@ -118,8 +118,8 @@ def _state_from_checkpoints(table: Table, config: Config, records: range | None)
 async def _detect_lost_tables(
     table: Table, config: LoadConfig, ownership: TableOwnership, state: TableLoadState
 ) -> TableLoadState | None:
-    """Check that the tables and rows of a scenario's load still exist. Return a state that describes what is missing,
-    or ``None`` if nothing is."""
+    """Check that the tables and rows loaded by a benchmark script still exist. Return a status with a message about
+    what is missing, or ``None`` if nothing is."""
     assert isinstance(table.catalog, ScenarioCatalog)
     if not ownership.created_objects.is_schema_ready:
         return (

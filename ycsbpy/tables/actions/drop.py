@@ -83,10 +83,10 @@ class Dropped:
 
 
 class _StopDropScan(Exception):  # noqa: N818  not an error
-    """Aborts a drop's key scan before it deletes anything.
+    """An exception that ends the driver's scan-and-delete loop before any key is deleted.
 
-    This lets the driver's ``drop`` method serve as a read-only check of whether a failed drop has deleted any keys.
-    ``count`` is the number of checked keys that still exist.
+    It is raised when the scan was started only to count the keys that survived a failed drop. ``count`` carries the
+    result.
     """
 
     def __init__(self, count: int) -> None:
@@ -157,10 +157,10 @@ class TableDropper:
         return self.result
 
     async def _is_empty_or_drops_in_one_step(self) -> bool:
-        """Return whether the table is empty or can be dropped in one step, so that the drop cannot be left half done.
+        """Return whether the drop cannot be left half done, because the table is empty or is dropped atomically.
 
-        The caller then need not write a "drop in progress" flag to the database. Needless writes are risky: the
-        database may be an application's, or a transactional TiKV cluster that raw keys would damage.
+        If so, no "drop in progress" flag has to be written. Needless writes are avoided, because they could disturb a
+        production database or corrupt a transactional TiKV cluster.
         """
         return getattr(self._table.catalog, "_ycsbpy_drop_is_atomic", False) or await self._table.is_empty()
 
@@ -219,6 +219,8 @@ class TableDropper:
         self.result.is_whole = self.result._was_table_truncated = True  # noqa: SLF001  of this module
 
     def check_fields(self, names: Iterable[str]) -> None:
+        """Raise ``UsageError`` if a column name is not a benchmark's, such as ``field0``. ``--all-keys`` disables this
+        check."""
         for name in names:
             if not self.all_keys and not self._recognizer.is_benchmark_field(name):
                 self.refuse(f'it has the field "{printable(name)}", which is not fieldnameprefix and a number')
@@ -226,6 +228,7 @@ class TableDropper:
     async def check_records(
         self, keys: Sequence[bytes], rows: Callable[[Sequence[bytes]], Awaitable[Mapping[bytes, Row | None]]]
     ) -> None:
+        """Raise ``UsageError`` if a record does not look like benchmark data. ``--all-keys`` disables this check."""
         if self._checked_records:
             self._report_progress(f"checked {format_count(self._checked_records, 'record')} (--all-keys skips this) …")
         others = [key for key in keys if not self._key_belongs_to_table(key)]
@@ -301,11 +304,12 @@ class TableDropper:
         return self._deletes_any_key and b":" not in key[len(self.start) :]
 
     def _record_belongs_to_table(self, key: bytes, row: Row | None) -> bool:
-        """Return whether a scanned key-value pair belongs to the table being dropped.
+        """Return whether a scanned key-value pair is benchmark data of the table being dropped.
 
-        - A YCSB row belongs to it unless the key looks like another table's. For example, a prefix scan of table ``a``
-          also finds the keys of table ``a:b``.
-        - Any other value belongs to it only if the table was empty before a benchmark script loaded it.
+        - For a YCSB row, the key must not look like another table's. A prefix scan of table ``a`` also finds the keys
+          of table ``a:b``.
+        - A benchmark script's values have no recognisable format. They are accepted only if the table was empty before
+          the script loaded it, which suggests that the script wrote everything in it.
         """
         if not self._recognizer.is_benchmark_record(key, row):
             return self._deletes_any_key

@@ -101,8 +101,8 @@ async def _records_to_delete(
 ) -> range:
     """Return the range of record numbers that a run may delete, starting at the table's oldest existing record.
 
-    Numbers just below that record are included if they are missing only because their inserts failed. This keeps the
-    saved range of deleted records contiguous.
+    If the records just before that one are missing because their inserts failed, include them too. Successive runs then
+    delete one contiguous range.
     """
     wanted, has_range = initial_record_range(workload), _is_record_range_set_by_user(config)
     start = deleted.first_undeleted_record(wanted.start)
@@ -124,7 +124,7 @@ async def _records_to_delete(
 async def limit_run_to_existing_records(
     job: JobView, report: ProblemCallback, driver: Driver | SyncDriver, table: Table | None
 ) -> tuple[Workload, str]:
-    """Adjust a run's workload to skip the records that earlier runs have deleted, or inserted without acknowledgement.
+    """Adjust a run's workload to skip deleted records, and records whose inserts were never acknowledged.
 
     Return the workload, and a notice if its record range has moved. Raises ``RunError`` if no record is left.
     """

@@ -165,13 +165,14 @@ async def _are_all_records_missing(
 async def _resume_position_after_data_loss(
     driver: Driver | SyncDriver, table: Table, config: Config, start: int
 ) -> int:
-    """Return the record number at which to resume a load, given that a failover may have lost some loaded records.
+    """Return the record number at which to resume a load, given that a failover may have lost some records.
 
-    Usually this is the checkpoint, ``start``, because a separate repair step rewrites lost records. The exceptions are:
+    Usually this is the checkpoint, ``start``, because a resumed load first finds and rewrites lost records. The load
+    resumes earlier in three cases:
 
-    - If records cannot be read back, losses cannot be found. Resume from before the first broken connection.
-    - Strict data verification needs records written in one contiguous range. Resume at the first lost record.
-    - If the load had finished, the repair step would not run. Repeat the last batch to trigger it.
+    - before the first broken connection, if the workload cannot look up its records;
+    - at the first lost record, if strict verification requires one contiguous range of writes;
+    - at the last batch, if a finished load has lost records, because a load with nothing to write would not start.
     """
     this_part, workload = ShardLoadRange.from_config(config), make_workload(config, 0)
     margin = records_to_check_around_loss(RunSettings.from_config(config, "load"))

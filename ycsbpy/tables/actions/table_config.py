@@ -78,8 +78,8 @@ def with_interrupted_load_properties(table: Table, config: Config) -> Config:
 async def _apply_table_metadata(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
     """Fill in the configuration from the settings that were saved when the table was loaded.
 
-    Runs may have inserted records since then. So the user's ``recordcount`` is checked against the table's current
-    size, not against the saved size.
+    Raises ``PropertyError`` if a user's setting conflicts with them. A larger ``recordcount`` is accepted if the table
+    has since grown to that size.
     """
     text, manifest = table.metadata.get(MANIFEST_METADATA_KEY, ""), table.manifest
     if manifest is None or not manifest.matches_workload(config) or config.text("workload") not in CORE_WORKLOAD_NAMES:

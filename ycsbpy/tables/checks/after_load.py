@@ -130,14 +130,15 @@ class PostLoadCheck:
     async def _run_verification_query(self, call: Callable[[], Awaitable[T]], notify: Callable[[str], None]) -> T:
         """Await ``call``, a query that verifies the load, and return its result.
 
-        The query is retried after a database outage, but only if all of the load's inserts succeeded.
+        Retry after a database outage, unless the load is incomplete anyway and so not worth the wait.
         """
         return await (retry_after_outage(call, self._table, self._job.config, notify) if self._is_complete else call())
 
     async def _check_batch_log(self, records: AcknowledgedRecords, notify: Callable[[str], None]) -> None:
-        """Find lost records by comparing the acknowledged records with the database's log of committed batches.
+        """Find acknowledged records that the database has lost, and rewind the load's saved progress to the first one.
 
-        Rewind the checkpoint to the first lost record, or to the start if the log cannot be read.
+        Each batch of records commits together with a row in a log table, so a missing log row reveals a lost batch. If
+        that table cannot be read, rewind to the start.
         """
         checkpointer = self._checkpointer
         proven_until = checkpointer.load_range.first

@@ -102,11 +102,11 @@ async def _unexplained_not_found_problem(
 ) -> Problem | None:
     """Return an error to report if a run's "not found" results suggest data loss; otherwise ``None``.
 
-    Some are expected, because one client can delete a record just before others read it. Data loss is reported if
-    either:
+    A few "not found" results are normal, because one client can delete a record just before others read it. Data loss
+    is reported if either:
 
     - there are more than ``deletes * (clients - 1)`` such results; or
-    - a spot check misses a record that was never deleted.
+    - a sampled record is absent although it was never deleted.
     """
     ended = non_insert_counts(summary.by_kind)
     misses = ended.not_found - _count_ops_on_uninserted_records(workload)

@@ -37,7 +37,8 @@ _READS_TO_DETECT_EMPTY_TABLE = 5
 
 
 def are_misses_allowed(job: JobView, missing: float, count: int) -> bool:
-    """Return whether ``allowmisses`` or a TTL permits ``missing`` of ``count`` records to be absent."""
+    """Return whether this many missing records, out of ``count`` in total, are acceptable. They are if the
+    ``allowmisses`` setting covers them, or if records have a TTL."""
     return job.config.allowed_errors("allowmisses").allows(ceil(missing), count) or bool(job.config.integer("tikv.ttl"))
 
 
@@ -66,10 +67,10 @@ async def check_expected_records_exist(
 
 
 async def are_all_records_missing(job: JobView, driver: Driver | SyncDriver, records: range) -> bool:
-    """Return whether a run that inserts records is about to start on a table that was never loaded.
+    """Return whether the table seems never to have been loaded, judging by a few sample reads.
 
-    Such a run could read its own new records and never notice the missing load. So a few of the expected ``records``
-    are read, and the result is true if none exists. Always false for runs without inserts.
+    Only runs that insert are checked, because they could read their own new records and never notice the problem. For
+    other runs, return false.
     """
     if job.expects_all_records_to_exist and job.workload.appends_from:
         with suppress(ClusterError, TimeoutError):
@@ -83,8 +84,8 @@ async def _check_load_state(
 ) -> None:
     """Report a problem, or raise ``RunError``, if the table is not completely loaded.
 
-    In a multi-process run, the first process may reset the tables during setup. The other processes could see them half
-    reset, so they check only the saved load progress.
+    In a multi-process run, only the first process queries the tables, because its setup code may truncate and refill
+    them. The other processes check only the saved load progress.
     """
     inspect_tables = table.uses_metadata and job.settings.shard.index == 0
     if inspect_tables and (changes := lifecycle_for(job.workload).schema_change_warning(table)):

@@ -41,13 +41,12 @@ class DataLifecycle:
     runs_custom_ddl = False
     """Whether the workload runs its own DDL, and so may create objects that the ``table`` property does not name."""
     cannot_read_back_records = False
-    """Whether loaded records cannot be read back for verification, because a benchmark script chose their keys.
+    """True if ycsbpy does not know the keys of the loaded records, and so cannot verify them by reading.
 
-    Such a load counts as complete only if the database has logged every batch as committed, or if no failover occurred
-    that could have lost writes.
+    After a failover, only a log of committed batches can prove that such a load is complete.
     """
     multi_step_load: ScenarioDataLoader | None = None
-    """The scenario's load workload if it consists of sequential steps, such as one per table; otherwise ``None``. All
+    """The data loader, if the data are loaded in sequential steps such as one per table; otherwise ``None``. All
     workers must finish a step before the next begins."""
 
     # -- plan
@@ -70,7 +69,8 @@ class DataLifecycle:
         return ()
 
     def pre_split_key_ranges(self) -> Mapping[str, Sequence[int]]:
-        """Return the tables that a load can pre-split, with the highest value of each primary key column."""
+        """Return, for each table, the highest value that each primary key column will have. Split points are computed
+        from these values, to pre-split the table before a load."""
         return {}
 
     # -- prepare
@@ -108,8 +108,8 @@ class DataLifecycle:
         return Checkpointer(table, job.config, job.workload)
 
     async def finish_load(self, driver: DriverBase, table: Table | None, notify: Callable[[str], None]) -> None:
-        """Run the one-time work after the last record, such as ``after_load``. Raises ``RunError`` or
-        ``ClusterError``."""
+        """Run the work that follows a data load, such as creating indexes. Raises ``RunError`` or ``ClusterError`` on
+        failure."""
 
     def is_post_load_step_retryable(self) -> bool:
         """Return whether ``finish_load`` can be retried without applying a write twice."""

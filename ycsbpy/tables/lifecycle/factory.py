@@ -1,4 +1,5 @@
-"""Selects the ``DataLifecycle`` for a workload. Scenario support is imported only when it is needed."""
+"""Selects the class that creates, loads and drops a workload's data. The class for benchmark scripts is imported only
+when it is needed."""
 
 from __future__ import annotations
 

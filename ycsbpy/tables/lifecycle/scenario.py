@@ -1,5 +1,5 @@
-"""Creates, loads, resumes and drops a scenario's data, which are either key-value pairs in one table or tables created
-by the scenario itself."""
+"""Creates, loads and drops the data of a benchmark script (scenario). Both key-value data and tables created by the
+script are supported."""
 
 from __future__ import annotations
 
@@ -196,15 +196,16 @@ class ScenarioLifecycle(DataLifecycle):
         return state
 
     async def create_table(self, table: Table) -> None:
-        """Prepare ``table`` if the database is TiKV, where a benchmark script stores all its keys in that one table. On
-        other databases, do nothing, because the script gets tables of its own."""
+        """Create the single table that holds all of a benchmark script's keys on TiKV. Do nothing on other databases,
+        where ``begin_load`` creates the tables."""
         if table.driver.needs_tikv:
             await super().create_table(table)
 
     async def begin_load(
         self, job: JobView, driver: DriverBase, table: Table | None, notify: Callable[[str], None]
     ) -> None:
-        """Create the scenario's schema on the first load generator. The others wait for the tables."""
+        """Create the benchmark's tables. In a multi-process load, the first process creates them while the others
+        wait."""
         schema, catalog = partial(self._workload.create_schema, driver, notify), _scenario_catalog(table)
         if isinstance(catalog, KeyValueScenarioCatalog) and self._workload.load_uses_key_value_api:
             await catalog.table_manager.create_key_value_table(self._workload.table)
@@ -405,10 +406,9 @@ class ScenarioLifecycle(DataLifecycle):
         return _scenario_catalog(table) is not None
 
     async def drop(self, table: Table, selection: Selection) -> Sequence[str]:
-        """Call the scenario's ``before_drop`` hooks, delete its data, and return messages for the user.
+        """Run the benchmark script's cleanup functions, delete its data, and return messages for the user.
 
-        On databases where scenarios create tables, ``ScenarioCatalog`` does this work, and drops only tables that this
-        scenario created.
+        Tables that the script did not create are never dropped.
         """
         lines: list[str] = []
 
@@ -437,8 +437,8 @@ class ScenarioLifecycle(DataLifecycle):
 async def _mark_table_as_damaged(table: Table) -> None:
     """Mark a table as damaged if the database has lost its metadata but still has some of its records.
 
-    To do so, save the load's settings again, but not its progress. Later commands interpret that combination as data
-    loss.
+    There is no explicit "damaged" flag. A healthy table has both saved load settings and a checkpoint, so this function
+    restores only the settings.
     """
     await table.refresh_metadata()
     if not table.metadata.keys() & {MANIFEST_METADATA_KEY, DROP_IN_PROGRESS_KEY} and not await table.is_empty():

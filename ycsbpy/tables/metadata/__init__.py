@@ -1,2 +1,2 @@
-"""The formats of the metadata stored about a table: its manifest, load checkpoints, and the objects that a scenario has
-created."""
+"""The formats of the metadata that ycsbpy stores for a table: the settings it was loaded with, the load's progress, and
+the list of created database objects."""

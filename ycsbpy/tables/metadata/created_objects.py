@@ -47,8 +47,11 @@ class CreatedObjects:
     load_wrote_no_rows: bool = False
     """Whether the last load wrote no rows, so that empty tables do not indicate data loss."""
     sent_ddl_checksums: frozenset[str] | None = frozenset()
-    """Checksums of the DDL statements that the ``after_load`` hook has already sent, so that a resumed load can
-    recognise them. ``None`` if an earlier release did not record them."""
+    """Checksums of the DDL statements, such as ``CREATE INDEX``, that were sent after loading the data. A resumed load
+    uses them to recognise statements that have already run.
+
+    ``None`` in metadata from old ycsbpy versions.
+    """
     colliding_user_tables: frozenset[str] = frozenset()
     """The user's existing tables that the scenario's schema tried to create."""
     ddl_source_checksums: Mapping[str, str] | None = field(default_factory=dict)

@@ -26,8 +26,16 @@ _METADATA_KEY = "kept"
 
 
 class KeepOnDropReason(Enum):
-    """The reason why dropping a scenario leaves a database object in place. The member names are stored in the
-    metadata, and the values appear in messages."""
+    """The reason why ``ycsbpy drop`` leaves a database object in place.
+
+    - ``BEFORE_RUN``: the per-run setup code created the object, not the data load.
+    - ``UNLISTED``: an old ycsbpy release may have created it without recording that.
+    - ``DOUBTFUL``: it may be the user's.
+    - ``REPLACED``: someone has recreated it since the load.
+    - ``INTERRUPTED``: an interrupted load may have created it.
+
+    The member names are stored in the database, and the values appear in messages.
+    """
 
     BEFORE_RUN = "which before_run has created"
     UNLISTED = "which a load before version 0.6.0 may have created"
@@ -36,11 +44,10 @@ class KeepOnDropReason(Enum):
     INTERRUPTED = "which an interrupted load may have created"
 
     def script_may_recreate_object(self, hook: DdlHookKind) -> bool:
-        """Return whether a benchmark script's function (``hook``) may drop, truncate or replace an object that ``ycsbpy
-        drop`` would not delete.
+        """Return whether the benchmark script's setup or cleanup function ``hook`` may drop, truncate or replace the
+        object.
 
-        For example, the script's ``before_run`` function may recreate a scratch table that it made for the previous
-        run.
+        For example, the per-run setup may recreate a scratch table that it made for the previous run.
         """
         if self is KeepOnDropReason.DOUBTFUL:
             return hook is DdlHookKind.BEFORE_RUN

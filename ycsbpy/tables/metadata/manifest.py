@@ -46,11 +46,11 @@ deleted records."""
 CREATED_OBJECTS_KEY = "created"
 """The name of the metadata entry that lists the tables created by a scenario's load."""
 TABLES_EMPTIED_METADATA_KEY = "emptied"
-"""The metadata key of a flag which means that empty tables are not data loss: the workload itself may have deleted all
-rows, as a queue consumer does."""
+"""The metadata key of the flag "the workload may have deleted all rows". While the flag is set, empty tables are not
+reported as data loss."""
 INSERTS_METADATA_KEY = "inserts"
-"""The key of the metadata entry that lists unacknowledged inserts. Shard 0 uses it as is, shard 1 uses ``inserts-1``,
-and so on."""
+"""The key under which a run saves its list of unacknowledged inserts in the database. In a multi-process run, the
+further processes use ``inserts-1``, ``inserts-2`` and so on."""
 
 MANIFEST_FORMAT = VersionedFormat("table description", version_key="format")
 
@@ -141,9 +141,10 @@ class Manifest:
 
     - ``properties``: the settings that determine the keys and rows, such as ``fieldcount``.
     - ``total_records``: the record count, including records left by earlier, larger loads.
+    - ``workload``: the name of the workload that loaded the table.
     - ``load_properties``: further settings that a resumed load must reuse, such as the TTL.
 
-    Early releases did not store ``workload`` or the fields declared after it.
+    The last two are empty for tables loaded by early releases.
     """
 
     properties: Mapping[str, str]
@@ -156,7 +157,8 @@ class Manifest:
     table_had_keys_before_load: bool = field(default=False, compare=False, repr=False)
     """Whether the table already held someone else's keys before the benchmark data were loaded."""
     secret_fingerprints: Mapping[str, str] = field(default_factory=dict, compare=False, repr=False)
-    """Fingerprints of the load's secret property values, by name."""
+    """A hash of each secret setting, such as an encryption key, that the table was loaded with. Keyed by setting
+    name."""
     parameters_affecting_ddl: tuple[str, ...] | None = field(default=None, compare=False, repr=False)
     """The names of the benchmark parameters that affect only the table definitions, not the rows. ``None`` if ycsbpy
     0.4.0 loaded the table."""
@@ -318,8 +320,8 @@ class Manifest:
         """Return the names of the secret settings that the user must pass again to resume a load, because secrets are
         never saved.
 
-        A secret that the original load left at its default is not needed. Old releases did not record which those were,
-        so their loads need all secrets.
+        Normally these are the secrets that the user passed to the original load. If an old ycsbpy release started the
+        load, all secrets are required.
         """
         unknown = [
             name
@@ -385,8 +387,10 @@ def is_error_about_unset_property(config: Config, error: UsageError, *extra_name
 def apply_manifest(config: Config, text: str, records: int = 0) -> Config:
     """Fill in the configuration from ``text``, the JSON of the settings that the table was loaded with.
 
-    Raises ``PropertyError`` if the user has set a conflicting value. The user's ``recordcount`` need not match, but
-    must not exceed the table's size. Pass that size as ``records`` if the table has grown since its load.
+    ``records`` is the table's current record count, if it has grown since the load.
+
+    Raises ``PropertyError`` if the user has set a conflicting value. A ``recordcount`` below the table's size is
+    allowed.
     """
     table = printable(config.text("table"))
     manifest = Manifest.parse(text, table)
@@ -416,7 +420,7 @@ def apply_manifest(config: Config, text: str, records: int = 0) -> Config:
 def _hint_for_conflicting_setting(manifest: Manifest, config: Config) -> str:
     """Return advice for a user whose setting conflicts with the settings that the table was loaded with.
 
-    The advice lists the flags that override the check, and that supply the table's other settings by hand.
+    Example: ``--ignore-manifest keeps your value, and then needs -p fieldcount=5``.
     """
     loaded, wanted = {**_defaults_for_omitted_properties(config), **manifest.properties}, config.everything()
     names = (

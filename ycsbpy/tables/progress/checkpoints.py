@@ -53,10 +53,11 @@ _WRITE_TIMEOUT_S = 3.0
 def read_checkpoints(
     table: Table, config: Config, loaded_with: Mapping[str, str] | None = None
 ) -> dict[str, ShardLoadRange | None]:
-    """Return the table's load checkpoints by metadata key. A checkpoint left by an incompatible load maps to ``None``.
+    """Return the table's load checkpoints, by metadata key.
 
-    A load is compatible if it used the record format in ``loaded_with`` (by default, that of ``config``). For
-    checkpoints in the old version 1 format, the record range, shard and batch size must match too.
+    A checkpoint maps to ``None`` if its load used other record settings, such as another ``fieldcount``. The expected
+    settings are ``loaded_with``, or else those in ``config``. Old-format checkpoints must also have the same record
+    range, shard and batch size.
 
     Raises ``NotSupportedError`` for a newer format version.
     """
@@ -104,7 +105,8 @@ def ranges_to_check_on_resume(table: Table, config: Config, start: int) -> Possi
     They are:
 
     - the ranges that the interrupted load marked as possibly lost;
-    - the last record before each checkpoint, because a power failure, for example, leaves no time to mark anything.
+    - the last record that each process saved as loaded. A power failure may have killed the load and also lost the
+      database's newest writes.
     """
     parts = {name: part for name, part in read_checkpoints(table, config).items() if part is not None}
     ends = PossiblyLostRanges.from_record_numbers(
@@ -223,7 +225,7 @@ class Checkpointer(NullObserver):
         return {}
 
     async def _has_keys_from_other_workloads(self, old: Manifest | None, new: Manifest) -> bool:
-        """Return whether the table has keys that this scenario is not known to have written."""
+        """Return whether the table may contain keys written by another workload or application."""
         if old is not None and old.workload == new.workload:
             return old.table_had_keys_before_load
         if self._table.was_empty or await self._table.is_empty():

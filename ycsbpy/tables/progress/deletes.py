@@ -80,7 +80,8 @@ class DeletedRanges:
         return self.undeleted_subranges(range(start, MAX_RECORDS_OR_OPERATIONS + 1))[0].start
 
     def in_doubt_message(self, records: range = range(MAX_RECORDS_OR_OPERATIONS)) -> str:
-        """Return a message that counts the ``records`` which a killed run may have deleted; empty if there are none."""
+        """Return a message such as "a run that was killed … may have deleted 40 records", or an empty string if no
+        deletes within ``records`` are uncertain."""
         count = sum(
             len(range(max(one.start, records.start), min(one.stop, records.stop))) for one in self.possibly_deleted
         )
@@ -227,8 +228,11 @@ class _DeleteTracker:
         await self._write_deleted_ranges(done, _UnfinishedDeleteProgress(done, self._in_flight, likely))
 
     async def save_final_ranges(self, driver: Driver | SyncDriver) -> None:
-        """Store the range of deleted records when the run ends. The run's last deletes may have failed or never been
-        sent, so reads first confirm where the range ends."""
+        """Save the range of deleted records when the run ends.
+
+        The run's last deletes may have failed or never been sent. So read those records first, and exclude the ones
+        that still exist from the end of the range.
+        """
         self._update_next_to_delete()
         first, done = initial_record_range(self._workload).start, self._next_to_delete
         with suppress(ClusterError, TimeoutError):

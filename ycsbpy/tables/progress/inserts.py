@@ -52,7 +52,8 @@ _PROGRESS_INTERVAL_S = 5.0
 
 
 class _FirstPendingInsert(NamedTuple):
-    """The first insert that a benchmark process has not finished. Its records from here on may be missing.
+    """The first insert that a benchmark process has not finished. This insert and all later ones may be missing from
+    the table.
 
     - ``insert``: the insert's sequence number.
     - ``record``: the number of the record that the insert writes.
@@ -169,8 +170,8 @@ def _collect_unacknowledged_ranges(
 def _pending_insert_ranges(pending: _FirstPendingInsert, workload: CoreWorkload, end: int) -> list[range]:
     """Return the record ranges that one process's unfinished inserts would have written.
 
-    In a single-process run, these are all records from ``pending`` to ``end``. With several processes, each inserts
-    only some of those records. The process's deterministic operation generator is then replayed to find out which.
+    In a single-process run, these are all records from ``pending`` to ``end``. In a multi-process run, the process's
+    share of those records is recomputed from its saved settings.
     """
     if pending.numbering.shards == 1:
         return [range(pending.record, end)]
@@ -223,9 +224,8 @@ async def resolve_unacknowledged_inserts(
 ) -> RecordGaps:
     """Return the ranges within ``records`` that readers must skip, because their inserts were never acknowledged.
 
-    Some failures were saved only as a summary, such as "3 inserts failed among these 100 records". Those records are
-    read to find the missing ones. At most 3 are then skipped, so that any further missing record is still reported as
-    data loss.
+    For some ranges, only the number of failed inserts was saved. Those ranges are read to find the missing records. If
+    more records are missing than inserts failed, the excess is not skipped, so that data loss is still noticed.
     """
     known = insert_tracker(workload).possibly_missing_records().clip_to_range(records)
     all_reads = min(max_reads, known.record_count - known.gaps_with_no_acked_inserts().record_count)

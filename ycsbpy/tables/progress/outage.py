@@ -34,7 +34,7 @@ async def retry_after_outage(
     """Await an idempotent ``call``, and retry it after a database outage.
 
     After a transient ``ClusterError``, pause with exponential backoff, and wait until the database responds. Give up
-    once the pauses add up to the maximum outage configured for loads.
+    once the pauses add up to the configured timeout.
     """
     max_outage_s = max_load_outage_seconds(config) or None
     pause_s, paused_s, unclassified = _FIRST_PAUSE_S, 0.0, 0

@@ -20,21 +20,21 @@ __all__ = ["FailoverWatch"]
 
 _STALL_THRESHOLD_NS = 500_000_000
 _LOAD_PROGRESS_HISTORY_LENGTH = 4
-"""How many recent load positions to remember, one per progress report.
+"""The number of progress reports for which a failover is assumed to be able to go unnoticed.
 
-A failover can go unnoticed for this many reports. Once it is noticed, all records since the oldest remembered position
-count as possibly lost.
+Once a failover is noticed, all records loaded during that many recent reports count as possibly lost.
 """
 
 
 class FailoverWatch:
-    """Tracks which records a load was writing when the database may have restarted or failed over.
-
-    ``part`` is the record range that this process loads. ``heartbeat_timeout_s`` is how long this process can be paused
-    before other commands consider it dead.
-    """
+    """Tracks which records a load was writing when the database may have restarted or failed over."""
 
     def __init__(self, part: ShardLoadRange, workload: Workload, heartbeat_timeout_s: float) -> None:
+        """Start watching a load for failovers.
+
+        - ``part``: the record range that this process loads.
+        - ``heartbeat_timeout_s``: how long this process can be paused before other ycsbpy processes consider it dead.
+        """
         self._part, self._workload, self._heartbeat_timeout_s = part, workload, heartbeat_timeout_s
         self.possibly_lost_ranges = PossiblyLostRanges()
         self.server_loss_count = 0
@@ -75,11 +75,12 @@ class FailoverWatch:
         )
 
     def is_metadata_loss_from_failover(self) -> bool:
-        """Return whether a failover is the likely reason why the table's metadata has vanished.
+        """Return whether the table's metadata probably vanished in a failover, rather than through ``ycsbpy drop``.
 
-        The other possible reason is ``ycsbpy drop``. That command refuses to drop a table in active use, so it can only
-        have succeeded while this process was frozen. The result is therefore true if a connection was lost and this
-        process never froze.
+        Both conditions must hold:
+
+        - A database connection was lost.
+        - This process never paused long enough for its heartbeat to expire. A live heartbeat blocks ``ycsbpy drop``.
         """
         return self.server_loss_count > 0 and not self._has_process_stalled()
 

@@ -43,26 +43,23 @@ _MAX_RECORDS_CHECKED_ONE_BY_ONE = 1_000_000
 """The maximum number of consecutive records to read when measuring the extent of a data loss. Beyond this number,
 records are only sampled."""
 _RECORDS_CHECKED_PER_FAILURE, _RECORDS_CHECKED_PER_STALL, _MAX_FAILED_RANGES_CHECKED = 64, 192, 64
-"""Limits on the reads that check for data loss where a load paused or had failed inserts. Either can indicate a server
-restart.
+"""The sample sizes for detecting data loss after a load.
 
-- 64: how many of the records written just before each pause or failure to read.
-- 192: how many of the records written during each pause to read.
-- 64: how many ranges of failed inserts to check.
+A stall or a failed insert can indicate a server restart. So the check reads the 64 records written just before each
+such event, and 192 records written during each stall. Only the first 64 failures are checked.
 """
 _SPOT_CHECK_DISTANCE_MULTIPLIERS = [round(2 ** (step / 4)) for step in range(4, 64)]
-"""The distances before a suspected failover at which to spot-check for lost records, in units of at least 4,096
-records.
+"""Exponentially growing factors that determine how far before a failover to sample for lost records.
 
-The distances grow exponentially, so a few reads reach far back.
+For example, with a step size of 4,096 records, the factor 2 samples the record written 8,192 inserts before the
+failover.
 """
 _RETRY_PAUSES_S = (0.5, 2.0)
 _PROGRESS_INTERVAL_S = 5.0
 
 
 def records_to_check_around_loss(settings: RunSettings) -> int:
-    """Return how many records to read on each side of a lost record. If all of them exist, the loss is assumed to end
-    there.
+    """Return how many consecutive records must be found intact before a scan for lost records stops.
 
     The number grows with the concurrency, because concurrent inserts are applied in any order.
     """
@@ -70,7 +67,8 @@ def records_to_check_around_loss(settings: RunSettings) -> int:
 
 
 def can_map_record_number_to_key(workload: Workload) -> bool:
-    """Return whether the workload can compute a key from a record number. A scenario cannot."""
+    """Return whether the workload can compute a key from a record number. Benchmark scripts cannot, because they choose
+    arbitrary keys."""
     try:
         workload.key(0)
     except NotSupportedError:
@@ -79,10 +77,10 @@ def can_map_record_number_to_key(workload: Workload) -> bool:
 
 
 class AcknowledgedRecords:
-    """The records of one shard whose inserts were acknowledged, and which must therefore exist.
+    """The record numbers that one process has inserted successfully, as an indexable sequence.
 
-    The records are indexed consecutively from 0, so that a search by index skips other shards' records and failed
-    inserts.
+    For example, if it inserted the records 10, 11 and 20, index 2 gives record 20. The check for data loss uses this
+    sequence to read only records that must exist.
     """
 
     def __init__(self, part: ShardLoadRange, ranges: Iterable[range]) -> None:
@@ -133,7 +131,8 @@ class LostRecords:
 
 
 class LostRecordSearch:
-    """Searches the acknowledged records for lost ones. Its methods raise ``ClusterError`` if reads keep failing."""
+    """Finds records that are missing from the database although their inserts succeeded. Its methods raise
+    ``ClusterError`` if reads keep failing."""
 
     def __init__(
         self,
@@ -189,8 +188,10 @@ class LostRecordSearch:
         return False
 
     def _choose_spot_checks(self, suspects: PossiblyLostRanges) -> list[int]:
-        """Choose records to spot-check for data loss: an even sample of the load, plus records near failovers, stalls
-        and failed inserts. Return their indexes among the acknowledged records."""
+        """Choose records to spot-check for data loss, and return their indexes.
+
+        Some are evenly spaced over all loaded records. The rest were written near failovers, stalls and failed inserts.
+        """
         records = self._records
         indexes = _evenly_spaced_sample(range(len(records)), RECORD_SAMPLE_SIZE)
         for span in map(records.positions_among_acked_records, suspects.written_during_interruptions):

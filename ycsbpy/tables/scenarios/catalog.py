@@ -1,4 +1,5 @@
-"""Presents a scenario's tables as one table, so that all commands can treat them like a YCSB table."""
+"""Adapters that let commands written for a single YCSB table, such as ``drop``, work on all tables of a benchmark
+script."""
 
 from __future__ import annotations
 
@@ -34,17 +35,22 @@ class ScenarioCatalog(Catalog):
         )
 
     async def notes(self, table: str) -> dict[str, str]:
+        """Return the key-value metadata that ycsbpy has stored for the table."""
         if table == self.inventory.table:
             return await self.inventory.read_metadata()
         return await self._catalog.notes(table)
 
     async def write_note(self, table: str, name: str, text: str) -> None:
+        """Write one entry of the key-value metadata that ycsbpy stores for the table."""
         await self._catalog.write_note(table, name, text)
 
     async def delete_note(self, table: str, name: str) -> None:
+        """Delete one entry of the key-value metadata that ycsbpy stores for the table."""
         await self._catalog.delete_note(table, name)
 
     async def forget(self, table: str) -> None:
+        """Delete ycsbpy's metadata for a dropped table, except the list of database objects that could not be
+        dropped."""
         await self._catalog.forget(table)
         await self.dropper.record_remaining_objects()
 
@@ -58,14 +64,14 @@ class ScenarioCatalog(Catalog):
 
 
 class KeyValueScenarioCatalog(ScenarioCatalog):
-    """Manages the data of a scenario that declares no tables. Its ``get`` and ``put`` calls use one key-value table,
-    which is created on first use."""
+    """Manages the data of a benchmark script that lists no tables of its own. The script's ``get`` and ``put`` calls
+    use one key-value table, which is created on first use."""
 
     async def is_empty(self, table: str) -> bool:
         """Return whether the benchmark script has no data in the database.
 
-        Check the table that backs the script's ``get`` and ``put`` calls. If that table does not exist, the script may
-        have filled other tables, so return true only if the metadata shows no load.
+        If the script's key-value table exists, check it for rows. Otherwise, the data could be in any table, so assume
+        that there are data unless the metadata shows that nothing was loaded.
         """
         if await self.table_manager.has_key_value_table(table):
             return await self._catalog.is_empty(table)

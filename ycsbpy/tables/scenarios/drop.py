@@ -37,8 +37,8 @@ _TEXT_WRAPPER = textwrap.TextWrapper(79, "  ", "    ", break_long_words=False, b
 
 class ScenarioTableDropper:
     def __init__(self, inventory: ScenarioObjectInventory, driver: DriverBase, *, has_keys: bool) -> None:
-        """Create a dropper for the objects in ``inventory``. With ``has_keys``, it also drops the table behind the
-        scenario's ``get`` and ``put`` calls."""
+        """Prepare to drop the database objects listed in ``inventory``. Set ``has_keys`` to drop the benchmark's
+        key-value table too."""
         self._inventory, self._table_manager, self._driver, self._has_keys = (
             inventory,
             inventory.table_manager,
@@ -72,8 +72,8 @@ class ScenarioTableDropper:
         return "\n".join([*lines, "Delete?"])
 
     async def drop(self, selection: Selection) -> Sequence[str]:
-        """Drop the database objects that the scenario owns, and return messages for the user. The user's own objects
-        are never dropped, even with ``--all-keys``."""
+        """Drop the database objects that the benchmark script has created, and return messages for the user. The user's
+        own objects are never dropped, whatever the command-line flags."""
         recorded = await self._require_ownership()
         ownership, kept = await self._plan_drop(recorded)
         not_found = await self._describe_missing_objects(recorded, [*ownership.created_objects.objects, *kept])
@@ -104,11 +104,10 @@ class ScenarioTableDropper:
         return lines + [f"did not find {text}, which somebody has dropped or renamed" for text in not_found]
 
     async def record_remaining_objects(self) -> None:
-        """Save the list of the benchmark's objects that could not be dropped, such as an extension that is still in
-        use.
+        """Save the list of objects that could not be dropped, such as an extension still in use, so that a later drop
+        can retry.
 
-        A later drop can then delete them. The list is part of the table's metadata, so call this only after the old
-        metadata has been deleted.
+        Call this after clearing the table's metadata, because clearing would erase the list too.
         """
         if self._remaining_objects != CreatedObjects():
             await self._inventory.write_created_objects(self._remaining_objects)
@@ -116,12 +115,11 @@ class ScenarioTableDropper:
     async def drop_empty_tables(
         self, ownership: TableOwnership, notify: Callable[[str], None]
     ) -> tuple[CreatedObjects, ObjectsKeptOnDrop]:
-        """Drop the empty tables of an earlier load, so that the schema can be created again.
+        """Drop the empty tables of an earlier load, so that the schema can be created again. Raises ``UsageError`` if a
+        table has rows.
 
-        Raises ``UsageError`` if a table has rows. Return what was not dropped, as a pair:
-
-        - objects that the benchmark created but that are still in use, such as an extension;
-        - objects that were kept because the load is not known to have created them.
+        Return two collections of database objects that were left in place: those still in use, such as an extension,
+        and those that may be the user's.
         """
         ownership, kept = await self._plan_drop(ownership)
         if (
@@ -227,8 +225,8 @@ class ScenarioTableDropper:
         await manager.drop(tables, objects, notify, all_or_nothing=self._can_validate_drop_hook(ownership))
 
     def _can_validate_drop_hook(self, ownership: TableOwnership) -> bool:
-        """Return whether ycsbpy can check that the ``before_drop`` hook removes only the scenario's own objects. That
-        requires a complete list of the objects that the load has created."""
+        """Return whether ycsbpy can verify that a benchmark script's cleanup code drops only objects that the script
+        created. That requires a complete list of those objects."""
         return (
             self._table_manager.has_non_table_objects
             and self._inventory.workload.needs_load
@@ -238,12 +236,10 @@ class ScenarioTableDropper:
     def _should_call_cleanup_hook(self, ownership: TableOwnership) -> bool:
         """Return whether the benchmark script has a cleanup function (``before_drop``) that is safe to call.
 
-        If schema creation failed, the function's ``DROP TABLE`` could hit a user's table of the same name. So at least
-        one of these conditions must hold:
+        If schema creation failed, the function's ``DROP TABLE`` could hit a user's table of the same name. In that
+        case, it is called only if ycsbpy can block harmful statements.
 
-        - the schema was created successfully;
-        - ycsbpy can check the function's statements, and block harmful ones;
-        - the script loads no data and lists no tables.
+        A script without tables or a data load has no recorded schema creation, so its function is always called.
         """
         if not self._has_before_drop:
             return False
@@ -306,7 +302,8 @@ class ScenarioTableDropper:
         )
 
     async def _already_deleted_names(self, ownership: TableOwnership) -> list[str]:
-        """Return the names of the objects that a failed drop has already deleted, if the database responds."""
+        """Return the names of the objects that a drop had already deleted when it failed. The list is incomplete if the
+        database is unreachable."""
         gone = []
         with suppress(ClusterError):
             present, left = (

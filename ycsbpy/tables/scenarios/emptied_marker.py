@@ -28,10 +28,10 @@ async def record_that_run_may_empty_tables(table: Table) -> None:
 
 
 async def save_whether_tables_are_empty(table: Table) -> None:
-    """Record in the metadata whether the run has left the scenario's tables empty.
+    """Update the "tables were emptied" flag after a run: clear it if rows remain, and set it otherwise.
 
-    A run that may delete all rows stores a marker beforehand, so that later commands do not report empty tables as data
-    loss. This function removes the marker if rows remain. Raises ``ClusterError`` or ``TimeoutError``.
+    The flag keeps later commands from reporting empty tables as data loss. Nothing is done unless this run set the flag
+    when it started. Raises ``ClusterError`` or ``TimeoutError``.
     """
     if TABLES_EMPTIED_METADATA_KEY not in table.written_metadata or table.is_lost:
         return

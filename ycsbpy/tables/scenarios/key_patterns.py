@@ -94,10 +94,8 @@ def _common_prefix_regex(keys: Collection[bytes]) -> bytes | None:
 def _regex_for_binary_keys(keys: Collection[bytes]) -> bytes:
     """Return a regular expression that matches binary keys with the same layout as the sample ``keys``.
 
-    The layout consists of:
-
-    - the length, if all samples have the same one;
-    - tag bytes. For example, if the fifth byte of every sample is ``I`` or ``D``, only these two values match there.
+    If all samples have the same length, a key must have that length. If a byte position holds only a few different
+    letters or symbols, such as ``I`` or ``D``, a key must have one of them there.
     """
     expression = b""
     for column in zip(*keys, strict=False):  # as far as the shortest key goes

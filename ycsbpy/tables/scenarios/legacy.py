@@ -29,10 +29,10 @@ _LEGACY_VERSION_PREFIXES = ("0.1.", "0.2.", "0.3.", "0.4.", "0.5.")
 
 
 def infer_created_objects(manifest: str, scenario: Scenario) -> CreatedObjects:
-    """Return an empty list of created database objects, for a load that saved no such list.
+    """Build default ownership metadata for a load that saved no list of the database objects it created.
 
-    If a release before 0.6.0 did the load, the result is flagged as incomplete, because those releases could create
-    objects without listing them.
+    Normally such a load created none. Releases before 0.6.0 did not record all objects, so for their loads the result
+    is flagged as incomplete.
     """
     stored = json.loads(manifest)
     is_old = str(stored.get("version")).startswith(_LEGACY_VERSION_PREFIXES)
@@ -46,12 +46,12 @@ def infer_created_objects(manifest: str, scenario: Scenario) -> CreatedObjects:
 async def correct_legacy_object_list(
     created_objects: CreatedObjects, manager: ScenarioTableManager, scenario: Scenario
 ) -> tuple[CreatedObjects, ObjectsKeptOnDrop]:
-    """Split an old release's list of benchmark-created database objects into ``(safe to drop, to keep)``.
+    """Remove unreliable entries from an old ycsbpy release's list of database objects to drop. Return the corrected
+    list and the removed entries.
 
-    Releases before 0.7.0 also listed objects that the data load did not create. An object is not safe to drop if:
-
-    - the script's per-run setup (``before_run``) may have created or renamed it; or
-    - it is a table that the load's SQL does not create, and so may come from setup code that has since been removed.
+    The list should have only objects created by the data load, but releases before 0.7.0 also added objects from
+    per-run setup code. Those are identified from the SQL in the benchmark script's source. If in doubt, an entry is
+    removed, so that its object is not dropped.
     """
     created_objects = replace(created_objects, ddl_source_checksums={})
     if not (created_objects.objects or scenario._before_run_hooks_that_write):

@@ -38,8 +38,8 @@ class TableOwnership:
     missing."""
 
     created_objects: CreatedObjects
-    """The tables and other database objects that the scenario has created, according to the metadata. Wrong entries
-    written by old releases are filtered out."""
+    """The saved list of tables and other database objects that the benchmark script has created. Objects that an old
+    ycsbpy release may have listed by mistake are excluded."""
     objects_in_metadata: CreatedObjects | None
     objects_with_uncertain_owner: ObjectsKeptOnDrop
     """The database objects that an old ycsbpy release listed as created by the benchmark, possibly by mistake. They are
@@ -52,8 +52,11 @@ class TableOwnership:
     owned_tables: Sequence[str]
     """The existing tables that the scenario is proven to have created."""
     missing_tables: Sequence[str]
-    """The tables that the benchmark script needs but that do not exist. A Redis "table" is only a key prefix, so once
-    it has been loaded it never counts as missing."""
+    """The tables that the benchmark script needs but that do not exist.
+
+    On Redis, a table is only a key prefix, so a missing table looks like an empty one. If it was ever loaded, it is
+    assumed to be empty.
+    """
 
     @property
     def unowned_tables(self) -> list[str]:
@@ -208,7 +211,8 @@ class ScenarioObjectInventory:
         return rights
 
     async def unowned_table_ids(self, state: TableOwnership) -> set[str]:
-        """Return the database's internal ids of the user's tables. A rename does not change these ids."""
+        """Return the database's internal ids of all tables that the benchmark did not create. A rename does not change
+        these ids."""
         identities = [
             *(state.existing_tables[name] for name in state.owned_tables),
             *(each.identity for each in state.created_objects.objects),
@@ -219,9 +223,9 @@ class ScenarioObjectInventory:
         }
 
     async def exclude_user_owned_tables(self, names: Sequence[str], unowned_table_ids: Collection[str]) -> list[str]:
-        """Return ``names`` without the user's tables, which are recognised by their internal ids.
+        """Return the table names in ``names`` that do not refer to one of the user's tables.
 
-        This keeps a scenario from taking over a user's table that was renamed to one of the scenario's table names.
+        Tables are compared by internal id, so a user's table is recognised even after a rename.
         """
         present = await self.table_manager.fetch_unique_table_ids(names) if unowned_table_ids else {}
         return [
@@ -290,10 +294,9 @@ class ScenarioObjectInventory:
         return UsageError(f"{await self.explain_unowned_tables(state)}, {consequence}; if nobody needs the data, {way}")
 
     async def _find_load_that_created_tables(self, state: TableOwnership) -> str:
-        """Find the other ycsbpy load, if any, that created tables with the names which this benchmark needs.
+        """Find out whether the conflicting tables were created by a ``ycsbpy load`` with a different ``--table`` value.
 
-        Return that load's ``--table`` value, which identifies it. Return an empty string if no single load created all
-        the tables.
+        Return that value, or an empty string if no single load created all of them.
         """
         foreign = {name: state.existing_tables[name] for name in state.unowned_tables}
         with suppress(ClusterError, UsageError):  # the user may lack permission to read the metadata

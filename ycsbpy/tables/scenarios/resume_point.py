@@ -1,13 +1,10 @@
-"""Decides whether a scenario's load is complete, and where ``--resume`` continues it.
+"""Decides where to resume a benchmark script's interrupted data load.
 
-ycsbpy cannot read a scenario's records back, because it does not know their keys. It relies on the *batch log* instead:
-a table in which each batch commits a row together with its records.
+ycsbpy does not know the script's keys, so it cannot check which records exist. Instead, each batch of records commits
+together with a row in a log table.
 
-If the database has no batch log, two restrictions apply:
-
-- Any sign of a failover resets the load's checkpoint to the start, because records may have been lost.
-- ``--resume`` may write some records twice, so it rejects database calls that are not idempotent
-  (``scenario/idempotent_db.py``).
+Some databases have no such log. There, a load starts over after any sign of a failover. A resumed load may also write
+some records twice, so only idempotent calls are allowed (``scenario/idempotent_db.py``).
 """
 
 from __future__ import annotations
@@ -52,10 +49,10 @@ class ResumePoint(NamedTuple):
 
 
 def reload_advice(table: Table | None, *, has_only_keys: bool = False) -> str:
-    """Return advice on restarting a benchmark script's data load from scratch.
+    """Return a hint on how to delete partly loaded data and start over.
 
-    ycsbpy can delete key-value data, and tables whose names the script lists. For other data, the advice is to remove
-    them by hand.
+    The hint names a ycsbpy command if ycsbpy can locate the data. Otherwise, it asks the user to delete the data by
+    hand.
     """
     if has_only_keys:
         return "to start over, delete its keys with ycsbpy drop, and load without --resume"
@@ -138,8 +135,8 @@ async def _resume_from_batch_log(
 
 
 def _has_incomplete_earlier_load_step(log: CommittedBatchLog, steps: Sequence[LoadStepRange]) -> bool:
-    """Return whether the log of committed batches shows that a load step has started although an earlier step is
-    incomplete."""
+    """Return whether a later stage of a data load has committed rows while an earlier stage is incomplete. For example,
+    ``orders`` has rows, but ``customers`` is only half loaded."""
     begun = [
         step.record_numbers.start
         for step in steps
@@ -151,9 +148,9 @@ def _has_incomplete_earlier_load_step(log: CommittedBatchLog, steps: Sequence[Lo
 def _did_previous_load_stop_cleanly(
     table: Table, parts: dict[str, ShardLoadRange], this_part: ShardLoadRange, start: int
 ) -> bool:
-    """Return whether earlier loads are known to have written nothing from record ``start`` on.
+    """Return whether the previous load stopped exactly at its checkpoint, ``start``, without writing any later record.
 
-    This is so after an orderly stop, such as Ctrl-C. Resuming at ``start`` then writes no record twice.
+    This is so after an orderly stop, such as Ctrl-C. Resuming then writes no record twice.
     """
     if this_part.shards > 1:
         parts = {
@@ -176,7 +173,8 @@ class IdempotencyGuard(NullObserver):
         self._table, self._stop = table, stop
 
     def progress(self, progress: PhaseProgress) -> None:
-        """Stop the load if a periodic progress report shows that it attempted a non-idempotent call."""
+        """Check a periodic progress report, and stop the resumed load if a write was rejected as non-idempotent.
+        Repeating such a write could duplicate data."""
         if _find_not_idempotent_error(progress.error_counts) is not None and not self._stop.reason:
             self._stop.request(REFUSED_CALL)
 

@@ -62,8 +62,8 @@ async def _can_reuse_existing_tables(tables: ScenarioCatalog, state: TableOwners
 def _must_drop_old_objects(inventory: ScenarioObjectInventory, state: TableOwnership) -> bool:
     """Return whether the tables and objects of an earlier load must be dropped before the schema is created again.
 
-    This is true if the scenario declares its tables with ``tables=``, or if the earlier load left its schema half
-    created.
+    If the benchmark script lists its tables, ycsbpy manages them and always recreates them from scratch. For other
+    scripts, only a half-created schema is dropped.
     """
     return bool(inventory.table_names) or (state.has_metadata and not state.created_objects.is_schema_ready)
 
@@ -71,7 +71,7 @@ def _must_drop_old_objects(inventory: ScenarioObjectInventory, state: TableOwner
 async def check_recreate_deletes_no_rows(
     tables: ScenarioCatalog, state: TableOwnership, *, is_only_loader: bool
 ) -> None:
-    """Raise ``UsageError`` if ``create_tables`` would have to delete rows."""
+    """Raise ``UsageError`` if the load would have to drop and recreate tables that still have rows."""
     may_clear = state.has_metadata and _must_drop_old_objects(tables.inventory, state)
     if may_clear and not await _can_reuse_existing_tables(tables, state, is_only_loader=is_only_loader):
         await tables.dropper.check_tables_empty(state)
@@ -108,7 +108,7 @@ async def create_tables(
 
 
 async def wait_for_tables(inventory: ScenarioObjectInventory, notify: Notify) -> None:
-    """Wait until the load generator that starts at record 0 has created the scenario's tables."""
+    """Wait until the first process of a multi-process load has created the benchmark's tables."""
     if not inventory.uses_metadata or not inventory.table_names:
         return
     limit_s = _SCHEMA_TIMEOUT_S + _TIMEOUT_PER_TABLE_S * len(inventory.table_names)
@@ -168,8 +168,10 @@ async def _user_tables_named_in_schema_ddl(
 
 
 async def check_no_user_rows_deleted(inventory: ScenarioObjectInventory, notify: Notify) -> None:
-    """Raise ``UsageError`` if an operation would delete rows from a user's table that has the same name as a table in
-    the scenario's schema."""
+    """Raise ``UsageError`` if the benchmark's SQL would delete the user's rows because of a table name collision.
+
+    For example, the benchmark deletes from ``orders``, but that table existed before the benchmark tried to create it.
+    """
     state, workload = await inventory.read_ownership(), inventory.workload
     operations = [step for name, step in inventory.scenario.operations.items() if workload.weights[name]]
     guard = inventory.table_manager.create_schema_guard(
@@ -238,8 +240,10 @@ class _SchemaHookCall:
 
     @asynccontextmanager
     async def validate_and_track_ddl(self) -> AsyncIterator[DestructiveStatementGuard]:
-        """Within the context, reject statements that would harm the user's objects. On exit, record the created
-        objects, even after a failure."""
+        """Within the context, reject statements that would damage database objects which the benchmark did not create.
+
+        On exit, even after a failure, save the list of newly created objects in the database.
+        """
         self._permissions.unowned_table_ids = await self._inventory.unowned_table_ids(self._ownership_before)
         await self._save_table_ids_before_ddl()
         try:
@@ -251,12 +255,12 @@ class _SchemaHookCall:
         await asyncio.shield(self._record_created_objects(has_failed=False))
 
     async def reject_load_into_user_tables(self) -> None:
-        """Raise ``UsageError`` if the load would write to a user's table by accident.
+        """Raise ``UsageError`` if the load would write to a user's table because of a name collision.
 
-        That happens if the benchmark tried to create a table, but the user already had one with that name.
+        For example, ``CREATE TABLE IF NOT EXISTS orders`` does nothing if the user already has that table, which would
+        then receive the benchmark's rows.
 
-        The check is skipped if there is no saved list of benchmark-created tables, because ycsbpy then cannot
-        distinguish those from the user's.
+        The check is skipped if there is no saved list of benchmark-created tables to compare with.
         """
         if (
             self._permissions.user_tables_with_name_clash
@@ -268,10 +272,11 @@ class _SchemaHookCall:
                 raise UsageError(printable(f"no records were loaded, because a load step {reason}", 600))
 
     async def _save_table_ids_before_ddl(self) -> None:
-        """Save the ids of the benchmark's tables in a form that ``ALTER`` and ``TRUNCATE`` do not change.
+        """Save the ids of the benchmark's tables before running DDL, so that they can be dropped even if ycsbpy is
+        killed.
 
-        ycsbpy drops a table only if its id in the database matches the saved id. Call this before running DDL, so that
-        the tables can still be dropped if ycsbpy is killed partway through.
+        ycsbpy drops a table only if its id matches the saved one. ``ALTER`` and ``TRUNCATE`` can change part of the id
+        string, so only the stable part is saved.
         """
         before, lasting = self._ownership_before, self._table_manager.table_id_unaffected_by_ddl
         await self._inventory.kept_object_store.write(self._kept_objects)

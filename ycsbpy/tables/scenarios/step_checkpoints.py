@@ -92,10 +92,10 @@ def _record_counts_by_load_step(config: LoadConfig) -> list[list[str | int]]:
 
 
 def check_load_steps_unchanged(table: Table, config: LoadConfig) -> None:
-    """Raise ``UsageError`` if the scenario's load steps have changed since the checkpoint, so that the load cannot
-    resume.
+    """Raise ``UsageError`` if a load cannot resume because the benchmark script's list of data-loading functions, or
+    their record counts, have changed.
 
-    One change is allowed: steps may be appended to a single-step load, if the first step keeps its record count.
+    One change is allowed: if there was only one function, more may be added after it.
     """
     counts = _record_counts_by_load_step(config)
     parts = {name: part for name, part in read_checkpoints(table, config).items() if part is not None}

@@ -42,8 +42,8 @@ class ObjectAction(NamedTuple):
     object_type: str
     """The type of the database object. Types that share a namespace count as one, so a view's type is ``table``."""
     name: str
-    """The object's name. It is empty if the name is not an identifier, as for an operator; the action then matches
-    every object of that type."""
+    """The name of the database object. Empty if the name cannot be parsed, as in ``DROP OPERATOR +``; the statement is
+    then assumed to affect every object of that type."""
     schema: str = ""
     """The object's schema; empty if the name is unqualified."""
     table: str = ""

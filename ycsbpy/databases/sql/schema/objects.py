@@ -40,7 +40,7 @@ OBJECT_KINDS_KEPT_IF_IN_USE = ("extension", "schema", "placement policy")
 _IDENTIFIER_PATTERN = r'[^\W0-9][\w$]*|"[^"\0]+"|`[^`\0]+`'
 _QUALIFIED_NAME_PATTERN = re.compile(rf"(?:(?P<schema>{_IDENTIFIER_PATTERN})\.)?(?P<table>{_IDENTIFIER_PATTERN})")
 _DROP_ORDER = ("trigger", "index", "view", "materialized view", "table")
-"""The order of object kinds in which most drops succeed at the first attempt. Other kinds come last."""
+"""The order in which to drop database objects, so that dependent objects usually go first. Unlisted kinds come last."""
 
 
 class SessionState(NamedTuple):
@@ -50,8 +50,8 @@ class SessionState(NamedTuple):
     search_path: tuple[str, ...]
     """The schema search path for unqualified names."""
     quote_chars_with_custom_escaping: str
-    """The kinds of quote (``'`` or ``"``) inside which this session does not treat backslashes in the default way. For
-    example, MySQL's ``NO_BACKSLASH_ESCAPES`` affects both kinds."""
+    """The quote characters (``'``, ``"``) for which a session setting, such as MySQL's ``NO_BACKSLASH_ESCAPES``, has
+    changed backslash escaping."""
 
 
 class DependentObject(NamedTuple):
@@ -128,8 +128,7 @@ class SchemaObjects(ABC):
         string if there is none."""
 
     def table_id_unaffected_by_ddl(self, identity: str) -> str:
-        """Reduce a table's identity string to the part that ``ALTER`` and ``TRUNCATE`` do not change. An identity
-        string distinguishes a table from earlier tables with the same name."""
+        """Return the part of a table's unique id string that stays the same after ``ALTER`` or ``TRUNCATE``."""
         return identity
 
     @abstractmethod
@@ -202,7 +201,7 @@ def object_key(found: DatabaseObject) -> tuple[str, str]:
 
 
 def split_table_name(name: str) -> list[str]:
-    """Split a name from ``tables=`` into ``[schema, table]`` or ``[table]``."""
+    """Split a possibly qualified table name into ``[schema, table]`` or ``[table]``."""
     if (parts := _QUALIFIED_NAME_PATTERN.fullmatch(name)) is None:
         raise UsageError(f"tables: {printable(name)} is not a table name; write it as in your statements")
     return [part for part in parts.groups() if part]

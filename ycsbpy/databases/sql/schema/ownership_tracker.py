@@ -1,11 +1,12 @@
-"""Tracks who created each table or other database object: the user, or the benchmark script (scenario).
+"""Tracks whether the user or the benchmark script created each database object, so that the user's objects are never
+dropped.
 
-This keeps ycsbpy from dropping the user's objects. While the script sends DDL, the first matching rule decides:
+An object's owner is looked up in this order:
 
-1. An object with a known internal id keeps its owner, even after a rename or a rollback. (MySQL may hide ids.)
-2. A name that belonged to the user stays the user's.
-3. The script's latest DDL for the name decides: ``CREATE`` makes the script the owner, and ``RENAME`` keeps the owner.
-4. An object that ycsbpy's metadata lists as created by the script belongs to the script.
+1. By its internal id, which survives a rename or a rollback. (MySQL may hide ids.)
+2. By its name, among the user's objects.
+3. In the DDL that the script has sent. The script owns what it creates, but a rename changes no owner.
+4. In the saved list of objects that the script created earlier.
 """
 
 from __future__ import annotations
@@ -46,7 +47,11 @@ class DatabaseObjectOwner(IntEnum):
 
 
 class ObjectReference(NamedTuple):
-    """A statement's action on a named object, with the search path that resolves the name (``None`` if unknown)."""
+    """A mention of a database object in an SQL statement.
+
+    - ``action``: the object's name, and what the statement does to the object.
+    - ``search_path``: the schemas in which to look up the name; ``None`` if unknown.
+    """
 
     action: ObjectAction
     search_path: tuple[str, ...] | None
@@ -133,13 +138,12 @@ class OwnershipTracker:
         return bool(owners - {None, DatabaseObjectOwner.USER})
 
     def update_owners_after_ddl(self, references: Sequence[ObjectReference], *, is_certain: bool) -> None:
-        """Update who owns each object (the user or the scenario) after a DDL statement.
+        """Update the owners of the database objects that a DDL statement has created, altered, renamed or dropped.
 
-        - ``references``: the objects that the statement creates, alters, renames or drops.
-        - ``is_certain``: false if it is unknown which of these changes took effect, or in which order.
+        Pass ``is_certain=False`` if the statement's exact effects are unknown, as after a timeout.
 
-        Call ``fetch_referenced_objects`` before sending the statement, or an existing object may be mistaken for a new
-        one. A successful plain ``CREATE`` is exempt, because it proves that its object is new.
+        Unless the statement is a successful plain ``CREATE``, ``fetch_referenced_objects`` must have been called before
+        it was sent. Otherwise, an existing object could be mistaken for a new one.
         """
         changed = [self._owner_of_name(each) for each in references if each.action.action_kind is ActionKind.ALTERS]
         for position, reference in enumerate(references):
@@ -191,8 +195,8 @@ class OwnershipTracker:
         return {owner for each, owner in self._known_objects.values() if self.may_refer_to(reference, each)}
 
     async def fetch_changeable_objects(self) -> dict[DatabaseObject, DatabaseObjectOwner]:
-        """Query the system catalog for the objects that the benchmark script may alter or drop. Map each object to its
-        owner (the script or the user)."""
+        """Return the existing database objects that the benchmark script is allowed to alter or drop, each with its
+        ownership status."""
         names = [each for each, owner in self._known_objects.values() if owner is not DatabaseObjectOwner.USER]
         names += [reference.to_catalog_lookup_key() for reference, _ in self._history]
         owners = {each: self.owner_of(each) for each in await self._objects.find_by_names(names, self._database)}

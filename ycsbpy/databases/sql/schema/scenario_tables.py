@@ -123,7 +123,8 @@ class SqlScenarioTableManager(ScenarioTableManager):
 
     @abstractmethod
     async def tables_share_storage_engine(self, names: Sequence[str]) -> bool:
-        """Return whether all these tables exist and have the same storage engine or persistence."""
+        """Return whether all these tables exist and are stored alike: with the same engine (MySQL), or all logged or
+        all unlogged (PostgreSQL)."""
 
     async def are_empty(self, names: Sequence[str]) -> bool:
         return await self._have_no_visible_rows(

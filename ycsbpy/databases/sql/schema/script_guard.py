@@ -161,13 +161,15 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         self._ownership_tracker.assign_owner(self._owned_before, DatabaseObjectOwner.SCENARIO)
 
     def _needs_catalog_lookup(self, reference: ObjectReference, *, is_script: bool) -> bool:
-        """Return whether to check in the system catalog, before sending a statement, if its target object exists.
+        """Return whether a statement's target object must be looked up in the system catalog before the statement is
+        sent.
 
-        A plain ``CREATE`` usually needs no check, because its success proves that the object is new. It does need one:
+        A plain ``CREATE`` usually needs no lookup, because its success proves that the object is new. The exceptions
+        are:
 
-        - in a multi-statement script;
-        - if the object's name is ambiguous;
-        - for a table created at the end of a data load, because a resumed load repeats that ``CREATE``.
+        - multi-statement scripts;
+        - ambiguous object names;
+        - tables created at the end of a data load, because a resumed load repeats that ``CREATE``.
         """
         action = reference.action
         if action.action_kind is ActionKind.WRITES:
@@ -220,8 +222,8 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         """Return an error message if the statement calls a stored procedure that contains a ``RENAME``; otherwise an
         empty string.
 
-        This check is needed only on servers that hide their internal table ids. Without ids, ycsbpy cannot distinguish
-        a user's renamed table from a new benchmark table, and would drop it during cleanup.
+        The procedure could rename a user's table. That table would then look newly created by the benchmark, and be
+        dropped during cleanup. Servers that expose internal table ids need no check, because the id reveals a rename.
         """
         permissions, objects = self.permissions, self._objects
         may_claim = permissions.hook.runs_during_load or not set(permissions.declared_tables) <= set(
@@ -422,15 +424,13 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
     async def _should_send_cleanup_statement(
         self, statement: AnalyzedStatement, found: Sequence[DatabaseObject]
     ) -> bool:
-        """Return whether to execute or skip a statement of the scenario's cleanup hook, ``before_drop``.
+        """Return true to execute a statement from the benchmark script's cleanup code, or false to skip it.
 
         Two kinds of statement are skipped:
 
-        - a ``DROP`` or ``TRUNCATE`` of objects that the scenario created, because ycsbpy drops them all together
+        - a ``DROP`` or ``TRUNCATE`` of objects that the script created, because ycsbpy drops them all together
           afterwards;
         - any statement that would destroy the user's data.
-
-        Others are executed, such as a rename that preserves rows.
         """
         permissions = self.permissions
         removals = object_references(statement, DESTRUCTIVE_ACTIONS)
@@ -487,11 +487,11 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         )
 
     def record_failure(self, statement: AnalyzedStatement, *, is_certain: bool, is_script: bool) -> None:
-        """Record that a statement has failed, and which objects it may have created nevertheless.
+        """Update the list of benchmark-created database objects after a statement has failed.
 
-        ``is_certain`` is false if the outcome is unknown, as after a timeout. The statement may then have succeeded, so
-        any new object that it names counts as the scenario's. The same applies to procedural code, which can fail
-        halfway.
+        A failed statement can still create objects: procedural code can fail halfway, and a statement that timed out
+        (``is_certain=False``) may have succeeded. In both cases, the benchmark is assumed to have created any new
+        object named in the statement.
         """
         if is_certain and not statement.runs_procedural_code:
             self.permissions.sent_ddl_checksums.discard(_checksum(statement))
@@ -505,7 +505,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         self.statement_may_be_running |= not is_certain
 
     def may_have_run_before(self, statement: AnalyzedStatement) -> bool:
-        """Return whether this statement may already have run in the ``after_load`` hook of an interrupted load."""
+        """Return whether an earlier, interrupted data load may already have executed this DDL statement."""
         return (
             self.permissions.earlier_ddl_checksums is None
             or _checksum(statement) in self.permissions.earlier_ddl_checksums
@@ -561,12 +561,12 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
     def _is_scenario_table(self, table: DatabaseObject, *, has_failed: bool) -> bool:
         """Return whether the benchmark script, rather than the user, created this table.
 
-        Usually the DDL sent so far shows the creator. If not, assume that the script created the table indirectly,
-        through a stored procedure. That assumption is not made if the script:
+        Usually the DDL sent so far shows the creator. Otherwise, the script is assumed to have created the table
+        through a stored procedure. To be safe, the table counts as the user's in these cases:
 
-        - failed to ``CREATE`` this table, which suggests that it already existed;
-        - altered a user's table, and so may have renamed it to this name;
-        - failed (``has_failed``) without running anything that could create a table unnoticed.
+        - The script's ``CREATE`` for this table failed, so the table probably existed already.
+        - The script altered a user's table, and may have renamed it to this name.
+        - The script failed (``has_failed``), and the effects of all its statements are known.
         """
         ownership = self._ownership_tracker
         if self._procedure_may_have_recreated(table):

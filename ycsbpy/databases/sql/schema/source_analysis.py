@@ -41,8 +41,8 @@ def parse_source_strings(texts: Sequence[str], syntax: Syntax, state: SessionSta
 async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> ObjectsNamedInDdl:
     """Return the existing database objects that are named in a script's ``CREATE`` and ``RENAME`` statements.
 
-    ``texts`` are the string literals in the script's Python source. They are parsed as SQL, but not executed. In
-    ``f"CREATE TABLE {name}"``, the variable is assumed to hold any of those strings.
+    ``texts`` are the string literals in the script's Python source. They are parsed as SQL, but not executed. For
+    ``f"CREATE TABLE {name}"``, every literal in ``texts`` is tried as the table name.
     """
     state = await objects.session_state()
     statements = list(parse_source_strings(texts, objects.dialect.syntax, state))
@@ -80,8 +80,11 @@ async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> 
 
 
 def _find_renames_of_user_objects(actions: Sequence[ObjectAction]) -> list[ObjectAction]:
-    """Return all rename actions of an SQL script, or an empty list if the script renames only objects that it created
-    itself."""
+    """Return the renames in an SQL script that may affect the user's objects.
+
+    If the script renames even one object that it did not create, all its renames are returned, because renames can be
+    chained.
+    """
     created = set()
     for action, following in pairwise(actions):
         if (
