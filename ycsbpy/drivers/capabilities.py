@@ -130,8 +130,12 @@ class ServerStatsWatcher(Protocol):
 class Capabilities:
     """The optional features that a database driver supports, and the callbacks that implement them.
 
-    Each callback takes the driver as its first argument. The first six fields mirror the ``Driver`` attributes of the
-    same names, and are documented there.
+    Each callback takes the driver as its first argument. The first six fields are copied from the ``Driver`` attributes
+    of the same names. Among them:
+
+    - ``keeps_data``: whether records remain after the process ends.
+    - ``batches``: whether the driver implements the ``batch_*`` methods.
+    - ``any_loop``: whether the open driver can be used from any event loop.
     """
 
     needs_tikv: bool = False
