@@ -65,6 +65,9 @@ _MIN_ROWS_FOR_COPY = 8
 
 
 class _InsertParts(NamedTuple):
+    """The pieces of a single-row INSERT's text. ``head`` is the SQL up to and including ``VALUES``, and ``row`` is the
+    rest, such as ``($1, $2)``."""
+
     head: str
     table: str
     columns: str | None
