@@ -60,7 +60,8 @@ class BatchedWorkload(Workload):
     """Wraps a workload and groups its operations into batches."""
 
     def __init__(self, workload: Workload, size: int, count: int | None) -> None:
-        """Wrap ``workload``. ``count`` is the number of records in the phase, or ``None`` for no limit."""
+        """Group the operations of ``workload`` into batches of ``size``. ``count`` is the total number of records to
+        process, or ``None`` for no limit."""
         self._workload = workload
         self._size = size
         self._count = count

@@ -71,18 +71,20 @@ or replica."""
 _MAX_TIME_FRACTION_IN_SLOW_WRITES = 0.4
 """Slow writes count as the likely bottleneck if they cause more than this fraction of the total latency.
 
-In that case, adding clients may not help. ycsbpy therefore does not recommend it, unless it has server metrics for the
-writes.
+More clients may not help then, so the report recommends more clients only if server metrics for the writes are
+available.
 """
 _MANY_DB_CALLS_PER_OPERATION = 20
-"""The live "too few clients" warning is suppressed if the average operation makes this many database calls, or reads
-this many keys. Such large operations may be slow for other reasons."""
+"""An operation counts as large if it makes this many database calls, or reads this many keys. Large operations are
+inherently slow, so they trigger no "too few clients" warning during a run."""
 _MAX_MEAN_SEND_DELAY_NS = 100_000_000
 _MAX_MEDIAN_TO_MIN_LATENCY, _MAX_MEDIAN_TO_MIN_LATENCY_IF_IDLE = 2, 6
-"""Requests are assumed to be queueing in the database if the median latency is at least 2 times the minimum. If the
-server's own metrics show no queue, it must be 6 times the minimum."""
+"""The ratios of median to minimum latency that indicate queueing in the database.
+
+The threshold is normally 2. It is 6 if the server's metrics show spare capacity.
+"""
 _SUGGESTED_CLIENT_COUNT_FACTOR = 4
-"""Without a target rate, the advised client count is the current count times this factor."""
+"""The factor by which the report suggests raising ``--threads`` if an unthrottled run had too few clients."""
 
 
 def clients_needed(rate: float, service_ns: float) -> int:
@@ -235,10 +237,10 @@ class TooFewClientsDetector:
 
 
 def _may_have_expensive_operations(summary: Summary) -> bool:
-    """Whether a scripted workload may be slowed by locks, scans or many calls per operation, rather than by a lack of
-    clients.
+    """Whether a scripted workload's operations may be inherently slow, because of locks, scans or many database calls.
 
-    If so, no advice on the client count is given during the run. Only the analysis after the run can find the cause.
+    If so, the "too few clients" warning is not shown during the run, because it could be wrong. The final report
+    diagnoses the cause.
     """
     counts = sum(summary.calls.values(), CallCounts())
     if counts.own_ns - counts.own_in_transactions_ns >= _HIGH_USER_CODE_TIME_FRACTION * _total_service_ns(summary):

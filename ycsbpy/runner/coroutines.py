@@ -103,8 +103,8 @@ class _CoroutineClients(ClientLoop):
                 task.cancel()
 
     def start_client_task(self, number: int) -> asyncio.Task[None]:
-        """Create the asyncio task that runs one client. For scripted workloads, the coroutine gets a wrapper that
-        lowers the CPU cost of awaiting database calls."""
+        """Create the asyncio task that runs one client. In scripted workloads, the task saves CPU time by resuming
+        directly on a database response, bypassing asyncio's scheduler."""
         client = self.run_client(number)
         if self._phase.call_counters and all(hasattr(asyncio, name) for name in _ASYNCIO_PRIVATE_FUNCTIONS):
             return asyncio.create_task(SchedulerBypassCoroutine(client))

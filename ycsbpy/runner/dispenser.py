@@ -1,4 +1,4 @@
-"""Hands out operation numbers to the clients of a phase, and decides when the phase ends. It has no lock.
+"""Hands out operation numbers to the clients of a benchmark phase, and decides when the phase ends. Not thread-safe.
 
 Each number is handed out once, in order. A phase ends when all numbers are used, when its time is over, or when it is
 stopped; after that no operation begins. A planned operation that did not begin counts as *dropped* if it was due before

@@ -63,8 +63,8 @@ def with_custom_operation_handlers(
 def get_custom_operation_handlers(
     driver: Driver | SyncDriver, workload: Workload, phase: Phase
 ) -> Mapping[int, Callable[[Operation], Any]]:
-    """Return the functions with which a workload executes operations itself, by operation kind. They need an async
-    driver, so a blocking driver raises ``NotSupportedError``."""
+    """Return the workload's replacements for the driver's standard methods, keyed by operation type. Raises
+    ``NotSupportedError`` if there are any and the driver is not async."""
     custom = workload.own_calls(driver, phase)
     if custom and not isinstance(driver, Driver):
         raise NotSupportedError(f"the calls of {driver.name} block, and this workload needs coroutines")
@@ -81,7 +81,8 @@ def _treat_empty_scan_as_not_found(
 
 
 def _not_found_if_empty(result: Result) -> Result:
-    """Return ``NOT_FOUND`` for a scan without rows: its start record does not exist."""
+    """Convert an empty scan result to ``NOT_FOUND``. Scans start at a key that should exist, so at least one row is
+    expected."""
     if result.outcome is Outcome.OK and result.rows is not None and not result.rows:
         return Result(Outcome.NOT_FOUND)
     return result

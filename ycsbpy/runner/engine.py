@@ -118,7 +118,7 @@ class EngineCounts(NamedTuple):
 
 
 class EngineResult(NamedTuple):
-    """The result of a phase in the engine.
+    """The final statistics of a benchmark phase that the C++ engine ran.
 
     ``dropped_operations`` counts operations that were too late to start. ``stop_reason`` is empty if the phase was not
     stopped.
@@ -132,9 +132,9 @@ class EngineResult(NamedTuple):
 
 
 class EngineCountsReader:
-    """Reads the native engine's counters during a phase.
+    """Reads the C++ engine's statistics while a benchmark runs.
 
-    If the engine only sends requests for clients that run in Python, it has request counts but no operation counts.
+    If the engine serves only as the network layer for Python clients, it counts just the network requests.
     """
 
     def __init__(self, engine: PhaseEngine) -> None:

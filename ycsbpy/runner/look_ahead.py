@@ -4,11 +4,11 @@ This serves custom ``Workload`` classes and trace replays. Operations are genera
 loop's thread. The engine never blocks on that thread, so slow generation can delay the start of an operation, but not
 its response.
 
-In two cases, the engine only drains the queue, and Python clients run the rest of the phase:
+In two cases, the run falls back to the Python driver once the queued operations have been sent:
 
 - The engine cannot send an operation, for example because a value is not ``bytes``.
-- The phase has a time limit, and insert keys come from a counter. Inserts still queued at the limit would never be
-  sent, so later phases would read missing records. The Python clients avoid this by generating nothing in advance.
+- The run has a time limit, and the workload auto-increments its insert keys. Inserts still queued at the limit would
+  leave gaps in the keys, and later reads would miss. The fallback generates nothing in advance.
 """
 
 from __future__ import annotations
@@ -42,13 +42,12 @@ if TYPE_CHECKING:
 __all__ = ["OperationPregenerator"]
 
 MAX_QUEUE_BYTES = 4 << 20
-"""The queue size at which generation pauses: about 40,000 reads, or 3,000 YCSB inserts."""
+"""The capacity of the queue of pregenerated operations: about 40,000 reads, or 3,000 YCSB inserts."""
 _OPERATIONS_TO_PRECHECK = 1000
 """The number of operations inspected before a phase. If the native engine cannot send one of them, the whole phase runs
 in Python."""
 _INITIAL_QUEUE_FILL_TIMEOUT_S = 0.2
-"""The time limit for filling the operation queue before a phase starts. The earlier test of whether the C++ engine
-supports the operations has the same limit."""
+"""The time limit for each round of pregenerating operations before the measurement starts."""
 _UNLIMITED_COUNT = 2**62
 
 
@@ -68,8 +67,8 @@ class OperationPregenerator:
         adapter: NativeEngineAdapter,
         statements: SingleStatementOperation | None = None,
     ) -> None:
-        """Create the operation queue. If ``statements`` is given, the queue holds a scenario's SQL statements instead
-        of the workload's operations."""
+        """Create the queue that passes operations to the C++ engine. If ``statements`` is given, the queued operations
+        are SQL statements rather than YCSB reads and writes."""
         self._plan, self._workload = plan, workload
         self._times = plan.trace_schedule or make_send_schedule(plan)
         self.queue = OperationQueue(
@@ -102,8 +101,8 @@ class OperationPregenerator:
     def _count_operations_to_generate(self) -> int:
         """Return how many operations to generate for the phase.
 
-        With a time limit and a schedule, this includes one operation that is due after the limit. Without that extra
-        operation, the engine would run out of work and end the phase early.
+        A run with both a rate limit and a time limit gets one spare operation. Otherwise the queue would empty just
+        before the time limit, and the run would end early.
         """
         plan = self._plan
         count = _UNLIMITED_COUNT if plan.shard_operation_count is None else plan.shard_operation_count
@@ -123,10 +122,10 @@ class OperationPregenerator:
     # -- generating
 
     def _generate_until_first_insert(self, phase: Phase, number: int) -> Any:
-        """Generate an operation, and raise ``_NondeterministicInsertKeyError`` if the workload takes its insert keys
-        from a counter.
+        """Generate an operation, and check that the workload's inserts are safe to generate in advance.
 
-        To detect a counter, the phase's first insert is generated twice, and the two keys are compared.
+        The first insert is generated twice. Different keys mean that the workload auto-increments its keys, so unsent
+        inserts would leave gaps. That raises ``_NondeterministicInsertKeyError``.
         """
         generated = self._generate_once(phase, number)
         if self._generate is self._generate_once or not (keys := _inserted_keys(generated)):
@@ -155,7 +154,7 @@ class OperationPregenerator:
         return self._unsupported_reason()
 
     def prefill_queue(self) -> None:
-        """Fill the queue, now that the engine is connected."""
+        """Pregenerate the first operations, so that the clients have work as soon as the measurement starts."""
         self._unsent_operations.clear()
         self._enqueue_initial_operations(self._generate, self._count)
 
@@ -202,10 +201,9 @@ class OperationPregenerator:
             loop.remove_reader(self.queue.not_full_event_fd())
 
     def _generate_and_enqueue(self, generate: Callable[[Phase, int], Any], count: int) -> int:
-        """Generate the next few operations, and add them to the C++ engine's queue. ``count`` limits the total over all
-        calls.
+        """Add a few more operations to the C++ engine's queue, unless ``count`` operations have already been generated.
 
-        Return the timestamp at which clients began to wait on an empty queue, or 0 if none were waiting.
+        If clients were waiting for work, return the time at which their wait began; otherwise return 0.
         """
         plan, queue = self._plan, self.queue
         try:
@@ -237,11 +235,10 @@ class OperationPregenerator:
     # -- after the engine has ended
 
     def why_engine_stopped_early(self, state: PhaseState) -> str:
-        """Return why the C++ engine could not finish the phase, so that Python clients must take over. Return an empty
-        string if the phase is over.
+        """Return why the C++ engine left the phase unfinished, such as an unsupported operation, or an empty string if
+        the phase is over. Given a reason, the caller falls back to the Python driver.
 
-        Call this after the engine has stopped. If it stopped because the workload raised an exception, that exception
-        is re-raised here.
+        Call this after the engine has stopped. If an exception in the workload stopped it, that exception is re-raised.
         """
         if self._workload.key_order is not None:
             self._workload.key_order.waits += self.queue.same_key_wait_count()

@@ -81,7 +81,7 @@ class _VariableBatchSchedule:
         return self.due_ns(number) - self.due_ns(number - 1) if number else 0
 
     def rate_at(self, offset_ns: int) -> float:
-        """Return the target rate at ``offset_ns``, as records per second divided by the largest batch size."""
+        """Return the target rate at ``offset_ns``, in full-size batches per second."""
         return self._record_schedule.rate_at(offset_ns) / self._plan.batch_size
 
 
@@ -103,8 +103,8 @@ class Schedule:
         return self.times.count_operations_due_before(now_ns - self.start_ns)
 
     def backlog_wait_histogram(self, unsent_operations: range, end_ns: int) -> Iterator[tuple[int, int]]:
-        """Yield how long the unsent operations ``unsent_operations`` had been overdue at ``end_ns``, as ``(wait_ns,
-        count)`` pairs, longest first.
+        """Yield a histogram of how overdue the unsent operations were at ``end_ns``, as ``(wait_ns, count)`` pairs,
+        longest first.
 
         To limit the number of pairs, consecutive operations are grouped, and each group reports its longest wait.
         """

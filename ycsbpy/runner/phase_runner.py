@@ -1,7 +1,7 @@
-"""The interface for running a phase, either in this process (``run_in_process``) or on workers (``fleet``).
+"""The interface for running a benchmark phase (load, warm-up or run), either in this process or in worker processes.
 
-Monitoring is added by wrapping one ``PhaseRunner`` in another. A ``CapacitySearchRunner`` calls a ``PhaseRunner`` once
-per step.
+Monitoring is added by wrapping one ``PhaseRunner`` in another. A search for the maximum throughput
+(``CapacitySearchRunner``) runs one phase for each rate that it tries.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""The state that the clients of one phase share, and the result that they return.
+"""The shared state and final statistics of the clients in one benchmark phase.
 
-Three modules run the clients of a phase: ``coroutines`` on the event loop, ``threads`` on OS threads, and ``engine`` in
-C++. They import this module. ``phases`` imports them, selects one, and turns its result into a summary.
+Clients run as asyncio tasks (``coroutines.py``), on OS threads (``threads.py``) or in C++ (``engine.py``).
+``phases.py`` selects one of these implementations, and turns the statistics into a summary.
 """
 
 from __future__ import annotations
@@ -53,7 +53,8 @@ class ClientsResult:
 
 
 class PhaseState:
-    """The plan of a phase, and the objects that its clients share. The phase begins when this is created."""
+    """The settings, schedule, counters and latency recorders that all clients of a benchmark phase share. Creating this
+    object starts the phase's clock."""
 
     def __init__(
         self,
@@ -159,8 +160,8 @@ def _snapshot_call_counts(tally: CallCounters) -> CallCounts:
 
 
 def _sum_call_counters(tally: CallCounters) -> dict[str, Any]:
-    """Return the totals for one operation type's database calls. The key and byte counts, which are also kept per SQL
-    statement, are summed over all statements."""
+    """Return the total calls, keys and bytes for one operation type, including the keys and bytes of its SQL
+    statements."""
     sums = dict(tally.call_totals)
     for name in ("keys_found", "keys_absent", "bytes_read", "bytes_written"):
         sums[name] += sum(getattr(counts, name) for counts in tally.statements.values())

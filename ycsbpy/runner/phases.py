@@ -245,7 +245,8 @@ class _PhaseRun:
         )
 
     def _fetch_engine_counters(self) -> None:
-        """Fetch the native engine's counters since the last call. Clients in Python update ``PhaseState`` directly."""
+        """Copy the C++ engine's latest counters and latencies into this phase's statistics. Does nothing if the engine
+        is not in use."""
         if self._counting_engine is None:
             return
         counts = self._counting_engine.collect_latencies_and_counters(self._state.recorder, self._state.inner_recorder)
@@ -291,8 +292,8 @@ class _PhaseRun:
         return replace(interval, target=target, block_sizes=sizes, records_by_kind=records)
 
     def _finish_measurement_window(self, now: int) -> None:
-        """Close the current measurement window, check it for stalls, errors and a lack of clients, and report
-        progress."""
+        """Close the current measurement window and report progress. Warns about stalls, errors, or too few clients to
+        reach the target rate."""
         self._fetch_engine_counters()
         window = self._collector.close_window(now, stores=self._stores)
         if self._dispenser.schedule:

@@ -30,10 +30,7 @@ class InsertRetryPolicy:
     retry_interval_s: float = 3.0
     backoff_delays_s: tuple[float, ...] = ()
     """The pauses in seconds before the first, second, … retry of a transient error in a load. Further retries reuse the
-    last pause.
-
-    A nonzero ``max_retries`` selects YCSB's retry policy instead, which ignores this field.
-    """
+    last pause. Not used if ``max_retries`` is set."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,18 +87,21 @@ class PhasePlan:
     total_client_count: int = 0
     """The total client count of all shards; 0 if the phase is not sharded."""
     load_step_sizes: tuple[LoadStepSize, ...] = ()
-    """The record count and batch size for each ``@scenario.load`` function of a scripted workload; empty for other
-    phases. If set, ``max_operations`` is the total record count and ``batch_size`` is the largest batch size."""
+    """The record count and batch size of each data-loading function in a workload script. Empty unless this phase loads
+    a script's data.
+
+    If set, ``max_operations`` is the total record count and ``batch_size`` is the largest batch size.
+    """
     aborts_if_table_empty: bool = False
     """Whether to abort the phase if the table appears to be empty, because all lookups so far returned "not found".
     Applies only with ``missing_records_are_errors``."""
     starts_with_empty_table: bool = False
     """Whether the run starts without records, and so can only find those that it inserts."""
     max_outage_s: float | None = None
-    """How many seconds to wait for a database that stops working in mid-phase, before the phase is aborted.
+    """The longest database outage to tolerate before aborting the phase, in seconds.
 
-    This replaces the usual timeout, ``no_progress_timeout_s``, once an operation has succeeded. It does not apply to a
-    load that has had a permanent error.
+    ``no_progress_timeout_s`` is used instead if no operation has succeeded yet, or if a load has hit a non-retryable
+    error.
     """
 
     def build_summary(self, counts: PhaseCounts) -> Summary:
@@ -149,7 +149,7 @@ class PhasePlan:
 
     @property
     def active_client_count(self) -> int:
-        """The number of clients that have at least one operation."""
+        """The number of clients to start: the configured count, capped at the number of operations to run."""
         return (
             self.clients
             if self.shard_operation_count is None

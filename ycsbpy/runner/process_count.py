@@ -50,7 +50,8 @@ def max_auto_processes(driver: DriverBase) -> int:
 
 
 def useful_process_count(plan: PhasePlan, driver: DriverBase) -> int:
-    """Return how many processes are worth starting for a phase."""
+    """Choose the number of worker processes, based on the available cores and memory, the client count and the amount
+    of work."""
     return max(
         1, min(max_auto_processes(driver), plan.clients // _MIN_CLIENTS_PER_PROCESS, *_process_limits_for_plan(plan))
     )

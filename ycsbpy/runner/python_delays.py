@@ -1,13 +1,13 @@
-"""Detects when Python, rather than the database, delays operations. The method depends on how the clients run.
+"""Detects when the Python client, rather than the database, is the bottleneck.
 
-Coroutines: all clients share one thread. While it computes or blocks, responses wait, which looks like database
-latency. Computation shows in the thread's CPU time. Blocking calls are found by sampling the thread's stack 50 times a
-second. False alarms are rare, because a sample needs the GIL, which fast, non-blocking code seldom gives up.
+There is one detector for each way of running the clients:
 
-One thread per client: the clients compete for the GIL. It counts as saturated if the threads together use a full core.
-On a busy machine they may never get a full core, so a probe thread also tests how often it must wait for the GIL.
-
-C++ engine: Python only generates the operations. Responses never wait for Python, but operations can start late.
+- Coroutines share one thread. While that thread computes or blocks, responses wait, which inflates the latency. The
+  detector measures the thread's CPU time, and samples its stack 50 times a second to find blocking calls. Sampling
+  needs the GIL, so it mostly catches blocking calls, which release the GIL.
+- Threads compete for the GIL. The detector checks whether they use a full core in total. A busy machine may not grant a
+  full core, so a probe thread also measures waits for the GIL.
+- With the C++ engine, Python only generates the operations. The detector checks whether they start late.
 """
 
 from __future__ import annotations
@@ -38,20 +38,22 @@ _SAMPLE_INTERVAL_S = 0.02
 _MIN_REPORTED_DELAY_NS = 200_000_000
 _MAX_BLOCKED_TIME_FRACTION = 0.1
 _MAX_STALLED_TIME_FRACTION = 0.01
-"""The fraction of a phase for which Python may stall all clients before the stalls affect the 99th percentile."""
+"""The tolerated fraction of the run time in which Python blocks all clients. More than 1% would distort the p99
+latency."""
 _SATURATED_CPU_UTILIZATION = 0.75
 """The CPU utilization at which the Python thread counts as saturated. By queueing theory, waiting time is then three
 times the processing time: 0.75 / (1 - 0.75)."""
 _HIGH_PYTHON_SHARE_OF_LATENCY = 0.2
-"""The fraction of the latency spent waiting for the Python thread that counts as high.
+"""The threshold for warning that the Python client is overloaded, as the fraction of latency spent queueing in the
+client.
 
-With waits this long, the overload warning needs only half of ``_SATURATED_CPU_UTILIZATION``, because bursts of
-responses can queue even at moderate CPU use.
+Above this threshold, the warning appears even at moderate CPU use, because bursts of responses can still queue.
 """
 _LOW_PYTHON_SHARE_OF_LATENCY = 0.05
-"""The fraction of the latency spent waiting for the Python thread that counts as negligible.
+"""If queueing in the Python client causes less than this fraction of the latency, the client is not reported as
+overloaded.
 
-Below it, there is no overload warning even at high CPU use, which may just come from frequent wake-ups.
+High CPU use alone does not prove overload, because frequent wake-ups also use CPU time.
 """
 _MAX_GIL_BOUND_CPUS = 1.5
 """The highest CPU use, in cores, that threads limited by the GIL can plausibly reach. Higher use means that the
@@ -159,7 +161,7 @@ class GilContentionWatch:
         self._exit_times.append(_clock_cpu_and_runqueue_ns())
 
     def detect_python_delay(self, service_ns: int, advice: str) -> Problem | None:
-        """Return a problem if GIL contention delayed the operations."""
+        """Return a warning if GIL contention delayed the operations, or else ``None``."""
         cpu_ns = sum(cpu for _, cpu, _ in self._exit_times)
         if not self._has_server or cpu_ns < _MIN_REPORTED_DELAY_NS:
             return None
@@ -244,8 +246,8 @@ def _response_wait_ns(adapter: NativeEngineAdapter | None) -> int:
 def _user_code_location(frame: FrameType | None) -> str:
     """Return the line of user code that a stack is executing, like ``files.py:12``; empty if there is none.
 
-    If the user's code has called a library, the result is the line of that call. Built-in scenarios are ignored,
-    because the purpose is to find blocking calls, and they make none.
+    If the user's code has called a library, the result is the line of that call. Built-in benchmark scripts do not
+    count as user code, because they never block the event loop.
     """
     frames = []
     while frame is not None and not _module_name(frame).startswith(("ycsbpy.", "asyncio.")):

@@ -1,7 +1,7 @@
-"""Measures the read and the update inside of a read-modify-write separately.
+"""Measures the read and the update of a read-modify-write separately.
 
-The report counts a read-modify-write as one operation. YCSB and go-ycsb count it three times: as a whole, as a read and
-as an update. Outputs in their formats need the two additional times.
+ycsbpy's own report shows one latency for the whole operation. Output in the format of YCSB or go-ycsb also needs the
+latencies of the two halves.
 """
 
 from __future__ import annotations

@@ -1,18 +1,17 @@
-"""Retries the failed operations of clients that run in Python. There are two policies.
+"""Retries the failed operations of clients that run in Python.
 
-By default, a load retries transient errors with a backoff until ``run_monitor`` aborts the phase, and a run retries
-nothing. The native engine is given the same list of errors and pauses.
+By default, only the load phase retries. It retries transient errors with a backoff, until the phase is aborted for lack
+of progress. The C++ engine does the same.
 
-With YCSB's ``core_workload_insertion_retry_limit``, both loads and runs retry inserts after any error. They differ only
-for an insert that may have been applied:
+If YCSB's ``core_workload_insertion_retry_limit`` is set, inserts are retried after any error, in all phases. An insert
+with an unknown outcome, as after a timeout, is a special case:
 
-- A load retries it. That is safe, because no other operation changes the record. If the retry fails, the outcome
-  remains ``UNKNOWN``.
-- A run does not retry it. After a successful retry, another client could update the record, and the delayed first
-  attempt could then overwrite that update.
+- The load phase retries the insert, because nothing else changes the record. If the retry fails, the outcome remains
+  ``UNKNOWN``.
+- The run phase does not retry, because the delayed first attempt could overwrite another client's later update.
 
-The report counts a retried insert as one operation, whose latency includes all attempts and pauses. Attempts are
-counted separately.
+A retried insert counts as one operation, whose latency includes all attempts and pauses. Attempts are counted
+separately.
 """
 
 from __future__ import annotations
@@ -62,8 +61,8 @@ class InsertRetries:
         """Set when the phase stops. It ends all pauses and prevents further retries."""
 
     def count_requests_and_retries(self, operations: int, engine_attempts: Attempts | None) -> Attempts | None:
-        """Return the phase's request counts, including retries. ``engine_attempts`` has the native engine's counts, if
-        it sent the requests."""
+        """Return the phase's request counts, including retries. Pass ``engine_attempts`` if the C++ engine sent and
+        counted the requests."""
         if not self._limit and not self._failed:
             return engine_attempts
         return (engine_attempts or Attempts(operations + self._retry_count)) + Attempts(0, dict(self._failed))

@@ -44,10 +44,10 @@ STALL_THRESHOLD_NS = 2 * NS_PER_SECOND
 """How long a phase may go without a successful operation before ycsbpy checks for unreachable TiKV stores."""
 
 FAILURES_TO_ABORT_SLOW_RUN, MISSING_RECORDS_TO_ABORT_SLOW_RUN, LOWER_STOP_THRESHOLDS_AFTER_NS = 3, 10, 3 * NS_PER_SECOND
-"""The limits for aborting a slow phase in which nothing works: after 3 seconds, 3 errors in the user's script or 10
-missing records are enough.
+"""Lower error limits, so that a broken benchmark is aborted promptly even at a low request rate.
 
-Before then, 10 errors or 100 missing records are needed, which would take too long at a low operation rate.
+A benchmark is normally aborted after 10 script errors or 100 missing records. Once it has run for 3 seconds, these
+lower limits apply instead.
 """
 
 INTERRUPT_TIMEOUT_NS = 5 * NS_PER_SECOND

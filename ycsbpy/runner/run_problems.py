@@ -96,7 +96,7 @@ SUMMARY_PROBLEM_KINDS = (
     ProblemKind.SERVER_RESTARTED,
     ProblemKind.KEYS_EVICTED,
 )
-"""The problem kinds that ``find_problems`` can derive from a phase's summary alone."""
+"""The kinds of errors and warnings that can be recomputed from a phase's final results, without live monitoring."""
 
 CACHE_MISSES_HINT = "for a cache that evicts, write -p allowmisses=100%"
 
@@ -216,9 +216,10 @@ def missing_records_problem(
 
 
 def not_found_count_if_no_hits(plan: PhasePlan, by_kind: Mapping[str, Accounting]) -> int:
-    """Return the number of not-found results if they suggest that the table is empty, and otherwise 0.
+    """Return the number of "not found" results if the table seems empty, and otherwise 0.
 
-    Operations that never return not-found, such as blind updates, are ignored.
+    The table seems empty if no lookup has found a record, or if the run started without records. Operation types that
+    never return "not found" are ignored.
     """
     missing = sum((outcomes for outcomes in by_kind.values() if outcomes.not_found), Accounting())
     return missing.not_found if plan.starts_with_empty_table or not missing.ok else 0
@@ -319,8 +320,8 @@ def describe_top_retried_error(attempts: Attempts | None) -> str:
 
 
 def _advice_on_conflict(name: str, calls: CallCounts | None) -> str:
-    """Return advice for a user whose operation failed with the transaction conflict ``name``. ``calls`` has the call
-    statistics of a scenario's operation, and is ``None`` for a YCSB operation."""
+    """Return advice on handling the transaction conflict error ``name``. ``calls`` has the failed operation's
+    transaction and retry counts, or is ``None`` for a standard YCSB workload."""
     if calls is None:
         return "on TiKV, txn.retries says how often such a transaction is retried"
     expect = f'expect=["{name}"] if that is a normal outcome'
@@ -336,7 +337,7 @@ def _is_scenario_exception(error: ErrorCount) -> bool:
 
 
 def _restart_and_eviction_problems(summary: Summary) -> list[Problem]:
-    """Return problems for the restarts and evictions that the server's counters show."""
+    """Return warnings if the server's metrics show that it restarted or evicted keys."""
     events = (finding for finding in summary.findings if finding.rule in PROBLEM_KIND_BY_RULE)
     return [make_problem(PROBLEM_KIND_BY_RULE[event.rule], f"{event.evidence}. {event.advice}") for event in events]
 
@@ -436,7 +437,7 @@ def cite_client_count_warning(missed: Problem, summary: Summary) -> Problem:
 
 
 def missed_target_problem(summary: Summary, cause: ProblemCause, reason: str) -> Problem:
-    """Build the problem for a missed target rate. ``reason`` explains the ``cause`` to the user."""
+    """Build the warning that the target rate was not reached. ``reason`` is the explanation shown to the user."""
     unsuccessful = _counts_without_lost_workers(summary).done - summary.accounting.ok
     reached = (summary.records + unsuccessful * records_per_call(summary)) / summary.seconds
     target = f"{format_rate(summary.target or 0)} per second{' on average' if summary.targets else ''}"
@@ -568,8 +569,8 @@ def _diagnose_low_throughput(summary: Summary, latencies: Sequence[LatencyCounts
 
 
 def _format_cpu_wait_notice(summary: Summary) -> str:
-    """Return a "Busy machine" remark for a warning if the load generator often waited for a free core; otherwise an
-    empty string."""
+    """Return a sentence that reports how much the load generator waited for a free CPU core, or an empty string if that
+    is not worth reporting."""
     load = summary.client_load
     if (
         load is None

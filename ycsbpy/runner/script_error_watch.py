@@ -31,12 +31,13 @@ class BrokenScriptDetector:
         calls could still succeed, so they must finish before the phase is stopped."""
 
     def should_stop(self, failures: Mapping[str, int], begun: int, min_failures: int) -> bool:
-        """Whether to abort the phase because too many operations have failed on bugs in the user's script.
+        """Whether to abort the phase because of bugs in the user's script.
+
+        Aborting takes at least ``min_failures`` failures. Except during data loading, the failures must also be a
+        significant fraction of all operations.
 
         - ``failures``: the failure count of each script function that has never succeeded.
-        - ``min_failures``: the phase never stops with fewer failures than this.
-        - ``begun``: the number of operations started. A run, unlike a load, stops only if a significant fraction of
-          them failed.
+        - ``begun``: the number of operations started.
         """
         in_flight, failed = self._in_flight(), 0
         for name, count in failures.items():

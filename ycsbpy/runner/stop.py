@@ -37,11 +37,12 @@ MISTAKE = "a mistake in the scenario"
 
 
 class StopSignal:
-    """A request to stop, for example by Ctrl-C. After the first request no operation begins, and those in flight are
-    awaited. The second request interrupts them; the outcome of interrupted writes is unknown.
+    """Stops a running benchmark, on Ctrl-C or a call to ``request``. Repeating the signal escalates the stop:
 
-    Not all steps can be interrupted: the driver of a plugin may wait forever. At the third Ctrl-C, ``last_resort`` is
-    called, which ends the process."""
+    1. No new operation begins, and those in flight may finish.
+    2. Operations in flight are interrupted. The outcome of interrupted writes is unknown.
+    3. On a third Ctrl-C, the callback ``last_resort`` ends the process, in case a driver plugin hangs.
+    """
 
     def __init__(self, last_resort: Callable[[], object] | None = None) -> None:
         self.last_resort = last_resort

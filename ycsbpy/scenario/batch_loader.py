@@ -1,9 +1,10 @@
-"""Loads a scenario's tables in batches of ``batch.size`` records. Each batch is one operation.
+"""Loads a scripted workload's tables in batches of ``batch.size`` records. Each batch is measured as one operation.
 
-On an SQL server, a batch is one transaction with multi-row inserts. The transaction also writes its record range to the
-*batch log*, which lists the committed records. ``--resume`` reads that log, so it writes no record twice, whatever keys
-the tables have. A retry reads the log to learn whether an unacknowledged commit took effect. After conflicts, a batch
-is split into several transactions.
+On an SQL server, a batch is one transaction with multi-row inserts. After conflicts, it is split into smaller
+transactions.
+
+Each transaction also saves its record range in a progress table, the *batch log*. Retries and ``--resume`` read that
+table to skip committed records. This prevents duplicates even in tables without a unique key.
 """
 # ruff: noqa: SLF001  these parts of Db are hidden from users
 
@@ -81,14 +82,15 @@ class _BatchRetryState:
     """The retry state of a batch that has not succeeded yet."""
 
     last_txn_first_record: int
-    """The first record of the batch's latest transaction."""
+    """The record number at which the most recent transaction started. A batch may be split into several
+    transactions."""
     attempt_count: int = 0
 
 
 @dataclass(slots=True)
 class BatchLoader:
-    """Writes the records of one of a scenario's load steps in batches. Each batch is measured as one operation, and is
-    identified by its first record number."""
+    """Loads records in batches, by calling a user's data-loading function for each record. Each batch is measured as
+    one operation, and is identified by its first record number."""
 
     record_range: range
     batch_size: int

@@ -1,8 +1,8 @@
-"""Orders a load's batches so that writes reach all stores of a cluster from the start.
+"""Orders a load's batches so that writes reach all nodes of a cluster from the start.
 
 In key order, all clients would write to the same Region. Instead, the key space is divided into contiguous ranges
-(stripes), which are loaded round-robin. Each stripe is filled in key order, so the log of committed batches needs only
-one range per stripe.
+(stripes), which are loaded round-robin. Each stripe is filled in key order, so the progress saved for ``--resume`` is
+just one range per stripe.
 """
 
 from __future__ import annotations
@@ -21,11 +21,9 @@ class RoundRobinBatchOrder:
 
     The key space is cut into contiguous ranges, and batches are taken from them round-robin.
 
-    If ``shards`` processes share the load, ``keeps_shards`` selects how they divide the work:
-
-    - True: process ``i % shards`` loads batch ``i``, as it would without reordering. This lets each process resume on
-      its own.
-    - False: each key range belongs to one process, so it is filled in order even if other processes are slow.
+    ``shards`` is the number of loading processes. Normally each process gets whole ranges, so a slow process leaves no
+    holes in the others' ranges. With ``keeps_shards``, batch ``i`` stays with process ``i % shards``, so each process
+    can resume independently.
     """
 
     def __init__(self, count: int, shards: int, *, keeps_shards: bool) -> None:
@@ -39,7 +37,7 @@ class RoundRobinBatchOrder:
         self._step = next(step for step in steps if math.gcd(step, self._stripes) == 1)
 
     def batch_at(self, position: int) -> int:
-        """Return the index of the batch to send in the given position. Batches are indexed in key order."""
+        """Return which batch to send n-th, where n is ``position``. Batch 0 has the lowest keys."""
         group, index_in_group = divmod(position, self._group)
         index_in_stripe, turn = divmod(group, self._stripes)
         if index_in_stripe < self._stripe_length:  # the few batches after the last stripe keep their positions

@@ -1,12 +1,11 @@
-"""Runs a scenario's ``before_drop`` cleanup hooks and drops its tables.
+"""Drops a scripted workload's tables, and runs the user's cleanup functions (``before_drop``).
 
-The hooks drop SQL objects that ycsbpy does not track (see ``script_guard.py``), such as those created by an earlier
-release. Some objects must be dropped before the tables, such as a function that returns a table's rows. Others must be
-dropped afterwards, such as a column's type. So there are three steps:
+The cleanup functions drop SQL objects that ycsbpy does not track (see ``script_guard.py``). The order is:
 
-1. Run the hooks, skipping any statement whose object does not exist.
+1. Run the cleanup functions, ignoring "does not exist" errors. This removes objects that depend on the tables, such as
+   stored functions.
 2. Drop the tables.
-3. Retry the hooks' statements that failed because their object was still in use.
+3. Retry the statements that failed because an object was still in use, such as a column's type.
 """
 
 from __future__ import annotations
@@ -60,8 +59,8 @@ class _DbForBeforeDropHooks(Db):
     """
 
     def __init__(self, table: object, calls: object) -> None:
-        """Start with no failures recorded. ``blocked`` collects the statements that failed on a dependency, and
-        ``skipped`` the errors about nonexistent objects. The Cython base class handles the arguments."""
+        """Create empty lists for the statements to retry (``blocked``) and for ignored "does not exist" errors
+        (``skipped``). The Cython base class handles the arguments."""
         self.blocked: list[_BlockedStatement] = []
         self.skipped: list[str] = []
         self.split_script: Callable[[tuple[object, ...]], list[str] | None] = lambda _: None
@@ -133,8 +132,8 @@ async def drop_with_hooks(
     drop_tables: Callable[[], Awaitable[None]],
     notify: Callable[[str], None],
 ) -> None:
-    """Run the ``before_drop`` hooks and drop the tables. Raises ``RunError`` for a script error, and ``ClusterError``
-    if the database fails."""
+    """Run the user's cleanup functions (``before_drop``), and drop the tables. Raises ``RunError`` if a cleanup
+    function has a bug, and ``ClusterError`` if the database fails."""
     steps = scenario._drop_steps  # noqa: SLF001  hidden from users
     if not steps:
         await drop_tables()

@@ -3,8 +3,8 @@
 A saved result identifies its script by a checksum, which is normally computed from the file. For built-in scripts, it
 is declared here instead.
 
-Change a checksum only if the same settings now produce different database requests; ``test_builtin_identity.py`` detects
-that. Faster code needs no new checksum, nor does a parameter or operation that has no effect by default.
+Change a checksum only if the same settings now produce different database requests; ``test_builtin_identity.py``
+detects that. Keep the checksum when you optimize code or add an opt-in feature.
 """
 
 from __future__ import annotations
@@ -35,13 +35,14 @@ class BuiltinScenarioVersion(NamedTuple):
     releases."""
 
     checksum: str
-    """The fixed id under which this scenario's results are saved. Change it when the scenario starts to send different
-    requests. Until 0.5.0, it was computed from the source file."""
+    """A hand-maintained version id that is saved with this benchmark's results. Change it when the benchmark starts to
+    send different requests. Until 0.5.0, it was the source file's checksum, hence the name."""
     parameters_in_all_releases: tuple[str, ...] = ()
-    """The names of the load parameters that every ycsbpy release has saved in this benchmark's table metadata.
+    """The benchmark's original data-loading parameters, such as ``warehouses``, which every ycsbpy version saves with
+    the loaded tables.
 
-    Do not add newer parameters. If old metadata lacks one, ycsbpy assumes its value in ``defaults_in_legacy_releases``,
-    or else its default.
+    Do not extend this list. Parameters that are not listed are treated as newer, and get a fallback value when old
+    tables are read.
     """
     legacy_checksum_0_4: str = ""
     """The checksum of this benchmark's source file in ycsbpy 0.4.0, so that results from that release are recognised as
@@ -50,8 +51,8 @@ class BuiltinScenarioVersion(NamedTuple):
     """The ``(parameter, value)`` pairs to assume for tables and results from older ycsbpy releases, which did not have
     these parameters yet."""
     legacy_checksum_0_6: str = ""
-    """The checksum that identified this benchmark in ycsbpy 0.6.0, if its SQL has changed since. It lets a series of
-    runs that 0.6.0 began be resumed, with a warning."""
+    """This benchmark's checksum in ycsbpy 0.6.0; empty if unchanged. Needed to resume, with a warning, a ``ycsbpy
+    sweep`` started under that version."""
 
 
 BUILTIN_SCENARIO_VERSIONS = {
@@ -79,8 +80,8 @@ BUILTIN_SCENARIO_VERSIONS = {
 
 
 def builtin_scenario_version(source: ScenarioSourceFile | Scenario) -> BuiltinScenarioVersion | None:
-    """Return the ``BuiltinScenarioVersion`` of a built-in scenario. Return ``None`` for a user's scenario, even if it
-    is a copy of a built-in file."""
+    """Return the version information for a built-in benchmark script, such as ``tpcc``. Return ``None`` for a user's
+    script, even if it is a copy of a built-in one."""
     path = Path(getattr(source, "path", ""))
     if path.stem in BUILTIN_SCENARIO_VERSIONS and builtin_scenario_paths().get(path.stem) == path:
         return BUILTIN_SCENARIO_VERSIONS[path.stem]
@@ -88,8 +89,8 @@ def builtin_scenario_version(source: ScenarioSourceFile | Scenario) -> BuiltinSc
 
 
 def find_builtin_by_checksum(checksum: str) -> str | None:
-    """Return the name of the built-in benchmark, such as ``tpcc``, that produced a saved result. ``checksum`` is the
-    result's script checksum. Return ``None`` if no built-in benchmark matches."""
+    """Return the name of the built-in benchmark script with this checksum, such as ``tpcc``, or ``None`` if there is
+    none."""
     names = (
         name
         for name, each in BUILTIN_SCENARIO_VERSIONS.items()

@@ -78,9 +78,8 @@ class _EmptyTableError(Exception):
 async def _run_check_on_nonempty_table(db: Db, check: AsyncUserFunction) -> object:
     """Run a user-defined consistency check and return its result.
 
-    Raises ``_EmptyTableError`` if the key-value table is empty, because a pass would prove nothing. If the database
-    also has SQL or commands, the check may not use that table at all. In that case the table is inspected afterwards,
-    and only if the check used it.
+    Raises ``_EmptyTableError`` if the key-value table is empty, because a pass would prove nothing. Checks that use
+    only SQL or native Redis or MongoDB commands are exempt, because they read other tables.
     """
     if not db._table.has_session_per_client:  # noqa: SLF001  hidden from users
         await _raise_if_table_empty(db)

@@ -81,6 +81,8 @@ class ScenarioConfig(LoadConfig):
         return _with_computed_transaction_modes(traits.without_unused_steps(scenario, self), self)
 
     def is_example(self, name: str) -> bool:
+        """Whether a setting's value is a default from the workload script or from the data size, rather than the user's
+        choice."""
         return is_origin_one_of(self.origin(name), Origin.SCENARIO, Origin.DERIVED_FROM_LOAD_SIZE)
 
     def table_properties(self) -> Sequence[str]:
@@ -137,8 +139,7 @@ class ScenarioConfig(LoadConfig):
         return replace(config, warnings=tuple(dict.fromkeys(warnings)))._with_batch_size(command)  # noqa: SLF001  of the same class
 
     def _unused_parameter_warnings(self) -> list[str]:
-        """Return a warning for each script parameter that the user set but that has no effect on this run or on data
-        verification."""
+        """Return a warning for each parameter that the user set but that the workload script will not use."""
         scenario = self.scenario
         check_inputs = scenario._argument_names(scenario.checks.values())  # noqa: SLF001  ours
         return [
@@ -293,8 +294,8 @@ def _with_scenario_defaults(config: Config, scenario: Scenario, extra: Sequence[
 
 
 def _with_computed_operation_mix(config: Config, scenario: Scenario) -> Config:
-    """Return the configuration with each operation's relative frequency (``weight.NAME``) filled in, where the script
-    computes it with a callback. Values that the user set are kept."""
+    """Return the configuration with the operation mix (``weight.NAME``) filled in, by evaluating callbacks such as
+    ``weight=lambda writes: 5 if writes else 0``. Weights that the user set are kept."""
     weights = {}
     for name, step in scenario.operations.items():
         if step.weight_function is not None and not config.was_set(f"weight.{name}"):
@@ -305,8 +306,8 @@ def _with_computed_operation_mix(config: Config, scenario: Scenario) -> Config:
 
 
 def _with_computed_transaction_modes(scenario: Scenario, config: Config) -> Scenario:
-    """Return the scenario with each operation's transaction setting resolved. This evaluates callbacks such as
-    ``transaction=lambda skip_trx: not skip_trx`` with the configured parameters."""
+    """Decide which operations run in a transaction, and return the updated scenario. This evaluates the user's
+    callbacks, such as ``transaction=lambda skip_trx: not skip_trx``."""
     chosen = {
         name: replace(
             step, transaction=validate_transaction_mode(call_with_scenario_parameters(function, scenario, config), name)

@@ -1,4 +1,4 @@
-"""Suggests suitable databases when the chosen database cannot run a scenario that defines tables."""
+"""Suggests other databases when a workload script cannot run on the chosen one, such as an SQL script on TiKV."""
 
 from __future__ import annotations
 

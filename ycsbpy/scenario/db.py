@@ -63,10 +63,9 @@ class MissingAwaitError(UsageError):
 
 @dataclass(frozen=True, slots=True)
 class TableHandle:
-    """The database backend and transaction settings behind a ``Db``, the object on which user scripts make their calls.
+    """The database access and transaction settings that a workload script's calls use.
 
-    - ``backend``: the backend. It is a ``SessionFactory`` if ``has_session_per_client``, and otherwise a key-value
-      client.
+    - ``backend``: a key-value client, or a ``SessionFactory`` if ``has_session_per_client``.
     - ``has_session_per_client``: whether each client has its own database session.
     - ``max_retries``, ``timeout_s``: the limits on retrying a transaction.
     """
@@ -217,7 +216,7 @@ class Db(DbHandleBase):
     def count(self, event: str, amount: int = 1) -> None:
         """Add ``amount`` to a custom counter, as in ``db.count("out of stock")``. Do not await this call.
 
-        The report lists the counters under the calling operation's name, which can have up to 100 of them. A retried
+        The report lists the counters by operation type. Each operation type can have up to 100 counters. A retried
         transaction is counted only once.
         """
         known = self._call_counters.custom_event_counts if self._call_counters else {}
@@ -343,7 +342,8 @@ def is_expected_outcome(db: Db, error: BaseException) -> bool:
 
 
 def _is_intended_rollback(db: Db, error: BaseException) -> bool:
-    """Whether an exception is a deliberate ``Rollback`` or an expected error."""
+    """Whether an exception is a deliberate ``Rollback``, or a database error that the user's script has declared
+    harmless."""
     return all(isinstance(leaf, Rollback) or _is_expected_error(db, leaf) for leaf in flatten_exceptions(error))
 
 
@@ -385,9 +385,10 @@ def _count_expected_error(db: Db, error: BaseException) -> None:
 
 
 async def _run_without_rollback_support(work: Awaitable[ResultT]) -> ResultT:
-    """Run a transaction's body without beginning a transaction. Raises ``UsageError`` if the body requests a rollback.
+    """Await the user's ``work`` directly, as a fallback when ``db.transaction`` cannot begin a transaction.
 
-    This is used if the database is in non-transactional mode, or if a bulk load already has a transaction open.
+    That happens in non-transactional mode, and inside a bulk load's open transaction. Raises ``UsageError`` if ``work``
+    requests a rollback.
     """
     try:
         return await work

@@ -79,7 +79,8 @@ class Step:
     """A callback that decides, from the script's parameters, whether the operation runs in a transaction, and with
     which isolation level or locking mode."""
     _argument_values_callback: Step | None = None
-    """A callback that lists items, such as table names. The ``after_load`` hook is called once for each item."""
+    """A callback that lists the arguments with which to call this function, one per call. For example, it can list
+    table names for a function that indexes one table."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,7 +105,8 @@ async def _write_nothing(_db: object, _draw: object) -> None:
 
 
 _SCHEMA_ONLY_STEP = Step("no_load_step", _write_nothing, ())
-"""A placeholder load step for a scenario without records, so that a load still creates its tables."""
+"""A no-op data-loading function. It is used if a workload script defines none, so that ``ycsbpy load`` still creates
+the tables."""
 
 
 class Scenario:
@@ -114,11 +116,11 @@ class Scenario:
     - ``name``: the scenario's name, which is also its default table.
     - ``recordcount``: the default number of records that each ``@scenario.load`` function writes.
     - ``tables``: the tables, collections or Redis key prefixes that your functions create with ``db.sql`` or
-      ``db.command``. ``drop`` deletes these, and the other SQL objects that your ``@scenario.schema`` functions have
-      created. If the names depend on parameters, pass a function that takes those parameters by name and returns the
-      names.
-    - ``transactions``: use the transactional key-value API instead of the raw one. Any function declared with
-      ``transaction`` implies this.
+      ``db.command``. The command ``ycsbpy drop`` deletes these, and the other SQL objects that your
+      ``@scenario.schema`` functions have created. If the names depend on parameters, pass a function that takes those
+      parameters by name and returns the names.
+    - ``transactions``: use the transactional key-value API instead of the raw one. This is automatic if any decorator
+      has an option such as ``transaction=True``.
     - ``read_timestamps``: if false, a ``get`` of transactional data outside a transaction does not fetch a timestamp
       from PD.
     - ``atomic``: use TiKV's atomic mode for raw data, which ``compare_and_swap`` needs.
@@ -190,11 +192,11 @@ class Scenario:
 
     @property
     def load_step(self) -> Step | None:
-        """The first load step."""
+        """The first data-loading function registered with ``@scenario.load``."""
         return next(iter(self.load_steps), None)
 
     def _step_seed(self, step: Step, seed: int) -> int:
-        """Derive a separate random seed for each load step, so that record N of two steps does not get the same random
+        """Derive a separate random seed for each data-loading function, so that two functions do not generate the same
         values."""
         index = self.load_steps.index(step) if step in self.load_steps else 0
         return (seed + index * _SEED_OFFSET_PER_LOAD_STEP) % 2**64 if index else seed
@@ -308,17 +310,19 @@ class Scenario:
         name: str = "",
         expect: Sequence[str] = (),
     ) -> Callable[..., Any]:
-        """Declare an operation of the run by decorating ``async def NAME(db, draw)``.
+        """Register a function as a benchmark operation. Decorate ``async def NAME(db, draw)``, where ``db`` is the
+        database handle and ``draw`` generates random values.
 
         ``weight`` is the operation's relative frequency, which ``-p weight.NAME=N`` overrides.
 
         ``transaction`` runs the function as one transaction, which is retried with the same random values after a
-        conflict. With ``db.sql``, pass an isolation level such as ``"serializable"``, or ``True`` for the server's
-        default. With the key-value API, pass ``"optimistic"``, ``"pessimistic"``, or ``True`` to let
-        ``tikv.pessimistic`` decide.
+        conflict:
 
-        ``weight`` and ``transaction`` can be functions of parameters that were declared earlier, such as
-        ``lambda writes: 5 if writes else 0``.
+        - With SQL, pass an isolation level such as ``"serializable"``, or ``True`` for the server's default.
+        - With the key-value API, pass ``"optimistic"``, ``"pessimistic"``, or ``True`` to follow ``tikv.pessimistic``.
+
+        ``weight`` and ``transaction`` can be functions of parameters that were declared earlier, such as ``lambda
+        writes: 5 if writes else 0``.
 
         ``expect`` names server errors that are counted but do not fail the operation, such as ``"duplicate_key"``. If
         the function does not catch such an error, the operation ends and its transaction is rolled back.
@@ -497,16 +501,15 @@ class Scenario:
         tpmc: str = "",
         validate: Callable[..., Sequence[str] | None] | None = None,
     ) -> None:
-        """Declare optional information that helps ycsbpy load and run the scenario.
+        """Set advanced options for loading and running this workload. All are optional.
 
-        Call this once, at the end of the file. Each callback below can also take the scenario's parameters as named
-        arguments.
+        Call this once, at the end of the file. Callbacks can also take the scenario's parameters as named arguments.
 
         Running:
 
-        - ``stateless``: whether the scenario's functions depend only on their arguments, and change nothing but the
-          database. If so, ycsbpy uses ``workers=auto``, and calls the operations with made-up results to find the SQL
-          to prepare.
+        - ``stateless``: set this if your functions depend only on their arguments, and change only the database. ycsbpy
+          then uses several processes (``workers=auto``). It also runs the operations against a fake database, to find
+          the SQL to prepare.
         - ``growing``: the operations that add rows; by default, all. ``ycsbpy sweep`` reloads the data between runs
           that use them.
         - ``shrinking``: the operations that delete rows which later runs need.
@@ -516,20 +519,21 @@ class Scenario:
 
         Loading:
 
-        - ``key_ranges``: a callback that returns, for each large table, the highest value of each primary key column;
-          the values begin at 1. It enables ``--pre-split``, and spreads the writes over the key space.
+        - ``key_ranges``: a callback that maps each large table to the highest value of each primary key column. Values
+          begin at 1. This enables ``--pre-split``, and spreads the writes over the key space.
         - ``batch_sizes``: the default number of records per batch, by the name of the load function. With more than 16
           clients, batches are smaller.
-        - ``partial_load``: the parameter values to use when ``--shard`` or ``insertstart`` divides the load. Such a
-          load cannot run ``after_load`` functions, so the values must make them unnecessary.
+        - ``partial_load``: parameter overrides for loading only some of the records (``--shard`` or ``insertstart``).
+          ``after_load`` functions cannot run then, so the overrides must make them unnecessary. For example,
+          ``{"index_first": True}`` could make your script create its indexes up front.
 
         Using tables that another tool, such as sysbench, has created:
 
         - ``external``: the parameters that select such tables. If one differs from its default, ycsbpy never loads or
           drops the tables.
-        - ``find_size``: a callback ``async def NAME(db, given)`` that measures any tables for which ycsbpy has no
-          metadata, and returns the matching parameter values. ``given`` names the parameters that the user has set,
-          which keep their values.
+        - ``find_size``: a callback ``async def NAME(db, given)`` that measures tables for which ycsbpy has no metadata.
+          It returns parameter values, such as ``{"recordcount": 10000}``. ``given`` names the parameters that the user
+          has set, which keep their values.
         """
         batch_sizes, partial_load = batch_sizes or {}, partial_load or {}
         for names, declared, noun in (

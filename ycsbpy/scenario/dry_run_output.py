@@ -43,10 +43,10 @@ def dry_run_lines(
     supported_apis: Collection[str],
     check_command: CommandCheck | None,
 ) -> Iterator[str]:
-    """Simulate a scenario, and yield the lines that ``--dry-run`` prints.
+    """Simulate a workload script, and yield the lines that ``--dry-run`` prints.
 
-    ``commands`` contains ``"load"``, ``"run"`` or both. ``supported_apis`` lists which of ``keys``, ``sql`` and
-    ``command`` the real database supports.
+    ``commands`` contains ``"load"``, ``"run"`` or both. ``supported_apis`` lists what the real database accepts:
+    ``"keys"`` (get and put), ``"sql"``, or ``"command"`` (Redis or MongoDB commands).
 
     Raises ``RunError`` after the last line if a simulated operation failed.
     """

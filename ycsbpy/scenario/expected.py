@@ -44,10 +44,9 @@ _NON_SERVER_ERRORS = frozenset(
         *("cancelled", "interrupted", "transaction_ended"),
     }
 )
-"""The names of client-side errors, such as timeouts, which a scenario may not declare as expected.
+"""The names of client-side errors, such as timeouts, which a workload script may not declare harmless.
 
-An explicit list is needed because the outcome does not identify them: a timed-out read and a read that the server
-rejected are both ``FAILED``.
+They are listed by name because their status, ``FAILED``, can be the same as for a server error.
 """
 
 
@@ -60,7 +59,8 @@ class Rollback(Exception):  # noqa: N818  it is no error
 
 
 def validate_expected_errors(names: Sequence[str], operation: str) -> frozenset[str]:
-    """Validate the error names of ``expect=`` and return them as a set. Raises ``UsageError``."""
+    """Validate the names of the errors that an operation tolerates, as in ``expect=["duplicate_key"]``. Return them as
+    a set, or raise ``UsageError``."""
     if not isinstance(names, list | tuple | set | frozenset):
         raise UsageError(f'{operation}: expect must be a list of names, such as ["duplicate_key"], not {names!r:.40}')
     for name in names:

@@ -32,7 +32,8 @@ __all__ = ["call_and_check_db_errors", "call_hook", "call_hook_with_db", "connec
 def unmeasured_db(
     scenario: Scenario, config: Config, driver: DriverBase, *, only_reads: bool, db_type: type[Db] = Db
 ) -> Iterator[Db]:
-    """Provide a ``db`` for a hook or check, whose calls are not measured."""
+    """Provide a database handle for setup and verification code. Its calls are excluded from the benchmark's
+    statistics."""
     table = replace(make_table_handle(scenario, config, driver), pessimistic=False)
     if not table.has_session_per_client:
         access = _ReadOnlyKeyValueProxy(table.backend) if only_reads else table.backend
@@ -125,7 +126,7 @@ class _OnConnectHookRunner:
 
 @dataclass
 class _ReadOnlyKeyValueProxy:
-    """A table access wrapper that rejects writes and forwards all other calls."""
+    """A proxy for a key-value client that rejects writes and forwards all other calls."""
 
     wrapped_backend: Any
 

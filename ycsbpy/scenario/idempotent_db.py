@@ -47,8 +47,8 @@ class IdempotentDb(Db):
     _table: RetrySafeTableHandle
 
     def __init__(self, table: object, calls: object) -> None:
-        """Start tracking reads, so that read-modify-writes can be rejected: they are unsafe to repeat. The Cython base
-        class handles the arguments."""
+        """Start tracking reads, to detect read-modify-writes such as an increment, which a retry would apply twice. The
+        Cython base class handles the arguments."""
         self._reads: dict[bytes, bytes] = {}
 
     @property

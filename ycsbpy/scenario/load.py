@@ -52,18 +52,18 @@ class _LoadStepTask:
     records_to_load: range
     batch_size: int
     operation_numbers: range
-    """The sequence numbers of the operations that write these records, counted from the start of the whole load."""
+    """The sequence numbers of this task's write operations, counted from the start of the whole load."""
     loaded_records: int = 0
-    """The number of records that the step has written successfully."""
+    """The number of records written successfully so far."""
     batch_order: RoundRobinBatchOrder | None = None
-    """The order in which the step's batches are sent; ``None`` for key order."""
+    """The order in which batches are sent; ``None`` for key order."""
 
 
 class _RecordLoader(StepExecutor):
     """Loads records one at a time, without batching.
 
-    A failed attempt may still have written its record, for example after a timeout. During the retry, non-idempotent
-    calls are therefore rejected, so that no write is applied twice.
+    A write that timed out may still have been applied. So when such a record is retried, the user's code may make only
+    idempotent calls: a plain put is allowed, but an increment fails.
     """
 
     def __init__(self, step: Step, function: AsyncUserFunction, table: TableHandle, seed: int) -> None:
@@ -87,9 +87,10 @@ class _RecordLoader(StepExecutor):
 
 
 class ScenarioDataLoader(ScenarioWorkload):
-    """The workload that writes a scenario's initial data, by calling its ``@scenario.load`` functions.
+    """The workload that writes a script's initial data, by calling the script's ``@scenario.load`` functions.
 
-    ``Operation.number`` is the first record that an operation writes. Each function's records are numbered from 0.
+    Each function's records are numbered from 0. An operation that writes records 200 to 299 has ``Operation.number``
+    200.
     """
 
     _committed_batch_log: CommittedBatchLog | None = None
@@ -191,9 +192,10 @@ class ScenarioDataLoader(ScenarioWorkload):
             await self.compact_batch_log()
 
     async def compact_batch_log(self) -> None:
-        """Shrink the database's log of committed batches by merging adjacent record ranges.
+        """Shrink the table that tracks the load's progress, by merging adjacent record ranges.
 
-        Only shard 0 does this. Compaction is optional, so database errors and timeouts are ignored.
+        If several processes share the load, only the first does this. Compaction is optional, so database errors and
+        timeouts are ignored.
         """
         if self._committed_batch_log is not None and self._shard.index == 0:
             with suppress(ClusterError, TimeoutError):
@@ -225,21 +227,19 @@ class ScenarioDataLoader(ScenarioWorkload):
         )
 
     def _count_leading_successful_operations(self) -> int:
-        """Return how many of this process's load operations ``--resume`` could skip.
-
-        These are the operations, in key order, before the first one that failed or is unfinished.
-        """
+        """Count this process's successful writes in key order, up to the first failed or unfinished one. An interrupted
+        load can resume from there."""
         return self._shard.operations_in_shard(self._ops_to_skip_on_resume(self._first_unfinished_operation()))
 
     def _first_unfinished_operation(self) -> int:
         return int(min(*self._in_flight.values(), self._next_operation, self._first_failed))
 
     def _ops_to_skip_on_resume(self, operations: int) -> int:
-        """Return how many operations ``--resume`` may skip, given that the first ``operations`` have succeeded.
+        """Return a safe restart position for an interrupted load whose first ``operations`` writes have succeeded.
 
-        Normally it may skip them all. But if the current load function writes out of key order, a count does not
-        identify the finished records. The result is then rounded down to that function's first operation, and
-        ``--resume`` looks up the committed batches in the database.
+        If records are written in key order, that is simply ``operations``. If they are written out of order, it is the
+        start of the current ``@scenario.load`` function. The resumed load then queries the database for the batches to
+        skip.
         """
         striped = (task.operation_numbers for task in self._tasks if task.batch_order is not None)
         return next((numbers.start for numbers in striped if operations in numbers), operations)

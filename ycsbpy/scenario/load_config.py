@@ -44,10 +44,10 @@ class LoadConfig(ConfigWithWorkload):
 
     @abstractmethod
     def apply_settings_to_scenario(self, scenario: Scenario) -> Scenario:
-        """Return the scenario adapted to this configuration.
+        """Return the workload script's definition with the user's settings applied.
 
-        - Load steps and hooks that need not run are removed.
-        - If a ``transaction=`` option is a function of parameters, it is evaluated.
+        Setup functions that these settings make unnecessary are removed. Callbacks that decide whether an operation
+        uses a transaction are evaluated.
         """
 
     def record_ranges_per_load_step(self) -> list[LoadStepRange]:
@@ -71,13 +71,15 @@ class LoadConfig(ConfigWithWorkload):
         return len(self.scenario.load_steps) > 1 or self.has_after_load_hooks
 
     def has_explicit_batch_size(self) -> bool:
-        """Whether the user or the scenario's properties have set ``batch.size``."""
+        """Whether ``batch.size`` was set explicitly, by the user or the workload script, rather than chosen
+        automatically."""
         return self.origin("batch.size") is not Origin.DERIVED_FROM_LOAD_SIZE and not is_setting_from_resumed_load(
             self.origin("batch.size")
         )
 
     def default_batch_size(self) -> int:
-        """Return the default ``batch.size``, which is the largest batch size among the load steps."""
+        """Return the default ``batch.size``: the largest batch size that any of the script's data-loading functions
+        will use."""
         largest = max(map(self._base_batch_size_of_step, self.record_ranges_per_load_step()))
         if not self._declared_batch_sizes():
             return largest
@@ -87,11 +89,10 @@ class LoadConfig(ConfigWithWorkload):
         return max(1, largest * _MAX_CLIENTS_AT_FULL_BATCH_SIZE // clients)
 
     def batch_size_for_step(self, load_step: LoadStepRange) -> int:
-        """Return the number of records per batch for one load step.
+        """Return the number of records per batch for one of the script's data-loading functions.
 
-        - If the user set ``batch.size``, every step uses that value.
-        - If not, each step uses its own default size. When ycsbpy lowers ``batch.size`` because there are many clients,
-          all steps shrink by the same factor: for example, from 1000 and 100 to 500 and 50.
+        An explicit ``batch.size`` applies to all functions. Otherwise each function has its own default. With many
+        clients, all defaults shrink by the same factor: for example, from 1000 and 100 to 500 and 50.
         """
         size = self.integer("batch.size")
         if self.has_explicit_batch_size():
@@ -105,10 +106,10 @@ class LoadConfig(ConfigWithWorkload):
         return self._declared_batch_sizes().get(load_step.step.name) or batch_size_for(len(load_step.record_numbers))
 
     def _declared_batch_sizes(self) -> Mapping[str, int]:
-        """Return the batch sizes that the script recommends, keyed by the name of the load function.
+        """Return the batch sizes that the workload script recommends, keyed by data-loading function.
 
-        The result is empty for a partial load, as with ``--shard``. A different batch size would assign different
-        records to each shard, which would be incompatible with earlier releases.
+        If only some records are loaded, as with ``--shard``, the result is empty. The batch size determines which
+        records each shard gets, and that assignment must stay the same across ycsbpy versions.
         """
         return {} if self.setting_that_limits_load_range() else self.scenario._traits.batch_sizes  # noqa: SLF001  ours
 

@@ -1,8 +1,10 @@
-"""Numbers the records of all of a scenario's load steps consecutively, so that one number describes a load's progress.
+"""Numbers the records of all of a script's data-loading functions consecutively, so that progress is a single number.
 
-For example, two steps of 100 and 50 records get the numbers 0 to 99 and 100 to 149. If there are ``after_load`` hooks,
-they count as number 150, so the load is unfinished until they have run. The user's functions still see ``draw.number``
-start at 0 in each step.
+For example, two functions that write 100 and 50 records get the numbers 0 to 99 and 100 to 149. The functions
+themselves still see numbers that start at 0.
+
+Post-load work, such as building indexes, counts as one extra record, so that the load is incomplete until that work is
+done.
 """
 
 from __future__ import annotations

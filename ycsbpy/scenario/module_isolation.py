@@ -121,7 +121,7 @@ class ScenarioModules:
                 sys.path.remove(entry)
 
     def _record_imported_modules(self, folders: Collection[str]) -> dict[str, ModuleType]:
-        """Record and return the modules that were imported from these folders while the scenario was active."""
+        """Remember and return the modules that the user's script has imported from these folders."""
         loaded = _modules_imported_from(folders)
         found = {
             name: module

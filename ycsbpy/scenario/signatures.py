@@ -1,7 +1,7 @@
-"""Checks that a scenario's functions take ``db`` and ``draw`` as their first arguments.
+"""Checks that a user's functions take the database handle (``db``) and the random generator (``draw``) first.
 
-These two are passed by position, and all others by name. So in ``async def buy(db, fast)``, ``fast`` would receive the
-``Draw`` instead of the parameter, and the function would silently do the wrong work.
+These two are passed by position, and settings by name. Without the check, ``async def buy(db, price)`` would silently
+receive the random generator as ``price``.
 """
 
 from __future__ import annotations
@@ -20,17 +20,18 @@ __all__ = ["check_signature"]
 
 _POSITIONAL_ARGUMENTS = ("db", "draw")
 _DB_ARGUMENT_ALIASES = ("table", "target")
-"""Other names that a user's function may give its first argument, ``db``, as in ``async def read(table, draw)``.
+"""Accepted alternative names for the ``db`` argument of a user's function.
 
-They need an exemption because they are also names of settings, which are normally rejected in that position.
+ycsbpy also has settings with these names. Without this list, ``async def read(table, …)`` would be rejected for
+omitting ``db``.
 """
 
 
 def check_signature(step: Step, scenario: Scenario) -> None:
-    """Raise ``UsageError``, showing the correct signature, if a user's function omits its leading ``db`` or ``draw``
-    argument.
+    """Raise ``UsageError`` if a user's function omits a leading argument: the database handle or the random generator.
 
-    Call this after the whole script has been imported, because the check needs the names of all the script's settings.
+    An omission is recognised by a setting's name in that position. So call this only after the script has declared all
+    its settings.
     """
     takes_draw = step in scenario.operations.values() or step in scenario.load_steps
     roles = _POSITIONAL_ARGUMENTS if takes_draw else _POSITIONAL_ARGUMENTS[:1]

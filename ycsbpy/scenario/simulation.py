@@ -43,7 +43,8 @@ _DEFINITE_SCRIPT_ERRORS = (
     error_name_for_exception("NotSupportedError"),
     error_name_for_exception("UsageError"),
 )
-"""Script errors that would occur regardless of the server's responses."""
+"""The errors that always mean a bug in the user's script. A dry run may excuse other errors, because its fake responses
+could have caused them."""
 
 
 class RecordedCall(NamedTuple):
@@ -60,7 +61,7 @@ class SimulatedOperation(NamedTuple):
 
     name: str
     operation_number: int | None
-    """The operation's number; ``None`` for a hook that is called only once."""
+    """The operation's sequence number, or ``None`` for setup and cleanup work, such as creating tables."""
     calls: list[RecordedCall]
     result: Result
     needs_real_server: bool = False
@@ -87,7 +88,8 @@ def failure_may_be_dry_run_artifact(operation: SimulatedOperation) -> bool:
 
 
 class DryRun:
-    """Simulates a scenario's steps on an in-memory table, whose data persists between steps."""
+    """Runs a workload script's functions against an in-memory table instead of a real database. The data persists
+    between calls."""
 
     def __init__(
         self,
@@ -113,8 +115,8 @@ class DryRun:
         self._loads_in_transactions = scenario.loads_in_blocks and "sql" in calls
 
     def simulate(self, step: Step, phase: Phase, numbers: Iterable[int]) -> list[SimulatedOperation]:
-        """Call a user's function against the in-memory database, once for each of ``numbers``. Stops early at a
-        failure, after 2 seconds, or after writing 64 MiB."""
+        """Call a user's function against the in-memory database, once for each operation sequence number in
+        ``numbers``. Stops early at a failure, after 2 seconds, or after writing 64 MiB."""
         with ThreadPoolExecutor(1) as thread:  # this thread may run an event loop already
             return thread.submit(asyncio.run, self._simulate(step, phase, numbers)).result()
 

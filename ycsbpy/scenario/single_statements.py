@@ -34,7 +34,7 @@ SINGLE_STATEMENT_OPERATIONS = {
     "oltp": ("point_select", "update_index", "update_non_index", "delete"),
     "tpcb": ("select_only",),
 }
-"""The built-in operations that consist of one SQL statement, by scenario name."""
+"""For each built-in benchmark, the operations that consist of a single SQL statement."""
 
 
 def make_single_statement_operation(
@@ -83,7 +83,8 @@ class _EmptyResultDb:
 
 
 class _StatementCapturingDb:
-    """A fake ``db`` that captures each operation's statement and returns one row."""
+    """A fake database handle that captures SQL statements instead of sending them. It returns a dummy row, so that the
+    caller's "row found" check passes."""
 
     _captured_statement: SqlCall
 

@@ -33,7 +33,8 @@ _STATEMENT_PATTERN = re.compile(r"\b(create|alter|rename|insert|replace|update|d
 _TOKEN_OR_COMMENT_PATTERN = re.compile(
     r"(?:--|#\s|\\(?:un)?restrict)[^\n]*|/\*(?![MT]?!).*?\*/|('[^']*'|\w+|\S)", re.DOTALL
 )
-"""Matches one SQL token (captured) or one comment (not captured), so that checksums can ignore comments.
+"""Splits SQL into tokens (captured) and comments (not captured), so that editing a comment does not count as changing
+the SQL.
 
 pg_dump's ``restrict`` lines count as comments, because they hold a random key. ``/*! … */`` does not, because MySQL
 executes it.
@@ -134,10 +135,10 @@ class _LiteralCollector:
             yield from self._visit_node(child, variables)
 
     def _visit_variable(self, name: str, value: object) -> list[str]:
-        """Return the literals in a variable that a scenario function refers to.
+        """Return the strings and numbers held by a variable in the user's script, if the variable looks constant.
 
-        The variable counts only if its name is upper-case, or its value is callable or contains SQL. Any other variable
-        gives an empty list, because it may hold changing state, such as a counter.
+        It looks constant if its name is upper-case, or its value is callable or contains SQL. Any other variable gives
+        an empty list, because it may hold changing state, such as a counter.
         """
         texts = list(self.visit_value(value))
         if name.isupper() or callable(value) or any(map(_STATEMENT_PATTERN.search, texts)):

@@ -29,14 +29,13 @@ SCENARIOS_IGNORING_ROW_VALUES = (BUILTIN_SCENARIO_VERSIONS["oltp"], BUILTIN_SCEN
 """The built-in scenarios that only count result rows, so that column values need not be converted to Python objects."""
 
 _SIMULATED_CALLS_PER_STATEMENT = 40
-"""Controls when the search for SQL statements to prepare gives up.
+"""Determines how long a script runs against a fake database to discover its SQL statements.
 
-For example, after finding 3 distinct statements, the search ends once 3 * 40 simulated calls in a row have brought no
-new one.
+For example, with 3 statements found so far, discovery ends after 3 * 40 consecutive queries without a new one.
 """
 _MAX_CALLS, _MAX_STATEMENTS = 100_000, 20_000
-"""Safety limits for the simulation that collects SQL statements to prepare. It ends after 100,000 calls in a row
-without a new statement, or after finding 20,000 statements."""
+"""Hard limits on running a script against a fake database to discover its SQL: 100,000 consecutive queries without a
+new statement, or 20,000 distinct statements."""
 _FAKE_COLUMN_VALUES: dict[str, tuple[object, ...]] = {
     "c_credit": ("GC", "BC"),
     "i_price": (Decimal("1.00"), Decimal("1.01")),
@@ -53,7 +52,8 @@ next, or the types of its parameters.
 async def find_statements(operations: Iterable[AsyncUserFunction]) -> list[ExampleStatement]:
     """Discover the SQL statements to prepare, by running the operations against a fake database.
 
-    Returns one example of each statement for each combination of bind value types and list lengths.
+    Returns each statement with example bind values. A statement appears more than once if its bind values vary in type
+    or list length.
     """
     examples: dict[object, ExampleStatement] = {}
     source = OperationRngFactory(0, Phase.RUN)
@@ -95,10 +95,10 @@ class _RecordingDb:
         return rows
 
     def _make_fake_rows(self, query: str, keys: object) -> list[tuple[object, ...]]:
-        """Make up result rows for a ``SELECT``.
+        """Make up result rows for a ``SELECT``, so that the calling script can continue without a real database.
 
-        Normally there is one row. If ``keys`` is a list, as for ``WHERE id IN (…)``, there is one row per key, and each
-        row starts with its key.
+        ``keys`` is the query's first bind value. A list, as for ``WHERE id IN (…)``, gives one row per item, starting
+        with that item. Any other value gives one row.
         """
         columns = query.removeprefix("SELECT").partition("FROM")[0].split(",")
         row = tuple(self._draw.choice(_FAKE_COLUMN_VALUES.get(column.strip(), (1,))) for column in columns)
@@ -109,8 +109,8 @@ class _RecordingDb:
 
 
 def _parameter_type_or_list_length(value: object) -> object:
-    """Return a bind value's type, or its length if it is a list. Calls that differ in this respect may need separate
-    prepared statements or type lookups."""
+    """Return a bind value's type, or its length if it is a list. The same SQL may have to be prepared separately for
+    each type or length."""
     if isinstance(value, list):
         return len(value)
     if isinstance(value, float):

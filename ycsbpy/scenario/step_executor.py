@@ -182,7 +182,7 @@ def result_of_exception(step: Step, error: BaseException) -> Result:
 
 
 def exception_text(step: Step, error: BaseException) -> str:
-    """Format a step's exception on one line, with the location in the user's file."""
+    """Format an exception from a user's function on one line, with the file name and line number."""
     while isinstance(error, BaseExceptionGroup):
         error = error.exceptions[0]
     if isinstance(error, MissingAwaitError):
@@ -201,8 +201,8 @@ def exception_text(step: Step, error: BaseException) -> str:
 
 
 def _unknown_method_message(error: BaseException) -> str:
-    """Return a message for the use of a nonexistent ``db`` or ``draw`` method, such as ``db.execute``; empty for other
-    errors."""
+    """If the user's script called a nonexistent API method, such as ``db.execute``, return a message that lists the
+    valid methods. Return an empty string for other errors."""
     if not isinstance(error, AttributeError) or not isinstance(error.obj, Db | Draw):
         return ""
     name, kind = ("db", Db) if isinstance(error.obj, Db) else ("draw", Draw)

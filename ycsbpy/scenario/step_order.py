@@ -1,10 +1,9 @@
-"""Makes a script's ``@scenario.load`` functions run one after another, although many clients load concurrently.
+"""Makes a script's data-loading functions run one after another, although many clients load concurrently.
 
 A client that is ready for the next function waits until all clients have finished the current one. The wait does not
 count as latency.
 
-The client loop already supports waiting before an operation, to keep a trace's operations in order. This module reuses
-that mechanism by subclassing ``KeyOrder``.
+The barrier subclasses ``KeyOrder``, the interface through which clients already wait for earlier operations.
 """
 
 from __future__ import annotations
@@ -27,8 +26,8 @@ class LoadStepBarrier(KeyOrder):
     finished."""
 
     def __init__(self, operations: Mapping[int, int]) -> None:
-        """Create the barrier, initially closed. ``operations`` maps the id of each load function to the number of
-        operations that this process will run for it."""
+        """Create the barrier, initially closed. ``operations`` has the number of operations that this process must run
+        in each stage of the load, keyed by stage id."""
         super().__init__()
         self._remaining = dict(operations)
         self._has_failure = False
@@ -41,8 +40,8 @@ class LoadStepBarrier(KeyOrder):
         return _LoadBarrierClientHandle(self)
 
     def record_completion(self, kind: int, *, is_ok: bool) -> None:
-        """Count one operation as finished or abandoned. ``kind`` is the id of the ``@scenario.load`` function that it
-        belongs to."""
+        """Count one operation as finished or abandoned. After the last operation of type ``kind``, signal that this
+        stage of the load is over."""
         self._has_failure |= not is_ok
         self._remaining[kind] -= 1
         if not self._remaining[kind]:
@@ -52,7 +51,8 @@ class LoadStepBarrier(KeyOrder):
         await self._has_clients.wait()
 
     async def release_step_and_wait(self, step_id: int) -> bool:
-        """Let the clients start a load step, and wait until it finishes. Return whether all operations succeeded."""
+        """Let the clients start one stage of the data load, such as filling one table, and wait until it finishes.
+        Return whether all operations succeeded."""
         self.step_started[step_id].set()
         if self._remaining[step_id]:
             await self._ended[step_id].wait()

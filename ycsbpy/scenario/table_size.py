@@ -21,12 +21,12 @@ __all__ = ["with_detected_table_size"]
 
 
 async def with_detected_table_size(config: LoadConfig, driver: DriverBase) -> Config:
-    """Measure the existing tables with the script's ``find_size`` callback, and return the configuration with their
-    size filled in. Values that the user set are kept.
+    """Query the size of the existing tables, and return the configuration with that size filled in. The script's
+    ``find_size`` callback runs the queries. Values that the user set are kept.
 
-    Raises ``ClusterError`` if the database fails, and ``RunError`` if tables created by another tool are missing or
-    unusable. If the script's own tables are missing, the configuration is returned unchanged, and a later check reports
-    that.
+    Raises ``ClusterError`` if the database fails. Missing or unusable tables raise ``RunError`` only if the user chose
+    tables prepared outside ycsbpy, as by sysbench. Otherwise the configuration is returned unchanged, and a later check
+    reports the error.
     """
     scenario = config.scenario
     step = scenario._traits.table_size_detector

@@ -1,5 +1,5 @@
-"""Implements the options of ``Scenario.traits``. With them, a workload script can, for example, declare its primary key
-ranges, or run on tables that sysbench has created."""
+"""Implements the advanced options of workload scripts, such as declaring primary key ranges, or running on tables that
+sysbench has created. Scripts set these options with ``Scenario.traits``."""
 # ruff: noqa: SLF001  these parts of Scenario are hidden from users
 
 from __future__ import annotations
@@ -64,8 +64,8 @@ def after_load_call_arguments(step: Step, scenario: Scenario, config: Config) ->
 
 
 def max_primary_key_by_table(config: LoadConfig) -> Mapping[str, Sequence[int]]:
-    """Return the primary key ranges that the scenario declares, by table. Raises ``UsageError`` for a table that is not
-    in ``tables=``."""
+    """Return the highest value of each primary key column, by table, as declared in the workload script. Raises
+    ``UsageError`` for an unknown table."""
     scenario = config.scenario
     if (step := scenario._traits.key_ranges_function) is None:
         return {}
@@ -97,11 +97,11 @@ def without_unused_steps(scenario: Scenario, config: Config) -> Scenario:
 
 
 def adjust_for_partial_load(config: LoadConfig) -> Config:
-    """Return the configuration adjusted for loading only a subset of the records, as with ``--shard``.
+    """Return the configuration adjusted for loading only some of the records, as with ``--shard``.
 
-    Such a load cannot run ``after_load`` functions, because it cannot tell when the other shards have finished. So this
-    applies the alternative settings that the script declares for this case, such as creating the indexes before the
-    load instead of after it.
+    One shard cannot tell when the others have finished, so it cannot do post-load work such as building indexes. The
+    workload's ``partial_load`` option supplies overrides that avoid such work, for example by creating the indexes
+    first.
     """
     if not config.setting_that_limits_load_range() or not config.has_sequential_steps or config.is_resumed_load():
         return config
@@ -115,8 +115,8 @@ def adjust_for_partial_load(config: LoadConfig) -> Config:
 
 
 def params_changed_for_partial_load(config: Config) -> list[str]:
-    """Return the names of the parameters that ycsbpy overrode because this command loads only a subset of the records,
-    as with ``--shard``.
+    """Return the names of the settings that were changed automatically to allow a sharded load, such as
+    ``index_first``.
 
     The user did not choose these values, so it is no error if an existing table was loaded with different ones.
     """

@@ -27,10 +27,10 @@ class _WorkersProperty(Property):
 
 
 def make_worker_count_property(*, is_stateless: bool) -> Property:
-    """Create the ``workers`` property, which sets the number of processes that run a scenario.
+    """Define the ``workers`` setting: the number of processes that run a workload script.
 
-    The default is ``auto`` for a stateless scenario. For any other it is 1, because the scenario may rely on global
-    variables, which processes do not share.
+    The default is 1, because the script may rely on global variables, which processes do not share. If the script
+    declares that it keeps no such state (``is_stateless``), the default is ``auto``.
     """
     return _WorkersProperty(
         WORKERS_PROPERTY, Kind.TEXT, AUTO_WORKERS if is_stateless else "1", _WORKERS_HELP, affects_result=False
@@ -38,6 +38,7 @@ def make_worker_count_property(*, is_stateless: bool) -> Property:
 
 
 def workers_setting(config: Config) -> str | None:
-    """Return the scenario's ``workers`` setting, a number or ``auto``; ``None`` if there is no such property."""
+    """Return the configured number of worker processes, or ``"auto"``. Return ``None`` if the workload lacks the
+    built-in ``workers`` setting."""
     entry = config.properties.get(WORKERS_PROPERTY)
     return config.text(WORKERS_PROPERTY) if isinstance(entry, _WorkersProperty) else None

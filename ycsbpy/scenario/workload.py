@@ -243,11 +243,11 @@ class ScenarioWorkload(OperationChooser, Workload):
 
     @cached_property
     def _scenario_for_simulation(self) -> Scenario:
-        """A separately imported copy of the scenario, so that simulating it cannot disturb the real run's state, such
+        """A separately imported copy of the user's script, so that dry runs cannot disturb the real run's state, such
         as an open file.
 
-        A scenario without a source file cannot be copied, so the original is returned. Simulate that only if
-        unavoidable, as for ``--pre-split``.
+        Without a source file, no copy can be made, and this is the original. In that case, avoid dry runs that are not
+        essential.
         """
         return self.config.apply_settings_to_scenario(self.script.load_fresh_copy()) if self.script else self.scenario
 

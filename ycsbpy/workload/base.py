@@ -48,8 +48,8 @@ class Workload(ABC):
     """The display name of each operation type, such as ``"READ"``, indexed by ``Operation.kind``. If the workload adds
     operation types, append their names."""
     finds_all: bool = False
-    """Whether every record that a run requests must exist, unless records expire. If so, a run with many misses
-    fails."""
+    """Whether the workload reads only records that should exist. If so, too many "not found" results fail the run,
+    unless records can expire."""
     needs_load: bool = False
     """Whether to reject a run on a table that was never loaded. Set this if the run's operations would appear to
     succeed on an empty table."""
@@ -86,7 +86,8 @@ class Workload(ABC):
     """The verifier for ``dataintegrity=strict``. It tags and logs each value that the native engine writes, and checks
     reads against that log."""
     _ycsbpy_load_steps: tuple[LoadStepSize, ...] | None = None
-    """The record count and batch size of each step of a scenario's load; ``None`` for other workloads."""
+    """The record count and batch size of each data-loading function in a workload script; ``None`` for other
+    workloads."""
     _ycsbpy_sql_scenario_name: str = ""
     """The scenario's name if this workload is a scenario on an SQL server; otherwise empty."""
     _ycsbpy_tpmc_operation: str = ""
@@ -94,8 +95,8 @@ class Workload(ABC):
     _ycsbpy_generates_ops_lazily: bool = False
     """Whether each operation is generated just before it is sent, rather than in advance.
 
-    Set this if every generated operation must be sent: one generated in advance is lost if the phase ends first. It is
-    not supported for workloads that keep the operations on each key in order.
+    Set this if every generated operation must be sent: pregenerated operations are discarded when the phase ends. This
+    flag cannot be combined with ``key_order``.
     """
 
     @classmethod
@@ -131,7 +132,7 @@ class Workload(ABC):
         return ""
 
     def asks_for_absent(self, operation: Operation) -> bool:
-        """Whether an operation reads a key that is meant not to exist."""
+        """Whether an operation deliberately reads a nonexistent key, to measure negative lookups."""
         return False
 
     def for_thread(self) -> Self:
@@ -169,8 +170,8 @@ class Workload(ABC):
         return None
 
     def with_seed(self, seed: int) -> Self:
-        """Return this workload with a different seed, so that the steps of a capacity search do not repeat the same
-        keys."""
+        """Return a version of this workload with a different random seed, so that consecutive runs do not request the
+        same keys."""
         return self
 
     def key(self, number: int) -> bytes:
@@ -178,16 +179,16 @@ class Workload(ABC):
         raise NotSupportedError(f"{type(self).__name__} does not number its records; define key")
 
     def with_inserts_from(self, number: int) -> Self:
-        """Return this workload with ``number`` as the first record that a run inserts."""
+        """Return a version of this workload whose inserts start at record ``number``."""
         raise NotSupportedError(f"{type(self).__name__} has appends_from; define with_inserts_from")
 
     def loaded_operations(self) -> int:
-        """Return how many records this shard has loaded without a gap, counting from its first record."""
+        """Return how many records this process has loaded, up to its first failed or unfinished insert."""
         return 0
 
     def load_keys(self) -> Sequence[bytes]:
-        """Return a uniform sample of the keys that a load writes, without the table's name. ``--pre-split`` needs
-        it."""
+        """Return a uniform sample of the keys that a load writes, from which ``--pre-split`` chooses split points. Do
+        not prefix the keys with the table name."""
         return ()
 
     def load_bytes(self) -> int:
@@ -199,12 +200,12 @@ class Workload(ABC):
         return False
 
     def _ycsbpy_data_loading_workload(self) -> Workload:
-        """Return the workload that loads the data for this workload."""
+        """Return the object that generates the load phase's inserts; by default, ``self``."""
         return self
 
     def _ycsbpy_loaded_record_counts(self) -> Mapping[str, int]:
-        """Return how many records each step of a scenario's batched load has written so far, by step name. Empty for
-        other workloads."""
+        """Return how many records each of a script's data-loading functions has written so far, by function name. Empty
+        unless a script is loading in batches."""
         return {}
 
     def _ycsbpy_is_safe_to_retry(self, operation: Operation, result: Result) -> bool:

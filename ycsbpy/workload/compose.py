@@ -1,8 +1,9 @@
 """Building blocks for workloads: key and length distributions, key names, fields and rows.
 
-Each part can be used alone in a custom workload or generator, and samples in native code. ``compose`` converts the
-parts to properties. The result is validated, reported and reproducible like a property file, and runs in the native
-engine with no Python code per operation.
+Each part can be used alone in a custom workload or generator. Random values are generated in native code.
+
+``compose`` converts the parts to properties. The result is validated, reported and reproducible like a property file,
+and runs in the native engine with no Python code per operation.
 
     import ycsbpy
     from ycsbpy.workload import compose as parts
@@ -253,7 +254,8 @@ class UniformLength(Length):
 
 @dataclass(frozen=True, slots=True)
 class ZipfianLength(UniformLength):
-    """An exact Zipfian length distribution from ``least`` to ``most``, which favours short lengths."""
+    """A length distribution that follows Zipf's law, so short lengths are the most common. ``least`` is the minimum and
+    ``most`` the maximum."""
 
     law: ClassVar[str] = "zipfian"
 
@@ -278,8 +280,8 @@ class HistogramLength(Length):
 
 @dataclass(frozen=True, slots=True)
 class KeyNames:
-    """The format that turns a record number into a key. ``order`` is ``hashed``, which scatters consecutive records, or
-    ``ordered``."""
+    """The format that turns a record number into a key. The number is zero-padded to ``digits``. ``order`` is
+    ``hashed``, which scatters consecutive records, or ``ordered``."""
 
     prefix: str = "user"
     digits: int = 1

@@ -22,8 +22,8 @@ SAMPLED_OPERATION_COUNT = 10_000
 HOT_KEY_COUNT = 10
 MIB = 1 << 20
 _MAX_SAMPLE_BYTES, _FIELD_OVERHEAD_BYTES = 2048 * MIB, 500
-"""The most data to generate when estimating a workload's sizes and key skew, and the overhead assumed per field. With
-large records, fewer are generated."""
+"""The size limit for the sample records generated to estimate a workload's statistics, and the per-field overhead
+counted toward that limit."""
 REGION_MIB = 256
 """TiKV's default ``coprocessor.region-split-size`` since version 8.3, in MiB."""
 OLD_TIKV_REGION_SIZE_MIB = 96

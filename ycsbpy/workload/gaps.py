@@ -29,7 +29,7 @@ class RecordGap(NamedTuple):
 
     @classmethod
     def from_range(cls, records: range, *, is_exact: bool = True) -> RecordGap:
-        """Create a gap in which every record of the range may be missing."""
+        """Create an instance that marks all of ``records`` as possibly missing."""
         return cls(records.start, records.stop, len(records), is_exact)
 
     @property
@@ -83,7 +83,7 @@ class RecordGaps:
         return RecordGaps(tuple(gap for gap in self if gap.has_only_unacked_inserts))
 
     def clip_to_range(self, records: range) -> RecordGaps:
-        """Return the gaps clipped to a range of records."""
+        """Return the possibly missing records that lie within ``records``."""
         parts = []
         for gap in self:
             start, stop = max(gap.start, records.start), min(gap.stop, records.stop)
@@ -103,7 +103,7 @@ class RecordGaps:
         )
 
     def count_records_outside_gaps(self, records: range) -> int:
-        """Count the records of a range that are outside all gaps."""
+        """Count the record numbers in ``records`` that are not marked as possibly missing."""
         return len(records) - self.clip_to_range(records).record_count
 
     def advance_skipping_gaps(self, start: int, count: int) -> int:
@@ -117,8 +117,8 @@ class RecordGaps:
         return record
 
     def merge_to_max_gap_count(self, count: int) -> RecordGaps:
-        """Reduce the set to at most ``count`` ranges by merging the closest neighbours. A merged range also spans
-        existing records, so it stores how many of its records can really be missing."""
+        """Return at most ``count`` ranges of possibly missing records, by merging the closest neighbours. A merged
+        range also spans existing records, so it stores how many of its records can really be missing."""
         gaps = self.gaps
         if len(gaps) <= count:
             return self
@@ -136,8 +136,8 @@ class RecordGaps:
 def _should_merge(gap: RecordGap, later: RecordGap) -> bool:
     """Whether to merge two ranges of possibly missing records.
 
-    Overlapping ranges are always merged. Adjacent ranges are merged only if neither may include successfully inserted
-    records, so that merging loses no precision.
+    Overlapping ranges are always merged. Adjacent ranges are merged only if both consist entirely of unacknowledged
+    inserts, so that no information is lost.
     """
     return later.start < gap.stop or (
         later.start == gap.stop and gap.has_only_unacked_inserts and later.has_only_unacked_inserts

@@ -19,7 +19,8 @@ merged."""
 
 
 class InsertSequenceSettings(NamedTuple):
-    """The settings that determine which record numbers one load generator inserts, and in what order."""
+    """The settings that determine which record numbers one load generator inserts, and in what order. ``firstinsert``
+    is the first new record number, and ``proportions`` is the operation mix."""
 
     firstinsert: int
     seed: int
@@ -33,8 +34,8 @@ class InsertSequenceSettings(NamedTuple):
 class InsertTracker:
     """Tracks the records that may be missing because their inserts were not acknowledged.
 
-    A workload may be copied, for example to give each step of a capacity search a new seed. The copies share this
-    tracker, which records only the newest copy's inserts. Older copies must therefore stop inserting.
+    Reseeding a workload creates a copy that shares this tracker. Only the newest copy is tracked, so older copies must
+    stop inserting.
     """
 
     def __init__(self, source: OperationSource, numbering: InsertSequenceSettings) -> None:
@@ -115,10 +116,9 @@ class InsertTracker:
         return self.source.records_written_by_inserts(insert, insert + 1)[0].start
 
     def exclude_reinserted(self, gaps: RecordGaps) -> RecordGaps:
-        """Remove the records that this run has tried to insert from ``gaps``, an older list of possibly missing
-        records.
+        """Return the possibly missing records in ``gaps``, minus those that this run has inserted again.
 
-        Inserts that failed again are removed too, because this run's failures are tracked separately.
+        Inserts that failed again are subtracted too, because this run's failures are tracked separately.
         """
         return gaps.exclude_range(self._finished_records)
 
@@ -128,7 +128,8 @@ class InsertTracker:
         return self.exclude_reinserted(self._previous_source_gaps) | self._failed
 
     def possibly_missing_records(self) -> RecordGaps:
-        """Return all records that may be missing: from earlier runs, failed inserts and inserts in flight."""
+        """Return all records that may be missing, because their inserts are still in flight, or failed in this run or
+        an earlier one."""
         self.fetch_insert_results()
         return (
             self.exclude_reinserted(self.earlier_gaps)

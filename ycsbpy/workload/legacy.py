@@ -1,7 +1,7 @@
-"""Keeps old plugins working when one of their attributes collides with a member added to ``Workload`` later.
+"""Protects old workload plugins from name collisions with newer attributes of their base class, ``Workload``.
 
-Commands read a workload's members in many places. A workload with a name collision is therefore wrapped in a proxy,
-which returns the default for the colliding member and forwards all others. See ``ycsbpy.plugin_members``.
+For example, a plugin may use ``key_order`` for its own purposes. Such a plugin is wrapped in a proxy, which returns the
+base class's default for that attribute and forwards all others. See ``ycsbpy.plugin_members``.
 """
 
 from __future__ import annotations
@@ -50,11 +50,10 @@ _METHOD_RETURN_TYPES: Mapping[str, tuple[tuple[Phase, ...], Any]] = {
     "operation_names": ((Phase.RUN,), Collection),
     "load_bytes": ((), Real),
 }
-"""The expected return types of some ``Workload`` methods, as ``name: (arguments, return type)``.
+"""Test calls that distinguish a plugin's real override from an unrelated method of the same name.
 
-An old plugin may happen to have an unrelated method of the same name. To find out, ycsbpy calls the method with these
-arguments, and ignores it if the result has another type. The test call is safe, because every job calls these methods
-anyway.
+Each entry is ``method name: (arguments, expected return type)``. A method that returns another type is ignored. The
+calls are safe, because every benchmark makes them anyway.
 """
 _METHODS_RETURNING_COPIES = ("for_thread", "with_seed", "with_inserts_from")
 _WORKLOAD_MEMBERS = {name for name in vars(Workload) if not name.startswith("_")} - {"from_config"}

@@ -37,7 +37,7 @@ ENTRY_POINT_GROUP = "ycsbpy.workloads"
 
 
 class ConfigWithWorkload(Config, ABC):
-    """A configuration that contains its workload's definition, such as a scenario, instead of naming a class."""
+    """A configuration that holds the workload's code, such as a user's script, along with the settings."""
 
     @abstractmethod
     def make_workload(self, seed: int) -> Workload: ...
@@ -52,8 +52,8 @@ class ConfigWithWorkload(Config, ABC):
 
     @abstractmethod
     def legacy_table_properties(self) -> Mapping[str, str]:
-        """Return the parameter values to assume for a table that an older ycsbpy release loaded before those parameters
-        existed."""
+        """Return fallback values for newer parameters, which are missing from the metadata of tables loaded by older
+        ycsbpy versions."""
 
     @abstractmethod
     def params_selecting_data_subset(self) -> Collection[str]:

@@ -30,15 +30,15 @@ _TABLE_OVERRIDE_ATTRIBUTE = "_ycsbpy_given_table"
 
 @dataclass(slots=True)
 class _SavedWorkloadTableName:
-    """The state needed to undo a temporary change of ``workload.table``: the name to restore, and the number of running
-    API calls that must finish first."""
+    """A reference-counted, temporary override of ``workload.table``. The original name is restored when the last
+    benchmark that uses the workload ends."""
 
     original_table: str
     active_calls: int = 0
 
 
 _workloads_in_use: dict[int, _SavedWorkloadTableName] = {}
-"""The workload objects currently used by API calls, keyed by ``id()``."""
+"""The table names to restore when the running benchmarks end, keyed by ``id(workload)``."""
 
 
 def instantiate_workload(workload_class: type[Workload], config: Config, seed: int) -> Workload:
@@ -87,10 +87,10 @@ def copy_table_override(original: Workload, copy: Workload) -> Workload:
 
 
 def with_default_table(config: Config, table: str, origin: str) -> Config:
-    """Return the configuration with its ``table`` setting changed to a name that ycsbpy generated.
+    """Return the configuration with its table name replaced by ``table``.
 
-    If the user had passed an option such as ``--table``, the new name applies to every workload. Otherwise it is only a
-    default, and a workload class that declares its own table ignores it.
+    The new name inherits the old name's precedence. It overrides a workload class's own table only if the old name came
+    from an explicit option such as ``--table``.
     """
     changed = config.with_value("table", table, origin)
     if _is_table_explicit(config):
@@ -136,8 +136,8 @@ def _derives_table_from_config(workload_class: type[Workload], table: str, confi
 
 
 def _change_table(workload: Workload, table: str) -> None:
-    """Set ``workload.table``. Does nothing if ``table`` is a property without a setter; ``table_warnings`` warns about
-    that."""
+    """Set the workload's table name. Does nothing if that attribute is read-only; ``table_warnings`` reports this
+    case."""
     with suppress(AttributeError):
         object.__setattr__(workload, "table", table)  # works on frozen dataclasses too
         vars(workload)[_TABLE_OVERRIDE_ATTRIBUTE] = table

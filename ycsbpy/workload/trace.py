@@ -54,10 +54,10 @@ def generate_trace_lines(
     """Yield ``count`` operations as lines of a trace file, starting with operation number ``first``. ``due_ns``, if
     given, maps an operation number to its scheduled time.
 
-    A run with inserts cannot jump ahead, because its keys depend on all earlier inserts. It is generated from operation
-    0, which changes the workload's state, so do not reuse the workload.
+    In a run with inserts, keys depend on all earlier inserts. The operations before ``first`` are then generated and
+    discarded. This changes the workload's state, so do not reuse the workload.
 
-    Raises ``UsageError`` if reaching ``first`` would take minutes, judging by the record size ``record_bytes``.
+    Raises ``UsageError`` if that would take minutes, judging by the record size ``record_bytes``.
     """
     names = workload.operation_names(phase)
     inserts = phase != Phase.LOAD and (OpKind.INSERT.name in names or OpKind.BATCH_INSERT.name in names)
@@ -171,8 +171,8 @@ class ReplayWorkload(Workload):
 
 
 class TraceWorkload(ReplayWorkload):
-    """A workload that replays a trace file with ``ycsbpy.run``. To keep the recorded times and TTLs, use
-    ``ycsbpy.replay``."""
+    """A workload that reads its operations from a trace file, ignoring the recorded timing and TTLs. To keep those,
+    call ``ycsbpy.replay`` instead."""
 
     def __init__(self, path: Path, table: str) -> None:
         """Read the trace. Raises ``UsageError`` if the file cannot be read or is not a trace."""

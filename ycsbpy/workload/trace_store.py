@@ -169,7 +169,7 @@ class DiskList:
         self._count += len(block)
 
     def extend(self, rows: Iterable[Any]) -> None:
-        """Append any number of small rows."""
+        """Append rows to the list. Rows should be small, because 256 of them are buffered in memory at a time."""
         rest = iter(rows)
         while block := list(islice(rest, _MAX_BLOCK_ROWS)):
             self.append_block(block)

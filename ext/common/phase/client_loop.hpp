@@ -28,25 +28,25 @@ namespace ycsbpy::engine {
 
 /// The event loop that runs the simulated clients of one engine thread.
 ///
-/// This base class schedules, times and records operations. Each database derives a class from it that does the network
-/// I/O.
+/// This base class schedules, times and records operations. A subclass for each database does the network I/O.
 ///
-/// - `Worker`: the derived class (CRTP).
-/// - `Client`: the state of one client. It extends `ClientStateBase` with a field `wait`, the event that the client
-/// waits
-///   for: `nothing`, its start time (`due`), or a database-specific event.
-/// - `Shared`: the state shared by all threads. It extends `SharedPhaseState` with the phase's settings, `plan`.
+/// - `Worker`: the subclass (CRTP).
+/// - `Client`: one client's state: `ClientStateBase` plus the field `wait`.
+/// - `Shared`: the state shared by all threads: `SharedPhaseState` plus the settings, `plan`.
 ///
-/// The derived class must implement:
+/// `Client::wait` is the awaited event: `nothing`, the start time (`due`), or a database-specific event.
+///
+/// The subclass must implement:
 ///
 /// - `begin_operation`: send the first request, and call `end_operation` later.
 /// - `on_operation_timeout`: end the operation, or restart its timeout.
 /// - `interrupt`: end the operation.
-/// - `process_events_and_timers`: handle I/O events, call `run_timers`, and send. For the event `kQueueEventId`, call
-/// `drain_queue_waker`.
+/// - `process_events_and_timers`: handle I/O events, call `run_timers`, and send.
 /// - `flush_all`: send buffered requests.
 /// - `next_poll_ns`: return the latest time for the next loop iteration.
 /// - `shut_down`: close the connections.
+///
+/// On the event `kQueueEventId`, the subclass must call `drain_queue_waker`.
 template <class Worker, class Client, class Shared>
 class ClientLoop : public LoopThread {
   public:
@@ -211,7 +211,8 @@ class ClientLoop : public LoopThread {
         self().flush_all(loop::now_ns());
     }
 
-    /// Block while the queue of latency samples is full, so that its writer can catch up. A stop ends the wait.
+    /// Apply backpressure: block while too many latency samples are waiting to be written out. Returns early if the
+    /// benchmark is stopping.
     void wait_for_sample_writer() const {
         while (_plan.samples != nullptr && _plan.samples->is_full() && !is_stopped(loop::now_ns())) {
             _plan.samples->wait_for_space();

@@ -14,7 +14,7 @@
 
 namespace ycsbpy::engine {
 
-/// The metadata of an operation, shared by all rows of a batch.
+/// An operation's sequence number, scheduled time and row count. Only batch operations have more than one row.
 struct OperationHeader {
     std::uint64_t number = 0;
     std::int64_t due_ns = 0;  ///< traces only: the due time since the start of the phase
@@ -42,8 +42,8 @@ class OperationBlock {
         append(value);
     }
 
-    /// Add a field to the last row, storing its name along with its value. TiKV rows normally identify a field by a
-    /// column id; this is for fields that have none (see `row_codec.hpp`).
+    /// Add a field to the last row, storing both the field's name and its value. This is for fields that the workload's
+    /// configuration does not list; listed fields are stored by numeric id (see `row_codec.hpp`).
     void add_named_value(std::string_view name, std::string_view value) {
         add_value(row::kFirstNamedColumn + _rows.back().values, name);
         append({&row::kEndOfName, 1});

@@ -50,7 +50,7 @@ class OperationQueue {
         _workload_info->field_names.resize(_field_count + kMaxExtraFields);
     }
 
-    /// The `OperationSource` through which engine threads read the keys and values of queued operations.
+    /// The accessor for the keys and values of queued operations.
     [[nodiscard]] const OperationSource& source() const noexcept { return _source; }
     [[nodiscard]] bool has_due_times() const noexcept { return _settings.has_due_times; }
 
@@ -190,7 +190,7 @@ class OperationQueue {
             return std::exchange(_unblocked, {});
         }
 
-        /// The handle through which other threads wake this thread's event loop when its suspended clients can resume.
+        /// The handle that other threads use to wake this thread's event loop, for example after refilling the queue.
         [[nodiscard]] const loop::Waker& waker() const noexcept { return _waker; }
 
       private:

@@ -46,7 +46,7 @@ class Pacer {
     /// Reserve a start time for an overdue operation, so that the backlog is sent at twice the target rate.
     ///
     /// `gap` is the normal time between two operations, so start times are spaced `gap / 2` apart, across all threads.
-    /// The result may be slightly in the past. This lets a thread that woke up late use the start times that it missed.
+    /// The result may be slightly in the past, so that a thread that overslept can catch up with a short burst.
     [[nodiscard]] std::int64_t schedule_overdue_operation(std::int64_t gap, std::int64_t now) noexcept {
         std::int64_t last = _shared.last_catch_up_start_ns.load(std::memory_order_relaxed);
         std::int64_t start = 0;

@@ -1,4 +1,5 @@
-"""The traces of caches that Twitter and Meta have published. They have the sizes of keys and values, but no values.
+"""Parses the CSV logs of cache requests that Twitter and Meta have published. The logs have the sizes of keys and
+values, but not the values themselves.
 
 Sources: ``README.md`` of github.com/twitter/cache-trace, and ``KVReplayGenerator.h`` of github.com/facebook/CacheLib.
 """

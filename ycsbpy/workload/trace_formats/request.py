@@ -41,7 +41,8 @@ class TraceRequest(NamedTuple):
     kind: int
     key: bytes
     value_size: int | None = None
-    """The value's size in bytes, if the trace has no contents. For a read, 0 means a miss."""
+    """The value's size in bytes, for traces that record sizes instead of the actual values. For a read, 0 means a
+    miss."""
     ttl: int = 0
     packed_arguments: bytes | None = None
     """The fields, values and scan length, serialized by ``pack_request_arguments``."""
