@@ -127,7 +127,7 @@ def with_hint(error: click.UsageError, arguments: Collection[str]) -> click.Usag
         return click.UsageError("Got several databases; to compare them, write --vary database=URL1,URL2", error.ctx)
     if extra is not None and "-P" in _usage_by_flag(command):
         return click.UsageError(
-            error.message + (_extra_argument_hint(extra[1]) or _space_in_assignment_hint(error.ctx)), error.ctx
+            error.message + (_extra_argument_hint(extra[1]) or _hint_for_missing_equals_sign(error.ctx)), error.ctx
         )
     return error
 
@@ -137,12 +137,13 @@ def _unknown_flag_hint(flag: str, command: click.Command, arguments: Collection[
     meant = _equivalent_ycsbpy_flag(flag, arguments)
     if meant == _DATABASE_URL_HINT:
         return _server_address_hint(usages)
-    if usage := _flag_usage(command, meant):
+    if usage := _format_suggested_flag(command, meant):
         return f"; write {usage}"
     if flag.startswith("--"):
         return _spelling_hint(flag, [known for known in usages if known.startswith("--")])
     by_tool = {
-        tool: _flag_usage(command, equivalent) for tool, equivalent in _AMBIGUOUS_SHORT_FLAGS.get(flag, {}).items()
+        tool: _format_suggested_flag(command, equivalent)
+        for tool, equivalent in _AMBIGUOUS_SHORT_FLAGS.get(flag, {}).items()
     }
     return "".join(f"; for {tool}'s {flag}, write {usage}" for tool, usage in by_tool.items() if usage)
 
@@ -169,7 +170,7 @@ def _equivalent_ycsbpy_flag(flag: str, arguments: Collection[str]) -> str:
     return entry.flag or f"-p {entry.name}=…"
 
 
-def _flag_usage(command: click.Command, equivalent: str) -> str:
+def _format_suggested_flag(command: click.Command, equivalent: str) -> str:
     """Return how to write a suggested flag, such as ``--target OPS``, or "" if the command has no such flag."""
     if command.name == "capacity":
         equivalent = _CAPACITY_FLAG_REPLACEMENTS.get(equivalent.partition("=")[0], equivalent)
@@ -185,7 +186,7 @@ def _server_address_hint(usages: Collection[str]) -> str:
     return "; write --pd HOST:PORT" if "--pd" in usages else ""
 
 
-def _space_in_assignment_hint(context: click.Context) -> str:
+def _hint_for_missing_equals_sign(context: click.Context) -> str:
     """Return a hint if a ``NAME=VALUE`` pair was typed with a space, as in ``-p recordcount 100``."""
     for option in context.command.params:
         values = context.params.get(option.name or "")

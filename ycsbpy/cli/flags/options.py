@@ -12,7 +12,7 @@ import click
 
 from ycsbpy.cli.completion import completers
 from ycsbpy.cli.flags.duration_type import DurationRange
-from ycsbpy.cli.flags.env_vars import CrossCommandOption, RepeatableOption, tag_with_source_env_var
+from ycsbpy.cli.flags.env_vars import OptionWithSharedEnvVar, RepeatableOption, tag_with_source_env_var
 from ycsbpy.cli.terminal import echo
 from ycsbpy.cli.user_properties import find_user_properties
 from ycsbpy.deprecated import hide_flag_if_deprecated
@@ -58,8 +58,8 @@ PROPERTY_FILE_HELP = (
     "A file of properties, a built-in workload such as workloada, or a scenario (FILE.py). Can be repeated."
 )
 PROPERTY_HELP = "Set a property; overrides files. Can be repeated."
-PD_HELP = "PD's address. [default: tikv.pd in your own file, else a running playground, else 127.0.0.1:2379]"
-WORKLOAD_PD_HELP = "PD's address. [default: the property tikv.pd, else a cluster on this machine]"
+PD_FLAG_HELP = "PD's address. [default: tikv.pd in your own file, else a running playground, else 127.0.0.1:2379]"
+BENCHMARK_PD_FLAG_HELP = "PD's address. [default: the property tikv.pd, else a cluster on this machine]"
 PATH_TYPE = click.Path(path_type=Path)
 PORT_TYPE = click.IntRange(1, 65535)
 
@@ -158,23 +158,23 @@ def database_options(command: Callable[..., None]) -> Callable[..., None]:
         help=PROPERTY_HELP,
         shell_complete=completers.complete_properties,
     )
-    @partial(pd_option, text=WORKLOAD_PD_HELP)
+    @partial(pd_option, text=BENCHMARK_PD_FLAG_HELP)
     @click.option(
         "--table",
-        cls=CrossCommandOption,
+        cls=OptionWithSharedEnvVar,
         metavar="NAME",
         help="Table to use. [default: usertable]",
         shell_complete=completers.complete_tables,
     )
     @click.option(
         "--ignore-manifest",
-        cls=CrossCommandOption,
+        cls=OptionWithSharedEnvVar,
         is_flag=True,
         help="Ignore the manifest, in which the load stored the table's properties.",
     )
     @click.option("--force", is_flag=True, help="Continue even if a safety check warns of harm to the cluster.")
     @click.option(
-        "--lenient", cls=CrossCommandOption, is_flag=True, help="Warn about unknown properties instead of failing."
+        "--lenient", cls=OptionWithSharedEnvVar, is_flag=True, help="Warn about unknown properties instead of failing."
     )
     @wraps(command)
     def wrapped(
@@ -267,61 +267,63 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
     """Add all arguments and flags of a workload command, which receives them as ``BenchArguments``."""
 
     @database_options
-    @click.option("--threads", cls=CrossCommandOption, metavar="N", help="Number of concurrent clients. [default: 1]")
+    @click.option(
+        "--threads", cls=OptionWithSharedEnvVar, metavar="N", help="Number of concurrent clients. [default: 1]"
+    )
     @click.option(
         "--target",
-        cls=CrossCommandOption,
+        cls=OptionWithSharedEnvVar,
         metavar="OPS",
         help="Total target rate of all clients, in operations per second (open loop). [default: no limit]",
     )
     @click.option(
         "--duration",
-        cls=CrossCommandOption,
+        cls=OptionWithSharedEnvVar,
         metavar="TIME",
         help="Duration of the run, such as 30s or 5m. Overrides the operationcount of a workload file.",
     )
     @click.option(
         "--stages",
-        cls=CrossCommandOption,
+        cls=OptionWithSharedEnvVar,
         metavar="LENGTH:RATE,…",
         help="Ramp the target rate during the run, linearly from 0: '30s:1000, 2m:5000'. A length of 0 is a step.",
     )
     @click.option(
         "--arrivals",
-        cls=CrossCommandOption,
+        cls=OptionWithSharedEnvVar,
         metavar="NAME",
         help="Start operations at fixed intervals (uniform) or at random (poisson). [default: uniform]",
     )
     @click.option(
         "--catchup",
-        cls=CrossCommandOption,
+        cls=OptionWithSharedEnvVar,
         metavar="NAME",
         help="Send late operations at once (burst), at twice the rate (paced), or drop them (none). [default: burst]",
     )
     @click.option(
-        "--interval", cls=CrossCommandOption, metavar="TIME", help="Time between interval reports. [default: 10s]"
+        "--interval", cls=OptionWithSharedEnvVar, metavar="TIME", help="Time between interval reports. [default: 10s]"
     )
     @click.option(
         "--seed",
-        cls=CrossCommandOption,
+        cls=OptionWithSharedEnvVar,
         metavar="N",
         help="Seed for the random choices; the same seed repeats the same operations. [default: random]",
     )
     @click.option(
         "--shard",
-        cls=CrossCommandOption,
+        cls=OptionWithSharedEnvVar,
         metavar="I/N",
         help="Do only part I of N, counted from 0, while other machines do the other parts. [default: the whole]",
     )
     @click.option(
         "--start-at",
-        cls=CrossCommandOption,
+        cls=OptionWithSharedEnvVar,
         metavar="TIME",
         help="Begin at this time, for example 2027-01-31T14:00:00Z, so that several machines begin together.",
     )
     @click.option(
         "--allow-errors",
-        cls=CrossCommandOption,
+        cls=OptionWithSharedEnvVar,
         metavar="N[%]",
         help="Allowed number or percentage of failed operations. [default: 0]",
     )
@@ -335,26 +337,26 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
     )
     @click.option(
         "--slo-abort",
-        cls=CrossCommandOption,
+        cls=OptionWithSharedEnvVar,
         metavar="TIME",
         help="End a run that misses an SLO for this long, such as 10s. [default: never]",
     )
     @click.option(
         "--give-up-after",
-        cls=CrossCommandOption,
+        cls=OptionWithSharedEnvVar,
         metavar="TIME",
         help="Stop after this time without a successful operation; 0 for never. [default: 60; 10m once a load "
         "has made progress]",
     )
     @click.option(
         "--no-diagnosis",
-        cls=CrossCommandOption,
+        cls=OptionWithSharedEnvVar,
         is_flag=True,
         help="Do not read the servers' metrics, and do not look for the bottleneck.",
     )
     @click.option(
         "--no-events",
-        cls=CrossCommandOption,
+        cls=OptionWithSharedEnvVar,
         is_flag=True,
         help="Do not ask PD what happens in the cluster during the run.",
     )
@@ -369,7 +371,7 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
     @report_option
     @click.option(
         "--summary",
-        cls=CrossCommandOption,
+        cls=OptionWithSharedEnvVar,
         is_flag=True,
         help="Print the summary table even if the output is not a terminal.",
     )
@@ -381,13 +383,13 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
     @click.option(
         "-v",
         "--verbose",
-        cls=CrossCommandOption,
+        cls=OptionWithSharedEnvVar,
         is_flag=True,
         help="Print all properties. By default, none are printed on a terminal, and only changed ones in a pipe.",
     )
     @click.option(
         "--exporter",
-        cls=CrossCommandOption,
+        cls=OptionWithSharedEnvVar,
         metavar="NAME",
         help="Print results in a format of Java YCSB: text, json or jsonarray.",
     )
@@ -465,7 +467,7 @@ def pre_split_option(command: Callable[..., None]) -> Callable[..., None]:
     """
     return click.option(
         "--pre-split",
-        cls=CrossCommandOption,
+        cls=OptionWithSharedEnvVar,
         metavar="N",
         help="First split the table into N Regions (or auto) and distribute them. [default: 1]",
     )(command)
@@ -477,7 +479,10 @@ def warmup_option(command: Callable[..., None]) -> Callable[..., None]:
     The command also needs the decorator ``@bench_options``, which copies the flag's value into the configuration.
     """
     return click.option(
-        "--warmup", cls=CrossCommandOption, metavar="TIME", help="Warm up for this long before measuring. [default: 0]"
+        "--warmup",
+        cls=OptionWithSharedEnvVar,
+        metavar="TIME",
+        help="Warm up for this long before measuring. [default: 0]",
     )(command)
 
 
@@ -498,7 +503,7 @@ def workers_option(command: Callable[..., None]) -> Callable[..., None]:
     """Add the flag ``--workers``, which splits a job over several processes or machines."""
     return click.option(
         "--workers",
-        cls=CrossCommandOption,
+        cls=OptionWithSharedEnvVar,
         metavar="N|auto|ADDRESS",
         help="Use N processes, as many as help (auto), or all workers of a Dask scheduler like tcp://10.0.0.1:8786.",
     )(command)
@@ -556,10 +561,14 @@ def playground_options(command: Callable[..., None]) -> Callable[..., None]:
     return command
 
 
-def pd_option(command: Callable[..., None], text: str = PD_HELP) -> Callable[..., None]:
+def pd_option(command: Callable[..., None], text: str = PD_FLAG_HELP) -> Callable[..., None]:
     """Add the flag ``--pd``, with ``text`` as its help."""
     option = click.option(
-        "--pd", cls=CrossCommandOption, metavar="HOST:PORT", help=text, shell_complete=completers.complete_pd_addresses
+        "--pd",
+        cls=OptionWithSharedEnvVar,
+        metavar="HOST:PORT",
+        help=text,
+        shell_complete=completers.complete_pd_addresses,
     )
     return option(command)
 

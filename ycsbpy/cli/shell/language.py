@@ -21,7 +21,7 @@ __all__ = [
     "DatabaseCommand",
     "HelpCommand",
     "QuitCommand",
-    "TableCommand",
+    "SwitchTableCommand",
     "canonical_command_name",
     "escape_bytes",
     "parse_command_line",
@@ -52,7 +52,7 @@ class DatabaseCommand(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class TableCommand:
+class SwitchTableCommand:
     """The shell command that switches to another table, or shows the current one."""
 
     name: str = ""
@@ -70,7 +70,7 @@ class QuitCommand:
     """The command that exits the shell."""
 
 
-ShellCommand = DatabaseCommand | TableCommand | HelpCommand | QuitCommand
+ShellCommand = DatabaseCommand | SwitchTableCommand | HelpCommand | QuitCommand
 
 
 @dataclass(frozen=True, slots=True)
@@ -227,7 +227,7 @@ COMMANDS: dict[str, CommandSyntax] = {
                      lambda args: DatabaseCommand("update", args[0], (_parse_field_values(args[1:]),))),
     "delete": CommandSyntax("delete KEY", "Delete a record.", 1, 1, lambda args: DatabaseCommand("delete", args[0])),
     "table": CommandSyntax("table [NAME]", "Switch to another table, or show the current one.", 0, 1,
-                    lambda args: TableCommand(_decode_word(args[0], "a table's name") if args else "")),
+                    lambda args: SwitchTableCommand(_decode_word(args[0], "a table's name") if args else "")),
     "help": CommandSyntax("help [COMMAND]", "Show all commands, or the syntax of one.", 0, 1, _parse_help),
     "quit": CommandSyntax("quit", "Leave the shell (or press Ctrl-D).", 0, 0, lambda _given: QuitCommand()),
 }  # fmt: skip

@@ -11,7 +11,7 @@ from ycsbpy.cli.shell.language import (
     DatabaseCommand,
     HelpCommand,
     QuitCommand,
-    TableCommand,
+    SwitchTableCommand,
     parse_command_line,
     quote_bytes,
 )
@@ -27,12 +27,12 @@ if TYPE_CHECKING:
 
     from ycsbpy.ops import Result
 
-__all__ = ["DriverCaller", "Shell"]
+__all__ = ["Shell", "ShellDatabaseClient"]
 
 _NS_PER_MS = 1e6
 
 
-class DriverCaller(Protocol):
+class ShellDatabaseClient(Protocol):
     """The interface that the shell needs from a database."""
 
     def call(self, method: str, *arguments: object) -> Result: ...
@@ -46,7 +46,7 @@ class Shell:
 
     def __init__(
         self,
-        database: DriverCaller,
+        database: ShellDatabaseClient,
         table: str,
         fields: Sequence[str],
         *,
@@ -72,7 +72,7 @@ class Shell:
                 return False
             case HelpCommand(name):
                 _print_lines(help_lines(name))
-            case TableCommand(name):
+            case SwitchTableCommand(name):
                 self._use_table(name)
             case DatabaseCommand() as call:
                 self._call_driver(call)

@@ -30,7 +30,7 @@ __all__ = ["clean", "playground"]
 VERSION_PATTERN = re.compile(r"(v\d|\^|latest$|nightly)")
 
 
-class PlaygroundGroup(click.Group):
+class PlaygroundCommandGroup(click.Group):
     """A command group that accepts a leading version argument, as TiUP does: ``playground v7.1.0 --kv 3``."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
@@ -47,7 +47,9 @@ class PlaygroundGroup(click.Group):
         return super().resolve_command(ctx, args)
 
 
-@click.group(cls=PlaygroundGroup, invoke_without_command=True, subcommand_metavar="[VERSION] [COMMAND] [ARGS]...")
+@click.group(
+    cls=PlaygroundCommandGroup, invoke_without_command=True, subcommand_metavar="[VERSION] [COMMAND] [ARGS]..."
+)
 @playground_options
 @click.option("--pd", type=click.IntRange(1, 1), default=1, help="Number of PDs; only 1 is supported.", hidden=True)
 @click.option("--mode", type=click.Choice(["tikv-slim"]), default="tikv-slim", hidden=True)

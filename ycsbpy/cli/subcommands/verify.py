@@ -44,7 +44,7 @@ if TYPE_CHECKING:
 __all__ = ["verify", "verify_logged_writes"]
 
 _MAX_KEYS_SHOWN = 20
-DURATION_TYPE = DurationRange(0)
+DURATION_OPTION_TYPE = DurationRange(0)
 
 
 @click.group()
@@ -65,7 +65,7 @@ def _add_common_verify_options(command: Callable[..., None], default_help: str) 
         click.option("--json", "as_json", is_flag=True, help="Print the result and its details as JSON."),
         click.option(
             "--timeout",
-            type=DURATION_TYPE,
+            type=DURATION_OPTION_TYPE,
             metavar="S",
             help=f"Retry the check for up to S seconds until it passes. [default: {default_help}]",
         ),
@@ -106,7 +106,7 @@ def verify_replication_command(pd: str | None, timeout: float | None, as_json: b
 )
 @click.option(
     "--stable",
-    type=DURATION_TYPE,
+    type=DURATION_OPTION_TYPE,
     default=STABLE_S,
     show_default=True,
     metavar="S",

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ycsbpy.observe.snapshot import StoreFacts
     from ycsbpy.observe.timeline import Timeline
 
-__all__ = ["STORE_TABLE_HEADER", "format_store_table", "live_cluster_view", "sparkline", "store_table_rows"]
+__all__ = ["STORE_TABLE_HEADER", "format_store_table", "format_stores_as_rows", "live_cluster_view", "sparkline"]
 
 STORE_TABLE_HEADER = ("Store", "Address", "State", "Regions", "Leaders", "Size (MiB)", "Score")
 LIVE_VIEW_HEADER = (*STORE_TABLE_HEADER[:5], "MiB", *STORE_TABLE_HEADER[6:])
@@ -54,7 +54,7 @@ def _render_view(timeline: Timeline, footer: str, width: int) -> RenderableType:
     if not samples:
         return Text(footer or "PD has not responded yet")
     last = samples[-1]
-    rows = store_table_rows(last.stores)
+    rows = format_stores_as_rows(last.stores)
     spark_width = _sparkline_width(rows, width)
     table = Table(box=None, pad_edge=False, header_style="bold")
     for at, name in enumerate(LIVE_VIEW_HEADER):
@@ -95,13 +95,13 @@ def format_store_table(stores: Iterable[StoreFacts]) -> list[str]:
     """Format the stores as a plain-text table."""
     return format_columns(
         STORE_TABLE_HEADER,
-        store_table_rows(stores),
+        format_stores_as_rows(stores),
         underlined=False,
         numeric_columns={*STORE_TABLE_HEADER} - LEFT_ALIGNED_COLUMNS,
     )
 
 
-def store_table_rows(stores: Iterable[StoreFacts]) -> list[tuple[str, ...]]:
+def format_stores_as_rows(stores: Iterable[StoreFacts]) -> list[tuple[str, ...]]:
     """Return one row of table cells per store, sorted by store id. The columns match ``STORE_TABLE_HEADER``."""
     return [
         (str(s.id), s.address, s.state, str(s.regions), str(s.leaders), str(s.size_mib), f"{s.score:.1f}")

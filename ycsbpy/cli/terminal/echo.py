@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 __all__ = ["CliError", "CliUsageError", "notify", "print_result", "wrap_for_terminal"]
 
-_LEADING_LABELS_PATTERN = re.compile(r".* {2,}(?=\S)|scenario ")
+_LABEL_BEFORE_VALUE_PATTERN = re.compile(r".* {2,}(?=\S)|scenario ")
 """Matches the label before the value in an output line, such as ``driver`` in ``driver   memory``.
 
 When a long line is wrapped, its continuation lines are indented by the width of the match.
@@ -63,7 +63,7 @@ def wrap_for_terminal(text: str, stream: IO[Any]) -> str:
 def _wrap_line(line: str, width: int) -> str:
     import textwrap
 
-    labels = _LEADING_LABELS_PATTERN.match(line[: width // 2])
+    labels = _LABEL_BEFORE_VALUE_PATTERN.match(line[: width // 2])
     indent = len(labels[0]) if labels and labels[0].strip() else len(line) - len(line.lstrip()) + 2
     if any(indent + len(word) > width for word in line.split()):  # such as a long path
         indent = 2

@@ -91,7 +91,7 @@ class ResultPrinter(ABC):
     def print_result(self, document: Document) -> None:
         """Print the final result."""
 
-    def print_after_script_error(self, document: Document) -> None:  # noqa: B027  people need nothing
+    def print_failed_script_result(self, document: Document) -> None:  # noqa: B027  people need nothing
         """Called instead of ``print_result`` if a bug in the scenario script failed the job. The default prints
         nothing."""
 
@@ -237,7 +237,7 @@ class MachineReadablePrinter(ResultPrinter):
             self._print_header_once()
         super().progress(progress)
 
-    def print_after_script_error(self, document: Document) -> None:
+    def print_failed_script_result(self, document: Document) -> None:
         """Print any useful metrics of a job that failed because of a bug in the user's workload script.
 
         Metrics are printed in two cases:
