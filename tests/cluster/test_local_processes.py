@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, cast
 import pytest
 
 from ycsbpy.cluster.backends import local_processes
-from ycsbpy.cluster.backends.base import BackendContext
+from ycsbpy.cluster.backends.base import ClusterLaunchContext
 from ycsbpy.cluster.backends.local_processes import (
     LaunchSpec,
     ProcessBackend,
@@ -129,7 +129,7 @@ def made(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[Backend, Fake
     said: list[str] = []
     supervisor: Any = FakeSupervisor()
     ports: Any = Ports()
-    backend = Backend(BackendContext(Spec(kv=2), supervisor, tmp_path, said.append, ports))
+    backend = Backend(ClusterLaunchContext(Spec(kv=2), supervisor, tmp_path, said.append, ports))
     backend.start()
     return backend, supervisor, said
 
@@ -166,7 +166,7 @@ def start_again(data: Path, before: Topology, kv: int) -> tuple[Backend, FakeSup
     supervisor: Any = FakeSupervisor()
     ports: Any = Ports()
     said: list[str] = []
-    backend = Backend(BackendContext(Spec(kv=kv, wait_s=0), supervisor, data, said.append, ports, before))
+    backend = Backend(ClusterLaunchContext(Spec(kv=kv, wait_s=0), supervisor, data, said.append, ports, before))
     backend.start()
     return backend, supervisor, said
 
@@ -210,7 +210,7 @@ def test_only_a_first_start_removes_its_folders(
     before = started(tmp_path, backend)
     supervisor: Any = FakeSupervisor()
     ports: Any = Ports()
-    context = BackendContext(Spec(kv=3, wait_s=0), supervisor, tmp_path, print, ports, before)
+    context = ClusterLaunchContext(Spec(kv=3, wait_s=0), supervisor, tmp_path, print, ports, before)
     again = Backend(context)
     again.new_store_is = "Disconnected"
     with pytest.raises(ClusterError, match="not every store is Up"):

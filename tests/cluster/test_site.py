@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from ycsbpy.cluster.backends.base import BackendContext
+from ycsbpy.cluster.backends.base import ClusterLaunchContext
 from ycsbpy.cluster.ports import PortRegistry
 from ycsbpy.cluster.topology import Instance, Role, Spec, Topology
 from ycsbpy.errors import ClusterError
@@ -27,8 +27,8 @@ def supervisor() -> Iterator[ProcessSupervisor]:
 
 def context(
     data: Path, supervisor: ProcessSupervisor, before: Topology | None = None, *, owns_data: bool = True
-) -> BackendContext:
-    return BackendContext(Spec(), supervisor, data, print, PortRegistry(data / "ports"), before, owns_data)
+) -> ClusterLaunchContext:
+    return ClusterLaunchContext(Spec(), supervisor, data, print, PortRegistry(data / "ports"), before, owns_data)
 
 
 def test_a_first_start_takes_over_nothing(tmp_path: Path, supervisor: ProcessSupervisor) -> None:

@@ -14,7 +14,7 @@ from processes import until
 
 from ycsbpy.cluster import statedir
 from ycsbpy.cluster.backends import tiup
-from ycsbpy.cluster.backends.base import BackendContext
+from ycsbpy.cluster.backends.base import ClusterLaunchContext
 from ycsbpy.cluster.backends.tiup import (
     TiupBackend,
     _guess_store_addresses,
@@ -99,7 +99,7 @@ def backend(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> TiupBackend:
     monkeypatch.setattr(statedir, "LOCK_TRIES", 1)
     spec = Spec(tag="t1", tiup=sys.executable)
     return TiupBackend(
-        BackendContext(spec, ProcessSupervisor(), tmp_path, print, PortRegistry(tmp_path / "ports.json"))
+        ClusterLaunchContext(spec, ProcessSupervisor(), tmp_path, print, PortRegistry(tmp_path / "ports.json"))
     )
 
 

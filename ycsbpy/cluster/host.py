@@ -34,7 +34,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.cluster import backends, monitor, statedir
-from ycsbpy.cluster.backends.base import BackendContext
+from ycsbpy.cluster.backends.base import ClusterLaunchContext
 from ycsbpy.cluster.control import ControlServer, to_json_line
 from ycsbpy.cluster.logs import save_logs
 from ycsbpy.cluster.marker_file import read_data_dir_topology, write_data_dir_topology
@@ -227,7 +227,7 @@ class Host:
             )
         self._notify(f"Playground {self._home.tag} uses {name}: {why}")
         owns = self._topology.owns_data
-        context = BackendContext(
+        context = ClusterLaunchContext(
             self._spec, supervisor, data_dir, self._notify, ports, previous_topology, owns, self._stopping
         )
         self._backend = backends.create_backend(name, context)

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.errors import ClusterError, UsageError, did_you_mean
 
 if TYPE_CHECKING:
-    from ycsbpy.cluster.backends.base import Backend, BackendContext
+    from ycsbpy.cluster.backends.base import Backend, ClusterLaunchContext
     from ycsbpy.cluster.topology import Spec
 
 __all__ = ["AUTO_BACKEND", "BACKEND_NAMES", "choose_backend", "create_backend"]
@@ -73,7 +73,7 @@ def choose_backend(spec: Spec) -> tuple[str, str]:
     raise ClusterError(f"{' and '.join(given)}: need a real TiKV, and none is available: {why}")
 
 
-def create_backend(name: str, context: BackendContext) -> Backend:
+def create_backend(name: str, context: ClusterLaunchContext) -> Backend:
     """Create the named backend."""
     backend: Backend = _backend_class(name)(context)
     return backend

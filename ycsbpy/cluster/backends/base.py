@@ -2,7 +2,7 @@
 
 - A backend's methods block, and are called one at a time. The exception is ``stop``, which may interrupt another method
   and make that method fail.
-- A backend must start all processes through the supervisor in its ``BackendContext``, so that no process outlives the
+- A backend must start all processes through the supervisor in its ``ClusterLaunchContext``, so that no process outlives the
   playground.
 - A backend does not check the cluster's health. Health checks query PD, so they work for any cluster.
 """
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ycsbpy.cluster.topology import Instance, Spec, Topology
     from ycsbpy.processes.child import ProcessSupervisor
 
-__all__ = ["Backend", "BackendAvailability", "BackendContext"]
+__all__ = ["Backend", "BackendAvailability", "ClusterLaunchContext"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,7 +37,7 @@ class BackendAvailability:
 
 
 @dataclass(frozen=True)
-class BackendContext:
+class ClusterLaunchContext:
     """The settings and services that a backend needs to launch a local TiKV cluster (a playground).
 
     - ``data_dir``: the existing folder for the servers' files.

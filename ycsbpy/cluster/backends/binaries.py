@@ -19,7 +19,7 @@ from ycsbpy.cluster.topology import Role
 from ycsbpy.errors import ClusterError, UsageError
 
 if TYPE_CHECKING:
-    from ycsbpy.cluster.backends.base import BackendContext
+    from ycsbpy.cluster.backends.base import ClusterLaunchContext
     from ycsbpy.cluster.server_config import ServerFolderAndPorts
     from ycsbpy.cluster.topology import Spec
 
@@ -33,7 +33,7 @@ class BinariesBackend(ProcessBackend):
 
     name = "binaries"
 
-    def __init__(self, context: BackendContext) -> None:
+    def __init__(self, context: ClusterLaunchContext) -> None:
         super().__init__(context)
         pd, tikv = find_server_binaries(context.cluster_spec)
         missing = [name for name, path in ((PD_PROGRAM, pd), (TIKV_PROGRAM, tikv)) if path is None]

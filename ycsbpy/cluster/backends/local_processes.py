@@ -30,7 +30,7 @@ from ycsbpy.processes.child import log_tail
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from ycsbpy.cluster.backends.base import BackendContext
+    from ycsbpy.cluster.backends.base import ClusterLaunchContext
     from ycsbpy.processes.child import Child
 
 __all__ = ["LaunchSpec", "ProcessBackend", "describe_exit_status", "environment_without_proxies", "format_exit_message"]
@@ -88,7 +88,7 @@ class ProcessBackend(ABC):
 
     name = ""
 
-    def __init__(self, context: BackendContext) -> None:
+    def __init__(self, context: ClusterLaunchContext) -> None:
         self._context = context
         self._pd: _ServerProcess | None = None
         self._stores: list[_ServerProcess] = []

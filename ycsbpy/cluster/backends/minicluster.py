@@ -17,7 +17,7 @@ from ycsbpy.minicluster import check_data_folder
 from ycsbpy.processes.child import PARENT_PIPE_FD_PLACEHOLDER, READY_FD_PLACEHOLDER, python_environment
 
 if TYPE_CHECKING:
-    from ycsbpy.cluster.backends.base import BackendContext
+    from ycsbpy.cluster.backends.base import ClusterLaunchContext
     from ycsbpy.cluster.server_config import ServerFolderAndPorts
     from ycsbpy.cluster.topology import Spec
     from ycsbpy.processes.child import Child
@@ -30,7 +30,7 @@ class MiniClusterBackend(ProcessBackend):
 
     name = "minicluster"
 
-    def __init__(self, context: BackendContext) -> None:
+    def __init__(self, context: ClusterLaunchContext) -> None:
         check_data_folder(context.data_dir)
         super().__init__(context)
         self._store_flags = _store_flags(context)
@@ -75,7 +75,7 @@ class MiniClusterBackend(ProcessBackend):
         return ""
 
 
-def _store_flags(context: BackendContext) -> list[str]:
+def _store_flags(context: ClusterLaunchContext) -> list[str]:
     spec = context.cluster_spec
     config = read_toml(spec.kv_config)
     flags = ["--region-heartbeat=5"]

@@ -48,7 +48,7 @@ from ycsbpy.processes.folders import ensure_writable_folder
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-    from ycsbpy.cluster.backends.base import BackendContext
+    from ycsbpy.cluster.backends.base import ClusterLaunchContext
     from ycsbpy.cluster.topology import Spec, Topology
     from ycsbpy.observe.pd_http import StoreView
     from ycsbpy.processes.child import Child
@@ -120,7 +120,7 @@ class TiupBackend:
 
     name = "tiup"
 
-    def __init__(self, context: BackendContext) -> None:
+    def __init__(self, context: ClusterLaunchContext) -> None:
         self._context = context
         self._program = _find_tiup(context.cluster_spec)
         self._tag = TIUP_TAG_PREFIX + (context.cluster_spec.tag or context.data_dir.parent.name)
