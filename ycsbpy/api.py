@@ -28,7 +28,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, TypeAlias
 
 from ycsbpy.commands.compare_reports import compare
-from ycsbpy.commands.find_capacity import build_capacity_job, capacity_search
+from ycsbpy.commands.find_capacity import build_capacity_job, make_capacity_search_executor
 from ycsbpy.commands.replay import replay_job
 from ycsbpy.commands.verify_data import Verification
 from ycsbpy.commands.verify_data import verify_data as verified
@@ -225,7 +225,7 @@ def capacity(
     """
     call = _ApiCall(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
     earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
-    search = capacity_search(minutes, call.make_job_executor(), max_rate)
+    search = make_capacity_search_executor(minutes, call.make_job_executor(), max_rate)
     with call.override_workload_table_name():
         job = build_capacity_job(
             call.database_name, call.build_config(), minutes, driver=driver, workload=call.custom_workload

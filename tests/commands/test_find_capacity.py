@@ -11,7 +11,12 @@ from typing import TYPE_CHECKING
 import pytest
 from phasekit import OK, SECOND, Numbered, Scripted
 
-from ycsbpy.commands.find_capacity import RateSearch, build_search_job, capacity_search, validate_slos
+from ycsbpy.commands.find_capacity import (
+    RateSearch,
+    capacity_job_from_config,
+    make_capacity_search_executor,
+    validate_slos,
+)
 from ycsbpy.config import make_config
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.job import Job
@@ -92,7 +97,7 @@ def search(
     ids=str,
 )
 def test_a_search_names_the_settings_that_it_replaces(setting):
-    job = build_search_job("memory", make_config({"recordcount": 10, "slo": "p99<5ms", **setting}), minutes=1)
+    job = capacity_job_from_config("memory", make_config({"recordcount": 10, "slo": "p99<5ms", **setting}), minutes=1)
     assert [warning.split(": ")[1] for warning in job.warnings] == list(setting)
 
 
@@ -226,7 +231,7 @@ def test_without_a_result_no_rate_is_shown() -> None:
     async def interrupted(job: Job, **_: object) -> Document:
         return job.build_report([summary])
 
-    document = asyncio.run(capacity_search(executor=interrupted)(job))
+    document = asyncio.run(make_capacity_search_executor(executor=interrupted)(job))
     assert (document.capacity, document.phases) == (None, ())
     assert [str(problem) for problem in document.headlines] == ["Interrupted: no rate was tested to its end"]
     assert document.exit_code == 130

@@ -18,7 +18,7 @@ from ycsbpy.commands.chaos import (
     run_consistency_checks,
     run_jobs_under_faults,
 )
-from ycsbpy.commands.chaos_scenario import validate_chaos_scenario, with_scenario_checks
+from ycsbpy.commands.chaos_scenario import run_checks_after_recovery, validate_chaos_scenario
 from ycsbpy.commands.verify_economy import verify_total_balance
 from ycsbpy.commands.verify_history import check_history
 from ycsbpy.config import load_config
@@ -138,7 +138,7 @@ class ChaosPlan:
                 _load_table(config.without("target", "slo"))
             codec, keys = KeyCodec(is_txn=config.text("tikv.type") == "txn"), sorted(job.workload.load_keys())
             inject = partial(inject_faults, playground, self._faults, [job.workload.table], codec, keys=keys)
-            checked = partial(with_scenario_checks, config, partial(_check_replication, playground))
+            checked = partial(run_checks_after_recovery, config, partial(_check_replication, playground))
             yield ChaosRun(job, partial(run_jobs_under_faults, (), inject), checked)
 
 

@@ -7,7 +7,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.commands.chaos import run_consistency_checks
-from ycsbpy.commands.verify_data import check_table
+from ycsbpy.commands.verify_data import run_workload_data_checks
 from ycsbpy.config import Rank
 from ycsbpy.errors import RunError, UsageError
 from ycsbpy.jobs.job import Job
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.report.document import Document
 
-__all__ = ["validate_chaos_scenario", "with_scenario_checks"]
+__all__ = ["run_checks_after_recovery", "validate_chaos_scenario"]
 
 
 def validate_chaos_scenario(config: Config) -> None:
@@ -31,7 +31,7 @@ def validate_chaos_scenario(config: Config) -> None:
         raise UsageError("this workload has no check of its data; name a scenario that has a function with @NAME.check")
 
 
-def with_scenario_checks(config: Config, wait_for_recovery: Callable[[], str], document: Document) -> Document:
+def run_checks_after_recovery(config: Config, wait_for_recovery: Callable[[], str], document: Document) -> Document:
     """Wait for the cluster to recover, run the scenario's checks, and add their results to the report."""
     return run_consistency_checks([wait_for_recovery, partial(_run_scenario_checks, config, document)], document)
 
@@ -44,7 +44,7 @@ def _run_scenario_checks(config: Config, document: Document) -> str:
     - The scenario's own code raised an exception during the test. Injected faults should not cause that.
     - One type of operation never succeeded, so the checks may have passed only because the data did not change.
     """
-    proof, run = check_table("tikv", config), document.phases[-1]
+    proof, run = run_workload_data_checks("tikv", config), document.phases[-1]
     for error in run.errors:
         if is_error_from_python_exception(error.error):
             raise RunError(f"the checks hold, but {error.kind} has raised exceptions")

@@ -65,7 +65,13 @@ if TYPE_CHECKING:
     from ycsbpy.statistics.capacity_search import SearchResult, SearchStep
     from ycsbpy.workload.base import Workload
 
-__all__ = ["RateSearch", "build_capacity_job", "build_search_job", "capacity_search", "validate_slos"]
+__all__ = [
+    "RateSearch",
+    "build_capacity_job",
+    "capacity_job_from_config",
+    "make_capacity_search_executor",
+    "validate_slos",
+]
 
 _PEAK_RATE_PROBE_S = 2
 _CLIENT_HEADROOM_FACTOR = 4
@@ -107,11 +113,11 @@ def build_capacity_job(
 
     Unset properties, such as ``recordcount``, are read from the metadata that ``ycsbpy load`` stored in the database.
     """
-    make = partial(build_search_job, database, minutes=minutes, driver=driver, workload=workload)
+    make = partial(capacity_job_from_config, database, minutes=minutes, driver=driver, workload=workload)
     return build_run_job(make, database, config, driver) if workload is None else make(config)
 
 
-def build_search_job(
+def capacity_job_from_config(
     database: str, config: Config, minutes: float, *, driver: DriverBase | None = None, workload: Workload | None = None
 ) -> Job:
     """Build a capacity search job without reading the table's metadata. Raises ``UsageError`` for invalid settings."""
@@ -129,7 +135,7 @@ def build_search_job(
     return job
 
 
-def capacity_search(
+def make_capacity_search_executor(
     minutes: float = 3.0, executor: JobExecutor | None = None, max_rate: float | None = None
 ) -> JobExecutor:
     """Return a function that runs a job as a search for the highest rate that meets the job's SLOs.
@@ -198,7 +204,7 @@ class _RateTrialMeasurements:
     rate: float
     violations: list[SloMissCount]
     duration_s: int = 0
-    series: Mapping[str, Series] = field(default_factory=dict)
+    metrics_by_operation: Mapping[str, Series] = field(default_factory=dict)
     read_modify_write_series: Mapping[str, Series] = field(default_factory=dict)
     warmup_counts: PhaseCounts = field(default_factory=PhaseCounts)
 
@@ -208,10 +214,14 @@ class _RateTrialMeasurements:
             for a, b in zip(self.violations, violations, strict=True)
         ]
         self.duration_s += seconds
-        self.series = added((self.series, series))
+        self.metrics_by_operation = added((self.metrics_by_operation, series))
 
     def latencies(self, operation_name: str) -> LatencyCounts:
-        return self.series[operation_name].latencies() if operation_name in self.series else LatencyCounts()
+        return (
+            self.metrics_by_operation[operation_name].latencies()
+            if operation_name in self.metrics_by_operation
+            else LatencyCounts()
+        )
 
     def percentiles(self, operation_name: str, wanted_percentiles: Iterable[float]) -> dict[float, int]:
         """Return latency percentiles for one kind of operation. They are 0 if no operation succeeded."""
@@ -278,14 +288,14 @@ class _SloViolationCounter(NullObserver):
         """Do nothing: the counter does not need the phase's start time."""
 
     def add_window_latencies(
-        self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]
+        self, start_ns: int, end_ns: int, series: Mapping[str, Series], read_modify_write_steps: Mapping[str, Series]
     ) -> None:
         """Count the SLO violations in one second of a trial run, and pass them to the capacity search.
 
         Stops the trial once the search has enough data. The warm-up is skipped. So is the trial's last interval, if it
         is shorter than half a second and has no violations.
 
-        ``series`` has the latencies by operation type. ``inner`` has the separate read and write latencies of
+        ``series`` has the latencies by operation type. ``read_modify_write_steps`` has the separate read and write latencies of
         read-modify-write operations.
         """
         if (start_ns + end_ns) // 2 < self._begin_ns:
@@ -293,7 +303,9 @@ class _SloViolationCounter(NullObserver):
         counts_as_full_second = end_ns - start_ns > NS_PER_SECOND // 2
         late = _count_slo_violations(self._slos, series)
         self.measurements.add(late, int(counts_as_full_second), series)
-        self.measurements.read_modify_write_series = added((self.measurements.read_modify_write_series, inner))
+        self.measurements.read_modify_write_series = added(
+            (self.measurements.read_modify_write_series, read_modify_write_steps)
+        )
         if not counts_as_full_second and not any(part.violation_count for part in late):
             return
         is_over = self._search.add_one_second_sample([(part.operation_count, part.violation_count) for part in late])
@@ -498,9 +510,9 @@ class RateSearch:
         self.problems = tuple(_search_result_problems(self.capacity, estimate, self._seconds / 60, summary))
         limiting = summary if limit is CapacityLimitReason.CLIENT else self._nearest_failed_trial_above(estimate.rate)
         result = self._summarize_rate_trial(nearest, whole_step, plan)
-        return result if limiting is None else replace(result, diagnosis=self._diagnose_with_slos(limiting))
+        return result if limiting is None else replace(result, diagnosis=self._diagnose_slo_violation(limiting))
 
-    def _diagnose_with_slos(self, step: Summary) -> Diagnosis | None:
+    def _diagnose_slo_violation(self, step: Summary) -> Diagnosis | None:
         """Find the bottleneck that made a trial run miss its SLOs. ``step`` is the trial's summary.
 
         The summary already has a diagnosis, but that was made without knowledge of the SLOs. This method repeats the
@@ -578,7 +590,7 @@ class RateSearch:
             if step is nearest:
                 joined[-1] = step
             elif joined[-1] is not nearest:
-                joined[-1].add(step.violations, step.duration_s, step.series)
+                joined[-1].add(step.violations, step.duration_s, step.metrics_by_operation)
         displayed_slo = _choose_slo_to_display(self._slos, slo_index)
         ranks = [50.0, 99.0, *(float(each.figure[1:]) for each in self._slos if each.figure != "errors")]
         return tuple(
@@ -603,7 +615,7 @@ class RateSearch:
         """
         summary = summary_from_counts(
             counts_from_summary(full_summary).delta_since(
-                step.warmup_counts, step.series, step.read_modify_write_series
+                step.warmup_counts, step.metrics_by_operation, step.read_modify_write_series
             )
         )
         if (known := full_summary.diagnosis) is not None:

@@ -86,7 +86,7 @@ def replay_job(
         config = config.with_value("recordcount", "1", "replay")  # not used, but a run must have records
     is_limited = any(config.value(name) for name in ("operationcount", "maxexecutiontime", "stages"))
     limits = RunSettings.from_config(config, "run") if is_limited else None
-    speed_used = None if _user_set_rate_property_name(config) else speed or 1.0
+    speed_used = None if _find_explicit_rate_property(config) else speed or 1.0
     capabilities = make_database(database, config, driver).capabilities
     can_expire = (
         capabilities.needs_tikv and config.text("tikv.type") == "raw" and config.text("tikv.apiversion") != "V1"
@@ -138,7 +138,7 @@ def replay_job(
         )
 
 
-def _user_set_rate_property_name(config: Config) -> str:
+def _find_explicit_rate_property(config: Config) -> str:
     return next((name for name in ("target", "stages") if config.was_set(name)), "")
 
 
@@ -149,7 +149,7 @@ def _validate_replay_options(config: Config, speed: float | None, *, keep_misses
         raise config.error("batch.size", "replay sends each operation by itself; write 1")
     if speed is not None and not 1e-9 <= speed <= 1e12:
         raise UsageError(f"--speed: {speed:g} is not from 1e-09 to 1e+12; --target 0 runs as fast as possible")
-    if speed is not None and (other := _user_set_rate_property_name(config)):
+    if speed is not None and (other := _find_explicit_rate_property(config)):
         raise config.error(other, "--speed sets the rate, too; use only one of them")
     if keep_misses_without_preload:
         raise UsageError("--keep-misses says what --preload leaves out; add --preload")
@@ -270,18 +270,22 @@ def _explain_missing_records(store: DiskBackedTrace, *, preload: bool) -> str:
 
 
 async def _run_replay(
-    schedule: TraceSchedule | None, stream: TraceStream, truncated_at: int | None, why_missing: str, order: PhaseRequest
+    schedule: TraceSchedule | None,
+    stream: TraceStream,
+    truncated_at: int | None,
+    not_found_explanation: str,
+    phase_request: PhaseRequest,
 ) -> Summary:
     """Replay a trace, and return the run's summary with replay-specific warnings added.
 
     - ``truncated_at``: the number of operations read, if only the start of the trace was read; else None.
-    - ``why_missing``: the explanation to include in a warning about records that were not found.
-    - ``order``: the benchmark phase to run, with its plan and workload.
+    - ``not_found_explanation``: the explanation to include in a warning about records that were not found.
+    - ``phase_request``: the benchmark phase to run, with its plan and workload.
     """
-    plan, workload = order.plan, order.workload
+    plan, workload = phase_request.plan, phase_request.workload
     assert isinstance(workload, ReplayWorkload)
     workload.key_order.waits = 0
-    summary = await run_in_process(replace(order, plan=replace(plan, trace_schedule=schedule)))
+    summary = await run_in_process(replace(phase_request, plan=replace(plan, trace_schedule=schedule)))
     ended, problems = summary.accounting, list(summary.problems)
     waits = min(workload.key_order.waits, ended.done)
     if waits > _BLOCKED_OPS_WARNING_FRACTION * ended.done:
@@ -307,7 +311,8 @@ async def _run_replay(
     if ended.not_found:
         problems.append(
             make_problem(
-                ProblemKind.RECORDS_NOT_FOUND, f"{ended.not_found:,} of {ended.done:,} operations; {why_missing}"
+                ProblemKind.RECORDS_NOT_FOUND,
+                f"{ended.not_found:,} of {ended.done:,} operations; {not_found_explanation}",
             )
         )
     return replace(summary, problems=worst_first(problems))

@@ -29,7 +29,13 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.report.document import Document
 
-__all__ = ["FULL_TABLE_READ_PROPERTIES", "Verification", "check_all_records_read", "check_table", "verify_data"]
+__all__ = [
+    "FULL_TABLE_READ_PROPERTIES",
+    "Verification",
+    "check_all_records_read",
+    "run_workload_data_checks",
+    "verify_data",
+]
 
 FULL_TABLE_READ_PROPERTIES = {
     "requestdistribution": "sequential",
@@ -95,7 +101,7 @@ def verify_data(
         if make_workload(config, 0).checks_table:
             for warning in config.warnings:
                 notify(f"warning: {warning}")
-            return Verification(check_table(database, config, notify, driver))
+            return Verification(run_workload_data_checks(database, config, notify, driver))
         if isinstance(config, ConfigWithWorkload):
             raise UsageError(f"the {config.text('workload')} has no checks; add one with its decorator check")
     expected_records = RecordsToVerify([config])
@@ -180,7 +186,7 @@ def _verify_record_range(
     return Verification(text, count, error, result.wrong_records, result.keys_with_ambiguous_last_write)
 
 
-def check_table(
+def run_workload_data_checks(
     database: str, config: Config, notify: Notify = lambda _: None, driver: DriverBase | None = None
 ) -> str:
     """Run the workload's own checks of its table, and return their result. Raises ``DataIntegrityError`` if one

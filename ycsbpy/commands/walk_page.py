@@ -40,7 +40,7 @@ Each key names the step of TiKV's scale-out tutorial after which the replicas ar
 
 def render_tutorial_report_html(result: Proof) -> str:
     """Render the results of an automated run of TiKV's scale-out tutorial as an HTML page."""
-    parts = [_render_header(result)]
+    parts = [_render_html_report_header(result)]
     during = next((step.facts["during"] for step in result.steps if "during" in step.facts), None)
     if during is not None:
         parts.append(_render_metrics_during_scale_out(during, result.timeline))
@@ -57,7 +57,7 @@ def _page_title(result: Proof) -> str:
     return f"Replication and rebalancing from {stores} to {format_count(stores + result.plan.add, 'store')}"
 
 
-def _render_header(result: Proof) -> str:
+def _render_html_report_header(result: Proof) -> str:
     plan = result.plan
     if result.good:
         outcome = f'<p class="good">All {len(result.steps)} steps passed.</p>'

@@ -10,7 +10,7 @@ from dataclasses import replace
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
-from ycsbpy.commands.find_capacity import capacity_search
+from ycsbpy.commands.find_capacity import make_capacity_search_executor
 from ycsbpy.commands.html_report import write_sweep_reports
 from ycsbpy.config.masking import mask_command_line
 from ycsbpy.config.property_class import Section
@@ -180,7 +180,9 @@ class _SweepRunner:
         if case.masked_settings and not config.was_set("label"):
             config = config.with_value("label", case.name, "the sweep")
         executor = make_worker_executor(options.workers)
-        executor = capacity_search(options.minutes, executor, options.max_rate) if options.capacity else executor
+        executor = (
+            make_capacity_search_executor(options.minutes, executor, options.max_rate) if options.capacity else executor
+        )
         document = await self._run_job(options.make_job(case.database, config), executor)
         if script_errors := keep_only_script_errors(document.headlines):
             raise ScriptError(script_errors)

@@ -14,7 +14,7 @@ from functools import cached_property
 from itertools import product
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ycsbpy.commands.find_capacity import build_search_job, capacity_search
+from ycsbpy.commands.find_capacity import capacity_job_from_config, make_capacity_search_executor
 from ycsbpy.config import Config, Placed
 from ycsbpy.config.builtin_workloads import find_builtin_workload
 from ycsbpy.config.masking import MASK, masked, register_secrets, secret_fingerprint
@@ -127,12 +127,12 @@ class SweepOptions:
             raise UsageError(f"reload: {self.reload!r} is not one of {', '.join(RELOAD_MODES)}")
         if self.max_rate is not None and not self.capacity:
             raise UsageError("--max-rate needs --capacity; --target limits the rate of a run")
-        capacity_search(self.minutes, max_rate=self.max_rate)  # checks the rate
+        make_capacity_search_executor(self.minutes, max_rate=self.max_rate)  # checks the rate
 
     def make_job(self, database: str, config: Config) -> Job:
         """Build the job for one run. Raises ``UsageError``."""
         return (
-            build_search_job(database, config, self.minutes)
+            capacity_job_from_config(database, config, self.minutes)
             if self.capacity
             else Job.from_config("run", database, config)
         )

@@ -303,11 +303,11 @@ class _ProgressSender(NullObserver):
         self._offset_ns = start.start_ns - start.first_start_ns + start.late_ns
 
     def add_window_latencies(
-        self, _start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]
+        self, _start_ns: int, end_ns: int, series: Mapping[str, Series], read_modify_write_steps: Mapping[str, Series]
     ) -> None:
         end_ns += self._offset_ns
         self._histograms = messages.WindowHistograms(
-            pack_series(series), pack_series(inner), end_ns, self._late_ns, is_final_window=False
+            pack_series(series), pack_series(read_modify_write_steps), end_ns, self._late_ns, is_final_window=False
         )
 
     def progress(self, progress: PhaseProgress) -> None:

@@ -85,10 +85,13 @@ class RecoveryJournal(NullObserver):
         self._thread = ThreadPoolExecutor(1, "ycsbpy-journal")
 
     def add_window_latencies(
-        self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]
+        self, start_ns: int, end_ns: int, series: Mapping[str, Series], read_modify_write_steps: Mapping[str, Series]
     ) -> None:
         """Add the latencies of one time window to the totals."""
-        self._total_series, self._inner_series = added((self._total_series, series)), added((self._inner_series, inner))
+        self._total_series, self._inner_series = (
+            added((self._total_series, series)),
+            added((self._inner_series, read_modify_write_steps)),
+        )
 
     def problem(self, problem: Problem) -> None:
         """Record an error or warning, to be included when the partial results are next written to disk."""

@@ -118,12 +118,12 @@ class PhaseCounts:
         return merge_fields(self, other)
 
     def delta_since(
-        self, earlier: PhaseCounts, series: Mapping[str, Series], inner: Mapping[str, Series]
+        self, earlier: PhaseCounts, series: Mapping[str, Series], read_modify_write_steps: Mapping[str, Series]
     ) -> PhaseCounts:
         """Subtract an ``earlier`` snapshot of the same phase from these counters, for example to exclude a warm-up.
 
         Latency histograms cannot be subtracted, so the caller passes those recorded since the snapshot: ``series`` for
-        whole operations, and ``inner`` for the reads and updates inside read-modify-writes.
+        whole operations, and ``read_modify_write_steps`` for the reads and updates inside read-modify-writes.
         """
         start_ns = earlier.elapsed_ns
         part: PhaseCounts = counter_delta(self, earlier)
@@ -138,7 +138,7 @@ class PhaseCounts:
             errors=tuple(error for error in errors if error.count),
             calls={kind: _cap_statement_max_latencies(calls, series, kind) for kind, calls in part.calls.items()},
             series=series,
-            inner=inner,
+            inner=read_modify_write_steps,
             windows=[
                 replace(one, start_ns=max(0, one.start_ns - start_ns), end_ns=one.end_ns - start_ns) for one in windows
             ],

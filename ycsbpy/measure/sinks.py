@@ -27,11 +27,11 @@ class WindowSink(Protocol):
         """Called when the phase starts, with the time in nanoseconds since 1970."""
 
     def add_window_latencies(
-        self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]
+        self, start_ns: int, end_ns: int, series: Mapping[str, Series], read_modify_write_steps: Mapping[str, Series]
     ) -> None:
         """Called at the end of each time window with its latency histograms.
 
-        Times are in nanoseconds since the phase began. ``inner`` has the latencies of the reads and updates inside
+        Times are in nanoseconds since the phase began. ``read_modify_write_steps`` has the latencies of the reads and updates inside
         read-modify-writes.
         """
 

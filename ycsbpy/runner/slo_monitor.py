@@ -44,7 +44,7 @@ class SloMonitor:
         """Do nothing. ``WindowSink`` requires this method."""
 
     def add_window_latencies(
-        self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]
+        self, start_ns: int, end_ns: int, series: Mapping[str, Series], read_modify_write_steps: Mapping[str, Series]
     ) -> None:
         """Evaluate the SLOs on one time window, and abort the phase if they have been missed for too long."""
         seconds = (end_ns - start_ns) / NS_PER_SECOND

@@ -10,7 +10,7 @@ from ycsbpy.cli.flags.duration_type import DurationRange
 from ycsbpy.cli.flags.options import bench_options, override_flag_help, remove_options, workers_option
 from ycsbpy.cli.job_runner import run_and_report
 from ycsbpy.cli.subcommands.load_run import regression_check_options
-from ycsbpy.commands.find_capacity import build_capacity_job, capacity_search
+from ycsbpy.commands.find_capacity import build_capacity_job, make_capacity_search_executor
 from ycsbpy.fleet.launcher import make_worker_executor
 
 if TYPE_CHECKING:
@@ -45,7 +45,7 @@ def capacity(
     ycsbpy capacity -P workloada --slo 'READ.p99 < 5ms'
     ycsbpy capacity -P workloadb --slo 'p99.9 < 20ms' --slo 'errors < 0.1%'
     """
-    search = capacity_search(minutes, make_worker_executor(workers), max_rate)
+    search = make_capacity_search_executor(minutes, make_worker_executor(workers), max_rate)
     job = build_capacity_job(arguments.database, arguments.config(), minutes)
     run_and_report(job, arguments, search, baseline, junit_file=junit_file)
 

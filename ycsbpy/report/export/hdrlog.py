@@ -54,7 +54,11 @@ class _HdrLogWriter:
         self._started_ns = started_wall_ns
 
     def add_window_latencies(
-        self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series] = _NO_SERIES
+        self,
+        start_ns: int,
+        end_ns: int,
+        series: Mapping[str, Series],
+        read_modify_write_steps: Mapping[str, Series] = _NO_SERIES,
     ) -> None:
         self._pool.submit(self._write, start_ns, end_ns, series)
 
@@ -120,9 +124,13 @@ class PerSeriesHdrLogs(_HdrLogWriter):
         check_output_folder_exists(prefix)
 
     def add_window_latencies(
-        self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series] = _NO_SERIES
+        self,
+        start_ns: int,
+        end_ns: int,
+        series: Mapping[str, Series],
+        read_modify_write_steps: Mapping[str, Series] = _NO_SERIES,
     ) -> None:
-        super().add_window_latencies(start_ns, end_ns, with_inner(series, inner))
+        super().add_window_latencies(start_ns, end_ns, with_inner(series, read_modify_write_steps))
 
     def _write_line(self, name: str, line: str) -> None:
         name = to_java_ycsb_series_name(name)
