@@ -34,7 +34,7 @@ from ycsbpy.config.masking import (
     sanitize_for_output,
 )
 from ycsbpy.config.no_effect_warnings import PropertyWarning, no_effect_warning
-from ycsbpy.config.origins import FileOrigin, Origin, builtin_workload_of, is_origin_one_of
+from ycsbpy.config.origins import FileOrigin, Origin, builtin_workload_name_of, is_origin_one_of
 from ycsbpy.config.properties import MAX_RECORDS_OR_OPERATIONS, PROPERTY_TABLE, find_property
 from ycsbpy.config.properties_file import read_properties
 from ycsbpy.config.property_class import Property
@@ -197,7 +197,7 @@ class Config:
 
         The counts in those files, such as 1,000 records, are only examples, and not the user's choice.
         """
-        return self.rank(name) is Rank.FILE and bool(builtin_workload_of(self.origin(name)))
+        return self.rank(name) is Rank.FILE and bool(builtin_workload_name_of(self.origin(name)))
 
     def _total_records_to_load(self) -> int:
         """Return the number of records in the fully loaded table, even if this command loads only a range of them."""
@@ -364,7 +364,7 @@ def _settings_from_files(
 ) -> Iterator[_RawSetting]:
     for path, display_name in _resolve_property_files(files):
         yield from _settings_from_file(path, display_name, Rank.FILE, warnings)
-        if as_go_ycsb and builtin_workload_of(display_name):
+        if as_go_ycsb and builtin_workload_name_of(display_name):
             for known, text in go_ycsb.WORKLOAD_OVERRIDES.get(path.name, {}).items():
                 yield _RawSetting(known, text, f"go-ycsb's {path.name}", Rank.FILE)
 
@@ -394,7 +394,7 @@ def _settings_from_user_file(path: Path | None, warnings: list[str]) -> Iterator
 def _settings_from_file(path: Path, display_name: str, rank: Rank, warnings: list[str]) -> Iterator[_RawSetting]:
     lines: dict[str, int] = {}
     for entry in read_properties(path, display_name):
-        where = FileOrigin(f"{display_name}:{entry.line}", str(path), builtin_workload_of(display_name))
+        where = FileOrigin(f"{display_name}:{entry.line}", str(path), builtin_workload_name_of(display_name))
         if (name := entry.name.lower()) in lines:
             warnings.append(
                 f"{where}: {printable(entry.name)}: already set in line {lines[name]}; the last value is used"
@@ -505,7 +505,7 @@ class _InterpolatedSetting(NamedTuple):
     """A property after each ``${name}`` in its text has been replaced."""
 
     setting: _RawSetting
-    referenced_variables: dict[str, bool]
+    variable_is_defined: dict[str, bool]
     """Maps each referenced ``${name}`` to whether it is set."""
 
 
@@ -557,7 +557,7 @@ def _build_config(
             unset = [one for one, is_set in used.items() if not is_set]
             warnings += _unset_variable_warnings(item, unset, has_secret=_has_secret(item, entry))
             if entry.name.endswith(".*"):
-                entry = _property_from_wildcard(entry, item)
+                entry = _define_property_from_pattern(entry, item)
                 table[entry.name] = entry
             settings[entry.name] = _parse_setting(entry, final, warnings)
     if len(warnings) > _MAX_WARNINGS:
@@ -566,7 +566,7 @@ def _build_config(
     return Config(table, settings, tuple(warnings), unknown, _unused=unused)
 
 
-def _property_from_wildcard(wildcard: Property, item: _RawSetting) -> Property:
+def _define_property_from_pattern(wildcard: Property, item: _RawSetting) -> Property:
     """Create the definition of a concrete property from the wildcard definition that matches its name.
 
     For example, ``mysql.session.sql_mode`` gets a renamed copy of ``mysql.session.*``. A property needs a definition of
@@ -627,7 +627,7 @@ def _parse_setting(entry: Property, item: _RawSetting, warnings: list[str]) -> S
             f"{item.origin}: {item.name}: is {item.text.strip() or 'empty'}, so its default applies: {default}"
         )
         return _default_setting(entry)
-    warnings.extend(_suspicious_text_warnings(entry, item))
+    warnings.extend(_stray_character_warnings(entry, item))
     return _parse_and_validate(entry, item)
 
 
@@ -646,7 +646,7 @@ def _with_go_ycsb_workload_warning(config: Config) -> Config:
     if "go-ycsb" not in (config.value("profile"), config.value("outputprofile")):
         return config
     for workload, values in go_ycsb.WORKLOAD_OVERRIDES.items():
-        if names := [name for name in values if builtin_workload_of(config.origin(name)) == workload]:
+        if names := [name for name in values if builtin_workload_name_of(config.origin(name)) == workload]:
             ours = " and ".join(f"{name}={config.value(name)}" for name in names)
             theirs = " ".join(f"-p {name}={values[name]}" for name in names)
             config = config.with_warning(f"the built-in {workload} has {ours}; for go-ycsb's {workload}, add {theirs}")
@@ -672,7 +672,7 @@ def _default_setting(entry: Property) -> Setting:
 
 def _parse_and_validate(entry: Property, raw: _RawSetting) -> Setting:
     try:
-        value = entry.parse(go_ycsb.normalize_disabled_value(entry.name, raw.text))
+        value = entry.parse(go_ycsb.translate_go_ycsb_off_value(entry.name, raw.text))
     except ValueError as error:
         hidden = entry.secret or is_secret(raw.name)
         reason = f"its value is not valid ({entry.kind.value})" if hidden else sanitize_for_output(str(error))
@@ -693,7 +693,7 @@ def _ignored_property_warnings(entry: Property, raw: _RawSetting) -> list[str]:
     return [] if asks_for_nothing else [no_effect_warning(raw.name, entry.ignored, where=raw.origin)]
 
 
-def _suspicious_text_warnings(entry: Property, raw: _RawSetting) -> list[str]:
+def _stray_character_warnings(entry: Property, raw: _RawSetting) -> list[str]:
     if entry.kind is not Kind.TEXT:
         return []
     warnings = []

@@ -15,8 +15,8 @@ __all__ = [
     "OTHER_DATABASE_PREFIXES",
     "PROGRAM_NAME",
     "WORKLOAD_OVERRIDES",
-    "normalize_disabled_value",
     "should_use_default",
+    "translate_go_ycsb_off_value",
 ]
 
 PROGRAM_NAME = "go-ycsb"
@@ -67,7 +67,7 @@ def should_use_default(entry: Property, text: str) -> bool:
     return bool(entry.tools) and not text.strip() and not is_name
 
 
-def normalize_disabled_value(name: str, text: str) -> str:
+def translate_go_ycsb_off_value(name: str, text: str) -> str:
     """Translate go-ycsb's way of disabling a setting, zero or a negative number, to ycsbpy's equivalent.
 
     For example, "no batching" is ``batch.size=0`` in go-ycsb, but ``1`` (one record per operation) in ycsbpy. Other

@@ -36,6 +36,7 @@ __all__ = [
     "MASK",
     "is_secret",
     "legacy_mask_property_value",
+    "make_record_text_printable",
     "mask_command_line",
     "mask_unless_property_name",
     "masked",
@@ -43,7 +44,6 @@ __all__ = [
     "replace_control_chars",
     "resembles_secret_name",
     "sanitize_for_output",
-    "sanitize_keys_and_values",
     "secret_fingerprint",
 ]
 
@@ -79,7 +79,7 @@ _AT_HOST_PATTERN = re.compile(r"@(?!sha\d+:)(?:[\w.-]*+(?::[0-9]|/|\()|\[|(?:[0-
 
 To avoid false matches such as ``tikv:v8@prod``, the host must be an IP address, or be followed by a port or path.
 """
-_IMAGE_TAG_OR_TIME_PATTERN = re.compile(
+_PASSWORD_LOOKALIKE_PATTERN = re.compile(
     r"[^@]*@sha\d+:|(?:[0-9]+/[^@:]*:)?(?:v?[0-9]+\.[0-9][\w.+-]*|latest|nightly)@|[0-5][0-9](?::[0-5][0-9])?@"
 )
 _PORT_AND_PATH_PATTERN = re.compile(r"[0-9]{2,5}/(?:[^@]*/|[^@]*[?&]\w+=[^@&]*)?")
@@ -216,7 +216,7 @@ def sanitize_for_output(text: str) -> str:
     return replace_control_chars(_mask_detected_secrets(_mask_known_secrets(text)))
 
 
-def sanitize_keys_and_values(text: str) -> str:
+def make_record_text_printable(text: str) -> str:
     """Mask registered secrets and replace control characters in text that contains database keys or values.
 
     Unlike ``sanitize_for_output``, this does not mistake a key such as ``user:ann@example.com`` for credentials.
@@ -313,7 +313,7 @@ def _secret_spans(text: str, name: str) -> Iterator[tuple[int, int]]:
             is_password = not (
                 _is_non_address_property(name)
                 or text[begin:end] in _known_non_secrets
-                or _IMAGE_TAG_OR_TIME_PATTERN.match(text, begin)
+                or _PASSWORD_LOOKALIKE_PATTERN.match(text, begin)
             )
         if is_password:
             yield begin, end

@@ -8,19 +8,19 @@ from ycsbpy.config.values import Kind
 __all__ = ["MEASUREMENT_PROPERTIES"]
 
 _GO_YCSB_ONLY, _JAVA_YCSB_ONLY, _GO_AND_JAVA_YCSB = (Tool.GO,), (Tool.JAVA,), (Tool.GO, Tool.JAVA)
-_MEASUREMENT_SECTION = Section.MEASUREMENT
+_MEASUREMENT_DOC_SECTION = Section.MEASUREMENT
 _JAVA_CLASS_PREFIX_BY_EXPORTER = {"text": "Text", "json": "JSON", "jsonarray": "JSONArray"}
 
 
 def _bool_property(name: str, default: str, meaning: str, tools: tuple[Tool, ...]) -> Property:
-    return Property(name, Kind.BOOL, default, meaning, _MEASUREMENT_SECTION, tools, affects_result=False)
+    return Property(name, Kind.BOOL, default, meaning, _MEASUREMENT_DOC_SECTION, tools, affects_result=False)
 
 
 def _path_property(
     name: str, meaning: str, tools: tuple[Tool, ...] = (), *, flag: str = "", example: str = ""
 ) -> Property:
     return Property(
-        name, Kind.PATH, "", meaning, _MEASUREMENT_SECTION, tools, flag=flag, example=example, affects_result=False
+        name, Kind.PATH, "", meaning, _MEASUREMENT_DOC_SECTION, tools, flag=flag, example=example, affects_result=False
     )
 
 
@@ -32,7 +32,7 @@ MEASUREMENT_PROPERTIES = (
         "Which latency the tables show. op is the service time, measured from when a request is sent. intended is the "
         "response time, measured from when it was scheduled, which corrects for coordinated omission. both shows "
         "both. A number sets status.interval instead, as in go-ycsb.",
-        _MEASUREMENT_SECTION,
+        _MEASUREMENT_DOC_SECTION,
         _GO_AND_JAVA_YCSB,
         minimum=0,
         maximum=1e9,
@@ -45,7 +45,7 @@ MEASUREMENT_PROPERTIES = (
         Kind.DURATION,
         "10",
         "Seconds between status lines; 0 means none.",
-        _MEASUREMENT_SECTION,
+        _MEASUREMENT_DOC_SECTION,
         _JAVA_YCSB_ONLY,
         minimum=0,
         maximum=1e9,
@@ -57,7 +57,7 @@ MEASUREMENT_PROPERTIES = (
         Kind.TEXT,
         "",
         "Name of this run in its report.",
-        _MEASUREMENT_SECTION,
+        _MEASUREMENT_DOC_SECTION,
         _JAVA_YCSB_ONLY,
         example="before the upgrade",
         affects_result=False,
@@ -68,7 +68,7 @@ MEASUREMENT_PROPERTIES = (
         "hdrhistogram",
         "Histograms are always recorded (1 ns to 1 h, 3 digits). raw, csv and hdrhistogram+raw are the same: they "
         "also write a line for every operation during the run.",
-        _MEASUREMENT_SECTION,
+        _MEASUREMENT_DOC_SECTION,
         _GO_AND_JAVA_YCSB,
         choices=("hdrhistogram", "histogram", "hdrhistogram+histogram", "hdrhistogram+raw", "timeseries", "raw", "csv"),
         refused=(
@@ -101,7 +101,7 @@ MEASUREMENT_PROPERTIES = (
         "plain",
         "Style of the tables on stdout: lines, a table, or JSON. With json, nothing else is on stdout; each "
         "interval and the final result is an array on its own line.",
-        _MEASUREMENT_SECTION,
+        _MEASUREMENT_DOC_SECTION,
         _GO_YCSB_ONLY,
         choices=("plain", "table", "json"),
         affects_result=False,
@@ -112,7 +112,7 @@ MEASUREMENT_PROPERTIES = (
         None,
         "go-ycsb prints the lines that its scripts expect, whichever keys are used: no Intended- lines, and names such "
         "as UPDATE_ERROR.",
-        _MEASUREMENT_SECTION,
+        _MEASUREMENT_DOC_SECTION,
         choices=("ycsb", "go-ycsb"),
         example="go-ycsb",
         unset="as profile",
@@ -124,7 +124,7 @@ MEASUREMENT_PROPERTIES = (
         "none",
         "Print the final results in a format of Java YCSB: text, json or jsonarray. With none, outputstyle applies. "
         "Everything else goes to stderr.",
-        _MEASUREMENT_SECTION,
+        _MEASUREMENT_DOC_SECTION,
         _JAVA_YCSB_ONLY,
         choices=("none", *_JAVA_CLASS_PREFIX_BY_EXPORTER),
         aliases=tuple(
@@ -142,7 +142,7 @@ MEASUREMENT_PROPERTIES = (
         Kind.LIST,
         None,
         "Percentiles that tables and exporters show.",
-        _MEASUREMENT_SECTION,
+        _MEASUREMENT_DOC_SECTION,
         _JAVA_YCSB_ONLY,
         minimum=1,
         maximum=100,
@@ -161,7 +161,7 @@ MEASUREMENT_PROPERTIES = (
         Kind.PATH,
         "./",
         "Prefix for the names of those files.",
-        _MEASUREMENT_SECTION,
+        _MEASUREMENT_DOC_SECTION,
         _GO_YCSB_ONLY,
         affects_result=False,
     ),
@@ -184,7 +184,7 @@ MEASUREMENT_PROPERTIES = (
         "",
         "Serve Prometheus metrics of the run at http://HOST:PORT/metrics. Everybody who can reach the address can read "
         "them.",
-        _MEASUREMENT_SECTION,
+        _MEASUREMENT_DOC_SECTION,
         flag="--metrics-listen",
         example="127.0.0.1:9090",
         affects_result=False,
@@ -195,7 +195,7 @@ MEASUREMENT_PROPERTIES = (
         "",
         "Record every call of the run with its response, for ycsbpy verify history. Use few records, for example "
         "recordcount=10. The operations run in Python, which is slower.",
-        _MEASUREMENT_SECTION,
+        _MEASUREMENT_DOC_SECTION,
         flag="--history",
         example="run.history",
     ),
@@ -217,7 +217,7 @@ MEASUREMENT_PROPERTIES = (
         Kind.CHOICE,
         "ns",
         "Unit of the latencies in interval logs. YCSB writes microseconds (us), so tools for its logs need that.",
-        _MEASUREMENT_SECTION,
+        _MEASUREMENT_DOC_SECTION,
         choices=("ns", "us"),
         aliases=(("nanoseconds", "ns"), ("microseconds", "us"), ("µs", "us")),
         affects_result=False,

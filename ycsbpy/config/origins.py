@@ -10,7 +10,7 @@ from __future__ import annotations
 from enum import StrEnum, unique
 from typing import Self
 
-__all__ = ["FileOrigin", "Origin", "builtin_workload_of", "is_origin_one_of", "is_setting_from_resumed_load"]
+__all__ = ["FileOrigin", "Origin", "builtin_workload_name_of", "is_origin_one_of", "is_setting_from_resumed_load"]
 
 
 @unique
@@ -37,7 +37,7 @@ class Origin(StrEnum):
     """The setting was read from tables that the user had loaded before starting ``ycsbpy sweep``."""
     RESUME = "--resume"
     """A value that a resumed load restored from its checkpoint."""
-    RESUME_REINSERTING_RECORDS = "--resume, which repeats records"
+    RESUMED_LOAD_WITH_OVERLAP = "--resume, which repeats records"
     """Marks an ``insertcount`` that ``load --resume`` computed, and whose range may include records that are already
     loaded.
 
@@ -70,9 +70,9 @@ def is_origin_one_of(origin: str, *members: Origin) -> bool:
 
 def is_setting_from_resumed_load(origin: str) -> bool:
     """Return whether a setting's value was computed by ``load --resume``, which continues an interrupted load."""
-    return is_origin_one_of(origin, Origin.RESUME, Origin.RESUME_REINSERTING_RECORDS)
+    return is_origin_one_of(origin, Origin.RESUME, Origin.RESUMED_LOAD_WITH_OVERLAP)
 
 
-def builtin_workload_of(origin: str) -> str:
+def builtin_workload_name_of(setting_origin: str) -> str:
     """Return the name of the built-in workload that set a value, or an empty string."""
-    return origin.builtin_workload if isinstance(origin, FileOrigin) else ""
+    return setting_origin.builtin_workload if isinstance(setting_origin, FileOrigin) else ""

@@ -7,13 +7,13 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from ycsbpy.config.config import Config
 
-__all__ = ["load_retry_delays", "max_load_outage_seconds", "max_run_outage_seconds"]
+__all__ = ["outage_timeout_s_for_load", "outage_timeout_s_for_run", "retry_delays_for_load"]
 
 _LOAD_RETRY_DELAYS_S = (0.05, 0.1, 0.2, 0.4, 0.8)
 _MAX_LOAD_OUTAGE_S = 600.0
 
 
-def load_retry_delays(config: Config) -> tuple[float, ...]:
+def retry_delays_for_load(config: Config) -> tuple[float, ...]:
     """Return the backoff delays, in seconds, for retrying inserts after a transient error in a load.
 
     If there are more retries than delays, the last delay is reused.
@@ -28,14 +28,14 @@ def load_retry_delays(config: Config) -> tuple[float, ...]:
     return _LOAD_RETRY_DELAYS_S
 
 
-def max_load_outage_seconds(config: Config) -> float:
+def outage_timeout_s_for_load(config: Config) -> float:
     """Return how many seconds a load waits for a database that has stopped responding; 0 for no limit."""
-    if load_retry_delays(config) and not config.was_set("giveupafter"):
+    if retry_delays_for_load(config) and not config.was_set("giveupafter"):
         return _MAX_LOAD_OUTAGE_S
     return config.number("giveupafter")
 
 
-def max_run_outage_seconds(config: Config) -> float:
+def outage_timeout_s_for_run(config: Config) -> float:
     """Return how many seconds a fixed-duration run waits for an unresponsive database before aborting; 0 for no limit.
 
     The limit is the property ``giveupafter``. Unless the user sets it, there is no limit in two cases:

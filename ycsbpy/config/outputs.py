@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.settings import add_property_names_to_error, conflict_error
+from ycsbpy.config.settings import add_property_names_to_error, conflicting_properties_error
 from ycsbpy.config.values import printable
 
 if TYPE_CHECKING:
@@ -68,7 +68,9 @@ class OutputSettings:
         raw_file, tables_file = _raw_and_summary_files(config, raw=raw)
         exporter, style = config.text("exporter"), config.text("outputstyle")
         if exporter != "none" and config.was_set("outputstyle") and style != "plain":
-            raise conflict_error(config, "both set the output format; use only one", "exporter", "outputstyle")
+            raise conflicting_properties_error(
+                config, "both set the output format; use only one", "exporter", "outputstyle"
+            )
         if config.text("writelog") and config.text("dataintegrity") != "strict":
             reason = "only tables that were loaded with dataintegrity=strict have such a log"
             raise add_property_names_to_error(("dataintegrity",), config.error("writelog", reason))
@@ -126,14 +128,14 @@ def _raw_and_summary_files(config: Config, *, raw: bool) -> tuple[str, str]:
         config.text(name) for name in ("measurement.output_file", "measurement.raw.output_file", "exportfile")
     )
     if raw and raw_file and output and raw_file != output:
-        raise conflict_error(
+        raise conflicting_properties_error(
             config, "they name different files", "measurement.raw.output_file", "measurement.output_file"
         )
     if not raw and export and output and export != output:
-        raise conflict_error(config, "they name different files", "exportfile", "measurement.output_file")
+        raise conflicting_properties_error(config, "they name different files", "exportfile", "measurement.output_file")
     if raw and export and export == (raw_file or output):
         names = ("exportfile", "measurement.raw.output_file" if raw_file else "measurement.output_file")
-        raise conflict_error(config, "raw lines and final results cannot go to the same file", *names)
+        raise conflicting_properties_error(config, "raw lines and final results cannot go to the same file", *names)
     return (raw_file or output, export) if raw else ("", export or output)
 
 

@@ -45,8 +45,8 @@ MAX_PRE_SPLIT_REGIONS = 10_000
 """The maximum number of Regions into which a load splits its table."""
 
 _GO_YCSB_ONLY, _JAVA_YCSB_ONLY, _GO_AND_JAVA_YCSB = (Tool.GO,), (Tool.JAVA,), (Tool.GO, Tool.JAVA)
-_RECORDS_SECTION, _OPERATIONS_SECTION, _RUN_SECTION = Section.RECORDS, Section.OPERATIONS, Section.RUN
-_OTHER_TOOLS_SECTION = Section.PEERS
+_RECORDS_DOC_SECTION, _OPERATIONS_DOC_SECTION, _RUN_DOC_SECTION = Section.RECORDS, Section.OPERATIONS, Section.RUN
+_IGNORED_PROPERTIES_DOC_SECTION = Section.PEERS
 _UNSUPPORTED_JAVA_WORKLOADS = tuple(
     f"site.ycsb.workloads.{name}" for name in ("ConstantOccupancyWorkload", "RestWorkload", "TimeSeriesWorkload")
 )
@@ -80,14 +80,14 @@ def _define_count_property(
 
 
 def _fraction_property(name: str, default: str, meaning: str, tools: tuple[Tool, ...] = _GO_AND_JAVA_YCSB) -> Property:
-    return Property(name, Kind.FLOAT, default, meaning, _OPERATIONS_SECTION, tools, minimum=0, maximum=1)
+    return Property(name, Kind.FLOAT, default, meaning, _OPERATIONS_DOC_SECTION, tools, minimum=0, maximum=1)
 
 
 def _operation_weight_property(
     name: str, default: str, meaning: str, tools: tuple[Tool, ...] = _GO_AND_JAVA_YCSB
 ) -> Property:
     """Define an operation's weight in the mix. The weights are normalised to a sum of 1."""
-    return Property(name, Kind.FLOAT, default, meaning, _OPERATIONS_SECTION, tools, minimum=0, maximum=1e9)
+    return Property(name, Kind.FLOAT, default, meaning, _OPERATIONS_DOC_SECTION, tools, minimum=0, maximum=1e9)
 
 
 def _bool_property(
@@ -99,7 +99,7 @@ def _bool_property(
 def _define_ignored_property(
     name: str, why: str, tools: tuple[Tool, ...], default: str | None = None, kind: Kind = Kind.TEXT
 ) -> Property:
-    return Property(name, kind, default, "", _OTHER_TOOLS_SECTION, tools, ignored=why, affects_result=False)
+    return Property(name, kind, default, "", _IGNORED_PROPERTIES_DOC_SECTION, tools, ignored=why, affects_result=False)
 
 
 _DATASET_PROPERTIES = (
@@ -109,7 +109,7 @@ _DATASET_PROPERTIES = (
         "false",
         "A load stores a manifest of the table in the database, from which later commands take the properties of the "
         "records. With true, the manifest is neither written nor used.",
-        _RECORDS_SECTION,
+        _RECORDS_DOC_SECTION,
         flag="--ignore-manifest",
     ),
     Property(
@@ -118,7 +118,7 @@ _DATASET_PROPERTIES = (
         "false",
         "Continue although a safety check says that the command can harm the cluster: raw calls beside transactional "
         "data, writes with tikv.cf, or a load that cannot fit. The report records it. It has no effect in a file.",
-        _RECORDS_SECTION,
+        _RECORDS_DOC_SECTION,
         flag="--force",
         affects_result=False,
     ),
@@ -128,7 +128,7 @@ _DATASET_PROPERTIES = (
         "core",
         "The workload: core, to which all other properties belong; closedeconomy, which transfers money between "
         "accounts; the name of a workload registered by a package; or your own class as MODULE:CLASS.",
-        _RECORDS_SECTION,
+        _RECORDS_DOC_SECTION,
         _GO_AND_JAVA_YCSB,
         aliases=(("site.ycsb.workloads.CoreWorkload", "core"), ("com.yahoo.ycsb.workloads.CoreWorkload", "core")),
         minimum=1,
@@ -141,7 +141,7 @@ _DATASET_PROPERTIES = (
         "ycsb",
         "Which tool's keys and distributions to use: ycsb is compatible with Java YCSB; go-ycsb writes keys like "
         "go-ycsb; exact is like ycsb, but zipfian means zipfian-exact.",
-        _RECORDS_SECTION,
+        _RECORDS_DOC_SECTION,
         choices=("ycsb", "go-ycsb", "exact"),
     ),
     Property(
@@ -150,7 +150,7 @@ _DATASET_PROPERTIES = (
         None,
         "Seed of the operations. The same seed and properties give the same kinds, keys and sizes, for any number of "
         "clients.",
-        _RECORDS_SECTION,
+        _RECORDS_DOC_SECTION,
         minimum=0,
         maximum=2**64 - 1,
         flag="--seed",
@@ -164,7 +164,7 @@ _DATASET_PROPERTIES = (
         None,
         "Seed for the contents of values. Together with seed, it makes each run write the same values; some databases "
         "then skip the writes.",
-        _RECORDS_SECTION,
+        _RECORDS_DOC_SECTION,
         minimum=0,
         maximum=2**64 - 1,
         example="0",
@@ -176,7 +176,7 @@ _DATASET_PROPERTIES = (
         "1%",
         "Number or percentage of operations that may find no record. With more than 1%, the database counts as a "
         "cache, which may evict records and ycsbpy's metadata during a load too.",
-        _RECORDS_SECTION,
+        _RECORDS_DOC_SECTION,
         example="100%",
         affects_result=False,
     ),
@@ -185,7 +185,7 @@ _DATASET_PROPERTIES = (
         Kind.TEXT,
         "usertable",
         "The table. In TiKV, it is the part of each key before the colon.",
-        _RECORDS_SECTION,
+        _RECORDS_DOC_SECTION,
         _GO_AND_JAVA_YCSB,
         minimum=1,
         flag="--table",
@@ -194,7 +194,7 @@ _DATASET_PROPERTIES = (
         "recordcount",
         "0",
         "Number of records in the table: a load writes them, and a run uses them.",
-        _RECORDS_SECTION,
+        _RECORDS_DOC_SECTION,
         example="1000",
         differs="0 is an error where records are needed; other tools assume 2147483647 and read records that do "
         "not exist",
@@ -203,13 +203,13 @@ _DATASET_PROPERTIES = (
         "insertstart",
         "0",
         "Number of the first record to load or to use in a run.",
-        _RECORDS_SECTION,
+        _RECORDS_DOC_SECTION,
     ),
     _define_count_property(
         "insertcount",
         None,
         "Number of records to load or to use in a run, starting at insertstart.",
-        _RECORDS_SECTION,
+        _RECORDS_DOC_SECTION,
         unset="recordcount minus insertstart",
         example="500",
     ),
@@ -218,7 +218,7 @@ _DATASET_PROPERTIES = (
         Kind.INT,
         "10",
         "Fields in a record.",
-        _RECORDS_SECTION,
+        _RECORDS_DOC_SECTION,
         _GO_AND_JAVA_YCSB,
         minimum=1,
         maximum=100_000,
@@ -228,7 +228,7 @@ _DATASET_PROPERTIES = (
         Kind.TEXT,
         "field",
         "Prefix of the field names; a number from 0 follows.",
-        _RECORDS_SECTION,
+        _RECORDS_DOC_SECTION,
         _JAVA_YCSB_ONLY,
         maximum=1024,
     ),
@@ -237,7 +237,7 @@ _DATASET_PROPERTIES = (
         Kind.INT,
         "100",
         "Length of each value in bytes; the maximum if lengths vary.",
-        _RECORDS_SECTION,
+        _RECORDS_DOC_SECTION,
         _GO_AND_JAVA_YCSB,
         minimum=0,
         maximum=MAX_FIELD_BYTES,
@@ -247,7 +247,7 @@ _DATASET_PROPERTIES = (
         Kind.INT,
         "1",
         "Minimum length of a value in bytes, if lengths are uniform or zipfian.",
-        _RECORDS_SECTION,
+        _RECORDS_DOC_SECTION,
         _JAVA_YCSB_ONLY,
         minimum=0,
         maximum=MAX_FIELD_BYTES,
@@ -258,7 +258,7 @@ _DATASET_PROPERTIES = (
         "constant",
         "Distribution of value lengths: always fieldlength (constant), between minfieldlength and fieldlength "
         "(uniform, or zipfian with more short values), or as defined by a histogram file.",
-        _RECORDS_SECTION,
+        _RECORDS_DOC_SECTION,
         _GO_AND_JAVA_YCSB,
         choices=("constant", "uniform", "zipfian", "histogram"),
     ),
@@ -269,7 +269,7 @@ _DATASET_PROPERTIES = (
         "File with the distribution of value lengths. The first line has BlockSize, a tab and a number of bytes; "
         "further lines have a bucket, a tab and a count. Bucket 0 stands for BlockSize bytes, bucket 1 for twice "
         "as many, and so on.",
-        _RECORDS_SECTION,
+        _RECORDS_DOC_SECTION,
         _GO_AND_JAVA_YCSB,
         minimum=1,
     ),
@@ -278,7 +278,7 @@ _DATASET_PROPERTIES = (
         Kind.TEXT,
         "user",
         "Prefix of each key.",
-        _RECORDS_SECTION,
+        _RECORDS_DOC_SECTION,
         _GO_YCSB_ONLY,
         maximum=8192,
     ),
@@ -288,7 +288,7 @@ _DATASET_PROPERTIES = (
         "0",
         "Maximum length of a key in bytes, without the table's name. Letters after the number give each key its "
         "length. 0 means that keys end with their number.",
-        _RECORDS_SECTION,
+        _RECORDS_DOC_SECTION,
         minimum=0,
         maximum=8192,
     ),
@@ -297,7 +297,7 @@ _DATASET_PROPERTIES = (
         Kind.INT,
         "0",
         "Minimum length of a key in bytes. 0 means that all keys have maxkeylength.",
-        _RECORDS_SECTION,
+        _RECORDS_DOC_SECTION,
         minimum=0,
         maximum=8192,
     ),
@@ -306,7 +306,7 @@ _DATASET_PROPERTIES = (
         Kind.CHOICE,
         "uniform",
         "Distribution of key lengths between minkeylength and maxkeylength: uniform, or zipfian (more short keys).",
-        _RECORDS_SECTION,
+        _RECORDS_DOC_SECTION,
         choices=("uniform", "zipfian"),
     ),
     Property(
@@ -314,7 +314,7 @@ _DATASET_PROPERTIES = (
         Kind.INT,
         "1",
         "Minimum number of digits in a key; shorter numbers are padded with zeros.",
-        _RECORDS_SECTION,
+        _RECORDS_DOC_SECTION,
         _GO_AND_JAVA_YCSB,
         minimum=0,
         maximum=4096,
@@ -325,7 +325,7 @@ _DATASET_PROPERTIES = (
         "hashed",
         "Whether keys contain the hash of the record number, which spreads neighbours over the table, or the "
         "number itself.",
-        _RECORDS_SECTION,
+        _RECORDS_DOC_SECTION,
         _GO_AND_JAVA_YCSB,
         choices=("hashed", "ordered"),
     ),
@@ -335,7 +335,7 @@ _DATASET_PROPERTIES = (
         "0",
         "Share of each value that consists of spaces, from 0 to 1. With 0, 0.5 and 0.75, zstd compresses values to 75, "
         "39 and 20 %, and lz4 to 100, 55 and 29 %.",
-        _RECORDS_SECTION,
+        _RECORDS_DOC_SECTION,
         minimum=0,
         maximum=1,
     ),
@@ -346,7 +346,7 @@ _DATASET_PROPERTIES = (
         "Check all values that are read. true: values are computed from key and field. strict: each row has a stamp "
         "with its record, its writer, a sequence number and a checksum, and --log lists the acknowledged writes for "
         "ycsbpy verify data. Use the same setting for load and run.",
-        _RECORDS_SECTION,
+        _RECORDS_DOC_SECTION,
         _GO_AND_JAVA_YCSB,
         choices=("false", "true", "strict"),
         aliases=(("no", "false"), ("off", "false"), ("0", "false"), ("yes", "true"), ("on", "true"), ("1", "true")),
@@ -365,17 +365,17 @@ _OPERATION_PROPERTIES = (
         "deleteproportion", "0", "Share of operations that delete the oldest remaining record.", ()
     ),
     _bool_property(
-        "readallfields", "true", "Read all fields of a record; if false, one random field.", _OPERATIONS_SECTION
+        "readallfields", "true", "Read all fields of a record; if false, one random field.", _OPERATIONS_DOC_SECTION
     ),
     _bool_property(
         "readallfieldsbyname",
         "false",
         "List all field names when all fields are read; this matters for some databases.",
-        _OPERATIONS_SECTION,
+        _OPERATIONS_DOC_SECTION,
         _JAVA_YCSB_ONLY,
     ),
     _bool_property(
-        "writeallfields", "false", "Update all fields of a record; if false, one random field.", _OPERATIONS_SECTION
+        "writeallfields", "false", "Update all fields of a record; if false, one random field.", _OPERATIONS_DOC_SECTION
     ),
     Property(
         "requestdistribution",
@@ -385,7 +385,7 @@ _OPERATION_PROPERTIES = (
         "which hashes 10,000,000,000 ranks onto the table as YCSB does, or zipfian-exact with one rank per "
         "record), the newest (latest), a hot set (hotspot), newer ones more often (exponential), or each in turn "
         "(sequential).",
-        _OPERATIONS_SECTION,
+        _OPERATIONS_DOC_SECTION,
         _GO_AND_JAVA_YCSB,
         choices=("uniform", "zipfian", "zipfian-exact", "latest", "hotspot", "exponential", "sequential"),
     ),
@@ -395,7 +395,7 @@ _OPERATION_PROPERTIES = (
         "0.99",
         "zipfian, zipfian-exact and latest: the exponent of Zipf's law. 0 is uniform; the larger it is, the more "
         "requests go to a few records. With another value than 0.99, zipfian means zipfian-exact.",
-        _OPERATIONS_SECTION,
+        _OPERATIONS_DOC_SECTION,
         minimum=0,
         maximum=100,
     ),
@@ -404,7 +404,7 @@ _OPERATION_PROPERTIES = (
         Kind.FLOAT,
         "0",
         "Share of the reads that ask for a key that does not exist. They succeed, under the name READ_ABSENT.",
-        _OPERATIONS_SECTION,
+        _OPERATIONS_DOC_SECTION,
         minimum=0,
         maximum=1,
     ),
@@ -413,7 +413,7 @@ _OPERATION_PROPERTIES = (
         Kind.BOOL,
         "false",
         "Whether an update overwrites the whole record without reading it first.",
-        _OPERATIONS_SECTION,
+        _OPERATIONS_DOC_SECTION,
     ),
     _fraction_property("hotspotdatafraction", "0.2", "hotspot: share of the records that are hot."),
     _fraction_property("hotspotopnfraction", "0.8", "hotspot: share of the operations that go to the hot set."),
@@ -423,7 +423,7 @@ _OPERATION_PROPERTIES = (
         "95",
         "exponential: percentage of operations on the newest part of the table. As in YCSB, the actual percentage "
         "is slightly higher.",
-        _OPERATIONS_SECTION,
+        _OPERATIONS_DOC_SECTION,
         _GO_AND_JAVA_YCSB,
         minimum=0,
         maximum=100,
@@ -436,7 +436,7 @@ _OPERATION_PROPERTIES = (
         Kind.INT,
         "1",
         "Minimum number of records in a scan.",
-        _OPERATIONS_SECTION,
+        _OPERATIONS_DOC_SECTION,
         _GO_AND_JAVA_YCSB,
         minimum=1,
         maximum=2**31 - 1,
@@ -446,7 +446,7 @@ _OPERATION_PROPERTIES = (
         Kind.INT,
         "1000",
         "Maximum number of records in a scan.",
-        _OPERATIONS_SECTION,
+        _OPERATIONS_DOC_SECTION,
         _GO_AND_JAVA_YCSB,
         minimum=1,
         maximum=2**31 - 1,
@@ -457,7 +457,7 @@ _OPERATION_PROPERTIES = (
         "uniform",
         "Distribution of scan lengths between minscanlength and maxscanlength: uniform, or zipfian (short scans "
         "more often).",
-        _OPERATIONS_SECTION,
+        _OPERATIONS_DOC_SECTION,
         _GO_AND_JAVA_YCSB,
         choices=("uniform", "zipfian"),
     ),
@@ -468,7 +468,7 @@ _RUN_PROPERTIES = (
         "operationcount",
         "0",
         "Number of operations in a run, across all clients. 0 means no limit; maxexecutiontime must then be set.",
-        _RUN_SECTION,
+        _RUN_DOC_SECTION,
         example="1000",
         affects_result=False,
     ),
@@ -477,7 +477,7 @@ _RUN_PROPERTIES = (
         Kind.INT,
         "1",
         "Number of concurrent clients. Each has one operation in flight.",
-        _RUN_SECTION,
+        _RUN_DOC_SECTION,
         _GO_AND_JAVA_YCSB,
         minimum=1,
         maximum=100_000,
@@ -489,7 +489,7 @@ _RUN_PROPERTIES = (
         "auto",
         "Where the clients run. auto uses the native engine if it supports the workload, and otherwise Python; the "
         "result says which, and why. With native, an unsupported workload is an error.",
-        _RUN_SECTION,
+        _RUN_DOC_SECTION,
         choices=("auto", "native", "python"),
     ),
     Property(
@@ -499,7 +499,7 @@ _RUN_PROPERTIES = (
         "Maximum number of OS threads of the native engine. Clients and connections are divided among them. 0 means "
         "one thread per core, each with at least 16 clients; on etcd 256, and on TiKV 8 for each store. "
         "A few clients of a local SQL server get a thread each.",
-        _RUN_SECTION,
+        _RUN_DOC_SECTION,
         minimum=0,
         maximum=1024,
     ),
@@ -511,7 +511,7 @@ _RUN_PROPERTIES = (
         "Number of Regions into which a load first splits the table, with the same number of records in each. PD "
         "distributes them, so all stores are used from the start. auto derives it from the size of the records. "
         "For TiKV and TiDB.",
-        _RUN_SECTION,
+        _RUN_DOC_SECTION,
         aliases=(("auto", "0"),),
         minimum=0,
         maximum=MAX_PRE_SPLIT_REGIONS,
@@ -524,7 +524,7 @@ _RUN_PROPERTIES = (
         "0",
         "Maximum duration of a load or run; 0 means no limit. The flag also overrides an operationcount from property "
         "files.",
-        _RUN_SECTION,
+        _RUN_DOC_SECTION,
         _GO_AND_JAVA_YCSB,
         flag="--duration",
         minimum=0,
@@ -536,7 +536,7 @@ _RUN_PROPERTIES = (
         Kind.DURATION,
         "0",
         "Seconds of unmeasured warm-up before a run, with the same operations and target rate. A load has no warm-up.",
-        _RUN_SECTION,
+        _RUN_DOC_SECTION,
         _GO_YCSB_ONLY,
         minimum=0,
         maximum=1e9,
@@ -548,7 +548,7 @@ _RUN_PROPERTIES = (
         None,
         "The part that this load generator does if several share a load or run: 0/8 is the first of 8. All other "
         "properties describe the whole benchmark; threadcount and target are divided. All shards need the same seed.",
-        _RUN_SECTION,
+        _RUN_DOC_SECTION,
         flag="--shard",
         example="0/8",
         unset="the whole",
@@ -559,7 +559,7 @@ _RUN_PROPERTIES = (
         None,
         "When the first phase begins, as a time with its zone or as seconds since 1970, at most 30 days ahead. It lets "
         "several load generators begin together; their clocks must agree.",
-        _RUN_SECTION,
+        _RUN_DOC_SECTION,
         flag="--start-at",
         example="2027-01-31T14:00:00Z",
         unset="at once",
@@ -570,7 +570,7 @@ _RUN_PROPERTIES = (
         Kind.ERRORS,
         "0",
         "Number or percentage of failed or unknown operations that still give exit code 0.",
-        _RUN_SECTION,
+        _RUN_DOC_SECTION,
         flag="--allow-errors",
         example="0.1%",
         differs="YCSB and go-ycsb always exit with 0",
@@ -582,7 +582,7 @@ _RUN_PROPERTIES = (
         "true",
         "Whether to ask PD once a second what happens in the cluster: splits, new leaders, moved replicas, and stores "
         "that fail.",
-        _RUN_SECTION,
+        _RUN_DOC_SECTION,
         flag="--no-events",
         affects_result=False,
     ),
@@ -591,7 +591,7 @@ _RUN_PROPERTIES = (
         Kind.BOOL,
         "true",
         "Whether to report the bottleneck of the run. This reads the servers' settings and counters.",
-        _RUN_SECTION,
+        _RUN_DOC_SECTION,
         flag="--no-diagnosis",
         affects_result=False,
     ),
@@ -600,7 +600,7 @@ _RUN_PROPERTIES = (
         Kind.BOOL,
         "false",
         "Run the checks of a scenario afterwards. The exit code is 3 if one fails.",
-        _RUN_SECTION,
+        _RUN_DOC_SECTION,
         flag="--check",
         affects_result=False,
     ),
@@ -611,7 +611,7 @@ _RUN_PROPERTIES = (
         "A phase ends with exit code 1 after this many seconds without a successful operation; 0 means never. Unless "
         "you set this, a load that has made progress waits for 10 minutes, and a timed run that allows all errors "
         "waits until its end.",
-        _RUN_SECTION,
+        _RUN_DOC_SECTION,
         minimum=0,
         maximum=1e9,
         flag="--give-up-after",
@@ -624,7 +624,7 @@ _RUN_PROPERTIES = (
         "1",
         "Batch size: the records per request, all with the same kind of operation. operationcount, recordcount and "
         "target count records; the last request may be smaller.",
-        _RUN_SECTION,
+        _RUN_DOC_SECTION,
         _GO_YCSB_ONLY,
         minimum=1,
         maximum=65536,
@@ -635,7 +635,7 @@ _RUN_PROPERTIES = (
         "0",
         "Maximum number of retries of a failed insert, after any error. Unless you set this, a load retries transient "
         "errors until it gives up.",
-        _RUN_SECTION,
+        _RUN_DOC_SECTION,
         _GO_AND_JAVA_YCSB,
         minimum=0,
         maximum=2**31 - 1,
@@ -645,7 +645,7 @@ _RUN_PROPERTIES = (
         Kind.DURATION,
         "3",
         "Seconds before each retry, varied randomly by 20 %.",
-        _RUN_SECTION,
+        _RUN_DOC_SECTION,
         _GO_AND_JAVA_YCSB,
         minimum=0,
         maximum=3600,
@@ -656,7 +656,7 @@ _RUN_PROPERTIES = (
         "found",
         "Where the inserts of a run start: after the records that exist in the table (found), or at recordcount "
         "(recordcount). YCSB does the latter, so a second run overwrites the records that the first one inserted.",
-        _RUN_SECTION,
+        _RUN_DOC_SECTION,
         choices=("found", "recordcount"),
     ),
 )
@@ -676,7 +676,7 @@ _IGNORED_PROPERTIES = (
         Kind.BOOL,
         "false",
         "",
-        _OTHER_TOOLS_SECTION,
+        _IGNORED_PROPERTIES_DOC_SECTION,
         _GO_YCSB_ONLY,
         ignored="TiKV's tables are never dropped before a load; ycsbpy drop deletes a table",
         extensible=True,  # other databases replace this property

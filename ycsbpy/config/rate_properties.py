@@ -7,7 +7,7 @@ from ycsbpy.config.values import Kind
 
 __all__ = ["RATE_PROPERTIES"]
 
-_RUN_SECTION, _GO_AND_JAVA_YCSB = Section.RUN, (Tool.GO, Tool.JAVA)
+_RUN_DOC_SECTION, _GO_AND_JAVA_YCSB = Section.RUN, (Tool.GO, Tool.JAVA)
 
 RATE_PROPERTIES = (
     Property(
@@ -16,7 +16,7 @@ RATE_PROPERTIES = (
         "0",
         "Target rate in operations per second, across all clients. Operations start on a fixed schedule (open loop); "
         "0 means as fast as possible (closed loop).",
-        _RUN_SECTION,
+        _RUN_DOC_SECTION,
         _GO_AND_JAVA_YCSB,
         minimum=0,
         maximum=1e9,
@@ -29,7 +29,7 @@ RATE_PROPERTIES = (
         "Ramps the target rate during a run, instead of target: LENGTH:RATE for each stage. The rate begins at 0 and "
         "changes linearly to that of the stage. A length of 0 is a step, and a rate of 0 a pause. The stages define "
         "the duration of the run, so operationcount is not used.",
-        _RUN_SECTION,
+        _RUN_DOC_SECTION,
         minimum=1,
         flag="--stages",
         example="30s:1000,2m:5000,0s:2000,1m:2000",
@@ -41,7 +41,7 @@ RATE_PROPERTIES = (
         "uniform",
         "With target or stages: uniform starts operations at equal intervals, and poisson at random, like many "
         "independent users.",
-        _RUN_SECTION,
+        _RUN_DOC_SECTION,
         choices=("uniform", "poisson"),
         flag="--arrivals",
     ),
@@ -51,7 +51,7 @@ RATE_PROPERTIES = (
         "burst",
         "With target or stages: what happens to operations that are more than 10 ms late, for example after a stall "
         "of the cluster. burst sends them at once, paced at twice the target rate, and none counts them as dropped.",
-        _RUN_SECTION,
+        _RUN_DOC_SECTION,
         choices=("burst", "paced", "none"),
         flag="--catchup",
     ),
@@ -62,7 +62,7 @@ RATE_PROPERTIES = (
         "Service level objectives (SLOs), separated by commas. Each limits a latency (a percentile, max or mean, of "
         "all operations or of one kind), the errors in percent, or the throughput (rate, per second or in percent of "
         "the target rate). A run that misses an SLO has exit code 5.",
-        _RUN_SECTION,
+        _RUN_DOC_SECTION,
         flag="--slo",
         example="READ.p99<5ms,errors<0.1%,rate>=99%",
         unset="no SLOs",
@@ -73,7 +73,7 @@ RATE_PROPERTIES = (
         Kind.DURATION,
         "0",
         "A run ends if it misses an SLO for this long; 0 means never.",
-        _RUN_SECTION,
+        _RUN_DOC_SECTION,
         flag="--slo-abort",
         example="10s",
         affects_result=False,

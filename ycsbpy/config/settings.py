@@ -18,7 +18,7 @@ from ycsbpy.config.config import Rank
 from ycsbpy.config.length_histogram import LengthHistogram, read_length_histogram
 from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.shard import UNSHARDED, Shard, parse_start_time_ns
-from ycsbpy.config.stages import Stage, parse_stages
+from ycsbpy.config.stages import RateRamp, parse_stages
 from ycsbpy.config.tls import TlsFiles, find_tls_file_error
 from ycsbpy.config.values import AllowedErrors, Latency, format_value, printable
 from ycsbpy.errors import PropertyError, UsageError
@@ -33,8 +33,8 @@ __all__ = [
     "TikvSettings",
     "WorkloadSettings",
     "add_property_names_to_error",
-    "allows_eviction",
-    "conflict_error",
+    "conflicting_properties_error",
+    "database_may_evict_records",
 ]
 
 Command = Literal["load", "run"]
@@ -120,7 +120,7 @@ class WorkloadSettings:
     @classmethod
     def from_config(cls, config: Config) -> WorkloadSettings:
         """Read and check the settings, and read the histogram file if one is set. Raises ``PropertyError``."""
-        recordcount, insertstart, insertcount = _record_range(config)
+        recordcount, insertstart, insertcount = _record_count_and_insert_range(config)
         _check_scan_lengths(config)
         _check_exponential_distribution(config)
         _check_dataintegrity_settings(config)
@@ -217,7 +217,7 @@ class RunSettings:
     """The number of Regions to pre-split the table into before a load; 0 to derive it from the data size."""
     give_up_seconds: float = 60.0
     """How long a load or run continues without any successful operation before it aborts; 0 for no limit."""
-    stages: tuple[Stage, ...] = ()
+    stages: tuple[RateRamp, ...] = ()
     """The stages that ramp the target rate; empty for a constant rate."""
     arrivals: str = "uniform"
     catch_up: str = "burst"
@@ -326,9 +326,13 @@ class TikvSettings:
         certificate files."""
         ca, cert, key = (_require_readable_file(config, name) for name in ("tikv.ca", "tikv.cert", "tikv.key"))
         if (cert is None) != (key is None):
-            raise conflict_error(config, "set both the certificate and its key, or neither", "tikv.cert", "tikv.key")
+            raise conflicting_properties_error(
+                config, "set both the certificate and its key, or neither", "tikv.cert", "tikv.key"
+            )
         if cert is not None and ca is None:
-            raise conflict_error(config, "a client certificate needs TLS; set tikv.ca too", "tikv.cert", "tikv.ca")
+            raise conflicting_properties_error(
+                config, "a client certificate needs TLS; set tikv.ca too", "tikv.cert", "tikv.ca"
+            )
         if ca is not None and (problem := find_tls_file_error(ca, cert, key)) is not None:
             which_file, reason = problem
             raise config.error(f"tikv.{which_file}", printable(reason))
@@ -362,14 +366,18 @@ def _check_txn_settings(config: Config) -> None:
     if config.text("tikv.type") != "txn":
         for name in ("tikv.pessimistic", "txn.retries"):
             if config.value(name):
-                raise conflict_error(config, "only transactions have this; write tikv.type=txn", name, "tikv.type")
+                raise conflicting_properties_error(
+                    config, "only transactions have this; write tikv.type=txn", name, "tikv.type"
+                )
         return
     if config.text("tikv.cf") != "default":
-        raise conflict_error(config, "transactions cannot select a column family", "tikv.cf", "tikv.type")
+        raise conflicting_properties_error(config, "transactions cannot select a column family", "tikv.cf", "tikv.type")
     if config.integer("tikv.ttl"):
-        raise conflict_error(config, "transactional data cannot expire", "tikv.ttl", "tikv.type")
+        raise conflicting_properties_error(config, "transactional data cannot expire", "tikv.ttl", "tikv.type")
     if config.text("tikv.apiversion") == "V1TTL":
-        raise conflict_error(config, "clusters with V1TTL refuse transactions", "tikv.apiversion", "tikv.type")
+        raise conflicting_properties_error(
+            config, "clusters with V1TTL refuse transactions", "tikv.apiversion", "tikv.type"
+        )
 
 
 def _effective_insert_order(config: Config) -> str:
@@ -401,7 +409,7 @@ def _zipfian_exponent_warnings(config: Config) -> list[str]:
     return [no_effect_warning("zipfian.exponent", "it needs another requestdistribution", text)]
 
 
-def conflict_error(config: Config, reason: str, *names: str) -> PropertyError:
+def conflicting_properties_error(config: Config, reason: str, *names: str) -> PropertyError:
     """Create the error for properties whose values contradict each other.
 
     The message shows the value and origin of each property in ``names``. It is headed by the property that was set with
@@ -428,7 +436,7 @@ def _format_value_and_origin(config: Config, name: str) -> str:
     return f"{name}={written} ({config.origin(name)})"
 
 
-def _record_range(config: Config) -> tuple[int, int, int]:
+def _record_count_and_insert_range(config: Config) -> tuple[int, int, int]:
     """Return ``(recordcount, insertstart, insertcount)``, after checking that the insert range lies within the table.
 
     Zero counts are accepted here, because not every command needs records.
@@ -437,31 +445,33 @@ def _record_range(config: Config) -> tuple[int, int, int]:
     insertcount = config.optional_integer("insertcount")
     if recordcount == 0 and insertstart:
         start = _format_value_and_origin(config, "insertstart")
-        reason = f"{_describe_zero_or_unset(config, 'recordcount')}, and {start} needs it; write recordcount=N"
+        reason = f"{_explain_why_property_is_zero(config, 'recordcount')}, and {start} needs it; write recordcount=N"
         raise config.error("recordcount", reason)
     if insertstart > recordcount:
-        raise conflict_error(config, "the first record is after the last", "insertstart", "recordcount")
+        raise conflicting_properties_error(config, "the first record is after the last", "insertstart", "recordcount")
     if insertcount is None:
         insertcount = recordcount - insertstart
     if insertstart + insertcount > recordcount:
         reason = "insertstart and insertcount together are more than recordcount"
-        raise conflict_error(config, reason, "insertcount", "insertstart", "recordcount")
+        raise conflicting_properties_error(config, reason, "insertcount", "insertstart", "recordcount")
     return recordcount, insertstart, insertcount
 
 
 def _record_count_to_load(config: Config) -> int:
-    recordcount, _, insertcount = _record_range(config)
+    recordcount, _, insertcount = _record_count_and_insert_range(config)
     if recordcount == 0:
         raise config.error(
             "recordcount",
-            f"{_describe_zero_or_unset(config, 'recordcount')}, so there is nothing to load; write recordcount=N",
+            f"{_explain_why_property_is_zero(config, 'recordcount')}, so there is nothing to load; write recordcount=N",
         )
     if insertcount == 0:
-        raise conflict_error(config, "no record is left to load", "insertcount", "insertstart", "recordcount")
+        raise conflicting_properties_error(
+            config, "no record is left to load", "insertcount", "insertstart", "recordcount"
+        )
     return insertcount
 
 
-def _read_rate_stages(config: Config, command: Command) -> tuple[tuple[Stage, ...], list[str]]:
+def _read_rate_stages(config: Config, command: Command) -> tuple[tuple[RateRamp, ...], list[str]]:
     """Parse the ``stages`` property. Return the stages and any warnings."""
     texts = config.items("stages")
     if not texts:
@@ -469,7 +479,7 @@ def _read_rate_stages(config: Config, command: Command) -> tuple[tuple[Stage, ..
     if command == "load":
         return (), ["stages are only for runs: this load uses target"]
     if config.number("target"):
-        raise conflict_error(config, "both set the target rate; use only one", "stages", "target")
+        raise conflicting_properties_error(config, "both set the target rate; use only one", "stages", "target")
     try:
         stages = parse_stages(texts)
     except ValueError as error:
@@ -483,26 +493,28 @@ def _read_rate_stages(config: Config, command: Command) -> tuple[tuple[Stage, ..
 
 def _operation_count_to_run(config: Config, *, staged: bool) -> int | None:
     """Return the number of operations to run, or None if only a duration or stages limit the run."""
-    recordcount, _, insertcount = _record_range(config)
+    recordcount, _, insertcount = _record_count_and_insert_range(config)
     needs_records = any(config.number(name) > 0 for name in PROPORTION_PROPERTIES if name != "insertproportion")
     if needs_records and recordcount == 0:
         why = "a run needs the number of loaded records (YCSB and go-ycsb would assume 2147483647)"
         raise config.error(
-            "recordcount", f"{_describe_zero_or_unset(config, 'recordcount')}; {why}; write recordcount=N"
+            "recordcount", f"{_explain_why_property_is_zero(config, 'recordcount')}; {why}; write recordcount=N"
         )
     if needs_records and insertcount == 0:
-        raise conflict_error(config, "there are no records to read", "insertcount", "insertstart", "recordcount")
+        raise conflicting_properties_error(
+            config, "there are no records to read", "insertcount", "insertstart", "recordcount"
+        )
     is_timed = config.number("maxexecutiontime") > 0
     by_flag = config.rank("maxexecutiontime") is Rank.FLAG and config.rank("operationcount") <= Rank.FILE
     only_time = is_timed and (by_flag or config.is_example("operationcount"))
     count = 0 if staged or only_time else config.integer("operationcount")
     if not staged and count == 0 and not is_timed:
         reason = "and no duration is set; write operationcount=N or maxexecutiontime=SECONDS"
-        raise config.error("operationcount", f"{_describe_zero_or_unset(config, 'operationcount')} {reason}")
+        raise config.error("operationcount", f"{_explain_why_property_is_zero(config, 'operationcount')} {reason}")
     return count or None
 
 
-def _describe_zero_or_unset(config: Config, name: str) -> str:
+def _explain_why_property_is_zero(config: Config, name: str) -> str:
     return "is 0" if config.was_set(name) else "is not set"
 
 
@@ -518,7 +530,7 @@ def _parse_shard_property(config: Config) -> Shard:
         raise add_property_names_to_error(("seed",), config.error("shard", reason))
     if not shard.is_unsharded and config.number("deleteproportion") > 0:
         reason = "shards cannot delete records, because the others would still read them"
-        raise conflict_error(config, reason, "shard", "deleteproportion")
+        raise conflicting_properties_error(config, reason, "shard", "deleteproportion")
     return shard
 
 
@@ -546,15 +558,17 @@ def _operation_weights(config: Config) -> tuple[float, ...]:
 
 def _check_operation_mix(config: Config) -> None:
     if not any(config.number(name) > 0 for name in PROPORTION_PROPERTIES):
-        raise conflict_error(config, "all proportions are 0, so there is nothing to do", *PROPORTION_PROPERTIES)
+        raise conflicting_properties_error(
+            config, "all proportions are 0, so there is nothing to do", *PROPORTION_PROPERTIES
+        )
 
 
 def _reject_batched_scans(config: Config) -> None:
     if config.integer("batch.size") > 1 and config.number("scanproportion") > 0:
-        raise conflict_error(config, "scans do not support batches", "batch.size", "scanproportion")
+        raise conflicting_properties_error(config, "scans do not support batches", "batch.size", "scanproportion")
 
 
-def allows_eviction(config: Config) -> bool:
+def database_may_evict_records(config: Config) -> bool:
     """Return whether the database is treated as a cache that may evict data.
 
     This is the case if the user allows over 1% of operations to find no record (the property ``allowmisses``).
@@ -563,15 +577,17 @@ def allows_eviction(config: Config) -> bool:
 
 
 def _check_allowmisses(config: Config) -> None:
-    if allows_eviction(config) and config.text("dataintegrity") != "false":
-        raise conflict_error(
+    if database_may_evict_records(config) and config.text("dataintegrity") != "false":
+        raise conflicting_properties_error(
             config, "a run that checks values counts each missing record as wrong data", "allowmisses", "dataintegrity"
         )
 
 
 def _check_scan_lengths(config: Config) -> None:
     if config.integer("minscanlength") > config.integer("maxscanlength"):
-        raise conflict_error(config, "minscanlength is greater than maxscanlength", "minscanlength", "maxscanlength")
+        raise conflicting_properties_error(
+            config, "minscanlength is greater than maxscanlength", "minscanlength", "maxscanlength"
+        )
 
 
 def _check_exponential_distribution(config: Config) -> None:
@@ -590,30 +606,38 @@ def _check_dataintegrity_settings(config: Config) -> None:
         return
     if config.text("fieldlengthdistribution") != "constant":
         reason = "values can be checked only if all are of the same length"
-        raise conflict_error(config, reason, "dataintegrity", "fieldlengthdistribution")
+        raise conflicting_properties_error(config, reason, "dataintegrity", "fieldlengthdistribution")
     if config.integer("tikv.ttl"):
-        raise conflict_error(config, "records that expire would count as lost", "dataintegrity", "tikv.ttl")
+        raise conflicting_properties_error(
+            config, "records that expire would count as lost", "dataintegrity", "tikv.ttl"
+        )
     if kind == "strict":
         _check_strict_integrity(config)
         return
     if config.number("value.compressibility"):
-        raise conflict_error(config, "checked values cannot be compressible", "dataintegrity", "value.compressibility")
+        raise conflicting_properties_error(
+            config, "checked values cannot be compressible", "dataintegrity", "value.compressibility"
+        )
     for name in ("keyprefix", "fieldnameprefix"):
         if not config.text(name).isascii():
-            raise conflict_error(
+            raise conflicting_properties_error(
                 config, "values can be checked only if keys and names are ASCII", "dataintegrity", name
             )
 
 
 def _check_strict_integrity(config: Config) -> None:
     if config.integer("fieldlength") < INTEGRITY_HEADER_BYTES:
-        raise conflict_error(
+        raise conflicting_properties_error(
             config, f"stamps need values of {INTEGRITY_HEADER_BYTES} bytes or more", "dataintegrity", "fieldlength"
         )
     if config.was_set("writeallfields") and not config.boolean("writeallfields"):
-        raise conflict_error(config, "strict checks need writes of whole records", "dataintegrity", "writeallfields")
+        raise conflicting_properties_error(
+            config, "strict checks need writes of whole records", "dataintegrity", "writeallfields"
+        )
     if config.number("deleteproportion") > 0:
-        raise conflict_error(config, "strict checks do not support deletes", "dataintegrity", "deleteproportion")
+        raise conflicting_properties_error(
+            config, "strict checks do not support deletes", "dataintegrity", "deleteproportion"
+        )
 
 
 def _max_key_bytes(config: Config) -> int:
@@ -643,7 +667,9 @@ def _min_key_length(config: Config) -> int:
     name = "minkeylength" if config.integer("minkeylength") else "maxkeylength"
     min_length, max_length = config.integer(name), config.integer("maxkeylength")
     if min_length > max_length:
-        raise conflict_error(config, "minkeylength is greater than maxkeylength", "minkeylength", "maxkeylength")
+        raise conflicting_properties_error(
+            config, "minkeylength is greater than maxkeylength", "minkeylength", "maxkeylength"
+        )
     if len(config.text("table").encode()) + 1 + max_length > _max_key_bytes(config):
         raise config.error("maxkeylength", f"with the table's name, keys would exceed {_max_key_bytes(config)} bytes")
     last = max(0, config.integer("recordcount") - 1)
@@ -659,7 +685,9 @@ def _min_key_length(config: Config) -> int:
 def _read_field_length_histogram(config: Config) -> LengthHistogram | None:
     distribution = config.text("fieldlengthdistribution")
     if distribution in ("uniform", "zipfian") and config.integer("minfieldlength") > config.integer("fieldlength"):
-        raise conflict_error(config, "minfieldlength is greater than fieldlength", "minfieldlength", "fieldlength")
+        raise conflicting_properties_error(
+            config, "minfieldlength is greater than fieldlength", "minfieldlength", "fieldlength"
+        )
     if distribution != "histogram":
         return None
     try:
@@ -674,10 +702,12 @@ def _check_row_size(config: Config, max_field_length: int) -> None:
     if row > MAX_ROW_BYTES:
         size = f"records would have up to {row} bytes; the limit is {MAX_ROW_BYTES}"
         histogram = config.text("fieldlengthdistribution") == "histogram"
-        raise conflict_error(config, size, "fieldlengthhistogram" if histogram else "fieldlength", "fieldcount")
+        raise conflicting_properties_error(
+            config, size, "fieldlengthhistogram" if histogram else "fieldlength", "fieldcount"
+        )
     if (batch := row * config.integer("batch.size")) > MAX_BATCH_BYTES:
         size = f"a batch would have up to {batch} bytes; the limit is {MAX_BATCH_BYTES}"
-        raise conflict_error(config, size, "batch.size", "fieldlength", "fieldcount")
+        raise conflicting_properties_error(config, size, "batch.size", "fieldlength", "fieldcount")
 
 
 def _proportion_sum_warnings(config: Config) -> list[str]:
@@ -739,7 +769,9 @@ def _status_interval_seconds(config: Config) -> float:
     other = config.interval().seconds
     if other is not None and config.rank("measurement.interval") >= config.rank("status.interval"):
         if config.rank("measurement.interval") == config.rank("status.interval") and other != seconds:
-            raise conflict_error(config, "they set different intervals", "measurement.interval", "status.interval")
+            raise conflicting_properties_error(
+                config, "they set different intervals", "measurement.interval", "status.interval"
+            )
         seconds = other
     return seconds if config.boolean("status") else 0.0
 

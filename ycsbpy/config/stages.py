@@ -13,12 +13,12 @@ from ycsbpy.config.values import parse_duration, printable
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-__all__ = ["MAX_RATE", "Stage", "mean_rate", "parse_stages"]
+__all__ = ["MAX_RATE", "RateRamp", "mean_rate", "parse_stages"]
 
 MAX_RATE = 1e9
 
 
-class Stage(NamedTuple):
+class RateRamp(NamedTuple):
     """One linear ramp of the target rate: its duration, and its start and end rates in records per second."""
 
     seconds: float
@@ -26,12 +26,12 @@ class Stage(NamedTuple):
     end: float
 
 
-def parse_stages(items: Sequence[str]) -> tuple[Stage, ...]:
+def parse_stages(items: Sequence[str]) -> tuple[RateRamp, ...]:
     """Parse ``LENGTH:RATE`` items, such as ``30s:1000``, into ramps of the target rate. Raises ``ValueError``.
 
     An item of 0 seconds only sets the rate at which the next ramp starts.
     """
-    stages: list[Stage] = []
+    stages: list[RateRamp] = []
     rate = 0.0
     for item in items:
         length, _, target = item.partition(":")
@@ -42,14 +42,14 @@ def parse_stages(items: Sequence[str]) -> tuple[Stage, ...]:
         if not 0 <= next_rate <= MAX_RATE:
             raise ValueError(f"{printable(item, 40)}: a target rate must be from 0 to {MAX_RATE:,.0f} per second")
         if seconds:
-            stages.append(Stage(seconds, rate, next_rate))
+            stages.append(RateRamp(seconds, rate, next_rate))
         rate = next_rate
     if not mean_rate(stages) * sum(stage.seconds for stage in stages) > 0:
         raise ValueError("there are no operations in these stages; write for example 30s:1000,2m:1000")
     return tuple(stages)
 
 
-def mean_rate(stages: Sequence[Stage]) -> float:
+def mean_rate(stages: Sequence[RateRamp]) -> float:
     """Return the time-weighted average rate in records per second, or 0 without stages."""
     seconds = sum(stage.seconds for stage in stages)
     return sum(stage.seconds * (stage.start + stage.end) / 2 for stage in stages) / seconds if seconds else 0.0

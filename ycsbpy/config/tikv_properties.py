@@ -9,7 +9,7 @@ from ycsbpy.deprecated import RENAMED_DRIVERS
 __all__ = ["TIKV_PROPERTIES"]
 
 _GO_YCSB_ONLY = (Tool.GO,)
-_TIKV_SECTION = Section.TIKV
+_TIKV_DOC_SECTION = Section.TIKV
 
 TIKV_PROPERTIES = (
     Property(
@@ -17,7 +17,7 @@ TIKV_PROPERTIES = (
         Kind.LIST,
         None,
         "Addresses of PD, HOST:PORT, separated by commas.",
-        _TIKV_SECTION,
+        _TIKV_DOC_SECTION,
         _GO_YCSB_ONLY,
         minimum=1,
         flag="--pd",
@@ -32,7 +32,7 @@ TIKV_PROPERTIES = (
         "auto",
         "The client: native (ycsbpy's own engine), tikv-client (Rust), python (pure Python), or "
         "another installed driver. auto chooses the fastest available one that supports the settings.",
-        _TIKV_SECTION,
+        _TIKV_DOC_SECTION,
         choices=("auto", "native", "tikv-client", "python"),
         aliases=tuple(RENAMED_DRIVERS.items()),
         extensible=True,
@@ -42,7 +42,7 @@ TIKV_PROPERTIES = (
         Kind.CHOICE,
         "raw",
         "TiKV's interface: raw, or txn, where each operation and each batch is one transaction.",
-        _TIKV_SECTION,
+        _TIKV_DOC_SECTION,
         _GO_YCSB_ONLY,
         choices=("raw", "txn", "coprocessor"),
         refused=(Refusal("the coprocessor interface is not supported; use raw or txn", ("coprocessor",)),),
@@ -53,7 +53,7 @@ TIKV_PROPERTIES = (
         "true",
         "Whether to use async commit: a transaction succeeds after its prewrite, and its keys are committed in the "
         "background. Only for tikv.type=txn.",
-        _TIKV_SECTION,
+        _TIKV_DOC_SECTION,
         _GO_YCSB_ONLY,
     ),
     Property(
@@ -61,7 +61,7 @@ TIKV_PROPERTIES = (
         Kind.BOOL,
         "true",
         "Whether to use one-phase commit if one request can write all keys. Only for tikv.type=txn.",
-        _TIKV_SECTION,
+        _TIKV_DOC_SECTION,
         _GO_YCSB_ONLY,
     ),
     Property(
@@ -70,7 +70,7 @@ TIKV_PROPERTIES = (
         "false",
         "Whether a transaction locks records before it reads them for a change. Others wait for the lock instead of "
         "failing with a write conflict. Only for tikv.type=txn.",
-        _TIKV_SECTION,
+        _TIKV_DOC_SECTION,
     ),
     Property(
         "txn.retries",
@@ -78,7 +78,7 @@ TIKV_PROPERTIES = (
         "0",
         "Maximum number of retries of a transaction after a write conflict, a deadlock or a serialization failure. "
         "In scenarios, the default is 100 on every database. YCSB's workloads have it only with tikv.type=txn.",
-        _TIKV_SECTION,
+        _TIKV_DOC_SECTION,
         minimum=0,
         maximum=1_000_000,
     ),
@@ -88,7 +88,7 @@ TIKV_PROPERTIES = (
         "1",
         "Timestamps that a transaction takes from PD for a one-phase or async commit. With 2, it takes another one "
         "before it writes, as go-ycsb and TiDB do. Only for tikv.type=txn.",
-        _TIKV_SECTION,
+        _TIKV_DOC_SECTION,
         minimum=1,
         maximum=2,
     ),
@@ -98,7 +98,7 @@ TIKV_PROPERTIES = (
         "leader",
         "Which replica of a Region serves reads and scans: its leader, a random follower, or any of them (mixed). "
         "Followers return current data. If one fails, the leader is asked. Only for tikv.driver=native.",
-        _TIKV_SECTION,
+        _TIKV_DOC_SECTION,
         choices=("leader", "follower", "mixed"),
     ),
     Property(
@@ -107,7 +107,7 @@ TIKV_PROPERTIES = (
         "V1",
         "The API version that the cluster is configured for. Versions other than V1 need tikv.driver=native. With V2, "
         "TiKV keeps old values until something, such as TiDB, raises PD's GC safe point.",
-        _TIKV_SECTION,
+        _TIKV_DOC_SECTION,
         _GO_YCSB_ONLY,
         choices=("V1", "V1TTL", "V2"),
     ),
@@ -116,7 +116,7 @@ TIKV_PROPERTIES = (
         Kind.TEXT,
         "DEFAULT",
         "Name of the keyspace in PD, for tikv.apiversion=V2.",
-        _TIKV_SECTION,
+        _TIKV_DOC_SECTION,
     ),
     Property(
         "tikv.conncount",
@@ -125,7 +125,7 @@ TIKV_PROPERTIES = (
         "Connections to each store. With 0, tikv.driver=native opens one for every 8 clients per store, up to 16, and "
         "other drivers one. native uses at least one per OS thread, and fewer if the limit of open files (ulimit -Hn) "
         "is too low.",
-        _TIKV_SECTION,
+        _TIKV_DOC_SECTION,
         _GO_YCSB_ONLY,
         minimum=0,
         maximum=1024,
@@ -137,7 +137,7 @@ TIKV_PROPERTIES = (
         "128",
         "Maximum number of commands per message of tikv.driver=native. Messages never wait for more commands. The "
         "other drivers send each operation separately.",
-        _TIKV_SECTION,
+        _TIKV_DOC_SECTION,
         _GO_YCSB_ONLY,
         minimum=1,
         maximum=65536,
@@ -147,7 +147,7 @@ TIKV_PROPERTIES = (
         Kind.DURATION,
         "60",
         "Timeout of one operation in seconds, including retries. A write that exceeds it counts as unknown.",
-        _TIKV_SECTION,
+        _TIKV_DOC_SECTION,
         minimum=0.001,
         maximum=3600,
         differs="go-ycsb allows 30 s for each attempt and 40 s for the pauses between them; both outlast an election",
@@ -157,7 +157,7 @@ TIKV_PROPERTIES = (
         Kind.SECONDS,
         "0",
         "Seconds after which written data expire; 0 means never. The cluster must use V1TTL or V2.",
-        _TIKV_SECTION,
+        _TIKV_DOC_SECTION,
         minimum=0,
         maximum=2**31 - 1,
     ),
@@ -166,7 +166,7 @@ TIKV_PROPERTIES = (
         Kind.CHOICE,
         "default",
         "The column family of the keys. Writes to lock and write crash real stores, and are refused.",
-        _TIKV_SECTION,
+        _TIKV_DOC_SECTION,
         choices=("default", "lock", "write"),
     ),
     Property(
@@ -174,10 +174,10 @@ TIKV_PROPERTIES = (
         Kind.PATH,
         "",
         "CA certificates for the cluster, in PEM format. This turns TLS on.",
-        _TIKV_SECTION,
+        _TIKV_DOC_SECTION,
     ),
     Property(
-        "tikv.cert", Kind.PATH, "", "Client certificate in PEM format, if the cluster requires one.", _TIKV_SECTION
+        "tikv.cert", Kind.PATH, "", "Client certificate in PEM format, if the cluster requires one.", _TIKV_DOC_SECTION
     ),
-    Property("tikv.key", Kind.PATH, "", "Private key of the client certificate, in PEM format.", _TIKV_SECTION),
+    Property("tikv.key", Kind.PATH, "", "Private key of the client certificate, in PEM format.", _TIKV_DOC_SECTION),
 )

@@ -11,7 +11,7 @@ from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING, Self
 
 from ycsbpy._native.channels import StatementCounter
-from ycsbpy.config.masking import sanitize_keys_and_values
+from ycsbpy.config.masking import make_record_text_printable
 from ycsbpy.drivers.access import DatabaseCallError, KeyValueApi
 from ycsbpy.drivers.call_sites import MAX_CALL_SITE_SAMPLES, record_call_site
 from ycsbpy.drivers.catalog import UNMEASURED_S
@@ -81,7 +81,7 @@ class StatementCountersByText(dict[str, StatementCounter]):
         self._groups: set[str] = set()
 
     def counter_for_statement(self, text: str) -> StatementCounter:
-        name = sanitize_keys_and_values(statement_name(text))
+        name = make_record_text_printable(statement_name(text))
         if name not in self:
             if OTHER_STATEMENTS not in self:  # skip the cost of grouping once the limit is reached
                 self._groups.add(statement_group_key(name))

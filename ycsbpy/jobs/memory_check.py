@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.settings import conflict_error
+from ycsbpy.config.settings import conflicting_properties_error
 from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.processes.memory_limit import RECORD_COPIES_PER_WRITE, available_memory_bytes, memory_shortage_message
 
@@ -43,7 +43,7 @@ def check_records_fit_in_memory(job: Job, choice: DriverChoice | None) -> None:
         settings.operations or math.inf,
     )
     if lack := memory_shortage_message("the records in flight", int(in_flight) * record * RECORD_COPIES_PER_WRITE):
-        raise conflict_error(config, lack, "threadcount", "batch.size", "fieldlength", "fieldcount")
+        raise conflicting_properties_error(config, lack, "threadcount", "batch.size", "fieldlength", "fieldcount")
     _check_stored_records_fit(job, kept, record)
 
 

@@ -10,7 +10,7 @@ import asyncio
 from contextlib import asynccontextmanager, suppress
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.outages import load_retry_delays
+from ycsbpy.config.outages import retry_delays_for_load
 from ycsbpy.errors import ClusterError, Interrupted, RunError, UsageError, YcsbpyError
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.runner.stop import INCOMPLETE_STEP, INTERRUPT
@@ -138,7 +138,7 @@ async def _run_after_load_hooks(running: RunningJob, driver: DriverBase, table: 
             raise
         if checkpointer is None or checkpointer.failover_watch.server_loss_count == servers_lost:
             return None
-        if has_log and lifecycle.is_post_load_step_retryable() and load_retry_delays(running.job.config):
+        if has_log and lifecycle.is_post_load_step_retryable() and retry_delays_for_load(running.job.config):
             raise ClusterError(_CONNECTION_LOSS_MESSAGE)  # a failover may have lost batches or indexes
         await checkpointer.rewind_to(checkpointer.load_range.end - 1)
         return _incomplete_load_problem(running, f"{_CONNECTION_LOSS_MESSAGE}; load --resume continues it")

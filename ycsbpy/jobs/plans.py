@@ -6,8 +6,8 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.config.outages import load_retry_delays, max_load_outage_seconds, max_run_outage_seconds
-from ycsbpy.config.settings import RunSettings, allows_eviction
+from ycsbpy.config.outages import outage_timeout_s_for_load, outage_timeout_s_for_run, retry_delays_for_load
+from ycsbpy.config.settings import RunSettings, database_may_evict_records
 from ycsbpy.jobs.worker_limits import workers_unsupported_error
 from ycsbpy.ops import Phase
 from ycsbpy.runner.pacing import make_send_schedule
@@ -40,7 +40,9 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         allowed_errors=settings.allowed_errors,
         missing_records_are_errors=job.expects_all_records_to_exist,
         allowed_misses=job.config.allowed_errors("allowmisses"),
-        aborts_if_table_empty=not (job.needs_existing_data or job.config.as_go_ycsb or allows_eviction(job.config)),
+        aborts_if_table_empty=not (
+            job.needs_existing_data or job.config.as_go_ycsb or database_may_evict_records(job.config)
+        ),
         slos=tuple(one for one in job.slos if shard.is_unsharded or one.of_target or one.figure != "rate"),
         shard=shard,
         slo_abort_after_s=settings.abort_seconds,
@@ -53,7 +55,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
     if job.command == "load":
         measured = with_load_steps(_with_load_retries(measured, job), job.workload)
     elif settings.max_seconds or settings.stages:
-        measured = replace(measured, max_outage_s=max_run_outage_seconds(job.config))
+        measured = replace(measured, max_outage_s=outage_timeout_s_for_run(job.config))
     if settings.stages:
         times = make_send_schedule(measured)
         assert times is not None
@@ -87,8 +89,8 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
 
 
 def _with_load_retries(plan: PhasePlan, job: Job) -> PhasePlan:
-    retries = replace(plan.insert_retries, backoff_delays_s=load_retry_delays(job.config))
-    return replace(plan, insert_retries=retries, max_outage_s=max_load_outage_seconds(job.config))
+    retries = replace(plan.insert_retries, backoff_delays_s=retry_delays_for_load(job.config))
+    return replace(plan, insert_retries=retries, max_outage_s=outage_timeout_s_for_load(job.config))
 
 
 def with_load_steps(plan: PhasePlan, workload: Workload) -> PhasePlan:

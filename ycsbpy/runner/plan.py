@@ -11,7 +11,7 @@ from ycsbpy.config.values import AllowedErrors
 from ycsbpy.measure.summary import summary_from_counts
 
 if TYPE_CHECKING:
-    from ycsbpy.config.stages import Stage
+    from ycsbpy.config.stages import RateRamp
     from ycsbpy.measure.load_steps import LoadStepSize
     from ycsbpy.measure.objectives import Objective
     from ycsbpy.measure.phase_counts import PhaseCounts
@@ -69,7 +69,7 @@ class PhasePlan:
     shard: Shard = UNSHARDED
     slo_abort_after_s: float = 0.0
     """The phase is aborted after missing an SLO for this many seconds; 0 means never."""
-    stages: tuple[Stage, ...] = ()
+    stages: tuple[RateRamp, ...] = ()
     arrival_seed: int | None = None
     late_operation_policy: str = "burst"
     trace_schedule: TraceSchedule | None = None

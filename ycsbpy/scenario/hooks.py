@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.config.masking import sanitize_keys_and_values
+from ycsbpy.config.masking import make_record_text_printable
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.drivers.sessions import READ_ONLY_HOOK_MESSAGE
@@ -69,7 +69,7 @@ async def call_hook(step: Step, scenario: Scenario, config: Config, driver: Driv
         result = await call_hook_with_db(db, step, scenario, config)
     setting = getattr(db._table.backend, "first_session_change", "")  # noqa: SLF001  only SQL servers have it
     if setting and step in scenario.lookups.values():
-        connection_log().setting_before_run = printable(sanitize_keys_and_values(" ".join(setting.split())), 80)
+        connection_log().setting_before_run = printable(make_record_text_printable(" ".join(setting.split())), 80)
     return result
 
 

@@ -13,7 +13,7 @@ from types import ModuleType
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.builtin_workloads import OLTP_TEST_BY_SYSBENCH_NAME, builtin_scenario_paths
-from ycsbpy.config.masking import sanitize_keys_and_values
+from ycsbpy.config.masking import make_record_text_printable
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError, YcsbpyError
 from ycsbpy.garbage import restore_gc_for_user_code
@@ -160,6 +160,6 @@ def format_error_with_location(error: BaseException, file: str, message: str = "
     exception's text."""
     lines = [line for frame, line in traceback.walk_tb(error.__traceback__) if frame.f_code.co_filename == file]
     where = Path(file).name + (f":{lines[-1]}" if lines else "")
-    text = " ".join(sanitize_keys_and_values(message or str(error)).split())
+    text = " ".join(make_record_text_printable(message or str(error)).split())
     kind = "" if message or (text and isinstance(error, YcsbpyError | AssertionError)) else type(error).__name__
     return printable(": ".join(filter(None, (where, kind, text))), 400)

@@ -14,7 +14,7 @@ from ycsbpy.cli.shell.database import ShellDatabase
 from ycsbpy.cli.shell.prompt import read_prompt_lines
 from ycsbpy.cli.shell.shell import Shell
 from ycsbpy.config.input_files import MIB, numbered_lines
-from ycsbpy.config.masking import sanitize_keys_and_values
+from ycsbpy.config.masking import make_record_text_printable
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import Interrupted, YcsbpyError
 from ycsbpy.jobs.table_queries import fetch_table_config
@@ -101,4 +101,4 @@ def _run_non_interactive(session: Shell, lines: Iterable[tuple[str, str]]) -> in
 
 
 def _print_to_stderr(line: str) -> None:
-    click.echo(sanitize_keys_and_values(line), err=True)
+    click.echo(make_record_text_printable(line), err=True)

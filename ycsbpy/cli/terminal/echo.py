@@ -79,6 +79,6 @@ def notify(text: str) -> None:
 
 def print_result(text: str) -> None:
     """Print a result to standard output, masking known secrets but not record keys that merely resemble credentials."""
-    from ycsbpy.config.masking import sanitize_keys_and_values
+    from ycsbpy.config.masking import make_record_text_printable
 
-    click.echo(wrap_for_terminal(sanitize_keys_and_values(text), sys.stdout))
+    click.echo(wrap_for_terminal(make_record_text_printable(text), sys.stdout))

@@ -7,7 +7,7 @@ from contextlib import suppress
 from math import ceil
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.settings import allows_eviction
+from ycsbpy.config.settings import database_may_evict_records
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, DataIntegrityError, NotSupportedError, RunError
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
@@ -54,7 +54,7 @@ async def check_expected_records_exist(
         async with asyncio.timeout(_CHECK_TIMEOUT_S):
             if table is not None:
                 await _check_load_state(job, report, driver, table, records)
-                if allows_eviction(job.config) and table.uses_metadata and table.manifest is None:
+                if database_may_evict_records(job.config) and table.uses_metadata and table.manifest is None:
                     text = f"{table} has none; if the cache has evicted it, set the properties as for the load"
                     report(
                         make_problem(
@@ -145,7 +145,7 @@ async def _check_lost_records(
 
     ``ycsbpy verify data`` skips this check, because it reads every record anyway.
     """
-    if job.needs_existing_data or allows_eviction(job.config) or has_deletes(job.workload):
+    if job.needs_existing_data or database_may_evict_records(job.config) or has_deletes(job.workload):
         return
     names = [name for name, part in read_checkpoints(table, job.config).items() if part is not None]
     suspects = [

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.settings import allows_eviction
+from ycsbpy.config.settings import database_may_evict_records
 from ycsbpy.drivers.capabilities import catalog_of
 from ycsbpy.tables.metadata.load_parts import ShardLoadRange
 from ycsbpy.tables.metadata.manifest import DELETES_METADATA_KEY, DROP_IN_PROGRESS_KEY
@@ -82,7 +82,9 @@ class DataLifecycle:
             return None
         uses_metadata = not config.boolean("ignoremanifest")
         name = name or config.text("table")
-        return Table(driver, catalog, name, uses_metadata=uses_metadata, is_evictable=allows_eviction(config))
+        return Table(
+            driver, catalog, name, uses_metadata=uses_metadata, is_evictable=database_may_evict_records(config)
+        )
 
     async def detect_table_properties(self, table: Table, config: Config) -> Config:
         """Fill in settings such as the record count by inspecting the table. Used when the table's load settings were

@@ -6,7 +6,7 @@ import asyncio
 from contextlib import suppress
 from typing import TYPE_CHECKING, TypeVar
 
-from ycsbpy.config.outages import load_retry_delays, max_load_outage_seconds
+from ycsbpy.config.outages import outage_timeout_s_for_load, retry_delays_for_load
 from ycsbpy.drivers.access import DatabaseCallError
 from ycsbpy.drivers.transient_errors import TRANSIENT_ERRORS
 from ycsbpy.errors import ClusterError
@@ -36,7 +36,7 @@ async def retry_after_outage(
     After a transient ``ClusterError``, pause with exponential backoff, and wait until the database responds. Give up
     once the pauses add up to the configured timeout.
     """
-    max_outage_s = max_load_outage_seconds(config) or None
+    max_outage_s = outage_timeout_s_for_load(config) or None
     pause_s, paused_s, unclassified = _FIRST_PAUSE_S, 0.0, 0
     while True:
         try:
@@ -47,7 +47,7 @@ async def retry_after_outage(
             else:
                 unclassified += 1
                 is_transient = unclassified <= _MAX_UNCLASSIFIED_ERROR_RETRIES
-            if not (is_transient and load_retry_delays(config)) or (max_outage_s and paused_s > max_outage_s):
+            if not (is_transient and retry_delays_for_load(config)) or (max_outage_s and paused_s > max_outage_s):
                 raise
             notify(f"retrying after an error: {error}")
             await asyncio.sleep(pause_s)

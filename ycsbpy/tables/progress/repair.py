@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.origins import Origin
-from ycsbpy.config.settings import allows_eviction
+from ycsbpy.config.settings import database_may_evict_records
 from ycsbpy.config.shard import UNSHARDED, Shard
 from ycsbpy.ops import Phase
 from ycsbpy.tables.progress.deletes import read_deleted_ranges
@@ -48,7 +48,7 @@ def can_detect_lost_records(config: Config, workload: Workload) -> bool:
     """Return whether lost records can be detected: they can be looked up, and neither expire nor get evicted."""
     return (
         can_map_record_number_to_key(workload)
-        and not allows_eviction(config)
+        and not database_may_evict_records(config)
         and not records_have_ttl(config, workload)
     )
 
