@@ -46,8 +46,8 @@ def test_a_node_that_has_restarted_or_is_silent_is_left_out_and_named():
     among_others = nodes.node_metric_deltas(
         {"a": first, "b": first, "c": {}}, {"a": last, "b": {**last, "started": 1.0}, "c": last}
     )
-    assert alone.store_request_metrics
-    assert (among_others.store_request_metrics, among_others.counters) == (alone.store_request_metrics, alone.counters)
+    assert alone.tikv_request_metrics
+    assert (among_others.tikv_request_metrics, among_others.counters) == (alone.tikv_request_metrics, alone.counters)
     assert (alone.missing_data_reason, among_others.missing_data_reason[-4:]) == ("", "b, c")
 
 

@@ -17,9 +17,9 @@ from hypothesis import strategies as st
 from native.http2_harness import build
 
 from ycsbpy.databases.tikv.errors import (
-    GUARANTEE_BY_REGION_ERROR,
-    ApplyCertainty,
+    WRITE_OUTCOME_BY_REGION_ERROR,
     Failure,
+    WriteOutcome,
     classify_region_error,
     classify_store_error,
 )
@@ -72,18 +72,17 @@ def program() -> Path:
     return build(Path(__file__).parent / "kvproto_harness.cpp")
 
 
-def natively(program: Path, questions: Iterable[tuple[str, bytes]]) -> list[tuple[str, ApplyCertainty]]:
+def natively(program: Path, questions: Iterable[tuple[str, bytes]]) -> list[tuple[str, WriteOutcome]]:
     asked = "".join(f"{what} {data.hex() or '-'}\n" for what, data in questions)
     ran = subprocess.run([program], input=asked, capture_output=True, text=True, check=False)
     assert ran.returncode == 0, ran.stderr
     return [
-        (name, ApplyCertainty(int(proof)))
-        for name, _, proof in (line.partition(" ") for line in ran.stdout.splitlines())
+        (name, WriteOutcome(int(proof))) for name, _, proof in (line.partition(" ") for line in ran.stdout.splitlines())
     ]
 
 
-def expected(failure: Failure) -> tuple[str, ApplyCertainty]:
-    return failure.name, failure.apply_certainty
+def expected(failure: Failure) -> tuple[str, WriteOutcome]:
+    return failure.name, failure.write_outcome
 
 
 def region_error(*kinds: str, message: str = "") -> bytes:
@@ -94,12 +93,12 @@ def region_error(*kinds: str, message: str = "") -> bytes:
 
 
 def test_region_errors(program: Path) -> None:
-    assert set(KINDS) == set(GUARANTEE_BY_REGION_ERROR)
+    assert set(KINDS) == set(WRITE_OUTCOME_BY_REGION_ERROR)
     cases = list(product(["", *KINDS], MESSAGES))
     found = natively(program, [("region", region_error(*filter(None, [k]), message=m)) for k, m in cases])
     assert found == [expected(classify_region_error(*case)) for case in cases]
-    assert [proof for _, proof in found[: len(MESSAGES)]] == [ApplyCertainty.NOT_APPLIED] * 3 + [
-        ApplyCertainty.MAYBE_APPLIED
+    assert [proof for _, proof in found[: len(MESSAGES)]] == [WriteOutcome.NOT_APPLIED] * 3 + [
+        WriteOutcome.MAYBE_APPLIED
     ] * 6
 
 

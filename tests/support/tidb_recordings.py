@@ -49,6 +49,6 @@ def recorded(name):
     if metrics := answers(name)["metrics"]:
         nodes = node_metric_deltas(*({"node": parse_node_metrics(text)} for text in metrics))
         growth |= nodes.counters
-        stores = tuple(with_tidb_request_times(store, nodes.store_request_metrics) for store in stores)
+        stores = tuple(with_tidb_request_times(store, nodes.tikv_request_metrics) for store in stores)
     found = replace(summary.diagnosis, stores=stores, _counters=replace(counters, growth=growth))
     return replace(document, phases=(replace(summary, diagnosis=diagnose_from_recorded_metrics(summary, found)),))

@@ -252,7 +252,7 @@ class ScenarioTableManager(ABC):
         such as its OID, and ``present`` the current one."""
         return [name for name, identity in present.items() if recorded.get(name) == identity]
 
-    def table_id_unaffected_by_ddl(self, identity: str) -> str:
+    def to_stable_table_id(self, identity: str) -> str:
         """Return the part of a table's unique id string that stays the same after ``ALTER`` or ``TRUNCATE``.
 
         The result can be passed to ``tables_not_recreated`` in place of the full id.

@@ -13,10 +13,10 @@ from ycsbpy.cli.app import app
 from ycsbpy.config import TikvSettings
 from ycsbpy.databases.tikv import disk_space
 from ycsbpy.databases.tikv import txn_detection as signs
-from ycsbpy.databases.tikv.disk_reserve import DiskReserve, compute_disk_reserve
+from ycsbpy.databases.tikv.disk_reserve import ReservedDiskSpace, compute_reserved_disk_space
 from ycsbpy.databases.tikv.errors import PD_UNREACHABLE_FAILURE
 from ycsbpy.databases.tikv.find_cluster import Cluster
-from ycsbpy.databases.tikv.guard import OWN_CLUSTERS_ENV_VAR, ClusterSafetyChecker
+from ycsbpy.databases.tikv.guard import DISPOSABLE_CLUSTERS_ENV_VAR, ClusterSafetyChecker
 from ycsbpy.databases.tikv.keyspace import is_tidb_key
 from ycsbpy.databases.tikv.pd_client import CancellablePdCalls, PdClient
 from ycsbpy.databases.tikv.pd_directory import Disk, PdDirectory
@@ -102,7 +102,7 @@ def test_the_report_records_an_override(shared, tmp_path):
 
 
 def test_a_playground_may_mix_both_kinds_but_not_split(shared, monkeypatch):
-    monkeypatch.setenv(OWN_CLUSTERS_ENV_VAR, shared)
+    monkeypatch.setenv(DISPOSABLE_CLUSTERS_ENV_VAR, shared)
     assert "Mixed data" in [problem.title for problem in load(shared, table="mixed").problems]
     with pytest.raises(UsageError, match="splitting it at raw keys"):
         load(shared, table="mixed", presplit=4)
@@ -238,7 +238,7 @@ def test_writes_to_the_families_of_transactions_are_refused(shared, family, line
 
 
 def test_real_stores_crash_on_a_playground_too(monkeypatch):
-    monkeypatch.setenv(OWN_CLUSTERS_ENV_VAR, "127.0.0.1:1")
+    monkeypatch.setenv(DISPOSABLE_CLUSTERS_ENV_VAR, "127.0.0.1:1")
     config = config_of("127.0.0.1:1", **{"tikv.cf": "write"})
     embedded = Cluster({"version": "v8.5.0+ycsbpy.0"}, config, TikvSettings.from_config(config))
     ClusterSafetyChecker(embedded, print).check_writes_are_safe()
@@ -301,7 +301,7 @@ def test_a_small_load_runs_on_a_large_disk_that_is_almost_full():
     [(6, "5GiB", 5), (200, "5GiB", 10), (200, "0KiB", 0), (6, "", 5), (200, "", 10), (4096, "1TiB", 1024)],
 )
 def test_the_reserve_is_that_of_tikv(capacity, setting, reserve):
-    assert compute_disk_reserve(Disk(1, capacity * GIB, 0), setting).reserved_bytes == reserve * GIB
+    assert compute_reserved_disk_space(Disk(1, capacity * GIB, 0), setting).reserved_bytes == reserve * GIB
 
 
 @pytest.mark.parametrize(
@@ -317,7 +317,7 @@ def test_the_reserve_is_that_of_tikv(capacity, setting, reserve):
     ],
 )
 def test_what_a_load_leaves_free_with_a_reserve_of_8(free, size, options, floor):
-    watch = disk_space.DiskSpaceMonitor(int(size * GIB), {1: DiskReserve(8 * GIB)}, **options)
+    watch = disk_space.DiskSpaceMonitor(int(size * GIB), {1: ReservedDiskSpace(8 * GIB)}, **options)
     assert watch.min_free_bytes(Disk(1, 100 * GIB, free * GIB)) == floor * GIB
 
 

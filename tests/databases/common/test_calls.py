@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from ycsbpy.databases.common.calls import LOST_READ_OUTCOME, LOST_WRITE_OUTCOME, CallRunner
+from ycsbpy.databases.common.calls import READ_OUTCOME_IF_NO_RESPONSE, WRITE_OUTCOME_IF_NO_RESPONSE, DatabaseCallRunner
 from ycsbpy.databases.common.connections import Connector, Pool, SharedConnection
 from ycsbpy.databases.common.reconnects import ReconnectTracker
 from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
@@ -55,14 +55,14 @@ async def fail(connection, error):
 
 def test_calls_queue_in_their_order():
     async def main():
-        calls, pool, order = CallRunner(60, refusal), Pool(Objects(), 2), []
+        calls, pool, order = DatabaseCallRunner(60, refusal), Pool(Objects(), 2), []
 
         async def work(connection, number):
             order.append(number)
             return await answer(connection)
 
         assert (
-            await asyncio.gather(*(calls.run(pool, LOST_READ_OUTCOME, work, number) for number in range(20)))
+            await asyncio.gather(*(calls.run(pool, READ_OUTCOME_IF_NO_RESPONSE, work, number) for number in range(20)))
             == [OK] * 20
         )
         assert (order, len(pool.connector.made)) == (list(range(20)), 2)
@@ -74,23 +74,23 @@ def test_calls_queue_in_their_order():
 @pytest.mark.parametrize(
     ("work", "if_lost", "outcome", "error", "connections"),
     [
-        ((hang,), LOST_READ_OUTCOME, Outcome.FAILED, "timeout", 2),
-        ((hang,), LOST_WRITE_OUTCOME, Outcome.UNKNOWN, "timeout", 2),
-        ((fail, OSError()), LOST_READ_OUTCOME, Outcome.FAILED, "connection_lost", 2),
-        ((fail, OSError()), LOST_WRITE_OUTCOME, Outcome.UNKNOWN, "connection_lost", 2),
-        ((fail, KeyError("FAILED")), LOST_WRITE_OUTCOME, Outcome.FAILED, "refused", 1),
-        ((fail, KeyError("UNKNOWN")), LOST_WRITE_OUTCOME, Outcome.UNKNOWN, "refused", 1),
-        ((fail, KeyError("UNKNOWN")), LOST_READ_OUTCOME, Outcome.FAILED, "refused", 1),
+        ((hang,), READ_OUTCOME_IF_NO_RESPONSE, Outcome.FAILED, "timeout", 2),
+        ((hang,), WRITE_OUTCOME_IF_NO_RESPONSE, Outcome.UNKNOWN, "timeout", 2),
+        ((fail, OSError()), READ_OUTCOME_IF_NO_RESPONSE, Outcome.FAILED, "connection_lost", 2),
+        ((fail, OSError()), WRITE_OUTCOME_IF_NO_RESPONSE, Outcome.UNKNOWN, "connection_lost", 2),
+        ((fail, KeyError("FAILED")), WRITE_OUTCOME_IF_NO_RESPONSE, Outcome.FAILED, "refused", 1),
+        ((fail, KeyError("UNKNOWN")), WRITE_OUTCOME_IF_NO_RESPONSE, Outcome.UNKNOWN, "refused", 1),
+        ((fail, KeyError("UNKNOWN")), READ_OUTCOME_IF_NO_RESPONSE, Outcome.FAILED, "refused", 1),
     ],
 )
 def test_what_a_failure_means(kind, work, if_lost, outcome, error, connections):
     async def main():
-        calls, pool = CallRunner(0.05, refusal), kind(Objects())
+        calls, pool = DatabaseCallRunner(0.05, refusal), kind(Objects())
         await pool.open()
         result = await calls.run(pool, if_lost, *work)
         assert (result.outcome, result.error, asyncio.current_task().cancelling()) == (outcome, error, 0)
         calls.timeout_s = 60
-        assert await calls.run(pool, LOST_READ_OUTCOME, answer) == OK
+        assert await calls.run(pool, READ_OUTCOME_IF_NO_RESPONSE, answer) == OK
         assert len(pool.connector.made) == connections
 
     asyncio.run(main())
@@ -102,26 +102,26 @@ def test_a_write_that_found_no_server_has_failed_and_a_later_one_waits_for_it(ki
         pool = kind(Objects())
         await pool.open()
         pool.connector.made[0].open, pool.connector.room = False, 0
-        result = await CallRunner(0.2, refusal).run(pool, LOST_WRITE_OUTCOME, answer)
+        result = await DatabaseCallRunner(0.2, refusal).run(pool, WRITE_OUTCOME_IF_NO_RESPONSE, answer)
         assert (result.outcome, result.error) == (Outcome.FAILED, "no_connection")
         asyncio.get_running_loop().call_later(0.02, setattr, pool.connector, "room", 1)
-        assert await CallRunner(60, refusal).run(pool, LOST_WRITE_OUTCOME, answer) == OK
+        assert await DatabaseCallRunner(60, refusal).run(pool, WRITE_OUTCOME_IF_NO_RESPONSE, answer) == OK
 
     asyncio.run(main())
 
 
 def test_cancelled_calls_stay_cancelled_and_leave_their_places():
     async def main():
-        calls, pool = CallRunner(60, refusal), Pool(Objects(), 1)
+        calls, pool = DatabaseCallRunner(60, refusal), Pool(Objects(), 1)
         await pool.open()
-        tasks = [asyncio.create_task(calls.run(pool, LOST_WRITE_OUTCOME, hang)) for _ in range(3)]
+        tasks = [asyncio.create_task(calls.run(pool, WRITE_OUTCOME_IF_NO_RESPONSE, hang)) for _ in range(3)]
         await asyncio.sleep(0)
         for task in tasks:
             task.cancel()
             await asyncio.sleep(0)
         await asyncio.wait(tasks)
         assert all(task.cancelled() for task in tasks)
-        assert await calls.run(pool, LOST_READ_OUTCOME, answer) == OK
+        assert await calls.run(pool, READ_OUTCOME_IF_NO_RESPONSE, answer) == OK
         assert sum(one.open for one in pool.connector.made) == 1
 
     asyncio.run(main())
@@ -145,12 +145,12 @@ def test_lost_connections_are_reported_if_the_others_are_enough(lost, is_left_ou
             raise OSError
 
     async def main():
-        calls, pool = CallRunner(60, refusal), Pool(TwoServers())
+        calls, pool = DatabaseCallRunner(60, refusal), Pool(TwoServers())
         await pool.fill(4)
         for number, connection in enumerate(pool.connector.made):
             connection.number, connection.open = number, not (is_idle and number in lost)
         for _ in range(8):
-            await calls.run(pool, LOST_READ_OUTCOME, work)
+            await calls.run(pool, READ_OUTCOME_IF_NO_RESPONSE, work)
 
     problems = reported(main())
     servers = ", ".join(sorted({f"server {number % 2}" for number in lost}))
@@ -163,15 +163,15 @@ def test_lost_connections_are_reported_if_the_others_are_enough(lost, is_left_ou
 @pytest.mark.parametrize("asks", [True, False])
 def test_a_connection_that_we_give_up_is_not_lost(kind, asks):
     async def main():
-        calls, pool = CallRunner(60, refusal), kind(Objects())
+        calls, pool = DatabaseCallRunner(60, refusal), kind(Objects())
         await pool.open()
         task = asyncio.create_task(
-            calls.run_admin_call(pool, hang) if asks else calls.run(pool, LOST_READ_OUTCOME, hang)
+            calls.run_admin_call(pool, hang) if asks else calls.run(pool, READ_OUTCOME_IF_NO_RESPONSE, hang)
         )
         await asyncio.sleep(0)
         task.cancel()
         await asyncio.wait([task])
-        assert await calls.run(pool, LOST_READ_OUTCOME, answer) == OK
+        assert await calls.run(pool, READ_OUTCOME_IF_NO_RESPONSE, answer) == OK
         assert len(pool.connector.made) == 2
         pool.close()
 
@@ -203,10 +203,12 @@ class Demoted(Objects):
 def test_a_server_that_stays_read_only_gets_no_storm_of_connections(kind):
     async def main():
         connector = Demoted()
-        calls, pool, for_notes = CallRunner(60, refusal), kind(connector), kind(connector)
+        calls, pool, for_notes = DatabaseCallRunner(60, refusal), kind(connector), kind(connector)
         await for_notes.open()
         for _ in range(100):
-            assert (await calls.run(pool, LOST_WRITE_OUTCOME, fail, KeyError("FAILED"))).outcome is Outcome.FAILED
+            assert (
+                await calls.run(pool, WRITE_OUTCOME_IF_NO_RESPONSE, fail, KeyError("FAILED"))
+            ).outcome is Outcome.FAILED
         assert await calls.run_admin_call(for_notes, answer) == OK
         assert [one.open for one in connector.made] == [False, False, True, True]
 
@@ -221,7 +223,7 @@ def test_our_own_call_gets_a_second_connection_if_the_wrong_server_has_not_appli
     async def main():
         pool = kind(Demoted())
         with pytest.raises(ClusterError):
-            await CallRunner(60, refusal).run_admin_call(pool, fail, KeyError(outcome))
+            await DatabaseCallRunner(60, refusal).run_admin_call(pool, fail, KeyError(outcome))
         assert len(pool.connector.made) == tries
 
     asyncio.run(main())
@@ -229,10 +231,10 @@ def test_our_own_call_gets_a_second_connection_if_the_wrong_server_has_not_appli
 
 def test_a_call_without_a_connection_is_told_about_its_own_server():
     async def main():
-        calls, dead, busy = CallRunner(0.05, refusal), Pool(Objects()), Pool(Objects(), 0)
+        calls, dead, busy = DatabaseCallRunner(0.05, refusal), Pool(Objects()), Pool(Objects(), 0)
         dead.connector.room = 0
-        await calls.run(dead, LOST_READ_OUTCOME, answer)
-        assert (await calls.run(busy, LOST_READ_OUTCOME, answer)).detail.startswith("no connection within")
+        await calls.run(dead, READ_OUTCOME_IF_NO_RESPONSE, answer)
+        assert (await calls.run(busy, READ_OUTCOME_IF_NO_RESPONSE, answer)).detail.startswith("no connection within")
 
     asyncio.run(main())
 
@@ -259,7 +261,7 @@ def test_the_limit_holds_if_a_library_swallows_the_cancellation(room):
     async def main():
         pool = Pool(Swallowing())
         pool.connector.room = room
-        result = await CallRunner(0.02, refusal).run(pool, LOST_WRITE_OUTCOME, hang)
+        result = await DatabaseCallRunner(0.02, refusal).run(pool, WRITE_OUTCOME_IF_NO_RESPONSE, hang)
         assert (result.outcome, result.error) == (Outcome.FAILED, "no_connection")
 
     asyncio.run(main())

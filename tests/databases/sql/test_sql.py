@@ -151,13 +151,13 @@ def test_a_table_that_tidb_has_lost_since_the_statement_was_prepared():
     ],
 )
 def test_the_largest_row_of_tidb(variables, mebibytes):
-    assert tidb(**variables).write_too_large_reason(mebibytes * 2**20) == ""
-    assert "raise tidb_txn_entry_size_limit" in tidb(**variables).write_too_large_reason(mebibytes * 2**20 + 1)
+    assert tidb(**variables).why_record_is_too_large(mebibytes * 2**20) == ""
+    assert "raise tidb_txn_entry_size_limit" in tidb(**variables).why_record_is_too_large(mebibytes * 2**20 + 1)
 
 
 def test_tidb_has_a_limit_of_columns_but_no_pages():
     server = tidb(default_storage_engine="InnoDB", innodb_page_size="16384")
-    assert (server.table_too_wide_reason(1016, 100), server.table_too_wide_reason(1017, 1)) == (
+    assert (server.why_table_is_too_wide(1016, 100), server.why_table_is_too_wide(1017, 1)) == (
         "",
         "a table has at most 1,016 fields",
     )

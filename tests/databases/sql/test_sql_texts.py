@@ -8,12 +8,12 @@ from ycsbpy.databases.sql.multi_row_statements import parse_mergeable_insert
 from ycsbpy.databases.sql.statements.parsing import (
     MYSQL_SYNTAX,
     POSTGRES_SYNTAX,
-    PlaceholderContext,
+    PlaceholderSyntaxRole,
     find_placeholders,
     parse,
 )
 from ycsbpy.databases.sql.statements.scripts import split_script
-from ycsbpy.databases.sql.statements.session_changes import changes_session
+from ycsbpy.databases.sql.statements.session_changes import modifies_session_state
 from ycsbpy.databases.sql.statements.values import encode_postgres_parameter
 from ycsbpy.errors import NotSupportedError
 
@@ -39,18 +39,18 @@ def test_a_file_of_the_server_is_no_stream():
 @pytest.mark.parametrize(
     ("condition", "place", "width"),
     [
-        ("id >= $1 ORDER BY id", PlaceholderContext.COMPARISON_OPERAND, 0),
-        ("$1 < id", PlaceholderContext.COMPARISON_OPERAND, 0),
-        ("id BETWEEN 1 AND $1", PlaceholderContext.COMPARISON_OPERAND, 0),
-        ("id IN (1, $1)", PlaceholderContext.COMPARISON_OPERAND, 0),
-        ("id = $1 / 2", PlaceholderContext.OTHER, 0),
-        ("id / $1 = 2", PlaceholderContext.OTHER, 0),
-        ("at > now() - $1", PlaceholderContext.ADDED_OR_SUBTRACTED, 0),
-        ("at > date_sub(now(), $1)", PlaceholderContext.ADDED_OR_SUBTRACTED, 0),
-        ("id IN /* ( */ ($1)", PlaceholderContext.IN_LIST, 1),
-        ("f(a, b) NOT IN ($1)", PlaceholderContext.NOT_IN_LIST, 1),
-        ("(a, f(b, c), ',') IN ($1)", PlaceholderContext.IN_LIST, 3),
-        ("name = 'IN ($1)' OR f($1)", PlaceholderContext.OTHER, 0),
+        ("id >= $1 ORDER BY id", PlaceholderSyntaxRole.COMPARISON_OPERAND, 0),
+        ("$1 < id", PlaceholderSyntaxRole.COMPARISON_OPERAND, 0),
+        ("id BETWEEN 1 AND $1", PlaceholderSyntaxRole.COMPARISON_OPERAND, 0),
+        ("id IN (1, $1)", PlaceholderSyntaxRole.COMPARISON_OPERAND, 0),
+        ("id = $1 / 2", PlaceholderSyntaxRole.OTHER, 0),
+        ("id / $1 = 2", PlaceholderSyntaxRole.OTHER, 0),
+        ("at > now() - $1", PlaceholderSyntaxRole.PLUS_OR_MINUS_OPERAND, 0),
+        ("at > date_sub(now(), $1)", PlaceholderSyntaxRole.PLUS_OR_MINUS_OPERAND, 0),
+        ("id IN /* ( */ ($1)", PlaceholderSyntaxRole.OPERAND_OF_IN, 1),
+        ("f(a, b) NOT IN ($1)", PlaceholderSyntaxRole.OPERAND_OF_NOT_IN, 1),
+        ("(a, f(b, c), ',') IN ($1)", PlaceholderSyntaxRole.OPERAND_OF_IN, 3),
+        ("name = 'IN ($1)' OR f($1)", PlaceholderSyntaxRole.OTHER, 0),
     ],
 )
 def test_the_neighbours_of_a_mark_give_its_place(condition, place, width):
@@ -137,4 +137,7 @@ def test_a_command_of_psql_is_refused():
     ],
 )
 def test_which_statements_change_only_their_session(text, on_postgres, on_mysql):
-    assert (changes_session(text, POSTGRES_SYNTAX), changes_session(text, MYSQL_SYNTAX)) == (on_postgres, on_mysql)
+    assert (modifies_session_state(text, POSTGRES_SYNTAX), modifies_session_state(text, MYSQL_SYNTAX)) == (
+        on_postgres,
+        on_mysql,
+    )

@@ -9,7 +9,7 @@ import pytest
 from ycsbpy.config import load_config
 from ycsbpy.databases.mysql.table_design import parse_table_ddl_options
 from ycsbpy.databases.sql.layout import TableLayout, TableName
-from ycsbpy.databases.sql.statements.parsing import MYSQL_SYNTAX, StatementEffect, parse
+from ycsbpy.databases.sql.statements.parsing import MYSQL_SYNTAX, SqlStatementCategory, parse
 from ycsbpy.databases.tidb import pre_split
 from ycsbpy.databases.tidb.clustered_index import ClusteredIndexSetting
 from ycsbpy.drivers.database_names import parse_database_name_or_url
@@ -112,7 +112,7 @@ def test_a_commit_that_fails_leaves_no_transaction_open():
     [("ADMIN CHECK TABLE t", True), ("admin checksum table t", True), ("ADMIN RECOVER INDEX t i", False)],
 )
 def test_a_check_may_inspect_a_table(text, reads):
-    assert (parse(text, MYSQL_SYNTAX).effect is StatementEffect.READS) == reads
+    assert (parse(text, MYSQL_SYNTAX).effect is SqlStatementCategory.READS) == reads
 
 
 def design(kind, options=""):

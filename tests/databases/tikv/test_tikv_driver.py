@@ -10,7 +10,7 @@ import pytest
 
 from ycsbpy.config import TikvSettings, load_config, make_config
 from ycsbpy.databases.tikv.driver import OPEN_SECONDS, TikvDriver
-from ycsbpy.databases.tikv.errors import LOST_RESPONSE_FAILURE, ApplyCertainty, Failure
+from ycsbpy.databases.tikv.errors import LOST_RESPONSE_FAILURE, Failure, WriteOutcome
 from ycsbpy.databases.tikv.library_access import RawKeyValueApi
 from ycsbpy.databases.tikv.native_driver import TikvNativeDriver
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
@@ -58,7 +58,7 @@ class DictionaryDriver(TikvDriver):
         return (
             error.failures[-1]
             if isinstance(error, CallFailed)
-            else Failure("bug", ApplyCertainty.MAYBE_APPLIED, str(error))
+            else Failure("bug", WriteOutcome.MAYBE_APPLIED, str(error))
         )
 
 
@@ -130,7 +130,7 @@ def test_an_invalid_row_fails_reads_of_it() -> None:
 
 def test_reads_and_scans_that_fail_are_failed() -> None:
     driver = DictionaryDriver(
-        {"get": LOST_RESPONSE_FAILURE, "scan": Failure("server_is_busy", ApplyCertainty.NOT_APPLIED, "why")}
+        {"get": LOST_RESPONSE_FAILURE, "scan": Failure("server_is_busy", WriteOutcome.NOT_APPLIED, "why")}
     )
     assert asyncio.run(driver.read("t", b"k", None)).outcome is Outcome.FAILED
     assert asyncio.run(driver.scan("t", b"k", 1, None)) == Result(Outcome.FAILED, error="server_is_busy", detail="why")
@@ -139,13 +139,13 @@ def test_reads_and_scans_that_fail_are_failed() -> None:
 @pytest.mark.parametrize(
     ("failure", "line"),
     [
-        (Failure("pd_unreachable", ApplyCertainty.NOT_APPLIED), "no PD responds at pd:1"),
+        (Failure("pd_unreachable", WriteOutcome.NOT_APPLIED), "no PD responds at pd:1"),
         (
-            Failure("not_bootstrapped", ApplyCertainty.NOT_APPLIED),
+            Failure("not_bootstrapped", WriteOutcome.NOT_APPLIED),
             "the cluster of PD pd:1 is not bootstrapped: no TiKV store has joined it yet",
         ),
         (
-            Failure("grpc_unauthenticated", ApplyCertainty.NOT_APPLIED, "bad\n  token"),
+            Failure("grpc_unauthenticated", WriteOutcome.NOT_APPLIED, "bad\n  token"),
             "the cluster of PD pd:1 cannot be used: grpc_unauthenticated: bad token",
         ),
     ],
@@ -169,7 +169,7 @@ def test_a_driver_may_open_as_many_connections_as_the_system_permits(monkeypatch
 
 
 def test_a_long_detail_is_cut() -> None:
-    driver = DictionaryDriver({"connect": Failure("pd_unreachable", ApplyCertainty.NOT_APPLIED, "very " * 200)})
+    driver = DictionaryDriver({"connect": Failure("pd_unreachable", WriteOutcome.NOT_APPLIED, "very " * 200)})
     with pytest.raises(ClusterError) as caught:
         asyncio.run(driver.open())
     assert len(str(caught.value)) < 250
@@ -177,7 +177,7 @@ def test_a_long_detail_is_cut() -> None:
 
 def test_opening_is_tried_again_while_the_cluster_may_still_come_up(monkeypatch: pytest.MonkeyPatch) -> None:
     clock = VirtualClock()
-    driver = DictionaryDriver({"connect": Failure("no_leader", ApplyCertainty.NOT_APPLIED)}, clock)
+    driver = DictionaryDriver({"connect": Failure("no_leader", WriteOutcome.NOT_APPLIED)}, clock)
 
     async def pause(_: float) -> None:
         clock.advance(1_000_000_000)
@@ -192,7 +192,7 @@ def test_opening_is_tried_again_while_the_cluster_may_still_come_up(monkeypatch:
 
 def test_opening_gives_up_in_time(monkeypatch: pytest.MonkeyPatch) -> None:
     clock = VirtualClock()
-    driver = DictionaryDriver({"connect": Failure("no_leader", ApplyCertainty.NOT_APPLIED)}, clock)
+    driver = DictionaryDriver({"connect": Failure("no_leader", WriteOutcome.NOT_APPLIED)}, clock)
 
     async def pause(_: float) -> None:
         clock.advance(1_000_000_000)

@@ -7,10 +7,10 @@ import itertools
 import pytest
 
 from ycsbpy.databases.tikv.errors import (
-    GUARANTEE_BY_REGION_ERROR,
     LOST_RESPONSE_FAILURE,
-    ApplyCertainty,
+    WRITE_OUTCOME_BY_REGION_ERROR,
     Failure,
+    WriteOutcome,
     classify_grpc_status,
     classify_key_error,
     classify_region_error,
@@ -22,9 +22,9 @@ from ycsbpy.ops import Outcome
 from ycsbpy.proto import errorpb_pb2, kvrpcpb_pb2
 
 DEAD, REFUSED, NOTHING = (
-    ApplyCertainty.NOT_APPLIED,
-    ApplyCertainty.REQUEST_REFUSED,
-    ApplyCertainty.MAYBE_APPLIED,
+    WriteOutcome.NOT_APPLIED,
+    WriteOutcome.REQUEST_REFUSED,
+    WriteOutcome.MAYBE_APPLIED,
 )
 
 
@@ -83,29 +83,29 @@ RUST_TEXTS = [
 
 
 @pytest.mark.parametrize(("text", "name", "proof"), RUST_TEXTS, ids=[row[1] for row in RUST_TEXTS])
-def test_texts_of_the_rust_client(text: str, name: str, proof: ApplyCertainty) -> None:
+def test_texts_of_the_rust_client(text: str, name: str, proof: WriteOutcome) -> None:
     pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
     from ycsbpy.databases.tikv.rust_driver import text_failure
 
     failure = text_failure(text)
-    assert (failure.name, failure.apply_certainty) == (name, proof)
+    assert (failure.name, failure.write_outcome) == (name, proof)
 
 
 def test_every_region_error_there_is_has_been_thought_about() -> None:
     kinds = {name for name in errorpb_pb2.Error.DESCRIPTOR.fields_by_name if name != "message"}
-    assert set(GUARANTEE_BY_REGION_ERROR) == kinds
+    assert set(WRITE_OUTCOME_BY_REGION_ERROR) == kinds
 
 
 def test_errors_that_also_answer_proposed_writes_prove_nothing() -> None:
     """Pending proposals get these errors when the leader changes or a peer is removed. The next leader may
     commit them."""
     for kind in ("stale_command", "region_not_found", "undetermined_result", "", "unheard_of"):
-        assert classify_region_error(kind).apply_certainty is NOTHING
-    assert classify_region_error("region_not_found", "region 7 not found").apply_certainty is NOTHING
+        assert classify_region_error(kind).write_outcome is NOTHING
+    assert classify_region_error("region_not_found", "region 7 not found").write_outcome is NOTHING
 
 
 def test_a_request_that_still_waited_when_the_peer_was_removed_was_never_proposed() -> None:
-    assert classify_region_error("region_not_found", "region is not found").apply_certainty is DEAD
+    assert classify_region_error("region_not_found", "region is not found").write_outcome is DEAD
 
 
 @pytest.mark.parametrize(
@@ -116,9 +116,9 @@ def test_a_request_that_still_waited_when_the_peer_was_removed_was_never_propose
         ("Error(Txn(Error(Engine(Error(Timeout)))))", "txn_aborted", DEAD),
     ],
 )
-def test_errors_of_transactions(abort: str, name: str, proof: ApplyCertainty) -> None:
+def test_errors_of_transactions(abort: str, name: str, proof: WriteOutcome) -> None:
     failure = classify_key_error(kvrpcpb_pb2.KeyError(abort=abort))
-    assert (failure.name, failure.apply_certainty) == (name, proof)
+    assert (failure.name, failure.write_outcome) == (name, proof)
 
 
 DEAD_FAILURE = Failure("server_is_busy", DEAD)
@@ -160,9 +160,9 @@ def test_a_read_is_never_unknown() -> None:
         ("UNAUTHENTICATED", "", "grpc_unauthenticated", DEAD),
     ],
 )
-def test_statuses(status: str, message: str, name: str, proof: ApplyCertainty) -> None:
+def test_statuses(status: str, message: str, name: str, proof: WriteOutcome) -> None:
     failure = classify_grpc_status(status, message)
-    assert (failure.name, failure.apply_certainty) == (name, proof)
+    assert (failure.name, failure.write_outcome) == (name, proof)
 
 
 @pytest.mark.parametrize(
@@ -175,7 +175,7 @@ def test_statuses(status: str, message: str, name: str, proof: ApplyCertainty) -
         ("timeout after 5s", "store_error", NOTHING),
     ],
 )
-def test_errors_of_stores(text: str, name: str, proof: ApplyCertainty) -> None:
+def test_errors_of_stores(text: str, name: str, proof: WriteOutcome) -> None:
     assert classify_store_error(text) == Failure(name, proof, text)
 
 

@@ -29,18 +29,18 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.common.connections import ConnectionSource
 
-__all__ = ["LOST_READ_OUTCOME", "LOST_WRITE_OUTCOME", "CallRunner", "take_connection"]
+__all__ = ["READ_OUTCOME_IF_NO_RESPONSE", "WRITE_OUTCOME_IF_NO_RESPONSE", "DatabaseCallRunner", "take_connection"]
 
 ConnectionT = TypeVar("ConnectionT")
 T = TypeVar("T")
 
-LOST_READ_OUTCOME, LOST_WRITE_OUTCOME = Outcome.FAILED, Outcome.UNKNOWN
+READ_OUTCOME_IF_NO_RESPONSE, WRITE_OUTCOME_IF_NO_RESPONSE = Outcome.FAILED, Outcome.UNKNOWN
 """The outcome of a read and of a write whose response is lost."""
 
 _INITIAL_BACKOFF_S, _MAX_BACKOFF_S = 0.01, 0.5
 
 
-class _FailoverRejectionError(ClusterError):
+class _RejectedDuringFailoverError(ClusterError):
     """The server rejected a call with an error such as "read only", so the call was not applied."""
 
 
@@ -59,7 +59,7 @@ async def take_connection(connections: ConnectionSource[ConnectionT], seconds: f
     raise ClusterError(reason)
 
 
-class CallRunner:
+class DatabaseCallRunner:
     """Runs one driver's calls with a timeout, on one event loop.
 
     The callback ``classify_error`` takes an exception from the client library, and returns:
@@ -140,7 +140,7 @@ class CallRunner:
         """
         try:
             return await self._attempt_admin_call(connections, work, arguments, seconds or self.timeout_s)
-        except _FailoverRejectionError:
+        except _RejectedDuringFailoverError:
             return await self._attempt_admin_call(connections, work, arguments, seconds or self.timeout_s)
 
     async def _attempt_admin_call(
@@ -176,7 +176,7 @@ class CallRunner:
                 connector.reconnect_tracker.record_failover_error(server_label, rejection.detail)
                 connections.close_after_failover(connection)
                 connection = None
-                kind = _FailoverRejectionError if rejection.outcome is Outcome.FAILED else ClusterError
+                kind = _RejectedDuringFailoverError if rejection.outcome is Outcome.FAILED else ClusterError
                 raise kind(f"{server_label}: {rejection.detail}") from error
             is_usable = rejection is not None
             raise ClusterError(

@@ -36,7 +36,7 @@ restarts whenever another statement has been cancelled.
 """
 _ATTEMPT_TIMEOUT_S = 5.0
 _INITIAL_BACKOFF_S, _MAX_BACKOFF_S = 0.05, 0.5
-_EXPEDITED_CANCEL_DELAY_S = 0.005
+_MIN_CANCEL_RETRY_DELAY_S = 0.005
 _PENDING_CANCELS_TIMEOUT_S = 3.0
 """How long to wait for the server to cancel abandoned statements. The timer restarts each time a cancellation
 finishes."""
@@ -148,17 +148,17 @@ class CallCanceller:
             return
         if has_ended:
             self._ended_count += 1
-            self._expedite_oldest_cancels()
+            self._retry_oldest_cancels_sooner()
         else:
             self._record_failure(call)
 
-    def _expedite_oldest_cancels(self) -> None:
+    def _retry_oldest_cancels_sooner(self) -> None:
         """Shorten the retry delay of the oldest pending cancellations. Called when an abandoned statement has ended.
 
         This helps behind a connection pooler, where queued statements cannot be cancelled. When one statement ends, the
         pooler starts the next in its queue, so a retry can now succeed.
         """
-        soon = asyncio.get_running_loop().time() + _EXPEDITED_CANCEL_DELAY_S
+        soon = asyncio.get_running_loop().time() + _MIN_CANCEL_RETRY_DELAY_S
         for call in itertools.islice(self._pending, _MAX_CONCURRENT_CANCELS):
             pause = self._backoff_timers.pop(call, None)
             if pause is not None and not pause.expired():

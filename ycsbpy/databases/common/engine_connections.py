@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
     CodecArgs = Sequence[bytes | str | int]
 
-__all__ = ["EngineConnections"]
+__all__ = ["EngineConnectionManager"]
 
 _MIN_BACKOFF_S, _MAX_BACKOFF_S = 0.01, 0.5
 
@@ -66,7 +66,7 @@ class _ConnectionSlot:
     reconnect_task: asyncio.Task[None] | None = field(default=None, repr=False)
 
 
-class EngineConnections(NativeEngine):
+class EngineConnectionManager(NativeEngine):
     """Opens database connections for the C++ load generator, and replaces lost ones. Create it on the driver's event
     loop, where its tasks run."""
 

@@ -21,12 +21,12 @@ if TYPE_CHECKING:
 
 __all__ = ["ReconnectTracker"]
 
-_FIRST_PAUSE_S, _MAX_PAUSE_S = 0.25, 4.0
+_MIN_RECONNECT_COOLDOWN_S, _MAX_RECONNECT_COOLDOWN_S = 0.25, 4.0
 
 
-class _ReconnectRound(NamedTuple):
+class _SuspectedFailover(NamedTuple):
     sequence_number: int
-    started_at_s: float
+    detected_at_s: float
     cooldown_s: float
 
 
@@ -43,7 +43,7 @@ class ReconnectTracker:
         """The number of reconnect rounds started, over all servers. Each new connection is tagged with this number."""
         self._failover_errors = frozenset(failover_errors)
         self._clock = clock
-        self._last_rounds: dict[str, _ReconnectRound] = {}
+        self._last_rounds: dict[str, _SuspectedFailover] = {}
         self._lock = threading.Lock()
 
     def is_failover_error(self, rejection: Result) -> bool:
@@ -63,20 +63,20 @@ class ReconnectTracker:
         Reconnects are rate-limited: nothing is marked during the cooldown after the previous reconnect. Thread-safe.
         """
         with self._lock:
-            now_s, last, pause_s = self._clock(), self._last_rounds.get(server), _FIRST_PAUSE_S
-            if last is not None and now_s < last.started_at_s + last.cooldown_s:
+            now_s, last, pause_s = self._clock(), self._last_rounds.get(server), _MIN_RECONNECT_COOLDOWN_S
+            if last is not None and now_s < last.detected_at_s + last.cooldown_s:
                 return False
-            if last is not None and now_s < last.started_at_s + 2 * _MAX_PAUSE_S:
-                pause_s = min(2 * last.cooldown_s, _MAX_PAUSE_S)
-            self._last_rounds[server] = _ReconnectRound(self.rounds + 1, now_s, pause_s)
+            if last is not None and now_s < last.detected_at_s + 2 * _MAX_RECONNECT_COOLDOWN_S:
+                pause_s = min(2 * last.cooldown_s, _MAX_RECONNECT_COOLDOWN_S)
+            self._last_rounds[server] = _SuspectedFailover(self.rounds + 1, now_s, pause_s)
             self.rounds += 1
         return True
 
-    def needs_reconnect(self, server: str, round_at_connect: int) -> bool:
+    def needs_reconnect(self, server: str, failover_count_at_connect: int) -> bool:
         """Return whether a connection must be reopened, because it predates the last suspected failover of its server.
 
         The attribute ``rounds`` counts suspected failovers. Save its value when opening a connection, and pass that
-        value as ``round_at_connect``.
+        value as ``failover_count_at_connect``.
         """
         last = self._last_rounds.get(server)
-        return last is not None and last.sequence_number > round_at_connect
+        return last is not None and last.sequence_number > failover_count_at_connect

@@ -38,13 +38,13 @@ _STOP_TIMEOUT_S = 0.2
 _PAUSE_AFTER_FAILURE_S = 2.0
 _INITIAL_SAMPLE_COUNT, _INITIAL_INTERVAL_S = 15, 0.1
 """The number and interval of the faster initial samples, which give a short phase enough data."""
-_SLOW_SAMPLING_ABOVE_SESSIONS = 64
+_MAX_SESSIONS_AT_FULL_POLL_RATE = 64
 """The session count above which the sampling interval grows proportionally, to limit the cost to the server."""
 _MAX_STATEMENT_TEXTS = 2000
 _MAX_STATEMENT_CHARS = 300
 _MAX_TIME_BUCKETS = 240
 _LITERAL_PATTERN = re.compile(r"""\$\d+|(?:\b_\w+ ?)?'(?:[^'\\]|\\.)*'?|-?\b\d[\w.]*""")
-_MIN_SQL_TEXT_MATCH_FRACTION = 0.6
+_SQL_PREFIX_MATCH_THRESHOLD = 0.6
 """The threshold for recognising a benchmark statement in the server's list of running queries: the first 60% of the SQL
 text must match. The rest may differ, because a driver may rewrite it."""
 
@@ -67,12 +67,12 @@ class ActivitySample(NamedTuple):
     """One sample of session activity.
 
     ``blocker_activity`` is the activity of the session whose lock blocks others, if known. If that session belongs to
-    another application, ``external_blocker`` identifies it.
+    another application, ``lock_holder_in_other_app`` identifies it.
     """
 
     session_groups: Sequence[SessionsInSameState]
     blocker_activity: SessionActivity | None = None
-    external_blocker: str = ""
+    lock_holder_in_other_app: str = ""
 
 
 @dataclass
@@ -84,13 +84,13 @@ class _TimeBucket:
     """
 
     sample_count: int = 0
-    timestamp_sum_for_mean_s: float = 0.0
+    sum_of_sample_timestamps_s: float = 0.0
     sessions_by_activity: Counter[str] = field(default_factory=Counter)
 
     def __add__(self, other: _TimeBucket) -> _TimeBucket:
         return _TimeBucket(
             self.sample_count + other.sample_count,
-            self.timestamp_sum_for_mean_s + other.timestamp_sum_for_mean_s,
+            self.sum_of_sample_timestamps_s + other.sum_of_sample_timestamps_s,
             self.sessions_by_activity + other.sessions_by_activity,
         )
 
@@ -160,7 +160,7 @@ class ActivitySampler:
                 pause_s = (
                     self._pause_s if self._samples >= _INITIAL_SAMPLE_COUNT else min(self._pause_s, _INITIAL_INTERVAL_S)
                 )
-                pause_s *= max(1.0, self._max_sessions / _SLOW_SAMPLING_ABOVE_SESSIONS)
+                pause_s *= max(1.0, self._max_sessions / _MAX_SESSIONS_AT_FULL_POLL_RATE)
             last_s = now_s
 
     async def _poll_with_timeout(self) -> ActivitySample | None:
@@ -177,16 +177,16 @@ class ActivitySampler:
         self._failures += 1
         return None
 
-    def add(self, sample: ActivitySample, seconds: float, wall_s: float) -> None:
-        """Add a sample, weighted by the ``seconds`` that it covers."""
+    def add(self, sample: ActivitySample, duration_s: float, unix_time_s: float) -> None:
+        """Add a sample, weighted by the ``duration_s`` that it covers."""
         self._samples += 1
         self._max_sessions = max(self._max_sessions, sum(seen.session_count for seen in sample.session_groups))
         if sample.blocker_activity is not None:
             self._blocker_counts[sample.blocker_activity.value] += 1
-            self._foreign_session = sample.external_blocker or self._foreign_session
+            self._foreign_session = sample.lock_holder_in_other_app or self._foreign_session
         period = self._current_time_bucket()
         period.sample_count += 1
-        period.timestamp_sum_for_mean_s += wall_s
+        period.sum_of_sample_timestamps_s += unix_time_s
         for activity, text, sessions in sample.session_groups:
             if activity is SessionActivity.IDLE:
                 continue
@@ -194,7 +194,7 @@ class ActivitySampler:
             if key not in self._hits and len(self._hits) >= _MAX_STATEMENT_TEXTS:
                 key = activity.value, ""
             self._hits[key] += sessions
-            self._seconds[key] += sessions * seconds
+            self._seconds[key] += sessions * duration_s
             period.sessions_by_activity[activity.value] += sessions
 
     def _current_time_bucket(self) -> _TimeBucket:
@@ -233,7 +233,7 @@ class ActivitySampler:
     def _build_time_series(self, summary: Summary) -> tuple[tuple[float, ...], Mapping[str, tuple[float, ...]]]:
         origin_s = summary.started_wall_ns / NS_PER_SECOND
         timed = [
-            (each.timestamp_sum_for_mean_s / each.sample_count - origin_s, each)
+            (each.sum_of_sample_timestamps_s / each.sample_count - origin_s, each)
             for each in self._periods
             if each.sample_count
         ]
@@ -266,6 +266,6 @@ def _match_statement(sampled_text: str, statements: Mapping[str, str]) -> str:
     text, best, longest = mask_literals(text), "", 0
     for statement, form in statements.items() if text else ():
         common = len(commonprefix([text, form]))  # noqa: RUF071  these are no paths
-        if common > longest and common >= min(len(text), _MIN_SQL_TEXT_MATCH_FRACTION * len(form)):
+        if common > longest and common >= min(len(text), _SQL_PREFIX_MATCH_THRESHOLD * len(form)):
             best, longest = statement, common
     return best

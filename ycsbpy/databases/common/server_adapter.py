@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
     from ycsbpy._native.engine import OperationQueue
     from ycsbpy._native.workload import OperationSource
-    from ycsbpy.databases.common.engine_connections import EngineConnections
+    from ycsbpy.databases.common.engine_connections import EngineConnectionManager
     from ycsbpy.databases.common.login_socket import LoginSocket
     from ycsbpy.drivers.engine_adapter import EngineRequirements, NativeEngine
 
@@ -78,7 +78,7 @@ class NativeProtocolAdapter(NativeEngineAdapter):
     table: str
     is_load: bool
     batch_size: int
-    connections: EngineConnections
+    connections: EngineConnectionManager
 
     def unsupported_reason(self, work: EngineRequirements) -> str:
         return "strict checks need TiKV" if work.needs_strict_data_integrity else ""
@@ -146,7 +146,7 @@ class NativeProtocolAdapter(NativeEngineAdapter):
         self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
     ) -> NativeEngine:
         from ycsbpy._native.engine import DatabaseClientEngine
-        from ycsbpy.databases.common.engine_connections import EngineConnections
+        from ycsbpy.databases.common.engine_connections import EngineConnectionManager
 
         self.table, self.is_load, self.batch_size = table, plan["domain"] == Phase.LOAD, plan["batch_size"]
         del plan["strict"], plan["retries_inserts"]
@@ -163,7 +163,7 @@ class NativeProtocolAdapter(NativeEngineAdapter):
             max_message_bytes=self.max_message_bytes,
             **plan,
         )
-        self.connections = EngineConnections(engine, self, plan["clients"], threads)
+        self.connections = EngineConnectionManager(engine, self, plan["clients"], threads)
         return self.connections
 
     async def log_in_with_timeout(self, login_socket: LoginSocket, pool: int, connection_index: int) -> CodecArgs:

@@ -16,16 +16,16 @@ if TYPE_CHECKING:
 __all__ = [
     "format_address",
     "go_duration_property",
+    "mark_as_supported_by_go_ycsb",
     "parse_host_and_port",
     "read_go_duration_s",
-    "tag_as_go_ycsb",
     "timeout_property",
 ]
 
 _ADDRESS_PATTERN = re.compile(r"(?:\[(?P<ipv6>[0-9A-Fa-f:.]+)\]|(?P<host>[A-Za-z0-9._-]+))(?::(?P<port>[0-9]{1,5}))?")
 
 
-def tag_as_go_ycsb(*properties: Property) -> tuple[Property, ...]:
+def mark_as_supported_by_go_ycsb(*properties: Property) -> tuple[Property, ...]:
     """Mark properties that go-ycsb has too."""
     return tuple(replace(entry, tools=(Tool.GO,)) for entry in properties)
 

@@ -60,7 +60,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
 
 __all__ = [
-    "SETTINGS_AND_COUNTERS_LABEL",
+    "SERVER_STATS_DISPLAY_NAME",
     "CounterNameAndScaleMap",
     "CounterSample",
     "ServerStatsSnapshot",
@@ -70,7 +70,7 @@ __all__ = [
     "translate_counters",
 ]
 
-SETTINGS_AND_COUNTERS_LABEL = "the server's settings and counters"
+SERVER_STATS_DISPLAY_NAME = "the server's settings and counters"
 """The text that a warning uses for the server's statistics, when reporting that they could not be read."""
 
 CounterNameAndScaleMap = Mapping[str, tuple[str, float]]
@@ -82,7 +82,7 @@ ResultT = TypeVar("ResultT")
 _READ_TIMEOUT_S = 3.0
 _COLLECTOR_TIMEOUT_S = 10.0
 _MIN_PINGS, _MAX_PINGS, _PING_BUDGET_S = 4, 20, 0.1
-_ROUND_TRIPS_TO_FETCH_STATS = 30
+_TIMEOUT_MARGIN_IN_ROUND_TRIPS = 30
 _UPTIME_TOLERANCE_S = 2.0
 """The tolerance for comparing uptimes, which some servers report in whole seconds."""
 _COMMAND_COUNTER_PREFIXES = ("commands:", "command_s:")
@@ -179,7 +179,7 @@ def format_byte_size(size: object) -> str | None:
 
 
 class _TimestampedSnapshot(NamedTuple):
-    reading: ServerStatsSnapshot
+    server_stats: ServerStatsSnapshot
     requested_at_s: float
     received_at_s: float
     host_cpu_ticks: Mapping[str, float]
@@ -204,24 +204,24 @@ class ServerWatcher:
         if reads:
             self._round_trip_s = await self._fastest_ping_s()
             self._first_reading = await self._take_timestamped_snapshot()
-            for topic, collector in self._first_reading.reading.extra_stats_collectors.items():
+            for topic, collector in self._first_reading.server_stats.extra_stats_collectors.items():
                 _, self._collector_errors[topic] = await self._try_request(
                     collector.read_baseline_stats(), _COLLECTOR_TIMEOUT_S
                 )
-            if self._first_reading.reading.sampler is not None:
-                self._first_reading.reading.sampler.start()
+            if self._first_reading.server_stats.sampler is not None:
+                self._first_reading.server_stats.sampler.start()
 
     async def stop(self) -> None:
-        if self._first_reading is not None and self._first_reading.reading.sampler is not None:
-            await self._first_reading.reading.sampler.stop()
+        if self._first_reading is not None and self._first_reading.server_stats.sampler is not None:
+            await self._first_reading.server_stats.sampler.stop()
 
     @property
     def server_count(self) -> int:
-        return len(self._first_reading.reading.samples) if self._first_reading else 0
+        return len(self._first_reading.server_stats.samples) if self._first_reading else 0
 
     async def unresponsive_servers(self) -> tuple[str, ...]:
-        expected = self._first_reading.reading.samples if self._first_reading else {}
-        found = (await self._take_timestamped_snapshot()).reading.samples if expected else {}
+        expected = self._first_reading.server_stats.samples if self._first_reading else {}
+        found = (await self._take_timestamped_snapshot()).server_stats.samples if expected else {}
         if len(found) >= len(expected):  # after a failover, other servers may have replaced them
             return ()
         return tuple(address for address in expected if address not in found)
@@ -231,22 +231,24 @@ class ServerWatcher:
             return summary
         first, last = self._first_reading, await self._take_timestamped_snapshot()
         counters, gap = _counter_deltas(first, last)
-        setup = _merge_server_settings(first.reading.server_settings, last.reading.server_settings)
-        if setup is not None and (confirm := last.reading.durability_verifier or first.reading.durability_verifier):
+        setup = _merge_server_settings(first.server_stats.server_settings, last.server_stats.server_settings)
+        if setup is not None and (
+            confirm := last.server_stats.durability_verifier or first.server_stats.durability_verifier
+        ):
             setup = confirm(setup, counters.growth)
-        gaps = [last.reading.missing_data_reason or first.reading.missing_data_reason, gap]
+        gaps = [last.server_stats.missing_data_reason or first.server_stats.missing_data_reason, gap]
         growth = _filter_relevant_counters(counters.growth, summary)
         counters = replace(counters, growth=growth, round_trip_s=round(self._round_trip_s, 6))
-        for topic, collector in first.reading.extra_stats_collectors.items() if last.reading.samples else ():
+        for topic, collector in first.server_stats.extra_stats_collectors.items() if last.server_stats.samples else ():
             if not (why_not := self._collector_errors[topic]):
                 result, why_not = await self._try_request(
                     collector.collect_phase_stats(summary, counters), _COLLECTOR_TIMEOUT_S
                 )
                 counters, why_not = result or (counters, why_not)
             gaps.append(why_not and f"{topic} ({why_not})")
-        if (sampler := first.reading.sampler) is not None:
+        if (sampler := first.server_stats.sampler) is not None:
             counters = replace(counters, waits=sampler.summarize_waits(summary))
-            gaps.append(sampler.missing_data_reason if last.reading.samples else "")
+            gaps.append(sampler.missing_data_reason if last.server_stats.samples else "")
         gap = ", and ".join(filter(None, gaps))
         return replace(summary, diagnosis=Diagnosis(summary.throughput, gap=gap, setup=setup, _counters=counters))
 
@@ -269,7 +271,7 @@ class ServerWatcher:
         requested_s = monotonic()
         reading, why_not = await self._try_request(self._read(), _READ_TIMEOUT_S)
         return _TimestampedSnapshot(
-            reading or ServerStatsSnapshot(missing_data_reason=f"{SETTINGS_AND_COUNTERS_LABEL} ({why_not})"),
+            reading or ServerStatsSnapshot(missing_data_reason=f"{SERVER_STATS_DISPLAY_NAME} ({why_not})"),
             requested_s,
             monotonic(),
             read_host_cpu_ticks(),
@@ -278,7 +280,7 @@ class ServerWatcher:
     async def _try_request(self, request: Awaitable[ResultT], seconds: float) -> tuple[ResultT | None, str]:
         """Await a request with a timeout. Return its result and an empty string, or ``None`` and the error message."""
         try:
-            async with asyncio.timeout(seconds + _ROUND_TRIPS_TO_FETCH_STATS * self._round_trip_s):
+            async with asyncio.timeout(seconds + _TIMEOUT_MARGIN_IN_ROUND_TRIPS * self._round_trip_s):
                 return await request, ""
         except TimeoutError:
             return None, f"no response within {seconds:g} s"
@@ -359,14 +361,14 @@ def _counter_deltas(first: _TimestampedSnapshot, last: _TimestampedSnapshot) -> 
     min_elapsed_s, max_elapsed_s = last.requested_at_s - first.received_at_s, last.received_at_s - first.requested_at_s
     growth: dict[str, float] = {}
     restarted, replaced, servers, gap = [], [], 0, ""
-    for address, before in first.reading.samples.items():
-        after = last.reading.samples.get(address)
+    for address, before in first.server_stats.samples.items():
+        after = last.server_stats.samples.get(address)
         if after is not None and _has_restarted(before, after, min_elapsed_s, max_elapsed_s):
             restarted.append(address)
             continue
         if after is None or after.server_identity != before.server_identity or _were_processes_replaced(before, after):
-            is_explained = address == last.reading.unresponsive_server or (
-                last.reading.missing_data_reason and not last.reading.samples
+            is_explained = address == last.server_stats.unresponsive_server or (
+                last.server_stats.missing_data_reason and not last.server_stats.samples
             )
             if not is_explained:
                 gap = f"the counters of {address} (at the end, another server or none responded)"
@@ -385,7 +387,7 @@ def _counter_deltas(first: _TimestampedSnapshot, last: _TimestampedSnapshot) -> 
         servers += 1
         for name, value in grown.items():
             growth[name] = round(growth.get(name, 0.0) + max(0.0, value), 6)
-    reading = first.reading
+    reading = first.server_stats
     if reading.samples and all(map(is_on_this_machine, reading.samples)):
         growth |= {name: ticks - first.host_cpu_ticks.get(name, ticks) for name, ticks in last.host_cpu_ticks.items()}
     requests = {**_DEFAULT_REQUESTS_PER_RECORD, **reading.requests_per_record}

@@ -56,7 +56,7 @@ _FSYNCS_AT_STARTUP, _WAL_SEGMENT_BYTES = 2, 64_000_000
 Used to detect ``--unsafe-no-fsync``. With that flag, etcd syncs only at startup and once per new segment, so a higher
 fsync count proves that the flag is off.
 """
-_MAX_PUTS_WITHOUT_FSYNC = 4
+_PUTS_TO_DETECT_DISABLED_FSYNC = 4
 _ACK_BEFORE_FSYNC_VERSION_PATTERN = re.compile(r"3\.([0-3]\.\d+|4\.(1?\d|20)|5\.[0-4])\b")
 """Matches versions before 3.4.21 and 3.5.5, in which a single-member cluster acknowledges a write before its fsync has
 finished (etcd issue 14370)."""
@@ -118,7 +118,7 @@ def _uses_fsync(metrics: Mapping[str, str]) -> bool | None:
     new_segments = math.ceil(log_bytes / _WAL_SEGMENT_BYTES)  # rounded up: the WAL may have started nearly full
     if count > _FSYNCS_AT_STARTUP + new_segments:
         return True
-    return False if float(metrics.get("Put", 0)) > _MAX_PUTS_WITHOUT_FSYNC else None
+    return False if float(metrics.get("Put", 0)) > _PUTS_TO_DETECT_DISABLED_FSYNC else None
 
 
 def _fetch_metrics(member: EtcdConnector) -> dict[str, str] | str:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Self
 
 import grpc
 
-from ycsbpy.databases.common.calls import LOST_READ_OUTCOME, LOST_WRITE_OUTCOME, CallRunner
+from ycsbpy.databases.common.calls import READ_OUTCOME_IF_NO_RESPONSE, WRITE_OUTCOME_IF_NO_RESPONSE, DatabaseCallRunner
 from ycsbpy.databases.common.records import (
     BAD_RECORD_RESULT,
     NOT_FOUND_RESULT,
@@ -25,7 +25,7 @@ from ycsbpy.databases.etcd.checks import check_job_allowed
 from ycsbpy.databases.etcd.members import KEY_NOT_FOUND_MESSAGE, Channel, MemberConnections, classify_error
 from ycsbpy.databases.etcd.native import EtcdAdapter
 from ycsbpy.databases.etcd.properties import PROPERTIES, make_connectors
-from ycsbpy.databases.etcd.scenario_access import EtcdAccess
+from ycsbpy.databases.etcd.scenario_access import EtcdKeyValueApi
 from ycsbpy.databases.etcd.watcher import MemberWatcher
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import Capabilities
@@ -68,7 +68,7 @@ class EtcdDriver(Driver):
         table_prefix(config.text("table"))
         self.config = config
         self.members = MemberConnections(make_connectors(config))
-        self._calls = CallRunner(config.number("etcd.timeout"), classify_error)
+        self._calls = DatabaseCallRunner(config.number("etcd.timeout"), classify_error)
         self._fields = FieldOrder(config)
         self._allows_stale_reads = config.boolean("etcd.serializable_reads")
         self._catalog = EtcdCatalog(self.request, force=config.boolean("force"))
@@ -103,9 +103,9 @@ class EtcdDriver(Driver):
     def catalog(self) -> EtcdCatalog:
         return self._catalog
 
-    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> EtcdAccess:
+    def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> EtcdKeyValueApi:
         """Return the key-value API for a table. ``atomic`` enables compare-and-swap."""
-        return EtcdAccess(self._calls, self.members, self.config, table, atomic=atomic)
+        return EtcdKeyValueApi(self._calls, self.members, self.config, table, atomic=atomic)
 
     @property
     def _uses_serializable_reads(self) -> bool:
@@ -114,7 +114,7 @@ class EtcdDriver(Driver):
     async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
         request = RangeRequest(key=record_key(table, key), serializable=self._uses_serializable_reads)
         return self._parse_read_response(
-            await self._calls.run(self.members, LOST_READ_OUTCOME, Channel.call, request), fields
+            await self._calls.run(self.members, READ_OUTCOME_IF_NO_RESPONSE, Channel.call, request), fields
         )
 
     async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
@@ -122,7 +122,7 @@ class EtcdDriver(Driver):
             return Result(Outcome.OK, rows=[])
         first, end = table_range(table, start_key)
         request = RangeRequest(key=first, range_end=end, limit=count, serializable=self._uses_serializable_reads)
-        response = await self._calls.run(self.members, LOST_READ_OUTCOME, Channel.call, request)
+        response = await self._calls.run(self.members, READ_OUTCOME_IF_NO_RESPONSE, Channel.call, request)
         if isinstance(response, Result):
             return response
         rows = []
@@ -134,37 +134,40 @@ class EtcdDriver(Driver):
 
     async def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
         request = PutRequest(key=record_key(table, key), value=to_json(values))
-        response = await self._calls.run(self.members, LOST_WRITE_OUTCOME, Channel.call, request)
+        response = await self._calls.run(self.members, WRITE_OUTCOME_IF_NO_RESPONSE, Channel.call, request)
         return response if isinstance(response, Result) else OK_RESULT
 
     async def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
         key = record_key(table, key)
         value = _apply_update(
-            await self._calls.run(self.members, LOST_READ_OUTCOME, Channel.call, RangeRequest(key=key)), values
+            await self._calls.run(self.members, READ_OUTCOME_IF_NO_RESPONSE, Channel.call, RangeRequest(key=key)),
+            values,
         )
         if isinstance(value, Result):
             return value
         request = PutRequest(key=key, value=value, ignore_lease=True)
-        response = await self._calls.run(self.members, LOST_WRITE_OUTCOME, Channel.call, request)
+        response = await self._calls.run(self.members, WRITE_OUTCOME_IF_NO_RESPONSE, Channel.call, request)
         if not isinstance(response, Result):
             return OK_RESULT
         return NOT_FOUND_RESULT if response.detail == KEY_NOT_FOUND_MESSAGE else response
 
     async def delete(self, table: str, key: bytes) -> Result:
-        (response,) = await self._send_batch(LOST_WRITE_OUTCOME, [DeleteRangeRequest(key=record_key(table, key))])
+        (response,) = await self._send_batch(
+            WRITE_OUTCOME_IF_NO_RESPONSE, [DeleteRangeRequest(key=record_key(table, key))]
+        )
         return _parse_delete_response(response)
 
     async def batch_read(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         requests = [
             RangeRequest(key=record_key(table, row.key), serializable=self._uses_serializable_reads) for row in rows
         ]
-        responses = await self._send_batch(LOST_READ_OUTCOME, requests)
+        responses = await self._send_batch(READ_OUTCOME_IF_NO_RESPONSE, requests)
         return [self._parse_read_response(response, row.fields) for row, response in zip(rows, responses, strict=True)]
 
     async def batch_insert(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         last = {row.key: row.values or {} for row in rows}  # a transaction may write a key only once
         requests = [PutRequest(key=record_key(table, key), value=to_json(values)) for key, values in last.items()]
-        responses = dict(zip(last, await self._send_batch(LOST_WRITE_OUTCOME, requests), strict=True))
+        responses = dict(zip(last, await self._send_batch(WRITE_OUTCOME_IF_NO_RESPONSE, requests), strict=True))
         return [response if isinstance(response := responses[row.key], Result) else OK_RESULT for row in rows]
 
     async def batch_update(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
@@ -176,7 +179,7 @@ class EtcdDriver(Driver):
 
     async def batch_delete(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         responses = await self._send_batch(
-            LOST_WRITE_OUTCOME, [DeleteRangeRequest(key=record_key(table, row.key)) for row in rows]
+            WRITE_OUTCOME_IF_NO_RESPONSE, [DeleteRangeRequest(key=record_key(table, row.key)) for row in rows]
         )
         return [_parse_delete_response(response) for response in responses]
 
@@ -192,7 +195,9 @@ class EtcdDriver(Driver):
     async def _update_records(self, changes: Mapping[bytes, Row]) -> dict[bytes, Result]:
         results, writes = {}, {}
         for key, read in zip(
-            changes, await self._send_batch(LOST_READ_OUTCOME, [RangeRequest(key=key) for key in changes]), strict=True
+            changes,
+            await self._send_batch(READ_OUTCOME_IF_NO_RESPONSE, [RangeRequest(key=key) for key in changes]),
+            strict=True,
         ):
             value = _apply_update(read, changes[key])
             if isinstance(value, Result):
@@ -200,7 +205,7 @@ class EtcdDriver(Driver):
             else:
                 writes[key] = _put_if_exists(key, value)
         for key, response in zip(
-            writes, await self._send_batch(LOST_WRITE_OUTCOME, list(writes.values())), strict=True
+            writes, await self._send_batch(WRITE_OUTCOME_IF_NO_RESPONSE, list(writes.values())), strict=True
         ):
             if isinstance(response, Result):
                 results[key] = response

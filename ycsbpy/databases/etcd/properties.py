@@ -11,7 +11,12 @@ import grpc
 
 from ycsbpy.config.property_class import Property
 from ycsbpy.config.values import Kind
-from ycsbpy.databases.common.settings import go_duration_property, parse_host_and_port, tag_as_go_ycsb, timeout_property
+from ycsbpy.databases.common.settings import (
+    go_duration_property,
+    mark_as_supported_by_go_ycsb,
+    parse_host_and_port,
+    timeout_property,
+)
 from ycsbpy.databases.common.tls import tls_context
 from ycsbpy.databases.etcd.members import EtcdConnector
 
@@ -25,7 +30,7 @@ _CA_PROPERTY, _CERT_PROPERTY, _TLS_KEY_PROPERTY = "etcd.cacert_file", "etcd.cert
 _USER_PROPERTY, _PASSWORD_PROPERTY = "etcd.username", "etcd.password"
 _GRPC_ROOTS_ENV_VAR = "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH"
 
-_GO_YCSB_PROPERTIES = tag_as_go_ycsb(
+_GO_YCSB_PROPERTIES = mark_as_supported_by_go_ycsb(
     Property(
         _ENDPOINTS_PROPERTY,
         Kind.LIST,

@@ -14,7 +14,7 @@ import asyncio
 import time
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ycsbpy.databases.common.calls import LOST_READ_OUTCOME, LOST_WRITE_OUTCOME
+from ycsbpy.databases.common.calls import READ_OUTCOME_IF_NO_RESPONSE, WRITE_OUTCOME_IF_NO_RESPONSE
 from ycsbpy.databases.etcd.catalog import MAX_TXN_REQUESTS, split_into_transactions
 from ycsbpy.databases.etcd.members import Channel
 from ycsbpy.drivers.access import WRITE_CONFLICT, AutoCommitKeyValueApi, DatabaseCallError, unsupported_call_error
@@ -41,11 +41,11 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 
     from ycsbpy.config import Config
-    from ycsbpy.databases.common.calls import CallRunner
+    from ycsbpy.databases.common.calls import DatabaseCallRunner
     from ycsbpy.databases.etcd.members import MemberConnections
     from ycsbpy.drivers.access import Pair, Transaction
 
-__all__ = ["EtcdAccess"]
+__all__ = ["EtcdKeyValueApi"]
 
 _LEASE_REUSE_S = 1
 """How long an etcd lease is reused for further puts with the same TTL. The lease is granted for the TTL plus this time,
@@ -77,7 +77,7 @@ class _ReadResponse(NamedTuple):
 class _TableClient:
     """Builds and sends the etcd requests for one table. Revision 0 means the latest revision."""
 
-    def __init__(self, calls: CallRunner, members: MemberConnections, name: str) -> None:
+    def __init__(self, calls: DatabaseCallRunner, members: MemberConnections, name: str) -> None:
         self._calls, self._members = calls, members
         self.prefix, self._end = table_range(name, b"")
 
@@ -102,11 +102,11 @@ class _TableClient:
                 for key in keys[first : first + MAX_TXN_REQUESTS]
             ]
             if len(requests) == 1:
-                response = await self.send_request(LOST_READ_OUTCOME, requests[0])
+                response = await self.send_request(READ_OUTCOME_IF_NO_RESPONSE, requests[0])
                 stored |= self._index_by_key(response.kvs)
             else:
                 response = await self.send_request(
-                    LOST_READ_OUTCOME, TxnRequest(success=[RequestOp(range=each) for each in requests])
+                    READ_OUTCOME_IF_NO_RESPONSE, TxnRequest(success=[RequestOp(range=each) for each in requests])
                 )
                 stored |= self._index_by_key(pair for each in response.responses for pair in each.range.kvs)
             revision = revision or response.header.revision
@@ -123,7 +123,7 @@ class _TableClient:
             sort_order=RangeRequest.DESCEND if reverse else RangeRequest.NONE,
             **options,
         )
-        response = await self.send_request(LOST_READ_OUTCOME, request)
+        response = await self.send_request(READ_OUTCOME_IF_NO_RESPONSE, request)
         return _ReadResponse(request.revision or response.header.revision, self._index_by_key(response.kvs))
 
     def build_put_or_delete(self, key: bytes, value: bytes | None, lease: int = 0) -> RequestOp:
@@ -141,11 +141,11 @@ class _TableClient:
         return {pair.key[len(self.prefix) :]: pair for pair in pairs}
 
 
-class EtcdAccess(AutoCommitKeyValueApi):
+class EtcdKeyValueApi(AutoCommitKeyValueApi):
     """A scenario's key-value access to one etcd table. Supports both transactions and raw calls."""
 
     def __init__(
-        self, calls: CallRunner, members: MemberConnections, config: Config, table: str, *, atomic: bool
+        self, calls: DatabaseCallRunner, members: MemberConnections, config: Config, table: str, *, atomic: bool
     ) -> None:
         super().__init__(calls.timeout_s)
         self.call_seconds = calls.timeout_s
@@ -201,7 +201,7 @@ class EtcdAccess(AutoCommitKeyValueApi):
         write = table.build_put_or_delete(key, value, await self._lease_id_for(ttl))
         read = RequestOp(range=RangeRequest(key=table.prefix + key))
         response = await table.send_request(
-            LOST_WRITE_OUTCOME, TxnRequest(compare=[condition], success=[write], failure=[read])
+            WRITE_OUTCOME_IF_NO_RESPONSE, TxnRequest(compare=[condition], success=[write], failure=[read])
         )
         if response.succeeded:
             return True, expected
@@ -216,7 +216,7 @@ class EtcdAccess(AutoCommitKeyValueApi):
         parts = split_into_transactions(writes) if self._is_raw or not writes else [writes]
         for number, part in enumerate(parts):
             try:
-                await self._table.send_request(LOST_WRITE_OUTCOME, TxnRequest(success=part))
+                await self._table.send_request(WRITE_OUTCOME_IF_NO_RESPONSE, TxnRequest(success=part))
             except DatabaseCallError as error:
                 outcome = Outcome.UNKNOWN if number else error.result.outcome
                 raise DatabaseCallError(outcome, error.result.error, error.result.detail) from None
@@ -231,7 +231,7 @@ class EtcdAccess(AutoCommitKeyValueApi):
         if ttl in self._leases and now < self._leases[ttl].reusable_until:
             return self._leases[ttl].id
         granted = await self._table.send_request(
-            LOST_READ_OUTCOME, LeaseGrantRequest(ttl=ttl + _LEASE_REUSE_S)
+            READ_OUTCOME_IF_NO_RESPONSE, LeaseGrantRequest(ttl=ttl + _LEASE_REUSE_S)
         )  # it writes no key
         self._leases = {seconds: lease for seconds, lease in self._leases.items() if now < lease.reusable_until}
         self._leases[ttl] = _Lease(granted.id, now + _LEASE_REUSE_S)
@@ -293,6 +293,8 @@ class _Transaction(BufferedTransaction):
             success=[self._table.build_put_or_delete(key, value) for key, value in self._writes.items()],
         )
         if not (
-            await self._table.send_request(LOST_WRITE_OUTCOME if self._writes else LOST_READ_OUTCOME, request)
+            await self._table.send_request(
+                WRITE_OUTCOME_IF_NO_RESPONSE if self._writes else READ_OUTCOME_IF_NO_RESPONSE, request
+            )
         ).succeeded:
             raise write_conflict_error()

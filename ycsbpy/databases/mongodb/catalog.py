@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from pymongo.asynchronous.client_session import AsyncClientSession
     from pymongo.asynchronous.collection import AsyncCollection
 
-    from ycsbpy.databases.common.calls import CallRunner
+    from ycsbpy.databases.common.calls import DatabaseCallRunner
     from ycsbpy.databases.common.connections import Pool
     from ycsbpy.databases.mongodb.connector import Document
     from ycsbpy.databases.mongodb.databases import DatabaseLocator
@@ -44,7 +44,9 @@ class _NotAllowedError(UsageError):
 class MongoCatalog(Catalog):
     _ycsbpy_drop_is_atomic = True
 
-    def __init__(self, databases: DatabaseLocator, calls: CallRunner, sessions: Pool[AsyncClientSession]) -> None:
+    def __init__(
+        self, databases: DatabaseLocator, calls: DatabaseCallRunner, sessions: Pool[AsyncClientSession]
+    ) -> None:
         self._databases = databases
         self._calls, self._sessions = calls, sessions
         self._tables_to_reload: set[str] = set()
@@ -88,7 +90,7 @@ class MongoCatalog(Catalog):
         preference."""
         try:
             await self.run_in_session(
-                partial(self._databases.database_of(table).workload_handle[table].find_one, {}, ["_id"])
+                partial(self._databases.database_of(table).db_for_workload[table].find_one, {}, ["_id"])
             )
         except _NotAllowedError as error:
             raise UsageError(f"{error}; name a user with a role in mongodb.username and mongodb.password") from None
@@ -129,7 +131,7 @@ class MongoCatalog(Catalog):
             if (
                 not layout.is_default or home.name == ADMIN_DB
             ):  # workers look for the table in admin only while it exists
-                reason = await self._delete_rejection_reason(table)
+                reason = await self._why_deletes_are_rejected(table)
                 if not reason:
                     await self._delete_records(table, selection)
                     return [] if layout.is_default else [f"it keeps its layout: {layout}"]
@@ -143,7 +145,7 @@ class MongoCatalog(Catalog):
         selection.dropped_whole()
         return notices
 
-    async def _delete_rejection_reason(self, table: str) -> str:
+    async def _why_deletes_are_rejected(self, table: str) -> str:
         """Return the reason why the server rejects deleting single records, or an empty string if it allows that."""
 
         async def delete_nothing() -> str:

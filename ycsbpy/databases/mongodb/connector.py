@@ -30,10 +30,10 @@ from ycsbpy.databases.common.cancellations import CallCanceller
 from ycsbpy.databases.common.connections import Connector, one_line_message
 from ycsbpy.databases.common.reconnects import ReconnectTracker
 from ycsbpy.databases.common.sampler import session_application_name
-from ycsbpy.databases.common.settings import format_address, tag_as_go_ycsb, timeout_property
+from ycsbpy.databases.common.settings import format_address, mark_as_supported_by_go_ycsb, timeout_property
 from ycsbpy.databases.common.tls import tls_context
 from ycsbpy.databases.mongodb.cancel import MongoAbandonedCall
-from ycsbpy.databases.mongodb.safe_waits import make_waits_safe_to_cancel
+from ycsbpy.databases.mongodb.safe_waits import patch_pymongo_cancel_deadlock
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.ops import Outcome, Result
 
@@ -62,7 +62,7 @@ Document = dict[str, Any]
 _URL_PROPERTY, _CA_PROPERTY, _SKIP_VERIFY_PROPERTY = "mongodb.url", "mongodb.tls_ca_file", "mongodb.tls_skip_verify"
 _USER_PROPERTY, _PASSWORD_PROPERTY = "mongodb.username", "mongodb.password"
 
-_GO_YCSB_PROPERTIES = tag_as_go_ycsb(
+_GO_YCSB_PROPERTIES = mark_as_supported_by_go_ycsb(
     Property(
         _URL_PROPERTY,
         Kind.TEXT,
@@ -169,7 +169,7 @@ class MongoConnector(Connector[AsyncClientSession]):
     def __init__(self, config: Config) -> None:
         url = config.text(_URL_PROPERTY)
         _check_url_options(config)
-        make_waits_safe_to_cancel()
+        patch_pymongo_cancel_deadlock()
         self.options = _client_options(config)
         self.reconnect_tracker = ReconnectTracker(NOT_PRIMARY_CODES.values())
         self.cancellations = CallCanceller()

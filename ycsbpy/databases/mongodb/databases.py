@@ -49,7 +49,7 @@ class MongoDatabaseHandles(NamedTuple):
     from the primary."""
 
     name: str
-    workload_handle: AsyncDatabase[Document]
+    db_for_workload: AsyncDatabase[Document]
     """The database handle with the URL's read preference and read concern."""
     primary_handle: AsyncDatabase[Document]
     """The database handle for reads that must see every acknowledged write, regardless of the URL's options."""
@@ -97,17 +97,17 @@ class DatabaseLocator:
 
     async def _run_admin_command(self, command: Document) -> Document:
         try:
-            return await self._admin.workload_handle.command(command, read_preference=ReadPreference.PRIMARY_PREFERRED)
+            return await self._admin.db_for_workload.command(command, read_preference=ReadPreference.PRIMARY_PREFERRED)
         except OperationFailure:  # the user may not use admin, and so has no table there
             return {}
 
     def database_of(self, table: str) -> MongoDatabaseHandles:
         if table not in self._by_table:
-            is_in_admin = table in self._tables_in_admin or self._can_insert_only_in_admin_db(table)
+            is_in_admin = table in self._tables_in_admin or self._privileges_require_admin_db(table)
             self._by_table[table] = self._admin if is_in_admin else self.default
         return self._by_table[table]
 
-    def _can_insert_only_in_admin_db(self, table: str) -> bool:
+    def _privileges_require_admin_db(self, table: str) -> bool:
         may_insert_in_admin = "insert" in granted_actions(self._privileges, ADMIN_DB, table)
         return may_insert_in_admin and "insert" not in granted_actions(self._privileges, self.default.name, table)
 
@@ -125,7 +125,7 @@ class DatabaseLocator:
         if self.database_of(table) is self.default:
             return ""
         warning = f"the table {printable(table)} is in the database admin, which MongoDB never shards"
-        if self._can_insert_only_in_admin_db(table):
+        if self._privileges_require_admin_db(table):
             return f"{warning}, because the user may not write to {self.default.name}"
         return f"{warning}; for one in {self.default.name}, write /{self.default.name}?authSource=admin in the URL"
 

@@ -16,7 +16,7 @@ import pymongo
 from pymongo.errors import InvalidName, OperationFailure
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.common.calls import LOST_READ_OUTCOME, LOST_WRITE_OUTCOME, CallRunner
+from ycsbpy.databases.common.calls import READ_OUTCOME_IF_NO_RESPONSE, WRITE_OUTCOME_IF_NO_RESPONSE, DatabaseCallRunner
 from ycsbpy.databases.common.connections import Pool, one_line_message
 from ycsbpy.databases.common.records import BAD_RECORD_RESULT, NOT_FOUND_RESULT, OK_RESULT, FieldOrder
 from ycsbpy.databases.common.watcher import ServerStatsSnapshot, ServerWatcher
@@ -25,8 +25,8 @@ from ycsbpy.databases.mongodb.catalog import MongoCatalog, extract_binary_fields
 from ycsbpy.databases.mongodb.connector import PROPERTIES, MongoConnector, classify_error, classify_server_error
 from ycsbpy.databases.mongodb.counters import read_mongodb_stats
 from ycsbpy.databases.mongodb.databases import ADMIN_DB, DatabaseLocator, parse_privileges
-from ycsbpy.databases.mongodb.native import MongoAdapter, is_plain_field_name
-from ycsbpy.databases.mongodb.scenario_sessions import MongoSessions, SessionPoolAndTimeouts
+from ycsbpy.databases.mongodb.native import MongoAdapter, is_safe_field_name
+from ycsbpy.databases.mongodb.scenario_sessions import MongoSessions, MongoSharedState
 from ycsbpy.databases.mongodb.scenario_tables import MongoTables
 from ycsbpy.databases.mongodb.unused_settings import unused_settings
 from ycsbpy.databases.mongodb.waits import create_activity_sampler
@@ -91,18 +91,18 @@ class MongoDriver(Driver):
         self.databases = DatabaseLocator(config, self._client)
         self._table = config.text("table")
         try:
-            self.databases.default.workload_handle.get_collection(self._table)
+            self.databases.default.db_for_workload.get_collection(self._table)
         except InvalidName as error:
             raise config.error("table", one_line_message(error)) from None
         if _record_id(b"", [f"{config.text('fieldnameprefix')}0"]) is None:
             raise config.error("fieldnameprefix", "must not contain a dot or begin with $, which MongoDB interprets")
         self._sessions = Pool(self.connector)
-        self._calls = CallRunner(config.number("mongodb.timeout"), classify_error)
+        self._calls = DatabaseCallRunner(config.number("mongodb.timeout"), classify_error)
         self._fields = FieldOrder(config)
         self._catalog = MongoCatalog(self.databases, self._calls, self._sessions)
         self._scenario_tables: Sequence[str] = ()
         self._layout = ""
-        self._scenario_state = SessionPoolAndTimeouts(self._sessions, self._calls.timeout_s, self.expect_clients)
+        self._scenario_state = MongoSharedState(self._sessions, self._calls.timeout_s, self.expect_clients)
         self._write_concern = _optional_command_field("writeConcern", self._client.write_concern.document)
         self._version = "unknown"
 
@@ -194,7 +194,9 @@ class MongoDriver(Driver):
     async def expect_clients(self, count: int) -> None:
         await self._sessions.fill(count)
         pings = (
-            self._calls.run(self._sessions, LOST_READ_OUTCOME, self._run_read_command, self._table, {"ping": 1})
+            self._calls.run(
+                self._sessions, READ_OUTCOME_IF_NO_RESPONSE, self._run_read_command, self._table, {"ping": 1}
+            )
             for _ in range(count)
         )
         await asyncio.gather(*pings)  # all at once, so PyMongo makes a socket for each
@@ -230,7 +232,9 @@ class MongoDriver(Driver):
             command["readConcern"] = concern
         if fields:
             command["projection"] = dict.fromkeys(fields, 1)
-        response = await self._calls.run(self._sessions, LOST_READ_OUTCOME, self._run_read_command, table, command)
+        response = await self._calls.run(
+            self._sessions, READ_OUTCOME_IF_NO_RESPONSE, self._run_read_command, table, command
+        )
         if isinstance(response, Result):
             return response
         documents = response["cursor"]["firstBatch"]
@@ -345,7 +349,9 @@ class MongoDriver(Driver):
             "ordered": False,
             **self._write_concern,
         }
-        response = await self._calls.run(self._sessions, LOST_WRITE_OUTCOME, self._run_write_command, table, command)
+        response = await self._calls.run(
+            self._sessions, WRITE_OUTCOME_IF_NO_RESPONSE, self._run_write_command, table, command
+        )
         if isinstance(response, Result):
             return dict.fromkeys(statements, response), 0
         result = OK_RESULT
@@ -367,20 +373,20 @@ class MongoDriver(Driver):
                 query, projection, limit=count, batch_size=count, session=session, **options
             ).to_list()
 
-        return await self._calls.run(self._sessions, LOST_READ_OUTCOME, find)
+        return await self._calls.run(self._sessions, READ_OUTCOME_IF_NO_RESPONSE, find)
 
     def _database_for_read(self, table: str) -> AsyncDatabase[Document]:
         """Return the database handle for reading a table. The handle uses the URL's read preference and read concern,
         unless the caller has forced reads from the primary."""
         home = self.databases.database_of(table)
-        return home.primary_handle if must_read_leader() else home.workload_handle
+        return home.primary_handle if must_read_leader() else home.db_for_workload
 
     def _run_read_command(self, session: AsyncClientSession, table: str, command: Document) -> Awaitable[Document]:
         database = self._database_for_read(table)
         return database.command(command, read_preference=database.read_preference, session=session)
 
     def _run_write_command(self, session: AsyncClientSession, table: str, command: Document) -> Awaitable[Document]:
-        return self.databases.database_of(table).workload_handle.command(command, session=session)
+        return self.databases.database_of(table).db_for_workload.command(command, session=session)
 
 
 async def _write_batch(
@@ -425,7 +431,7 @@ def _optional_command_field(name: str, value: Document) -> Document:
 
 def _record_id(key: bytes, fields: Iterable[str] = ()) -> str | None:
     """Return a record's ``_id``, or ``None`` if the key is not UTF-8 or a field name is special to MongoDB."""
-    if not all(map(is_plain_field_name, fields)):
+    if not all(map(is_safe_field_name, fields)):
         return None
     try:
         return key.decode()

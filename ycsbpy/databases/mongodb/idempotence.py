@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Any
 
-from ycsbpy.databases.mongodb.scenario_commands import CommandEffect, parse_command
+from ycsbpy.databases.mongodb.scenario_commands import ReadWriteKind, parse_command
 
 __all__ = ["is_idempotent"]
 
@@ -20,7 +20,7 @@ def is_idempotent(time_series: Collection[str], arguments: Any) -> bool:
     """
     command = parse_command(arguments)
     document = command.document
-    if command.effect is CommandEffect.READS or command.name == "createIndexes":
+    if command.effect is ReadWriteKind.READS or command.name == "createIndexes":
         return True
     if document[command.name] in time_series:
         return False

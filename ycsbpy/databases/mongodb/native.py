@@ -43,7 +43,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.mongodb.databases import DatabaseLocator
     from ycsbpy.drivers.engine_adapter import EngineRequirements
 
-__all__ = ["MongoAdapter", "is_plain_field_name"]
+__all__ = ["MongoAdapter", "is_safe_field_name"]
 
 _SUPPORTED_URL_OPTION_PATTERN = re.compile(
     "appName|authSource|connectTimeoutMS|directConnection|fsync|heartbeatFrequencyMS|journal|localThresholdMS"
@@ -61,7 +61,7 @@ _SUPPORTED_OPTION_VALUES = {
 _WIRE_VERSION_OF_4_2 = 8
 
 
-def is_plain_field_name(field: str) -> bool:
+def is_safe_field_name(field: str) -> bool:
     """Return whether a field name has no special meaning in MongoDB."""
     return field != "_id" and "." not in field and not field.startswith("$")
 
@@ -95,7 +95,7 @@ class MongoAdapter(NativeProtocolAdapter):
         return super().unsupported_reason(work)
 
     def get_record_constraints(self) -> RecordConstraints:
-        return RecordConstraints(fields=field_names(self._config), is_supported_field_name=is_plain_field_name)
+        return RecordConstraints(fields=field_names(self._config), is_supported_field_name=is_safe_field_name)
 
     async def prepare_to_connect(self) -> None:
         url = self._config.text("mongodb.url")

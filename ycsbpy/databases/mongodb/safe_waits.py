@@ -16,10 +16,10 @@ import pymongo.lock
 if TYPE_CHECKING:
     from collections.abc import Awaitable
 
-__all__ = ["make_waits_safe_to_cancel"]
+__all__ = ["patch_pymongo_cancel_deadlock"]
 
 
-def make_waits_safe_to_cancel() -> None:
+def patch_pymongo_cancel_deadlock() -> None:
     """Patch PyMongo's ``wait_for`` on Python 3.11, where cancelling a call can deadlock the client. This affects all
     PyMongo clients in the process."""
     if sys.version_info < (3, 12):

@@ -20,14 +20,14 @@ from pymongo.asynchronous.client_session import AsyncClientSession
 from pymongo.errors import InvalidName, OperationFailure
 from pymongo.read_concern import ReadConcern
 
-from ycsbpy.databases.common.calls import LOST_READ_OUTCOME, LOST_WRITE_OUTCOME, CallRunner
+from ycsbpy.databases.common.calls import READ_OUTCOME_IF_NO_RESPONSE, WRITE_OUTCOME_IF_NO_RESPONSE, DatabaseCallRunner
 from ycsbpy.databases.common.connections import ConnectionSource, one_line_message
 from ycsbpy.databases.mongodb.checks import check_isolation
 from ycsbpy.databases.mongodb.connector import classify_error, classify_server_error
 from ycsbpy.databases.mongodb.merged_inserts import InsertBuffer
 from ycsbpy.databases.mongodb.scenario_commands import (
     Command,
-    CommandEffect,
+    ReadWriteKind,
     error_in_response,
     parse_command,
     to_statement_error,
@@ -56,15 +56,15 @@ if TYPE_CHECKING:
     from ycsbpy.databases.mongodb.databases import MongoDatabaseHandles
     from ycsbpy.drivers.access import Transaction
 
-__all__ = ["MongoSessions", "SessionPoolAndTimeouts"]
+__all__ = ["MongoSessions", "MongoSharedState"]
 
 _MAX_RESULT_BYTES = 64 * 2**20
 """The maximum BSON size of a result. The decoded Python objects need several times as much memory."""
 _ABORT_TIMEOUT_S = 1.0
-_COMMIT_COMMAND = Command("commitTransaction", {"commitTransaction": 1}, "", CommandEffect.WRITES)
+_COMMIT_COMMAND = Command("commitTransaction", {"commitTransaction": 1}, "", ReadWriteKind.WRITES)
 
 
-class SessionPoolAndTimeouts:
+class MongoSharedState:
     """The MongoDB connection pool and timeouts that all clients of a scenario share.
 
     The constructor's ``open_sockets`` argument is a callback that opens connections for a given number of clients.
@@ -76,9 +76,9 @@ class SessionPoolAndTimeouts:
         self, pool: Pool[AsyncClientSession], seconds: float, open_sockets: Callable[[int], Awaitable[None]]
     ) -> None:
         self.pool, self.open_sockets = pool, open_sockets
-        self.measured_calls = CallRunner(seconds, classify_error)
-        self.unmeasured_calls = CallRunner(max(seconds, UNMEASURED_S), classify_error)
-        self.abort_calls = CallRunner(_ABORT_TIMEOUT_S, classify_error)
+        self.measured_calls = DatabaseCallRunner(seconds, classify_error)
+        self.unmeasured_calls = DatabaseCallRunner(max(seconds, UNMEASURED_S), classify_error)
+        self.abort_calls = DatabaseCallRunner(_ABORT_TIMEOUT_S, classify_error)
 
     def close(self) -> None:
         for calls in (self.measured_calls, self.unmeasured_calls, self.abort_calls):
@@ -86,9 +86,9 @@ class SessionPoolAndTimeouts:
 
 
 class MongoSessions(SessionFactory):
-    def __init__(self, shared: SessionPoolAndTimeouts, table_database: MongoDatabaseHandles) -> None:
+    def __init__(self, shared: MongoSharedState, table_database: MongoDatabaseHandles) -> None:
         self.shared, self._table_database = shared, table_database
-        self.database = table_database.workload_handle
+        self.database = table_database.db_for_workload
         self.calls, self.call_timeout_s = shared.measured_calls, shared.measured_calls.timeout_s
         self.statement_counters = StatementCountersByText()
         self.only_reads, self.resumes_load = False, shared.resumes_load
@@ -137,7 +137,7 @@ class _MongoSession(Session):
 
     def command(self, words: Sequence[object]) -> Awaitable[Document]:
         command = parse_command(words)
-        if self._sessions.only_reads and command.effect is CommandEffect.WRITES:
+        if self._sessions.only_reads and command.effect is ReadWriteKind.WRITES:
             raise UsageError(READ_ONLY_HOOK_MESSAGE)
         if command.name == "renameCollection":
             _reject_cross_database_rename(command.document, self._sessions.database.name)
@@ -186,7 +186,7 @@ class _MongoSession(Session):
                 if error.result.error != "duplicate_key":
                     raise
         query = {"find": command.document["insert"], "filter": {"_id": {"$in": ids}}, "projection": {"_id": 1}}
-        found = await self._send(Command("find", query, command.database, CommandEffect.READS))
+        found = await self._send(Command("find", query, command.database, ReadWriteKind.READS))
         codec = self._sessions.database.codec_options
         present = {bson.encode(document, codec_options=codec) for document in found["cursor"]["firstBatch"]}
         documents = command.document["documents"]
@@ -196,9 +196,11 @@ class _MongoSession(Session):
         return {"n": len(ids), "ok": 1.0}
 
     async def _send(self, command: Command) -> Document:
-        may_commit = command.effect is not CommandEffect.READS and not self.is_transaction
+        may_commit = command.effect is not ReadWriteKind.READS and not self.is_transaction
         response: Document = await self._send_and_record_stats(
-            command, LOST_WRITE_OUTCOME if may_commit else LOST_READ_OUTCOME, self._run_command_on_session
+            command,
+            WRITE_OUTCOME_IF_NO_RESPONSE if may_commit else READ_OUTCOME_IF_NO_RESPONSE,
+            self._run_command_on_session,
         )
         self._has_committed |= may_commit
         return response
@@ -235,7 +237,7 @@ class _MongoSession(Session):
     ) -> Document | StatementError:
         try:
             database, document = self._database_of(command), self._with_read_write_concerns(command)
-            may_use_secondary = command.effect is CommandEffect.READS and not self.is_transaction
+            may_use_secondary = command.effect is ReadWriteKind.READS and not self.is_transaction
             read_preference = database.read_preference if may_use_secondary else ReadPreference.PRIMARY
             if command.has_cursor:
                 return await _drain_cursor(database, document, read_preference, session, counts)
@@ -247,7 +249,7 @@ class _MongoSession(Session):
             return to_statement_error(command, error.details or {}, in_transaction=self.is_transaction)
         except InvalidBSON as error:
             outcome = (
-                Outcome.FAILED if command.effect is CommandEffect.READS or self.is_transaction else Outcome.UNKNOWN
+                Outcome.FAILED if command.effect is ReadWriteKind.READS or self.is_transaction else Outcome.UNKNOWN
             )
             return StatementError(outcome, "bad_reply", one_line_message(error), is_script_error=True)
         except (InvalidDocument, InvalidName, OverflowError, TypeError, ValueError) as error:
@@ -256,7 +258,7 @@ class _MongoSession(Session):
             response.pop(field, None)
         if problem := error_in_response(command, response, in_transaction=self.is_transaction):
             return problem
-        if command.effect is CommandEffect.WRITES:
+        if command.effect is ReadWriteKind.WRITES:
             counts.bytes_written += len(bson.encode(command.document, codec_options=options))
         return response
 
@@ -276,7 +278,7 @@ class _MongoSession(Session):
             return document
         if command.takes_read_concern and database.read_concern.document:
             document.setdefault("readConcern", database.read_concern.document)
-        if command.effect is CommandEffect.WRITES and database.write_concern.document:
+        if command.effect is ReadWriteKind.WRITES and database.write_concern.document:
             document.setdefault("writeConcern", database.write_concern.document)
         return document
 
@@ -320,7 +322,7 @@ class _MongoTransaction(_MongoSession):
                 raise self._error
             if self.has_ended:
                 raise access_refusal("ended")
-            self._has_written |= command.effect is not CommandEffect.READS
+            self._has_written |= command.effect is not ReadWriteKind.READS
             try:
                 return await super()._send(command)
             except StatementError as error:
@@ -331,7 +333,9 @@ class _MongoTransaction(_MongoSession):
         self.has_ended = True
         if self._pinned.session is not None:
             await self._send_and_record_stats(
-                _COMMIT_COMMAND, LOST_WRITE_OUTCOME if self._has_written else LOST_READ_OUTCOME, self._commit
+                _COMMIT_COMMAND,
+                WRITE_OUTCOME_IF_NO_RESPONSE if self._has_written else READ_OUTCOME_IF_NO_RESPONSE,
+                self._commit,
             )
         if self._has_written:
             self._outer.note_commit()
@@ -360,7 +364,7 @@ class _MongoTransaction(_MongoSession):
             async with self._send_lock:
                 if self._pinned.session is not None and self._pinned.session.in_transaction:
                     await self._sessions.shared.abort_calls.run(
-                        self._pinned, LOST_READ_OUTCOME, AsyncClientSession.abort_transaction
+                        self._pinned, READ_OUTCOME_IF_NO_RESPONSE, AsyncClientSession.abort_transaction
                     )
         finally:
             self.release()

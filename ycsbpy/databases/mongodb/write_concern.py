@@ -29,7 +29,7 @@ _INTERNAL_DATABASES = ("admin", "config", "local")
 
 mongos sends their writes to the config server with a different write concern, and ``local`` is never replicated.
 """
-_REPLICATED_STORAGE_DOMAINS = (".docdb.amazonaws.com", ".cosmos.azure.com")
+_ALWAYS_REPLICATED_HOST_SUFFIXES = (".docdb.amazonaws.com", ".cosmos.azure.com")
 """The domains of DocumentDB and Cosmos DB, whose storage replicates every write regardless of its write concern."""
 
 
@@ -45,13 +45,13 @@ async def detect_durability(
     the server does not report stays unknown."""
     if "setName" not in hello and not is_mongos(hello):
         return DatabaseSetup(
-            _standalone_waits_for_sync(hello, concern),
+            _is_durable_on_standalone_server(hello, concern),
             copies=1,
             replicas=1,
             write_settings=_as_url_options({"w": 1, **concern}),
         )
     if database in _INTERNAL_DATABASES or any(
-        domain in str(hello.get("me", "")) for domain in _REPLICATED_STORAGE_DOMAINS
+        domain in str(hello.get("me", "")) for domain in _ALWAYS_REPLICATED_HOST_SUFFIXES
     ):
         return DatabaseSetup()
     if "w" not in concern:
@@ -62,7 +62,7 @@ async def detect_durability(
     members = config.get("members", ())
     with_data = [member for member in members if not member.get("arbiterOnly")]
     setup = DatabaseSetup(
-        _requests_journal_sync(concern), replicas=len(with_data), write_settings=_as_url_options(concern)
+        _is_journal_sync_requested(concern), replicas=len(with_data), write_settings=_as_url_options(concern)
     )
     if concern["w"] == "majority":
         return _with_majority_write_durability(setup, concern, config)
@@ -72,7 +72,7 @@ async def detect_durability(
     return setup
 
 
-def _requests_journal_sync(concern: Document) -> bool | None:
+def _is_journal_sync_requested(concern: Document) -> bool | None:
     """Return whether the write concern requests a journal sync. Return ``None`` for the ``fsync`` option, whose effect
     depends on the server version."""
     if concern.get("j"):
@@ -80,14 +80,14 @@ def _requests_journal_sync(concern: Document) -> bool | None:
     return None if concern.get("fsync") else False
 
 
-def _standalone_waits_for_sync(hello: Document, concern: Document) -> bool | None:
+def _is_durable_on_standalone_server(hello: Document, concern: Document) -> bool | None:
     """Return whether a standalone server syncs its journal before it acknowledges a write, or ``None`` if unknown.
 
     Up to MongoDB 7.0, ``w=majority`` implies a journal sync. Since 8.0, that sync is part of replication, so a
     standalone server skips it.
     """
     if concern.get("w") != "majority":
-        return _requests_journal_sync(concern)
+        return _is_journal_sync_requested(concern)
     version = hello.get("maxWireVersion", 0)
     if version >= _WIRE_VERSION_OF_8_0 or concern.get("j") is False:
         return False

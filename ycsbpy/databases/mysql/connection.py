@@ -46,13 +46,13 @@ class MysqlConnection(SqlConnection):
     async def fetch_rows(self, sql: str, parameters: Sequence[object]) -> Sequence[Sequence[Any]]:
         statement = self._statements.get(sql) or await self._prepare(sql)
         result = await statement.execute(parameters)
-        self.check_committed()
+        self.raise_if_not_autocommitted()
         return result.rows  # type: ignore[no-any-return]
 
     async def execute_write(self, sql: str, parameters: Sequence[object]) -> int:
         statement = self._statements.get(sql) or await self._prepare(sql)
         result = await statement.execute(parameters)
-        self.check_committed()
+        self.raise_if_not_autocommitted()
         return result.affected_rows  # type: ignore[no-any-return]
 
     def is_in_transaction(self) -> bool:

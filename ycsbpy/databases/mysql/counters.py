@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.common.watcher import (
-    SETTINGS_AND_COUNTERS_LABEL,
+    SERVER_STATS_DISPLAY_NAME,
     CounterNameAndScaleMap,
     CounterSample,
     ServerStatsSnapshot,
@@ -71,7 +71,7 @@ async def read_mysql_stats(query: Query, address: str, engine: str) -> ServerSta
     if not variables or "Innodb_buffer_pool_reads" not in status:  # a proxy, or another kind of server
         return ServerStatsSnapshot(
             {address: CounterSample(counters, identity)},
-            missing_data_reason=f"{SETTINGS_AND_COUNTERS_LABEL} (only those of InnoDB are known)",
+            missing_data_reason=f"{SERVER_STATS_DISPLAY_NAME} (only those of InnoDB are known)",
         )
     writes = mysql_writes.DurabilitySettings(engine, variables, status)
     sizes = {name: format_byte_size(variables.get(name)) for name in _BYTE_SIZE_VARIABLES}
@@ -91,7 +91,7 @@ async def read_mysql_stats(query: Query, address: str, engine: str) -> ServerSta
         setup,
         gap,
         cache_size_setting=_CACHE_SIZE_VARIABLE,
-        durability_verifier=writes.drop_unconfirmed_guarantees,
+        durability_verifier=writes.verify_against_counters,
     )
 
 

@@ -34,8 +34,8 @@ from ycsbpy.databases.mysql.session_setup import (
     DEFAULT_SESSION_SETUP,
     SESSION_STATE_QUERY,
     TAG_SESSION_SQL,
-    session_fix_statements,
     set_up_session,
+    sql_to_reset_session_variables,
 )
 from ycsbpy.databases.mysql.table_design import parse_table_ddl_options
 from ycsbpy.databases.mysql.variables import session_variables, set_and_verify_variable
@@ -50,7 +50,7 @@ from ycsbpy.databases.sql.dialect import (
 )
 from ycsbpy.databases.sql.driver import SqlDriver
 from ycsbpy.databases.sql.layout import Column, KeyIndexInfo, TableDdlOptions
-from ycsbpy.databases.sql.native import SqlAdapter
+from ycsbpy.databases.sql.native import SqlNativeEngineAdapter
 from ycsbpy.databases.sql.sampler_connection import SamplerConnection
 from ycsbpy.databases.sql.settings import KEY_COLUMN, Login, login_properties
 from ycsbpy.databases.sql.statements.parsing import MYSQL_SYNTAX
@@ -126,7 +126,7 @@ class _MysqlDialect(Dialect):
     session_setup_statements = DEFAULT_SESSION_SETUP
     is_tidb = False
     """Whether the server is TiDB. Set by ``detect_server``."""
-    identity_query = ""
+    session_id_query = ""
     """The query that identifies a connection's session; empty unless the server is known to support it."""
     _are_variables_checked = False
 
@@ -156,7 +156,7 @@ class _MysqlDialect(Dialect):
             self.index_hint = " FORCE INDEX(`PRIMARY`)"
 
     async def connect_to(self, host: str, port: int) -> MysqlConnection:
-        return await self._log_in(host, port, self.identity_query)
+        return await self._log_in(host, port, self.session_id_query)
 
     async def _log_in(self, host: str, port: int, identity_query: str) -> MysqlConnection:
         login = self.login
@@ -190,7 +190,7 @@ class _MysqlDialect(Dialect):
             if set_variables := self.set_variables_sql():
                 await connection.execute_unprepared(set_variables)
             if identity_query:
-                await _identify_session(connection, identity_query)
+                await _fetch_and_store_session_id(connection, identity_query)
         except BaseException:
             connection.abort()
             raise
@@ -206,10 +206,10 @@ class _MysqlDialect(Dialect):
         for identity_query in (
             (SESSION_IDENTITY_QUERY, CLUSTER_SESSION_IDENTITY_QUERY) if self.is_tidb else (SESSION_IDENTITY_QUERY,)
         ):
-            await _identify_session(connection, identity_query)
+            await _fetch_and_store_session_id(connection, identity_query)
             if connection.session is not None:
-                self.identity_query = identity_query
-        if self.identity_query and not self.is_tidb:  # with a lock, a proxy would stop sharing its sessions
+                self.session_id_query = identity_query
+        if self.session_id_query and not self.is_tidb:  # with a lock, a proxy would stop sharing its sessions
             self.session_setup_statements = (*self.session_setup_statements, TAG_SESSION_SQL)
 
     def cancel_call(self, connection: SqlConnection) -> None:
@@ -248,7 +248,7 @@ class _MysqlDialect(Dialect):
         short. This applies to this connection and all later ones."""
         assert isinstance(connection, MysqlConnection)
         for state in await query_text_rows(connection, SESSION_STATE_QUERY):
-            needed = session_fix_statements(*state)
+            needed = sql_to_reset_session_variables(*state)
             await self._set_up_session(connection, needed)
             self.session_setup_statements = (*DEFAULT_SESSION_SETUP, *needed)
 
@@ -382,8 +382,8 @@ class _MysqlDialect(Dialect):
             )
         return self._key_clustering.add_to_table_ddl_options(design, definition)
 
-    def table_mismatch_warning(self, design: TableDdlOptions | None) -> str:
-        return self._key_clustering.warning_if_table_differs(design) if self.is_tidb else ""
+    def warning_if_ddl_contradicts_config(self, ddl_options: TableDdlOptions | None) -> str:
+        return self._key_clustering.warning_if_table_differs(ddl_options) if self.is_tidb else ""
 
     async def explain(self, connection: SqlConnection, sql: str, parameters: int) -> None:
         """Run EXPLAIN on a statement, to test the user's privileges. It is sent unprepared, because TiDB 6.0 to 6.4
@@ -392,7 +392,7 @@ class _MysqlDialect(Dialect):
             "EXPLAIN " + _PLACEHOLDER_OR_NAME_PATTERN.sub(lambda found: found[1] or "''", sql)
         )
 
-    def table_too_wide_reason(self, field_count: int, field_bytes: int) -> str:
+    def why_table_is_too_wide(self, field_count: int, field_bytes: int) -> str:
         if field_count >= self._max_columns:
             return f"a table has at most {self._max_columns - 1:,} fields"
         if not self._fits_in_row(field_count, min(field_bytes + 1, _INNODB_POINTER_BYTES)):
@@ -402,9 +402,9 @@ class _MysqlDialect(Dialect):
     def predict_row_size_error(self, field_count: int, field_bytes: int) -> str:
         usual = copy.copy(self)
         usual.apply_server_info("", {"default_storage_engine": "InnoDB", "innodb_page_size": "16384"})
-        return usual.table_too_wide_reason(field_count, field_bytes)
+        return usual.why_table_is_too_wide(field_count, field_bytes)
 
-    def write_too_large_reason(self, size: int) -> str:
+    def why_record_is_too_large(self, size: int) -> str:
         if 0 < self._tidb_row_bytes < size:
             return f"a row in TiDB has at most {self._tidb_row_bytes:,}; raise tidb_txn_entry_size_limit"
         if size > self.max_statement_bytes:
@@ -429,7 +429,7 @@ class _MysqlDialect(Dialect):
         """
         return not self._page_bytes or count * (field_bytes + 1 / 8) + 50 < min(self._page_bytes // 2 - 66, 2**14)
 
-    async def check_may_create_many_columns(self, connection: SqlConnection, count: int, length: int) -> None:
+    async def check_wide_table_privilege(self, connection: SqlConnection, count: int, length: int) -> None:
         """Raise ``NotSupportedError`` if creating the table requires disabling ``innodb_strict_mode``, and the user may
         not do so.
 
@@ -474,17 +474,17 @@ class _MysqlDialect(Dialect):
         await connection.execute_unprepared(definition)
 
 
-async def _identify_session(connection: MysqlConnection, identity_query: str) -> None:
+async def _fetch_and_store_session_id(connection: MysqlConnection, identity_query: str) -> None:
     for (identity,) in await query_text_rows(connection, identity_query):
         connection.session = parse_session_identity(str(identity), connection.library.thread_id())
 
 
-async def _set_strict_mode(connection: SqlConnection, value: str, count: int) -> None:
+async def _set_strict_mode(connection: SqlConnection, value: str, field_count: int) -> None:
     try:
         await connection.execute_unprepared(f"SET SESSION innodb_strict_mode = {value}")
     except MySQLError as error:
         raise NotSupportedError(
-            f"MySQL takes {count:,} such fields only without innodb_strict_mode, and the user may not turn "
+            f"MySQL takes {field_count:,} such fields only without innodb_strict_mode, and the user may not turn "
             "that off; grant SESSION_VARIABLES_ADMIN, or lower fieldcount"
         ) from error
 
@@ -522,7 +522,7 @@ def product_and_version(version: str) -> str:
     return f"MySQL {version}"
 
 
-class MysqlAdapter(SqlAdapter):
+class MysqlAdapter(SqlNativeEngineAdapter):
     codec = "mysql"
     _dialect: _MysqlDialect
 
@@ -536,7 +536,7 @@ class MysqlAdapter(SqlAdapter):
         self._failures[connection_index] += 1
         with self._dialect.log_connect_failure(host, port):
             await login_socket.connect(self._dialect.socket or (host, port))
-            session = await log_in(login_socket, self._dialect, host, identity_query=self._dialect.identity_query)
+            session = await log_in(login_socket, self._dialect, host, identity_query=self._dialect.session_id_query)
         del self._failures[connection_index]
 
         def cancel_call(duplicate: socket.socket | None) -> None:

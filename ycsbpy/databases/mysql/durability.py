@@ -28,7 +28,7 @@ _REPLICA_COUNT_VARIABLES = {
 }
 """The variable that holds the number of semi-synchronous replicas to wait for, in MySQL's old and new terminology."""
 _ENGINES_WITHOUT_FSYNC = ("MEMORY", "MyISAM")
-_LOCAL_STORAGE_ENGINES = (*_ENGINES_WITHOUT_FSYNC, "InnoDB", "Aria", "ROCKSDB")
+_SINGLE_NODE_STORAGE_ENGINES = (*_ENGINES_WITHOUT_FSYNC, "InnoDB", "Aria", "ROCKSDB")
 """The storage engines that store rows locally. Others, such as NDB and Spider, may store them on other servers."""
 _CLOUD_VERSION_SUFFIXES = ("-google", "-azure")
 """The server version suffixes that identify Cloud SQL and Azure. Like RDS, these services may mirror the disk to
@@ -92,7 +92,7 @@ class DurabilitySettings:
             only_leader_syncs=copies.acknowledged_copies > 1,
         )
 
-    def drop_unconfirmed_guarantees(self, setup: DatabaseSetup, counter_deltas: Mapping[str, float]) -> DatabaseSetup:
+    def verify_against_counters(self, setup: DatabaseSetup, counter_deltas: Mapping[str, float]) -> DatabaseSetup:
         """Return a copy of ``setup`` with only those durability guarantees that the server's counters confirm.
 
         For example, semi-synchronous replication may be enabled although no commit of the phase waited for a replica.
@@ -149,7 +149,7 @@ class DurabilitySettings:
         is_group = bool(self.variables.get("group_replication_group_name"))
         is_rds = self.variables.get("basedir", "").startswith("/rdsdbbin/")
         may_mirror_disk = is_rds or any(word in self.variables.get("version", "") for word in _CLOUD_VERSION_SUFFIXES)
-        return is_galera or is_group or may_mirror_disk or self.storage_engine not in _LOCAL_STORAGE_ENGINES
+        return is_galera or is_group or may_mirror_disk or self.storage_engine not in _SINGLE_NODE_STORAGE_ENGINES
 
     def _semi_sync_role(self) -> str:
         """Return ``master`` or ``source``, as used in the server's variable names, if semi-synchronous replication is

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.origins import Origin
-from ycsbpy.databases.sql.urls import read_url
+from ycsbpy.databases.sql.urls import url_to_properties
 from ycsbpy.drivers.server_entry import DatabaseRegistryEntry, UrlSyntax
 from ycsbpy.errors import UsageError
 
@@ -21,7 +21,7 @@ starts with them. Other variables must be written as ``?session.NAME=…``."""
 
 def _read_mysql_url(url: DatabaseUrl) -> dict[str, str]:
     addresses = url.address.split(",")
-    values = read_url(url, addresses)
+    values = url_to_properties(url, addresses)
     if len(addresses) > 1:
         raise UsageError(f"{Origin.URL}: takes only one host; for several, add -p tidb.instances=HOST:PORT,HOST:PORT")
     return {

@@ -165,7 +165,7 @@ class MysqlObjects(SchemaObjects):
             kind = table_type.lower() if table_type in ("VIEW", "SEQUENCE") else "table"
             marker = _OWNERSHIP_MARKER_PATTERN.search(comment)
             identity_parts = _TableIdentity(
-                marker[0] if marker else "", numbers.get(f"{found_in}/{name}", ""), _whole_seconds(created_s)
+                marker[0] if marker else "", numbers.get(f"{found_in}/{name}", ""), _strip_fractional_seconds(created_s)
             )
             if kind == "view":
                 identity_parts = _TableIdentity(_VIEW_TYPE_MARKER, _checksum(queries.get(name, "")))
@@ -204,7 +204,7 @@ class MysqlObjects(SchemaObjects):
         identity_parts = _TableIdentity.parse(identity)
         return "" if identity_parts.ownership_marker == _VIEW_TYPE_MARKER else identity_parts.table_id
 
-    def table_id_unaffected_by_ddl(self, identity: str) -> str:
+    def to_stable_table_id(self, identity: str) -> str:
         """Return an identifier for a table that does not change with ``ALTER TABLE``.
 
         ``identity`` combines the table's id, its creation time, and a random tag that ycsbpy put into its comment.
@@ -217,7 +217,7 @@ class MysqlObjects(SchemaObjects):
         rows = await self.fetch_text_rows(_OBJECT_LIST_QUERIES["function"], routine.schema)
         return next((body for kind, name, *_, body in rows if (kind.lower(), name) == (routine.kind, routine.name)), "")
 
-    async def objects_not_recreated(self, recorded: Mapping[Any, str], present: Mapping[Any, str]) -> list[Any]:
+    async def objects_with_unchanged_id(self, recorded: Mapping[Any, str], present: Mapping[Any, str]) -> list[Any]:
         same, doubtful = set(), {}
         for key in present.keys() & recorded.keys():
             then, now = _TableIdentity.parse(recorded[key]), _TableIdentity.parse(present[key])
@@ -253,7 +253,7 @@ class MysqlObjects(SchemaObjects):
         sql = f"SELECT table_comment, UNIX_TIMESTAMP(create_time) {_FROM_TABLES_SQL} WHERE table_comment LIKE ?"
         for comment, created_s in await self.fetch_text_rows(sql, "%(ycsbpy %)"):
             if marker := _OWNERSHIP_MARKER_PATTERN.search(comment):
-                times.setdefault(marker[0], []).append(int(_whole_seconds(created_s)))
+                times.setdefault(marker[0], []).append(int(_strip_fractional_seconds(created_s)))
         return {
             each
             for each in marked
@@ -344,5 +344,5 @@ def _checksum(text: str) -> str:
     return hashlib.sha256(text.encode()).hexdigest()[:16]
 
 
-def _whole_seconds(seconds: str) -> str:
+def _strip_fractional_seconds(seconds: str) -> str:
     return seconds.partition(".")[0] or "0"

@@ -18,8 +18,8 @@ __all__ = [
     "MODES_THAT_CHANGE_VALUES",
     "SESSION_STATE_QUERY",
     "TAG_SESSION_SQL",
-    "session_fix_statements",
     "set_up_session",
+    "sql_to_reset_session_variables",
 ]
 
 IN_TRANSACTION_FLAG = 1
@@ -40,7 +40,7 @@ _NO_SELECT_LIMIT = 2**64 - 1
 MODES_THAT_CHANGE_VALUES = ("PAD_CHAR_TO_FULL_LENGTH", "EMPTY_STRING_IS_NULL")
 
 
-def session_fix_statements(select_limit: object, completion_type: object, sql_mode: object) -> list[str]:
+def sql_to_reset_session_variables(select_limit: object, completion_type: object, sql_mode: object) -> list[str]:
     """Return the SET statements that undo unusual session defaults.
 
     They are sent only if needed, because a proxy may treat a session differently once it has set a variable.

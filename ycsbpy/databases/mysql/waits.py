@@ -27,7 +27,7 @@ from ycsbpy.measure.waits import LOCK_ACTIVITIES, SessionActivity
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.databases.common.calls import CallRunner
+    from ycsbpy.databases.common.calls import DatabaseCallRunner
     from ycsbpy.databases.common.connections import Pool
     from ycsbpy.databases.sql.dialect import SqlConnection
 
@@ -64,7 +64,7 @@ _ENGINE_TABLE_LOCK_STATE = b"table level lock"
 _UNPREPARED_SQL_PATTERN = re.compile(r"COMMIT|LOCK TABLE", re.IGNORECASE)
 
 
-def create_mysql_wait_sampler(calls: CallRunner, admin_pool: Pool[SqlConnection]) -> ActivitySampler:
+def create_mysql_wait_sampler(calls: DatabaseCallRunner, admin_pool: Pool[SqlConnection]) -> ActivitySampler:
     connection = SamplerConnection(calls, admin_pool)
     benchmark_sessions: set[int] = set()
     lock_queries = [_ROW_LOCKS_QUERY.format(blocking=blocking) for blocking in _LOCK_HOLDER_QUERIES]

@@ -11,7 +11,7 @@ import re
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.common.watcher import (
-    SETTINGS_AND_COUNTERS_LABEL,
+    SERVER_STATS_DISPLAY_NAME,
     CounterNameAndScaleMap,
     CounterSample,
     ServerStatsSnapshot,
@@ -95,13 +95,13 @@ async def read_postgres_stats(
     """Read the server's settings and counters. Pass the benchmark's ``table`` as a quoted SQL identifier."""
     if not is_postgres:
         return ServerStatsSnapshot(
-            missing_data_reason=f"{SETTINGS_AND_COUNTERS_LABEL} (only those of PostgreSQL itself are known)"
+            missing_data_reason=f"{SERVER_STATS_DISPLAY_NAME} (only those of PostgreSQL itself are known)"
         )
     rows = await query(_SETTINGS_QUERY, " ".join((*_REPORTED_SETTINGS, *_DURABILITY_AND_STATS_SETTINGS)))
     settings = {name.decode(): value.decode(errors="replace") for name, value in rows}
     if "fsync" not in settings:
         return ServerStatsSnapshot(
-            missing_data_reason=f"{SETTINGS_AND_COUNTERS_LABEL} (the user may not read pg_settings)"
+            missing_data_reason=f"{SERVER_STATS_DISPLAY_NAME} (the user may not read pg_settings)"
         )
     version = int(settings["server_version_num"]) // 10_000
     values = await _fetch_row(query, _DATABASE_STATS_QUERY)

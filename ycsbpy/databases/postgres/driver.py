@@ -38,7 +38,7 @@ from ycsbpy.databases.sql.dialect import (
 )
 from ycsbpy.databases.sql.driver import SqlDriver
 from ycsbpy.databases.sql.layout import Column, KeyIndexInfo, TableDdlOptions
-from ycsbpy.databases.sql.native import SqlAdapter
+from ycsbpy.databases.sql.native import SqlNativeEngineAdapter
 from ycsbpy.databases.sql.settings import KEY_COLUMN
 from ycsbpy.databases.sql.statements.parsing import POSTGRES_SYNTAX
 from ycsbpy.drivers.engine_adapter import UnsupportedByNativeEngineError
@@ -121,7 +121,7 @@ class _Connection(SqlConnection):
         except asyncpg.InvalidCachedStatementError:  # the table was recreated with other columns
             del self._statements[sql]
             raise
-        self.check_committed()
+        self.raise_if_not_autocommitted()
         return rows
 
     async def execute_write(self, sql: str, parameters: Sequence[object]) -> int:
@@ -203,7 +203,7 @@ class PostgresDialect(Dialect):
             raise ClusterError(f"cannot connect to {self.server_label}: {self.explain_connect_error(error)}") from error
         assert self.hosts.last_success is not None
         self.tls = self.hosts.last_success.tls
-        if not self.settings.balances_load:
+        if not self.settings.load_balance_hosts:
             self.address = str(self.hosts.last_success.server)
         return connection
 
@@ -254,7 +254,7 @@ class PostgresDialect(Dialect):
         self.prepares_statements = self._prepare_mode == "always" or (
             self._prepare_mode == "auto" and not self.has_pooler
         )
-        self.is_read_only = read_only == b"on"
+        self.server_is_read_only = read_only == b"on"
         self._is_cockroach = version.startswith(b"CockroachDB")
         self._has_pages = not self._is_cockroach and b"-YB-" not in version
         if self._is_cockroach:
@@ -309,7 +309,7 @@ class PostgresDialect(Dialect):
     async def fetch_table_ddl_options(self, connection: SqlConnection, table: TableName) -> TableDdlOptions:
         return await read_table_ddl_options(connection, self.qualified_name(table))
 
-    def table_too_wide_reason(self, field_count: int, field_bytes: int) -> str:
+    def why_table_is_too_wide(self, field_count: int, field_bytes: int) -> str:
         if self._is_cockroach:
             return ""
         if field_count >= _MAX_COLUMNS:
@@ -322,7 +322,7 @@ class PostgresDialect(Dialect):
             return "PostgreSQL keeps a part of each field in the row, which must fit into a page"
         return ""
 
-    def write_too_large_reason(self, size: int) -> str:
+    def why_record_is_too_large(self, size: int) -> str:
         if self._is_cockroach or size <= self.max_statement_bytes:  # CockroachDB's limit can be raised
             return ""
         return f"the server accepts at most {self.max_statement_bytes:,} per statement; lower fieldcount or fieldlength"
@@ -392,7 +392,7 @@ def product_and_version(version: str) -> str:
     return re.split(r" \(| on |,", version)[0]
 
 
-class PostgresAdapter(SqlAdapter):
+class PostgresAdapter(SqlNativeEngineAdapter):
     codec = "postgres"
     _dialect: PostgresDialect
 

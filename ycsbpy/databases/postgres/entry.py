@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.origins import Origin
 from ycsbpy.databases.postgres import libpq
-from ycsbpy.databases.sql.urls import read_url
+from ycsbpy.databases.sql.urls import url_to_properties
 from ycsbpy.drivers.server_entry import DatabaseRegistryEntry, UrlSyntax
 
 if TYPE_CHECKING:
@@ -18,7 +18,7 @@ __all__ = ["POSTGRESQL"]
 def _read_postgresql_url(url: DatabaseUrl) -> dict[str, str]:
     """Parse a PostgreSQL URL, which may have several hosts, empty options and old option names. The result always has a
     ``host``, which is empty if the URL has none."""
-    written = read_url(url, url.address.split(","))
+    written = url_to_properties(url, url.address.split(","))
     values = {name: value for name, value in written.items() if value or name in ("options", "password")}
     if values.get("ssl") == "true":
         del values["ssl"]

@@ -74,7 +74,7 @@ class HostSelector:
                     down.append(server)
                 else:
                     self._wrong_role.discard(server)
-                    for missing in down if settings.balances_load else ():
+                    for missing in down if settings.load_balance_hosts else ():
                         connection_log().record_excluded_server(f"pg at {missing}", reasons[missing])
                     return connection
         raise ConnectionError("; ".join(f"{server}: {reason}" for server, reason in reasons.items()))
@@ -86,13 +86,13 @@ class HostSelector:
         If the workload is balanced over all hosts, ycsbpy's own verification queries still prefer the primary, because
         a standby may lag.
         """
-        if self._settings.balances_load and self._roles == ("any",) and must_read_leader():
+        if self._settings.load_balance_hosts and self._roles == ("any",) and must_read_leader():
             return "primary", "any"
         return self._roles
 
     def _servers_to_try(self) -> list[ServerAddress]:
         servers = list(self._settings.servers)
-        if self._settings.balances_load:
+        if self._settings.load_balance_hosts:
             fitting = [server for server in servers if server not in self._wrong_role] or servers
             first, self._round_robin_index = self._round_robin_index % len(fitting), self._round_robin_index + 1
             return list(dict.fromkeys([*fitting[first:], *fitting[:first], *servers]))
@@ -105,7 +105,7 @@ class HostSelector:
         self, server: ServerAddress, role: str, log_in: Callable[[ConnectAttempt], Awaitable[T]]
     ) -> T:
         """Log in to one server. With ``sslmode`` ``prefer`` or ``allow``, retry a rejected login with TLS toggled."""
-        order = (False,) if server.unix_socket_path else self._settings.use_tls_per_attempt
+        order = (False,) if server.unix_socket_path else self._settings.tls_modes_to_try
         if server in self._uses_tls:
             order = (self._uses_tls[server],)
         rejections: dict[str, None] = {}

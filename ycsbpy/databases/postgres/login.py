@@ -118,7 +118,7 @@ class Handshake:
         """Connect to the server, and start TLS if it is configured. Raises ``NoTlsError`` if the server refuses TLS."""
         server, tls = self._attempt.server, self._attempt.tls
         await self._channel.connect(server.connect_address)
-        if tls is not None and self._settings.starts_with_tls:
+        if tls is not None and self._settings.uses_direct_tls:
             try:
                 await self._channel.start_tls(tls, server.host)
             except ConnectionResetError:

@@ -80,7 +80,7 @@ class LoginStream(asyncio.Protocol):
     def __init__(self) -> None:
         self._loop = asyncio.get_running_loop()
         self._transport: Any = None
-        self.handed_over: _AsyncpgHandoverTransport | None = None
+        self.handed_over: _AsyncpgTransportWrapper | None = None
         self._unread = b""
         self._readable = asyncio.Event()
         self._close_error: Exception | None = None
@@ -136,7 +136,7 @@ class LoginStream(asyncio.Protocol):
         ``replayed_message`` is the last authentication message read from the server. It is fed to asyncpg's
         ``protocol``, which continues the login from there.
         """
-        transport: Any = _AsyncpgHandoverTransport(self._transport)
+        transport: Any = _AsyncpgTransportWrapper(self._transport)
         self.handed_over = transport
         protocol.connection_made(transport)
         if self._close_error is None:
@@ -155,7 +155,7 @@ class LoginStream(asyncio.Protocol):
         return self.handed_over.detach_socket()
 
 
-class _AsyncpgHandoverTransport:
+class _AsyncpgTransportWrapper:
     """A transport wrapper that drops asyncpg's startup message, which was already sent, and forwards all later
     writes."""
 

@@ -70,12 +70,12 @@ class PostgresSettings:
     servers: tuple[ServerAddress, ...]
     target_session_attrs: str
     """The role that the server must have, such as ``primary``, ``standby`` or ``any``."""
-    balances_load: bool
+    load_balance_hosts: bool
     connect_timeout_s: float
     """The connect timeout for each server."""
-    use_tls_per_attempt: tuple[bool, ...]
+    tls_modes_to_try: tuple[bool, ...]
     """Whether to use TLS, for each successive connection attempt."""
-    starts_with_tls: bool
+    uses_direct_tls: bool
     """Whether to start TLS without negotiation (``sslnegotiation=direct``)."""
     tls_option_unsupported_natively: str
     """The name of a TLS property in use that the native engine does not support, or an empty string."""
@@ -114,7 +114,7 @@ class PostgresSettings:
             database=database_name(config, "pg"),
             tls=tls,
             needs_tls=mode not in _TLS_ATTEMPTS_BY_SSLMODE,
-            timeout_s=seconds,
+            statement_timeout_s=seconds,
         )
         name = config.value("pg.application_name") or config.value("pg.fallback_application_name")
         options = str(config.value("pg.options") or "")
@@ -126,11 +126,11 @@ class PostgresSettings:
             login=login,
             servers=servers,
             target_session_attrs=config.text("pg.target_session_attrs"),
-            balances_load=config.text("pg.load_balance_hosts") == "random",
+            load_balance_hosts=config.text("pg.load_balance_hosts") == "random",
             connect_timeout_s=max(0, config.integer("pg.connect_timeout"))
             or min(_CONNECT_TIMEOUT_S, seconds / len(servers)),
-            use_tls_per_attempt=_TLS_ATTEMPTS_BY_SSLMODE.get(mode, (True,)),
-            starts_with_tls=config.text("pg.sslnegotiation") == "direct",
+            tls_modes_to_try=_TLS_ATTEMPTS_BY_SSLMODE.get(mode, (True,)),
+            uses_direct_tls=config.text("pg.sslnegotiation") == "direct",
             tls_option_unsupported_natively=python_only,
             startup_parameters={parameter: text for parameter, text in startup.items() if text},
             allowed_auth_methods=_parse_require_auth(config),

@@ -54,7 +54,7 @@ async def read_table_ddl_options(connection: SqlConnection, table: str) -> Table
     info = json.loads(text)
     return TableDdlOptions(
         non_default_options=tuple(_describe_table_ddl_options(info)),
-        grants_owner_and_comments=tuple(name for name in _GRANTS_OWNER_AND_COMMENTS if info[name]),
+        privileges_and_comments=tuple(name for name in _GRANTS_OWNER_AND_COMMENTS if info[name]),
         has_reliable_insert_count=bool(info["partitioning"]) or not info["children"],
     )
 

@@ -12,7 +12,7 @@ from ycsbpy.measure.waits import LOCK_ACTIVITIES, SessionActivity
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.databases.common.calls import CallRunner
+    from ycsbpy.databases.common.calls import DatabaseCallRunner
     from ycsbpy.databases.common.connections import Pool
     from ycsbpy.databases.sql.dialect import SqlConnection
 
@@ -83,7 +83,7 @@ _ACTIVITY_BY_WAIT_TYPE = {
 
 
 def create_postgres_wait_sampler(
-    calls: CallRunner, admin_pool: Pool[SqlConnection], *, has_pooler: bool
+    calls: DatabaseCallRunner, admin_pool: Pool[SqlConnection], *, has_pooler: bool
 ) -> ActivitySampler:
     connection = SamplerConnection(calls, admin_pool, has_pooler=has_pooler)
 

@@ -12,7 +12,7 @@ from time import monotonic
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.common.calls import LOST_READ_OUTCOME, LOST_WRITE_OUTCOME
+from ycsbpy.databases.common.calls import READ_OUTCOME_IF_NO_RESPONSE, WRITE_OUTCOME_IF_NO_RESPONSE
 from ycsbpy.databases.common.records import from_json
 from ycsbpy.databases.redis.checks import check_can_drop, check_can_list_keys
 from ycsbpy.databases.redis.connection import encode_command
@@ -58,7 +58,7 @@ class RedisCatalog(Catalog):
     async def notes(self, table: str) -> dict[str, str]:
         """Return all metadata entries that ycsbpy has stored for a table, by name."""
         key = metadata_key(table)
-        reply = await self._router.send(LOST_READ_OUTCOME, key, encode_command(("HGETALL", key)))
+        reply = await self._router.send(READ_OUTCOME_IF_NO_RESPONSE, key, encode_command(("HGETALL", key)))
         if isinstance(reply, Result):
             if reply.error == "noperm":  # the job's checks warn about this
                 return {}
@@ -67,11 +67,11 @@ class RedisCatalog(Catalog):
 
     async def write_note(self, table: str, name: str, text: str) -> None:
         """Store one named metadata entry for a table."""
-        await self._send_for_each_key(LOST_WRITE_OUTCOME, "HSET", [metadata_key(table)], name, text)
+        await self._send_for_each_key(WRITE_OUTCOME_IF_NO_RESPONSE, "HSET", [metadata_key(table)], name, text)
 
     async def delete_note(self, table: str, name: str) -> None:
         """Delete one of a table's metadata entries."""
-        await self._send_for_each_key(LOST_WRITE_OUTCOME, "HDEL", [metadata_key(table)], name)
+        await self._send_for_each_key(WRITE_OUTCOME_IF_NO_RESPONSE, "HDEL", [metadata_key(table)], name)
 
     async def is_empty(self, table: str) -> bool:
         return await self.has_no_keys(self.scan_key_pages(record_key(table, b"")), f"the table {printable(table)}")
@@ -95,12 +95,12 @@ class RedisCatalog(Catalog):
         prefix = record_key(table, b"")
         async for page in self.scan_key_pages(prefix + selection.start):
             chosen = await selection.choose([key[len(prefix) :] for key in page], partial(self._read_rows, prefix))
-            await self._send_for_each_key(LOST_WRITE_OUTCOME, "DEL", [prefix + key for key in chosen])
+            await self._send_for_each_key(WRITE_OUTCOME_IF_NO_RESPONSE, "DEL", [prefix + key for key in chosen])
         return ()
 
     async def unlink(self, keys: Sequence[bytes]) -> None:
         """Delete keys that may be large. The server frees their memory in the background."""
-        await self._send_for_each_key(LOST_WRITE_OUTCOME, "UNLINK", keys)
+        await self._send_for_each_key(WRITE_OUTCOME_IF_NO_RESPONSE, "UNLINK", keys)
 
     async def scan_key_pages(self, prefix: bytes) -> AsyncGenerator[list[bytes]]:
         """Yield the keys with a prefix, page by page.
@@ -127,7 +127,7 @@ class RedisCatalog(Catalog):
         kinds = dict(
             zip(
                 keys,
-                await self._send_for_each_key(LOST_READ_OUTCOME, "TYPE", [prefix + key for key in keys]),
+                await self._send_for_each_key(READ_OUTCOME_IF_NO_RESPONSE, "TYPE", [prefix + key for key in keys]),
                 strict=True,
             )
         )
@@ -136,7 +136,7 @@ class RedisCatalog(Catalog):
             some = [key for key in keys if kinds[key] == kind and b"/" not in key.removeprefix(keyprefix)]
             for key, reply in zip(
                 some,
-                await self._send_for_each_key(LOST_READ_OUTCOME, command, [prefix + key for key in some]),
+                await self._send_for_each_key(READ_OUTCOME_IF_NO_RESPONSE, command, [prefix + key for key in some]),
                 strict=True,
             ):
                 rows[key] = decode(reply) if reply else None

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from hiredis import ReplyError
 
-from ycsbpy.databases.common.calls import LOST_READ_OUTCOME
+from ycsbpy.databases.common.calls import READ_OUTCOME_IF_NO_RESPONSE
 from ycsbpy.databases.redis.connection import encode_command
 from ycsbpy.databases.redis.counters import fetch_info
 from ycsbpy.databases.redis.layouts import metadata_key, record_key
@@ -34,7 +34,7 @@ _ACL_PROBE_ARGS_BY_COMMAND = {
 }
 """Arguments for probing whether a command is permitted. With these arguments and a missing key, the command changes
 nothing, but Redis still checks the ACL."""
-_MIN_BULK_LIMIT_BYTES = 2**20
+_ALWAYS_ACCEPTED_VALUE_BYTES = 2**20
 _JSON_FIELD_OVERHEAD_BYTES = 10
 """The JSON overhead of one field: quotes, colon, comma and base64 padding."""
 
@@ -55,7 +55,7 @@ async def check_job_allowed(router: Router, intent: PlannedJob, info: Mapping[st
         )
     if not config.boolean("ignoremanifest"):
         key = metadata_key(intent.table)
-        reply = await router.send(LOST_READ_OUTCOME, key, encode_command(("HGETALL", key)))
+        reply = await router.send(READ_OUTCOME_IF_NO_RESPONSE, key, encode_command(("HGETALL", key)))
         if isinstance(reply, Result) and reply.error == "noperm":
             intent.warn(
                 "the user may not read the keys ycsbpy.tables/*, so the table has no manifest, and commands do not "
@@ -124,7 +124,7 @@ def _commands_used_by_job(intent: PlannedJob) -> list[str]:
 async def _check_command_allowed(router: Router, command: str, table: str, keyprefix: str) -> None:
     key = record_key(table, f"{keyprefix}-{uuid.uuid4().hex}".encode(errors="surrogateescape"))
     reply = await router.send(
-        LOST_READ_OUTCOME, key, encode_command((command, key, *_ACL_PROBE_ARGS_BY_COMMAND[command]))
+        READ_OUTCOME_IF_NO_RESPONSE, key, encode_command((command, key, *_ACL_PROBE_ARGS_BY_COMMAND[command]))
     )
     if not isinstance(reply, Result):
         return
@@ -147,7 +147,7 @@ async def _check_value_size(router: Router, intent: PlannedJob) -> None:
     size = -(-record // count)
     if config.text("redis.datatype") == "string":
         size = record * 4 // 3 + count * (len(f"{config.text('fieldnameprefix')}{count}") + _JSON_FIELD_OVERHEAD_BYTES)
-    if not intent.writes_data or size < _MIN_BULK_LIMIT_BYTES:
+    if not intent.writes_data or size < _ALWAYS_ACCEPTED_VALUE_BYTES:
         return
     master = router.masters()[0]
     for setting, default in (("proto-max-bulk-len", 2**29), ("client-query-buffer-limit", 2**30)):

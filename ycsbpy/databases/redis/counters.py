@@ -7,7 +7,7 @@ import re
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.databases.common.watcher import (
-    SETTINGS_AND_COUNTERS_LABEL,
+    SERVER_STATS_DISPLAY_NAME,
     CounterNameAndScaleMap,
     CounterSample,
     ServerStatsSnapshot,
@@ -51,7 +51,7 @@ These are administrative commands, and helper commands that the driver sends onl
 """
 _COMMANDS_EXCLUDED_FROM_TIMINGS = ("ping", "info", "config", "command", "cluster")
 """Commands excluded from the timings, because ycsbpy itself sends them before and after a phase."""
-_MASTER_TIMEOUT_S = 2.0
+_STATS_FETCH_TIMEOUT_S = 2.0
 _REPORTED_SETTINGS = ("maxmemory", "maxmemory-policy", "io-threads", "save")
 _NO_FSYNC_ON_REWRITE = "no-appendfsync-on-rewrite"
 
@@ -84,9 +84,7 @@ async def read_redis_stats(
     router: Router, *, has_info: bool, has_hashes: bool, is_scenario: bool = False
 ) -> ServerStatsSnapshot:
     if not has_info:  # twemproxy would close the metadata connection
-        return ServerStatsSnapshot(
-            missing_data_reason=f"{SETTINGS_AND_COUNTERS_LABEL} (a proxy or an ACL rejects INFO)"
-        )
+        return ServerStatsSnapshot(missing_data_reason=f"{SERVER_STATS_DISPLAY_NAME} (a proxy or an ACL rejects INFO)")
     masters = router.masters()
     replies = await asyncio.gather(*(_fetch_info_with_timeout(router, master) for master in masters))
     samples, unresponsive = {}, ""
@@ -120,7 +118,7 @@ async def read_redis_stats(
 async def _fetch_info_with_timeout(router: Router, server: ServerConnections) -> _MasterInfoAndConfig:
     """Read one master's info and settings. With several masters, a timeout keeps a hung one from blocking the rest."""
     try:
-        async with asyncio.timeout(_MASTER_TIMEOUT_S if len(router.masters()) > 1 else None):
+        async with asyncio.timeout(_STATS_FETCH_TIMEOUT_S if len(router.masters()) > 1 else None):
             return await _fetch_info_and_config(router, server)
     except TimeoutError:
         return _MasterInfoAndConfig({}, {})

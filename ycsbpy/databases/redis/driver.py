@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Self
 
 import hiredis
 
-from ycsbpy.databases.common.calls import LOST_READ_OUTCOME, LOST_WRITE_OUTCOME
+from ycsbpy.databases.common.calls import READ_OUTCOME_IF_NO_RESPONSE, WRITE_OUTCOME_IF_NO_RESPONSE
 from ycsbpy.databases.common.reconnects import ReconnectTracker
 from ycsbpy.databases.common.records import NOT_FOUND_RESULT, OK_RESULT, FieldOrder
 from ycsbpy.databases.redis.catalog import RedisCatalog
@@ -21,7 +21,7 @@ from ycsbpy.databases.redis.properties import PROPERTIES, RedisSettings, setting
 from ycsbpy.databases.redis.roles import check_not_sentinel, fetch_info_ignoring_login_errors, master_address_of_replica
 from ycsbpy.databases.redis.router import REPLICA_ERRORS, Router
 from ycsbpy.databases.redis.scenario_commands import check_command_or_pipeline
-from ycsbpy.databases.redis.scenario_tables import RedisPrefixTables
+from ycsbpy.databases.redis.scenario_tables import RedisTableManager
 from ycsbpy.databases.redis.sessions import NO_TRANSACTIONS_MESSAGE, RedisSessions
 from ycsbpy.databases.redis.strings import JsonStringLayout
 from ycsbpy.databases.redis.watcher import RedisWatcher
@@ -133,7 +133,7 @@ class RedisDriver(Driver):
 
     async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
         key = record_key(table, key)
-        reply = await self._router.send(LOST_READ_OUTCOME, key, self._layout.encode_read_command(key, fields))
+        reply = await self._router.send(READ_OUTCOME_IF_NO_RESPONSE, key, self._layout.encode_read_command(key, fields))
         if type(reply) is Result:
             return reply
         return self._layout.parse_read_reply(reply, fields) or await self._check_key_exists(key)
@@ -152,7 +152,9 @@ class RedisDriver(Driver):
 
     async def delete(self, table: str, key: bytes) -> Result:
         key = record_key(table, key)
-        return _parse_delete_reply(await self._router.send(LOST_WRITE_OUTCOME, key, encode_command((b"DEL", key))))
+        return _parse_delete_reply(
+            await self._router.send(WRITE_OUTCOME_IF_NO_RESPONSE, key, encode_command((b"DEL", key)))
+        )
 
     async def batch_read(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         keys = [record_key(table, row.key) for row in rows]
@@ -160,7 +162,9 @@ class RedisDriver(Driver):
             (key, self._layout.encode_read_command(key, row.fields)) for key, row in zip(keys, rows, strict=True)
         ]
         results = []
-        for key, row, reply in zip(keys, rows, await self._router.send_all(LOST_READ_OUTCOME, commands), strict=True):
+        for key, row, reply in zip(
+            keys, rows, await self._router.send_all(READ_OUTCOME_IF_NO_RESPONSE, commands), strict=True
+        ):
             result = reply if type(reply) is Result else self._layout.parse_read_reply(reply, row.fields)
             results.append(result or await self._check_key_exists(key))
         return results
@@ -175,12 +179,14 @@ class RedisDriver(Driver):
 
     async def batch_delete(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         commands = [(key, encode_command((b"DEL", key))) for key, _ in _to_record_writes(table, rows)]
-        return [_parse_delete_reply(reply) for reply in await self._router.send_all(LOST_WRITE_OUTCOME, commands)]
+        return [
+            _parse_delete_reply(reply) for reply in await self._router.send_all(WRITE_OUTCOME_IF_NO_RESPONSE, commands)
+        ]
 
     async def _check_key_exists(self, key: bytes) -> Result:
         """Return an empty row if the key exists, otherwise ``NOT_FOUND_RESULT``. Used when a read finds none of its
         fields."""
-        reply = await self._router.send(LOST_READ_OUTCOME, key, encode_command((b"EXISTS", key)))
+        reply = await self._router.send(READ_OUTCOME_IF_NO_RESPONSE, key, encode_command((b"EXISTS", key)))
         if type(reply) is Result:
             return reply
         return Result(Outcome.OK, {}) if reply else NOT_FOUND_RESULT
@@ -218,7 +224,7 @@ class RedisDriver(Driver):
         check_server=_check_server,
         scenario_apis=frozenset({"command"}),
         validate_sql_or_command=lambda _, arguments: check_command_or_pipeline(arguments),
-        scenario_tables=lambda driver: RedisPrefixTables(driver.catalog()),
+        scenario_tables=lambda driver: RedisTableManager(driver.catalog()),
         create_server_watcher=_create_server_stats_watcher,
         create_engine_adapter=_create_engine_adapter,
     )

@@ -15,7 +15,7 @@ from itertools import chain
 from time import monotonic
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.databases.common.calls import LOST_READ_OUTCOME, LOST_WRITE_OUTCOME
+from ycsbpy.databases.common.calls import READ_OUTCOME_IF_NO_RESPONSE, WRITE_OUTCOME_IF_NO_RESPONSE
 from ycsbpy.databases.common.records import NOT_FOUND_RESULT, OK_RESULT
 from ycsbpy.databases.redis.connection import encode_command
 from ycsbpy.databases.redis.layouts import RecordLayout, parse_count_reply
@@ -26,24 +26,24 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.common.records import FieldOrder
     from ycsbpy.databases.redis.layouts import RecordWrite
-    from ycsbpy.databases.redis.router import KeyedCommand, Router
+    from ycsbpy.databases.redis.router import KeyAndEncodedCommand, Router
 
 __all__ = ["HashLayout", "parse_hash_reply"]
 
-_UPDATES_WITH_EXISTENCE_CHECK = 1000
+_UPDATES_TO_CHECK_AFTER_NOT_FOUND = 1000
 """The number of updates that take a slower, safer path after an update has hit a missing key.
 
 The safer path checks that the key exists before sending ``HSET``. Otherwise, ``HSET`` would create a partial record,
 which readers could see until the driver deletes it.
 """
-_HSET_ROLLBACK_TIMEOUT_S = 0.2
+_UNDO_UPDATE_TIMEOUT_S = 0.2
 """How long to wait for another client to delete a Redis hash that it created by accident.
 
 Updating a missing record with ``HSET`` creates a hash, which the updating client then deletes. A hash that outlasts
 this wait is treated as a real record.
 """
-_MAX_HSET_ROLLBACK_ATTEMPTS = 3
-_MAX_TRACKED_HSET_ROLLBACKS = 10_000
+_MAX_ATTEMPTS_TO_UNDO_UPDATE = 3
+_MAX_TRACKED_UNDONE_UPDATES = 10_000
 _KEY_EXISTENCE_POLL_INTERVAL_S = 0.002
 _NO_FIELDS_RESULT = Result(Outcome.FAILED, error="no_fields", detail="a hash cannot be empty")
 
@@ -87,7 +87,7 @@ class HashLayout(RecordLayout):
             if self._expects_existing_record or not self._has_all_fields(values)
         ]
         commands = [*map(_encode_hset, writes), *((key, encode_command((b"HKEYS", key))) for key in listed_keys)]
-        replies = await self._router.send_all(LOST_WRITE_OUTCOME, commands)
+        replies = await self._router.send_all(WRITE_OUTCOME_IF_NO_RESPONSE, commands)
         stored_names = dict(zip(listed_keys, replies[len(writes) :], strict=True))
         results = [
             count if type(count) is Result else OK_RESULT for count in map(parse_count_reply, replies[: len(writes)])
@@ -105,7 +105,7 @@ class HashLayout(RecordLayout):
 
     async def _delete_leftover_hash_fields(self, key: bytes, values: Mapping[str, bytes], names: Any) -> Result:
         if names is None:
-            names = await self._router.send(LOST_READ_OUTCOME, key, encode_command((b"HKEYS", key)))
+            names = await self._router.send(READ_OUTCOME_IF_NO_RESPONSE, key, encode_command((b"HKEYS", key)))
         if type(names) is Result:
             return _with_unknown_outcome(names)
         if others := [name for name in names if name.decode(errors="replace") not in values]:
@@ -130,8 +130,8 @@ class HashLayout(RecordLayout):
         pairs = zip(writes, results, strict=True)
         return [result if type(result) is Result else unsuccessful.get(key, OK_RESULT) for (key, _), result in pairs]
 
-    async def _write(self, commands: Sequence[KeyedCommand]) -> list[int | Result]:
-        return list(map(parse_count_reply, await self._router.send_all(LOST_WRITE_OUTCOME, commands)))
+    async def _write(self, commands: Sequence[KeyAndEncodedCommand]) -> list[int | Result]:
+        return list(map(parse_count_reply, await self._router.send_all(WRITE_OUTCOME_IF_NO_RESPONSE, commands)))
 
     async def _undo_updates_of_missing_records(self, added: dict[bytes, dict[str, bytes]]) -> dict[bytes, Result]:
         """Delete the hashes that ``HSET`` created by accident when it updated records that did not exist.
@@ -143,11 +143,11 @@ class HashLayout(RecordLayout):
         Return the result of each update that failed or found no record, by key.
         """
         unsuccessful: dict[bytes, Result] = {}
-        for _ in range(_MAX_HSET_ROLLBACK_ATTEMPTS):
-            self._existence_checks_left = _UPDATES_WITH_EXISTENCE_CHECK
-            if len(self._undo_deadlines) > _MAX_TRACKED_HSET_ROLLBACKS:
+        for _ in range(_MAX_ATTEMPTS_TO_UNDO_UPDATE):
+            self._existence_checks_left = _UPDATES_TO_CHECK_AFTER_NOT_FOUND
+            if len(self._undo_deadlines) > _MAX_TRACKED_UNDONE_UPDATES:
                 self._undo_deadlines.clear()
-            self._undo_deadlines |= dict.fromkeys(added, monotonic() + _HSET_ROLLBACK_TIMEOUT_S)
+            self._undo_deadlines |= dict.fromkeys(added, monotonic() + _UNDO_UPDATE_TIMEOUT_S)
             commands = [(key, encode_command((b"HDEL", key, *values))) for key, values in added.items()]
             for key, reply in zip(added, await self._write(commands), strict=True):
                 if type(reply) is Result:
@@ -172,10 +172,10 @@ class HashLayout(RecordLayout):
         Polling is turned off once the table is known to contain real records with too few fields.
         """
         unsuccessful: dict[bytes, Result] = {}
-        deadline = monotonic() + _HSET_ROLLBACK_TIMEOUT_S
+        deadline = monotonic() + _UNDO_UPDATE_TIMEOUT_S
         while True:
             lengths = await self._router.send_all(
-                LOST_READ_OUTCOME, [(key, encode_command((b"HLEN", key))) for key in keys]
+                READ_OUTCOME_IF_NO_RESPONSE, [(key, encode_command((b"HLEN", key))) for key in keys]
             )
             uncertain, now = [], monotonic()
             for key, length in zip(keys, lengths, strict=True):
@@ -183,7 +183,7 @@ class HashLayout(RecordLayout):
                     unsuccessful[key] = length
                 elif not length:
                     unsuccessful[key] = NOT_FOUND_RESULT
-                    self._existence_checks_left = _UPDATES_WITH_EXISTENCE_CHECK
+                    self._existence_checks_left = _UPDATES_TO_CHECK_AFTER_NOT_FOUND
                 elif length < len(self._field_names) and now > deadline:
                     self._has_partial_records = True
                 elif length < len(self._field_names) or now < self._undo_deadlines.get(key, 0):

@@ -12,9 +12,9 @@ from ycsbpy.config.property_class import Property, Refusal
 from ycsbpy.config.values import Kind
 from ycsbpy.databases.common.settings import (
     go_duration_property,
+    mark_as_supported_by_go_ycsb,
     parse_host_and_port,
     read_go_duration_s,
-    tag_as_go_ycsb,
 )
 from ycsbpy.databases.common.tls import tls_context
 
@@ -42,7 +42,7 @@ def _unsupported_property(name: str, kind: Kind, default: str | None, why: str) 
     return Property(f"redis.{name}", kind, default, f"Not supported: {why}.", refused=(Refusal(why),))
 
 
-_GO_YCSB_PROPERTIES = tag_as_go_ycsb(
+_GO_YCSB_PROPERTIES = mark_as_supported_by_go_ycsb(
     Property("redis.mode", Kind.CHOICE, "single", "One server, or a Redis Cluster.", choices=("single", "cluster")),
     Property(
         "redis.addr",

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from hiredis import ReplyError
 
-from ycsbpy.databases.common.calls import CallRunner
+from ycsbpy.databases.common.calls import DatabaseCallRunner
 from ycsbpy.databases.common.connections import ConnectionSource, Pool, SharedConnection, one_line_message
 from ycsbpy.databases.redis.connection import Connection, RedisConnector, encode_command
 from ycsbpy.drivers.connection_log import connection_log
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "REPLICA_ERRORS",
-    "KeyedCommand",
+    "KeyAndEncodedCommand",
     "Router",
     "ServerConnections",
     "classify_error",
@@ -36,7 +36,7 @@ __all__ = [
 
 ServerConnections = ConnectionSource[Connection]
 
-KeyedCommand = tuple[bytes, bytes]
+KeyAndEncodedCommand = tuple[bytes, bytes]
 """A routing key and a RESP-encoded command."""
 
 REPLICA_ERRORS = ("readonly", "masterdown")
@@ -51,7 +51,7 @@ _ASKING_COMMAND = encode_command(("ASKING",))
 _FAILED_REPLY_TYPES = (ReplyError, Result)
 _REDIRECT_PATTERN = re.compile(r"(?P<kind>MOVED|ASK) (?P<slot>[0-9]{1,5}) (?P<node>\S+)")
 _NODE_ADDRESS_PATTERN = re.compile(r"\[?(?P<host>\S*?)\]?:(?P<port>[1-9][0-9]{0,4})")
-_NOT_APPLIED_PATTERN = re.compile(r"(?!ERR )[A-Z]+ |ERR .*(unknown command|Protocol error)")
+_WRITE_REJECTED_ERROR_PATTERN = re.compile(r"(?!ERR )[A-Z]+ |ERR .*(unknown command|Protocol error)")
 """Matches the error replies which prove that Redis did not execute a write. Any other error may come from a proxy that
 lost Redis's reply, so the outcome is unknown."""
 _HINT_BY_ERROR = {
@@ -81,7 +81,7 @@ def classify_error(error: Exception) -> Result | None:
         return None
     text = one_line_message(error)
     code = text.partition(" ")[0]
-    outcome = Outcome.FAILED if _NOT_APPLIED_PATTERN.match(text) else Outcome.UNKNOWN
+    outcome = Outcome.FAILED if _WRITE_REJECTED_ERROR_PATTERN.match(text) else Outcome.UNKNOWN
     name = code.lower() if code.isalpha() and code.isupper() else "err"
     return Result(outcome, error=name, detail=f"{text} ({_HINT_BY_ERROR[code]})" if code in _HINT_BY_ERROR else text)
 
@@ -101,7 +101,7 @@ class Router:
     def __init__(self, settings: RedisSettings, renewals: ReconnectTracker) -> None:
         self.renewals = renewals
         self._settings = settings
-        self._calls = CallRunner(settings.call_timeout_s, classify_error)
+        self._calls = DatabaseCallRunner(settings.call_timeout_s, classify_error)
         self._clients = _MIN_POOL_SIZE
         self._servers: dict[Address, ServerConnections] = {}
         seeds = [self._get_or_add_server(address) for address in settings.addresses]
@@ -166,7 +166,7 @@ class Router:
             return await self._follow_redirects(if_lost, (key, command), server, reply)
         return reply
 
-    async def send_all(self, if_lost: Outcome, commands: Sequence[KeyedCommand]) -> list[Any]:
+    async def send_all(self, if_lost: Outcome, commands: Sequence[KeyAndEncodedCommand]) -> list[Any]:
         """Send commands in one pipeline per server. Commands for the same key keep their order."""
         if len(commands) == 1:
             return [await self.send(if_lost, *commands[0])]
@@ -226,7 +226,7 @@ class Router:
         return self._get_or_add_server((host or default_host, port))
 
     async def _follow_redirects(
-        self, if_lost: Outcome, command: KeyedCommand, server: ServerConnections, reply: Any
+        self, if_lost: Outcome, command: KeyAndEncodedCommand, server: ServerConnections, reply: Any
     ) -> Any:
         """Resend a command until it is no longer redirected. This is safe: a redirecting node has not executed it."""
         _, data = command

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.redis.catalog import RedisCatalog
     from ycsbpy.drivers.scenario_tables import DatabaseObject
 
-__all__ = ["RedisPrefixTables"]
+__all__ = ["RedisTableManager"]
 
 _METADATA_PREFIX = metadata_key("")
 _UNLINK_ALL_SCRIPT = (
@@ -31,7 +31,7 @@ _UNLINK_ALL_SCRIPT = (
 )
 
 
-class RedisPrefixTables(ScenarioTableManager):
+class RedisTableManager(ScenarioTableManager):
     word_for_table = "prefix"
 
     def __init__(self, catalog: RedisCatalog) -> None:

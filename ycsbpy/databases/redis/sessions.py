@@ -88,7 +88,7 @@ class _CommandType:
 
 
 @dataclass(slots=True)
-class _SubPipeline:
+class _PerServerPipeline:
     """The commands of a pipeline that are sent to one server as a unit."""
 
     server: ServerConnections
@@ -218,7 +218,7 @@ class RedisSession(Session):
                 command.stats.bytes_read += exchange.bytes_read
                 command.stats.bytes_written += len(data) if command.writes_per_call else 0
                 return reply
-        [reply] = await self._collect_replies([_SubPipeline(server, [command], data)], [exchange], began_ns)
+        [reply] = await self._collect_replies([_PerServerPipeline(server, [command], data)], [exchange], began_ns)
         return reply
 
     async def _send_slow_path(self, args: CommandArgs) -> Any:
@@ -252,7 +252,7 @@ class RedisSession(Session):
 
     # -- routing
 
-    def _split_pipeline(self, pipeline: Sequence[Any]) -> list[_SubPipeline]:
+    def _split_pipeline(self, pipeline: Sequence[Any]) -> list[_PerServerPipeline]:
         sessions = self._sessions
         commands, packed = [], []
         for args in pipeline:
@@ -264,7 +264,11 @@ class RedisSession(Session):
         if "MULTI" in names or "EXEC" in names:
             check_multi_exec_pairs(names)
         if not sessions.is_cluster:
-            return [_SubPipeline(sessions.router.master_for_key(b""), commands, b"".join(packed))] if commands else []
+            return (
+                [_PerServerPipeline(sessions.router.master_for_key(b""), commands, b"".join(packed))]
+                if commands
+                else []
+            )
         if not _BROADCAST_COMMANDS.isdisjoint(names):
             name = min(_BROADCAST_COMMANDS.intersection(names))
             raise NotSupportedError(f"{name} goes to all masters of a cluster; send it alone, not in a pipeline")
@@ -272,7 +276,9 @@ class RedisSession(Session):
         parts = []
         for unit in _split_at_multi_exec_blocks(names):
             key = _routing_key(keys[unit])
-            parts.append(_SubPipeline(sessions.router.master_for_key(key), commands[unit], b"".join(packed[unit]), key))
+            parts.append(
+                _PerServerPipeline(sessions.router.master_for_key(key), commands[unit], b"".join(packed[unit]), key)
+            )
         return parts
 
     async def _broadcast(self, command: _CommandType, args: CommandArgs) -> Any:
@@ -281,7 +287,7 @@ class RedisSession(Session):
         if name == "SCAN":
             return await self._scan_cluster(command, args, masters)
         replies = await self._send_subpipelines(
-            [_SubPipeline(master, [command], encode_command(args)) for master in masters]
+            [_PerServerPipeline(master, [command], encode_command(args)) for master in masters]
         )
         if name == "DBSIZE":
             return sum(replies)
@@ -296,14 +302,14 @@ class RedisSession(Session):
             raise UsageError("SCAN needs a cursor: 0, or the one from its last response")
         cursor, number = divmod(int(encode_argument(args[1])), len(masters))
         data = encode_command([args[0], cursor, *args[2:]])
-        [(next_cursor, keys)] = await self._send_subpipelines([_SubPipeline(masters[number], [command], data)])
+        [(next_cursor, keys)] = await self._send_subpipelines([_PerServerPipeline(masters[number], [command], data)])
         if int(next_cursor) == 0:
             number = (number + 1) % len(masters)
         return [b"%d" % (int(next_cursor) * len(masters) + number), keys]
 
     # -- sending
 
-    async def _send_subpipelines(self, parts: Sequence[_SubPipeline]) -> list[Any]:
+    async def _send_subpipelines(self, parts: Sequence[_PerServerPipeline]) -> list[Any]:
         """Send each sub-pipeline to its Redis server. Return the replies of all commands in order, or raise the first
         error."""
         began_ns = monotonic_ns()
@@ -318,7 +324,7 @@ class RedisSession(Session):
         return await self._collect_replies(parts, exchanges, began_ns)
 
     async def _collect_replies(
-        self, parts: Sequence[_SubPipeline], exchanges: Sequence[RedisRequest], began_ns: int
+        self, parts: Sequence[_PerServerPipeline], exchanges: Sequence[RedisRequest], began_ns: int
     ) -> list[Any]:
         """Await the replies to the sub-pipelines that were sent, follow cluster redirects, and record statistics."""
         replies: list[Any] = []
@@ -344,19 +350,19 @@ class RedisSession(Session):
             raise first
         return replies
 
-    async def _connect(self, part: _SubPipeline) -> RedisChannel:
+    async def _connect(self, part: _PerServerPipeline) -> RedisChannel:
         try:
             return await take_connection(self._connections[part.server], self._sessions.connect_seconds)
         except ClusterError as error:
             raise StatementError(Outcome.FAILED, "no_connection", str(error)) from None
 
-    def _handle_lost_connection(self, part: _SubPipeline, error: StatementError) -> list[Any]:
+    def _handle_lost_connection(self, part: _PerServerPipeline, error: StatementError) -> list[Any]:
         """Handle a lost connection, and return ``error`` as the reply to each command."""
         self._connections[part.server].take_idle()  # counts the lost connection, also if no further call needs one
         self._sessions.router.refresh_slots_after_failure()
         return [error] * len(part.commands)
 
-    async def _follow_redirects(self, part: _SubPipeline, replies: list[Any]) -> list[Any]:
+    async def _follow_redirects(self, part: _PerServerPipeline, replies: list[Any]) -> list[Any]:
         """Resend a sub-pipeline to the node that a ``MOVED`` or ``ASK`` reply names, and return the final replies.
 
         Resending is safe, because a node executes neither a redirected command nor the rest of its ``MULTI`` block.
@@ -372,7 +378,7 @@ class RedisSession(Session):
             replies = await self._send_again(part, needs_asking=redirect.needs_asking)
         return replies
 
-    async def _retry_after_tryagain(self, part: _SubPipeline, replies: list[Any], began_ns: int) -> list[Any]:
+    async def _retry_after_tryagain(self, part: _PerServerPipeline, replies: list[Any], began_ns: int) -> list[Any]:
         """Resend multi-key commands that got ``TRYAGAIN`` during a slot migration, until they are accepted or time out.
 
         Each retry goes to the node that replied last. If that node is still importing the slot, it redirects the retry
@@ -385,7 +391,7 @@ class RedisSession(Session):
             replies = await self._follow_redirects(part, await self._send_again(part, needs_asking=False))
         return replies
 
-    async def _send_again(self, part: _SubPipeline, *, needs_asking: bool) -> list[Any]:
+    async def _send_again(self, part: _PerServerPipeline, *, needs_asking: bool) -> list[Any]:
         first = [_ASKING_COMMAND] if needs_asking else []
         try:
             channel = await self._connect(part)
@@ -396,13 +402,13 @@ class RedisSession(Session):
             return self._handle_lost_connection(part, lost)
         return list(response[len(first) :])
 
-    def _record_failed_commands(self, part: _SubPipeline, replies: Sequence[Any]) -> list[StatementError]:
+    def _record_failed_commands(self, part: _PerServerPipeline, replies: Sequence[Any]) -> list[StatementError]:
         """Add the failed commands of a sub-pipeline to the statistics, and return their errors.
 
         ``EXECABORT`` errors come last, because they only result from another command's error.
         """
         sessions, failures = self._sessions, []
-        results = _with_results_of_exec([command.info.name for command in part.commands], replies)
+        results = _replace_queued_with_exec_results([command.info.name for command in part.commands], replies)
         for command, result in zip(part.commands, results, strict=True):
             if (error := _first_error(result)) is None:
                 continue
@@ -418,7 +424,7 @@ class RedisSession(Session):
         return sorted(failures, key=lambda failure: failure.result.error == "execabort")
 
 
-def _record_stats(parts: Sequence[_SubPipeline], replies: Sequence[Any], ns: int, *, has_failed: bool) -> None:
+def _record_stats(parts: Sequence[_PerServerPipeline], replies: Sequence[Any], ns: int, *, has_failed: bool) -> None:
     """Record statistics for a pipeline's commands, dividing the elapsed time evenly among them."""
     each_reply, share_ns = iter(replies), ns // max(1, len(replies))
     for part in parts:
@@ -445,7 +451,7 @@ def _is_tryagain(replies: Sequence[Any]) -> bool:
     return _was_rejected(replies) and str(_first_error(replies)) == _TRYAGAIN_ERROR
 
 
-def _is_last_request_to_hash_slot(part: _SubPipeline, parts: Sequence[_SubPipeline]) -> bool:
+def _is_last_request_to_hash_slot(part: _PerServerPipeline, parts: Sequence[_PerServerPipeline]) -> bool:
     """Return whether the sub-pipeline ``part`` is the last one in ``parts`` that uses its hash slot.
 
     Only the last one may be retried. Retrying an earlier one could reorder the commands on a key.
@@ -470,7 +476,7 @@ def _routing_key(keys: Sequence[bytes | None]) -> bytes:
     return present[0] if present else b""
 
 
-def _with_results_of_exec(names: Sequence[str], replies: Sequence[Any]) -> list[Any]:
+def _replace_queued_with_exec_results(names: Sequence[str], replies: Sequence[Any]) -> list[Any]:
     """Return the replies with each ``QUEUED`` replaced by that command's result from ``EXEC``."""
     results = list(replies)
     for unit in _split_at_multi_exec_blocks(names):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.databases.common.calls import LOST_READ_OUTCOME, LOST_WRITE_OUTCOME
+from ycsbpy.databases.common.calls import READ_OUTCOME_IF_NO_RESPONSE, WRITE_OUTCOME_IF_NO_RESPONSE
 from ycsbpy.databases.common.records import (
     BAD_RECORD_RESULT,
     NOT_FOUND_RESULT,
@@ -36,13 +36,13 @@ class JsonStringLayout(RecordLayout):
         commands = [(key, encode_command((b"SET", key, to_json(values)))) for key, values in writes]
         return [
             _parse_set_reply(reply, UNCONFIRMED_WRITE_RESULT)
-            for reply in await self._router.send_all(LOST_WRITE_OUTCOME, commands)
+            for reply in await self._router.send_all(WRITE_OUTCOME_IF_NO_RESPONSE, commands)
         ]
 
     async def update(self, writes: Sequence[RecordWrite]) -> list[Result]:
         keys = list({key: None for key, values in writes if not self._has_all_fields(values)})
         replies = await self._router.send_all(
-            LOST_READ_OUTCOME, [(key, self.encode_read_command(key, None)) for key in keys]
+            READ_OUTCOME_IF_NO_RESPONSE, [(key, self.encode_read_command(key, None)) for key in keys]
         )
         stored = dict(zip(keys, replies, strict=True))
         texts = []
@@ -54,7 +54,7 @@ class JsonStringLayout(RecordLayout):
         commands = [(key, encode_command((b"SET", key, text, b"XX"))) for key, text in texts if isinstance(text, bytes)]
         results = (
             _parse_set_reply(reply, NOT_FOUND_RESULT)
-            for reply in await self._router.send_all(LOST_WRITE_OUTCOME, commands)
+            for reply in await self._router.send_all(WRITE_OUTCOME_IF_NO_RESPONSE, commands)
         )
         return [next(results) if isinstance(text, bytes) else text for _, text in texts]
 

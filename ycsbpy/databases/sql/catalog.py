@@ -20,10 +20,10 @@ from ycsbpy.ops import Result
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Sequence
 
-    from ycsbpy.databases.common.calls import CallRunner
+    from ycsbpy.databases.common.calls import DatabaseCallRunner
     from ycsbpy.databases.common.connections import Pool
     from ycsbpy.databases.sql.dialect import Dialect, SqlConnection
-    from ycsbpy.databases.sql.record_statements import RecordStatements
+    from ycsbpy.databases.sql.record_statements import YcsbSqlBuilder
     from ycsbpy.drivers.catalog import Selection
 
 __all__ = ["SqlCatalog"]
@@ -32,8 +32,8 @@ T = TypeVar("T")
 
 _CONCURRENT_CREATE_ERRORS = ("unique_violation", "duplicate_table", "duplicate_object")
 """The errors from PostgreSQL's CREATE TABLE IF NOT EXISTS when two commands create the table concurrently."""
-_UNKNOWN_TABLE_DDL_OPTIONS = TableDdlOptions(
-    grants_owner_and_comments=("any partitions, indexes or options (they could not be read)",)
+_FALLBACK_DDL_OPTIONS = TableDdlOptions(
+    privileges_and_comments=("any partitions, indexes or options (they could not be read)",)
 )
 
 
@@ -43,10 +43,10 @@ class SqlCatalog(Catalog):
     def __init__(
         self,
         dialect: Dialect,
-        calls: CallRunner,
+        calls: DatabaseCallRunner,
         admin_pool: Pool[SqlConnection],
         clients: Pool[SqlConnection],
-        statements: RecordStatements,
+        statements: YcsbSqlBuilder,
         length: int,
     ) -> None:
         """Set up table management. ``length`` is the field size in bytes for new tables.
@@ -145,7 +145,7 @@ class SqlCatalog(Catalog):
         indexes, partitions and other options that are kept or lost."""
         layout, lost_with_rows = self._statements.layout(table), self._dialect.truncate_side_effect_text
         parts = printable(
-            ", ".join((*layout.non_default_ddl_options, *layout.ddl_options.grants_owner_and_comments)), 400
+            ", ".join((*layout.non_default_ddl_options, *layout.ddl_options.privileges_and_comments)), 400
         )
         remarks = []
         if why_replaced:
@@ -183,7 +183,7 @@ class SqlCatalog(Catalog):
         if not (
             why_replaced
             or layout.non_default_ddl_options
-            or layout.ddl_options.grants_owner_and_comments
+            or layout.ddl_options.privileges_and_comments
             or self._has_default_columns(layout)
         ):
             why_replaced = "it has other columns"
@@ -243,7 +243,7 @@ class SqlCatalog(Catalog):
         ``NotSupportedError`` if that second privilege is missing.
         """
         width = partial(
-            self._dialect.check_may_create_many_columns, count=len(self._statements.fields), length=self._value_length
+            self._dialect.check_wide_table_privilege, count=len(self._statements.fields), length=self._value_length
         )
         await self.optional_queries.try_query("the width of a row", width)
         query = partial(self._dialect.may_create_table, table=await self._resolve_name_cached(table))
@@ -318,7 +318,7 @@ class SqlCatalog(Catalog):
             key = KeyIndexInfo()
         design = await try_query("the table's layout", partial(dialect.fetch_table_ddl_options, table=name))
         if isinstance(design, Result):
-            design = _UNKNOWN_TABLE_DDL_OPTIONS
+            design = _FALLBACK_DDL_OPTIONS
         return TableLayout(
             name, exists=True, columns=columns, key_index=key, can_upsert=key.is_unique, ddl_options=design
         )
@@ -351,8 +351,8 @@ class SqlCatalog(Catalog):
         """Run ``work`` on a client connection, with a timeout long enough for whole-table statements."""
         return await self._calls.run_admin_call(self._clients, work, seconds=UNMEASURED_S)
 
-    async def run_admin_call(self, work: Callable[[SqlConnection], Awaitable[T]], *expected: str) -> T | Result:
-        """Run ``work`` on the catalog's dedicated connection. Errors named in ``expected`` are returned instead of
+    async def run_admin_call(self, work: Callable[[SqlConnection], Awaitable[T]], *expected_errors: str) -> T | Result:
+        """Run ``work`` on the catalog's dedicated connection. Errors named in ``expected_errors`` are returned instead of
         raised."""
 
         async def attempt(connection: SqlConnection) -> T | Result:
@@ -360,7 +360,7 @@ class SqlCatalog(Catalog):
                 return await work(connection)
             except Exception as error:
                 rejection = self._dialect.classify_error(error)
-                if rejection is None or rejection.error not in expected:
+                if rejection is None or rejection.error not in expected_errors:
                     raise
                 return rejection
 

@@ -15,7 +15,7 @@ from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.databases.common.cancellations import duplicate_socket
 from ycsbpy.databases.common.connections import Connector
 from ycsbpy.databases.common.login_socket import LoginSocket
-from ycsbpy.databases.sql.statements.parsing import StatementEffect, calls_procedure
+from ycsbpy.databases.sql.statements.parsing import SqlStatementCategory, calls_procedure
 from ycsbpy.databases.sql.statements.values import LIST_PARAMETER_HINT
 from ycsbpy.drivers.access import WRITE_CONFLICT
 from ycsbpy.drivers.connection_log import connection_log
@@ -34,7 +34,7 @@ __all__ = ["SqlChannelConnector"]
 _MAX_PREPARED_STATEMENTS = 2000
 """The maximum number of prepared statements per connection. One SQL text can need several, for different parameter
 types and list lengths."""
-_FRACTION_OF_MAX_PREPARED_STMTS = 0.9
+_PREPARED_LIMIT_SAFETY_FACTOR = 0.9
 """The fraction of the server-wide prepared statement limit that all clients together may use."""
 
 _CONFLICT_NAME_BY_CODE = {
@@ -64,7 +64,7 @@ class SqlChannelConnector(Connector[SqlChannel]):
     """Opens connections for the ``db.sql`` calls of benchmark scripts, and converts their errors to exceptions."""
 
     on_connect: Callable[[SqlChannel], Awaitable[None]] | None = None
-    may_have_dirty_sessions = False
+    session_settings_may_differ = False
     """Whether some pooled connections may have non-default session settings, because the scenario's setup code (such as
     its ``schema`` function) has used them."""
 
@@ -122,7 +122,7 @@ class SqlChannelConnector(Connector[SqlChannel]):
             return 0
         if (limit := self._dialect.max_prepared_statements) is None:
             return _MAX_PREPARED_STATEMENTS
-        return max(1, min(_MAX_PREPARED_STATEMENTS, int(_FRACTION_OF_MAX_PREPARED_STMTS * limit) // self._clients))
+        return max(1, min(_MAX_PREPARED_STATEMENTS, int(_PREPARED_LIMIT_SAFETY_FACTOR * limit) // self._clients))
 
     def warn_if_statement_cache_too_small(self, statements: int) -> None:
         """Warn before a run if each client has more statements than its cache holds."""
@@ -130,7 +130,7 @@ class SqlChannelConnector(Connector[SqlChannel]):
             return
         advice = "use fewer tables"
         if statements <= _MAX_PREPARED_STATEMENTS:
-            needed = math.ceil(statements * self._clients / _FRACTION_OF_MAX_PREPARED_STMTS / 1000) * 1000
+            needed = math.ceil(statements * self._clients / _PREPARED_LIMIT_SAFETY_FACTOR / 1000) * 1000
             advice = f"run SET GLOBAL max_prepared_stmt_count = {needed}"
         prefix = "mysql" if self._dialect.syntax.is_mysql else "pg"
         connection_log().cache_warning = make_problem(
@@ -172,9 +172,12 @@ class SqlChannelConnector(Connector[SqlChannel]):
             return None
         if conflict := _CONFLICT_NAME_BY_CODE.get(code) or _CONFLICT_NAME_BY_CODE.get(number):
             error = StatementError(Outcome.FAILED, conflict, result.detail)
-            error.is_autocommit_conflict = autocommit_effect in (StatementEffect.READS, StatementEffect.WRITES)
+            error.is_autocommit_conflict = autocommit_effect in (
+                SqlStatementCategory.READS,
+                SqlStatementCategory.WRITES,
+            )
             return error
-        is_failed_query = autocommit_effect == StatementEffect.READS and sqlstate != _UNKNOWN_OUTCOME_SQLSTATE
+        is_failed_query = autocommit_effect == SqlStatementCategory.READS and sqlstate != _UNKNOWN_OUTCOME_SQLSTATE
         is_script_error = sqlstate.startswith(_INVALID_STATEMENT_SQLSTATES) or code.startswith(
             _MYSQL_INVALID_STATEMENT_CODES
         )

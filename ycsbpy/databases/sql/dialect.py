@@ -95,7 +95,7 @@ class SqlConnection(ABC):
                     self.abort()
             raise
 
-    def check_committed(self) -> None:
+    def raise_if_not_autocommitted(self) -> None:
         """Close the connection and raise ``NotCommittedError`` if the session is in a transaction that ``begin`` did
         not start.
 
@@ -160,7 +160,7 @@ class Dialect(Connector[SqlConnection]):
     worker_shard = UNSHARDED
     is_used_for_run_phase = False
     has_pooler = False
-    is_read_only = False
+    server_is_read_only = False
     """Whether the server is known to refuse all writes."""
     max_statement_bytes = 2**30 - 2**20
     """The maximum total size of a statement's parameters."""
@@ -173,7 +173,7 @@ class Dialect(Connector[SqlConnection]):
         self.tls = login.tls
         self.address = self.socket or ",".join(format_address(*one) for one in self.addresses)
         self.set_display_name(name)
-        self.connect_timeout_s = min(self.connect_timeout_s, login.timeout_s)
+        self.connect_timeout_s = min(self.connect_timeout_s, login.statement_timeout_s)
         self.cancellations = CallCanceller()
         self.assign_servers_to_connections(range(0))
         self._is_tls_settled = login.needs_tls
@@ -338,9 +338,9 @@ class Dialect(Connector[SqlConnection]):
     @abstractmethod
     async def fetch_table_ddl_options(self, connection: SqlConnection, table: TableName) -> TableDdlOptions: ...
 
-    def table_mismatch_warning(self, design: TableDdlOptions | None) -> str:
+    def warning_if_ddl_contradicts_config(self, ddl_options: TableDdlOptions | None) -> str:
         """Return a warning if the table's structure contradicts a property such as ``tidb.cluster_index``, or an empty
-        string. ``design`` is ``None`` for a table that is yet to be created."""
+        string. ``ddl_options`` is ``None`` for a table that is yet to be created."""
         return ""
 
     async def explain(self, connection: SqlConnection, sql: str, parameters: int) -> None:
@@ -348,12 +348,12 @@ class Dialect(Connector[SqlConnection]):
         await connection.fetch_rows(f"EXPLAIN {sql}", [""] * parameters)
 
     @abstractmethod
-    def table_too_wide_reason(self, field_count: int, field_bytes: int) -> str:
+    def why_table_is_too_wide(self, field_count: int, field_bytes: int) -> str:
         """Return why a table cannot have ``field_count`` fields of ``field_bytes`` bytes, or an empty string if it
         can."""
 
     @abstractmethod
-    def write_too_large_reason(self, size: int) -> str:
+    def why_record_is_too_large(self, size: int) -> str:
         """Return why the server would reject a write of ``size`` bytes, with advice; empty if it would accept it."""
 
     def predict_row_size_error(self, field_count: int, field_bytes: int) -> str:
@@ -365,7 +365,7 @@ class Dialect(Connector[SqlConnection]):
         """Return a warning about the storage overhead of records this wide, or an empty string."""
         return ""
 
-    async def check_may_create_many_columns(self, connection: SqlConnection, count: int, length: int) -> None:
+    async def check_wide_table_privilege(self, connection: SqlConnection, count: int, length: int) -> None:
         """Raise ``NotSupportedError`` if the user may not create a table with ``count`` fields of ``length`` bytes.
         Nothing is written.
 

@@ -17,14 +17,14 @@ from typing import TYPE_CHECKING, Any, ClassVar, cast
 
 from ycsbpy.config.shard import Shard
 from ycsbpy.config.values import printable
-from ycsbpy.databases.common.calls import LOST_READ_OUTCOME, LOST_WRITE_OUTCOME, CallRunner
+from ycsbpy.databases.common.calls import READ_OUTCOME_IF_NO_RESPONSE, WRITE_OUTCOME_IF_NO_RESPONSE, DatabaseCallRunner
 from ycsbpy.databases.common.connections import Pool
 from ycsbpy.databases.common.watcher import ServerStatsSnapshot, ServerWatcher
 from ycsbpy.databases.sql.catalog import SqlCatalog
 from ycsbpy.databases.sql.dialect import NO_PRIVILEGE_ERROR, NO_TABLE_ERROR, NotCommittedError
 from ycsbpy.databases.sql.job_checks import SqlJobChecks
 from ycsbpy.databases.sql.layout import TableLayout, TableName
-from ycsbpy.databases.sql.record_statements import RecordStatements
+from ycsbpy.databases.sql.record_statements import YcsbSqlBuilder
 from ycsbpy.databases.sql.settings import MAX_KEY_LENGTH, NOTES, check_table_and_field_names, max_value_length
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import Capabilities, engine_adapter_of
@@ -88,8 +88,8 @@ class SqlDriver(Driver):
         self.dialect = dialect
         if config.value("shard"):
             dialect.worker_shard = Shard.parse(config.text("shard"))
-        self.statements = RecordStatements(dialect, field_names(config))
-        self._calls = CallRunner(dialect.login.timeout_s, self._classify_error)
+        self.statements = YcsbSqlBuilder(dialect, field_names(config))
+        self._calls = DatabaseCallRunner(dialect.login.statement_timeout_s, self._classify_error)
         self._pool = Pool(dialect)
         self._admin_pool = Pool(dialect, 1)
         """A dedicated connection for the catalog, so that metadata queries and clients do not block each other."""
@@ -223,7 +223,7 @@ class SqlDriver(Driver):
         reading = await self.read_server_stats()
         layout = self.statements.layout(self._table)
         if not self._scenario_table_names and (
-            traits := (*layout.ddl_options.defaults_to_report, *layout.non_default_ddl_options)
+            traits := (*layout.ddl_options.notable_default_options, *layout.non_default_ddl_options)
         ):
             return replace(
                 reading,
@@ -278,18 +278,18 @@ class SqlDriver(Driver):
 
     def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Coroutine[Any, Any, Result]:
         sql, names = self.statements.read(table, fields if fields is None else tuple(fields))
-        return self._calls.run(self._pool, LOST_READ_OUTCOME, _read, sql, names, key)
+        return self._calls.run(self._pool, READ_OUTCOME_IF_NO_RESPONSE, _read, sql, names, key)
 
     def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Coroutine[Any, Any, Result]:
-        return self._calls.run(self._pool, LOST_WRITE_OUTCOME, self._update, table, key, values)
+        return self._calls.run(self._pool, WRITE_OUTCOME_IF_NO_RESPONSE, self._update, table, key, values)
 
     async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
         sql, names = self.statements.scan(table, fields if fields is None else tuple(fields))
-        result = await self._calls.run(self._pool, LOST_READ_OUTCOME, _scan, sql, names, start_key, count)
+        result = await self._calls.run(self._pool, READ_OUTCOME_IF_NO_RESPONSE, _scan, sql, names, start_key, count)
         return Result(_OK, rows=[], keys=[]) if result == _NOT_FOUND_RESULT else result
 
     async def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
-        result = await self._calls.run(self._pool, LOST_WRITE_OUTCOME, self._insert, table, {key: values})
+        result = await self._calls.run(self._pool, WRITE_OUTCOME_IF_NO_RESPONSE, self._insert, table, {key: values})
         return _NO_TABLE_RESULT if result == _NOT_FOUND_RESULT else result
 
     async def delete(self, table: str, key: bytes) -> Result:
@@ -341,14 +341,16 @@ class SqlDriver(Driver):
         if all(row.fields is not None for row in rows):
             fields = self.statements.sort_fields(name for row in rows for name in row.fields or ())
         sql, names = self.statements.read_many(table, fields, len(rows))
-        found = await self._calls.run(self._pool, LOST_READ_OUTCOME, _read_many, sql, names, [row.key for row in rows])
+        found = await self._calls.run(
+            self._pool, READ_OUTCOME_IF_NO_RESPONSE, _read_many, sql, names, [row.key for row in rows]
+        )
         if isinstance(found, Result):
             return [found] * len(rows)
         return [_build_read_result(found.get(row.key), row.fields) for row in rows]
 
     async def _insert_chunk(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         records = {row.key: row.values or {} for row in rows}
-        result = await self._calls.run(self._pool, LOST_WRITE_OUTCOME, self._insert, table, records)
+        result = await self._calls.run(self._pool, WRITE_OUTCOME_IF_NO_RESPONSE, self._insert, table, records)
         return [_NO_TABLE_RESULT if result == _NOT_FOUND_RESULT else result] * len(rows)
 
     async def _update_chunk(self, table: str, rows: Sequence[Operation]) -> list[Result]:
@@ -361,7 +363,7 @@ class SqlDriver(Driver):
         ``NOT_FOUND``. They are the most likely to be gone, because workloads delete the oldest records first.
         """
         deleted = await self._calls.run(
-            self._pool, LOST_WRITE_OUTCOME, _delete, self.statements.delete(table, len(keys)), keys
+            self._pool, WRITE_OUTCOME_IF_NO_RESPONSE, _delete, self.statements.delete(table, len(keys)), keys
         )
         if isinstance(deleted, Result):
             return [deleted] * len(keys)
@@ -372,7 +374,9 @@ class SqlDriver(Driver):
     async def change(
         self, table: str, keys: Sequence[bytes], change: Callable[[Sequence[Row]], Sequence[Row]]
     ) -> Result:
-        result = await self._calls.run(self._pool, LOST_WRITE_OUTCOME, self._modify_in_transaction, table, keys, change)
+        result = await self._calls.run(
+            self._pool, WRITE_OUTCOME_IF_NO_RESPONSE, self._modify_in_transaction, table, keys, change
+        )
         if isinstance(result, ValueError):
             raise result
         return result

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.catalog import SqlCatalog
     from ycsbpy.databases.sql.dialect import Dialect
     from ycsbpy.databases.sql.layout import TableLayout
-    from ycsbpy.databases.sql.record_statements import RecordStatements
+    from ycsbpy.databases.sql.record_statements import YcsbSqlBuilder
     from ycsbpy.drivers.capabilities import PlannedJob
 
 __all__ = ["SqlJobChecks"]
@@ -30,7 +30,7 @@ _ALL_OPERATIONS = _READ_OPERATIONS | _UPDATE_OPERATIONS | {"INSERT", "DELETE"}
 The privilege check treats this full set as "unknown", because it is the default for workloads that do not declare their
 operations.
 """
-_DATABASES_WITHOUT_WIDTH_LIMIT = ("cockroach", "cdb")
+_DATABASES_WITHOUT_COLUMN_LIMIT = ("cockroach", "cdb")
 """The databases that use PostgreSQL's protocol, but do not have its table width limits."""
 _READ_ONLY_ERRORS = ("option_prevents_statement", "mysql_1792", "mysql_1836")
 
@@ -42,7 +42,7 @@ class SqlJobChecks:
 
     dialect: Dialect
     catalog: SqlCatalog
-    statements: RecordStatements
+    statements: YcsbSqlBuilder
     planned_job: PlannedJob
     is_connected: bool
     """Whether the driver has connected and fetched the server's limits."""
@@ -61,7 +61,7 @@ class SqlJobChecks:
         if (
             self.planned_job.loads_records
             and not self.is_connected
-            and self.planned_job.database not in _DATABASES_WITHOUT_WIDTH_LIMIT
+            and self.planned_job.database not in _DATABASES_WITHOUT_COLUMN_LIMIT
         ):
             self._check_table_width()
             if self.planned_job.is_dry_run:
@@ -80,7 +80,7 @@ class SqlJobChecks:
 
     async def _check_table_and_privileges(self) -> None:
         operations = self._operation_types_to_check()
-        if self.dialect.is_read_only and operations - {"READ", "SCAN"}:
+        if self.dialect.server_is_read_only and operations - {"READ", "SCAN"}:
             raise UsageError(
                 f"{self.dialect.server_label} is read-only, and this workload writes; connect to the primary"
             )
@@ -89,7 +89,7 @@ class SqlJobChecks:
             self.planned_job.table, self.planned_job.max_key_bytes
         )
         is_new = is_replaced or not layout.exists
-        if unmet := self.dialect.table_mismatch_warning(None if is_new else layout.ddl_options):
+        if unmet := self.dialect.warning_if_ddl_contradicts_config(None if is_new else layout.ddl_options):
             self.planned_job.warn(unmet)
         if is_new:
             await self._check_new_table(layout, operations)
@@ -98,17 +98,17 @@ class SqlJobChecks:
             self.catalog.check_columns(self.planned_job.table, writes=self.planned_job.writes_data)
         await self._check_privileges(operations)
         if "INSERT" in operations:
-            await self._check_inserts(layout)
+            await self._check_table_accepts_inserts(layout)
 
     def _check_record_size(self) -> None:
-        if reason := self.dialect.write_too_large_reason(
+        if reason := self.dialect.why_record_is_too_large(
             self.statements.estimate_insert_bytes(self.planned_job.max_record_bytes)
         ):
             raise NotSupportedError(f"records have up to {self.planned_job.max_record_bytes:,} bytes, and {reason}")
 
     def _check_table_width(self) -> None:
         count, length = len(self.statements.fields), max_value_length(self.planned_job.config)
-        if reason := self.dialect.table_too_wide_reason(count, length):
+        if reason := self.dialect.why_table_is_too_wide(count, length):
             raise NotSupportedError(f"{count:,} fields of {length:,} bytes are too many: {reason}; lower fieldcount")
 
     def _warn_if_table_too_wide(self) -> None:
@@ -174,7 +174,7 @@ class SqlJobChecks:
         if "DELETE" in operations:
             yield "DELETE", statements.delete(table, 1), 1
 
-    async def _check_inserts(self, layout: TableLayout) -> None:
+    async def _check_table_accepts_inserts(self, layout: TableLayout) -> None:
         table, catalog = f"the table {printable(self.planned_job.table)}", self.catalog
         if reason := catalog.why_inserts_would_fail(layout, self.planned_job.max_key_bytes):
             raise UsageError(f"{table} {reason}; change that column, or choose another table with --table")

@@ -45,7 +45,7 @@ class TableDdlOptions:
 
     non_default_options: tuple[str, ...] = ()
     """The customisations that can affect performance, such as ``4 partitions by key``. Reports list them."""
-    grants_owner_and_comments: tuple[str, ...] = ()
+    privileges_and_comments: tuple[str, ...] = ()
     """The customisations that do not affect performance, but would be lost if the table were dropped, such as
     ``grants``."""
     storage_engine: str = ""
@@ -54,7 +54,7 @@ class TableDdlOptions:
     """The reason why ``dropdata`` must recreate the table rather than truncate it, regardless of its columns."""
     has_reliable_insert_count: bool = True
     """Whether an INSERT's affected row count is reliable. It is not if triggers may route rows to child tables."""
-    defaults_to_report: tuple[str, ...] = ()
+    notable_default_options: tuple[str, ...] = ()
     """Table features to list in the report even though the user did not customise them, such as TiDB's clustered
     primary key."""
 

@@ -22,7 +22,7 @@ from uuid import UUID
 
 from ycsbpy._native.channels import BufferedInsert, SqlStatement, build_multirow_insert, encode_copy_data
 from ycsbpy.databases.sql.statements.builder import StatementBuilder
-from ycsbpy.databases.sql.statements.parsing import StatementEffect
+from ycsbpy.databases.sql.statements.parsing import SqlStatementCategory
 from ycsbpy.databases.sql.statements.values import json_text
 
 if TYPE_CHECKING:
@@ -53,7 +53,7 @@ _MERGEABLE_FUNCTION_PATTERN = re.compile(
     "|json_object|jsonb?_build_object"
 )
 _PLACEHOLDER_PATTERN = re.compile(r"\$([0-9]+)")
-_COPYABLE_VALUE_PATTERN = re.compile(
+_LITERAL_OR_PLACEHOLDER_PATTERN = re.compile(
     r"""\s* (?: \$(?P<mark>[0-9]+) | (?P<integer>-?[0-9]+) | '(?P<text>[^']*)' | (?P<null>null)
               | (?P<boolean>true|false) | (?P<fraction>-?[0-9]+\.[0-9]+)
               | (?P<now>now\(\)|current_timestamp) ) \s* [,)]""",
@@ -150,7 +150,9 @@ class MergeableInsert(BufferedInsert):
             if (data := encode_copy_data(batch, fields)) is not None:
                 yield statement, (data,)
                 return
-        merge = self._merge_with_literals if self._dialect.syntax.is_mysql else self._merge_with_parameters
+        merge = (
+            self._build_insert_with_literals if self._dialect.syntax.is_mysql else self._build_insert_with_parameters
+        )
         sent = 0
         while sent < batch.rows:
             merged = merge(batch, sent) if batch.rows - sent > 1 else None
@@ -158,21 +160,23 @@ class MergeableInsert(BufferedInsert):
             yield call
             sent += rows
 
-    def _merge_with_literals(self, batch: InsertBatch, first: int) -> tuple[StatementWithValues, int] | None:
-        """Build a MySQL multi-row INSERT for the batch's rows, starting at index ``first``. Return the statement and
+    def _build_insert_with_literals(self, batch: InsertBatch, first_row: int) -> tuple[StatementWithValues, int] | None:
+        """Build a MySQL multi-row INSERT for the batch's rows, starting at index ``first_row``. Return the statement and
         its row count, or ``None`` if the starting row must be sent alone."""
         max_bytes = self._dialect.max_statement_bytes - _PACKET_OVERHEAD_BYTES
-        text, rows = build_multirow_insert(batch, first, self.single_row_statement, self.parts.head.encode(), max_bytes)
+        text, rows = build_multirow_insert(
+            batch, first_row, self.single_row_statement, self.parts.head.encode(), max_bytes
+        )
         return ((self._build_statement(text, id=0, order=()), ()), rows) if rows else None
 
-    def _merge_with_parameters(self, batch: InsertBatch, first: int) -> tuple[StatementWithValues, int]:
-        """Build a PostgreSQL multi-row INSERT for the batch's rows, starting at index ``first``. Return the statement
+    def _build_insert_with_parameters(self, batch: InsertBatch, first_row: int) -> tuple[StatementWithValues, int]:
+        """Build a PostgreSQL multi-row INSERT for the batch's rows, starting at index ``first_row``. Return the statement
         and its row count.
 
         Each row reuses the parameter types of the original single-row INSERT.
         """
         placeholder_count = self.placeholder_count
-        rows = max(1, min(batch.rows - first, self._dialect.max_parameters // max(1, placeholder_count)))
+        rows = max(1, min(batch.rows - first_row, self._dialect.max_parameters // max(1, placeholder_count)))
         statement = self._build_statement(
             self.parts.head.encode() + _repeat_values_row(self.parts.row, placeholder_count, rows),
             id=1,
@@ -181,14 +185,14 @@ class MergeableInsert(BufferedInsert):
             types=self.single_row_statement.types,
             origins=[*range(placeholder_count)] * rows,
         )
-        return (statement, self._parameters_for_rows(batch, first, rows)), rows
+        return (statement, self._parameters_for_rows(batch, first_row, rows)), rows
 
-    def _parameters_for_rows(self, batch: InsertBatch, first: int, rows: int) -> Sequence[object]:
-        return batch.values[first * self.placeholder_count : (first + rows) * self.placeholder_count]
+    def _parameters_for_rows(self, batch: InsertBatch, first_row: int, rows: int) -> Sequence[object]:
+        return batch.values[first_row * self.placeholder_count : (first_row + rows) * self.placeholder_count]
 
     def _build_statement(self, text: bytes, **options: Any) -> SqlStatement:
         options |= {"plain_value": self._dialect.syntax.encode_parameter, "counts": self._counts}
-        return SqlStatement(text=text, effect=StatementEffect.WRITES, returns_changed=False, **options)
+        return SqlStatement(text=text, effect=SqlStatementCategory.WRITES, returns_changed=False, **options)
 
 
 @lru_cache(maxsize=16)
@@ -220,7 +224,7 @@ def _parse_values_row_for_pg_copy(row: str, columns: Sequence[TargetColumn]) -> 
     for column in columns:
         if start == len(row):
             break
-        found = _COPYABLE_VALUE_PATTERN.match(row, start)
+        found = _LITERAL_OR_PLACEHOLDER_PATTERN.match(row, start)
         if found is None or column.is_always_generated or (found["now"] and not column.type.startswith("timestamp")):
             return []
         encoders = _encoders_for_copy(column.type)

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.engine_adapter import SingleStatementOperation
     from ycsbpy.ops import Result
 
-__all__ = ["SqlAdapter"]
+__all__ = ["SqlNativeEngineAdapter"]
 
 _MAX_CLIENT_THREADS_PER_CORE = {"mysql": 8, "postgres": 4}
 """The maximum number of threads per CPU core in thread-per-client mode, by database protocol.
@@ -28,13 +28,13 @@ server is on another machine (``docs/performance.md``).
 """
 
 
-class SqlAdapter(NativeProtocolAdapter):
+class SqlNativeEngineAdapter(NativeProtocolAdapter):
     """Adapts an SQL driver to the native (C++) engine. The MySQL and PostgreSQL subclasses implement the login."""
 
     def __init__(self, driver: SqlDriver) -> None:
         self._driver, self._dialect = driver, driver.dialect
         self.product_name = self._dialect.product_name
-        self.server_label, self.call_timeout_s = self._dialect.server_label, self._dialect.login.timeout_s
+        self.server_label, self.call_timeout_s = self._dialect.server_label, self._dialect.login.statement_timeout_s
         self.connect_timeout_s = self._dialect.connect_timeout_s
         self.reconnect_tracker = self._dialect.reconnect_tracker
         # With several servers, clients must share their connections to spread the load evenly.

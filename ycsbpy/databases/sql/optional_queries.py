@@ -17,7 +17,7 @@ from ycsbpy.ops import Outcome, Result
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from ycsbpy.databases.common.calls import CallRunner
+    from ycsbpy.databases.common.calls import DatabaseCallRunner
     from ycsbpy.databases.common.connections import Pool
     from ycsbpy.databases.sql.dialect import Dialect, SqlConnection
 
@@ -32,7 +32,7 @@ class BestEffortQueryRunner:
     """Runs optional queries, such as privilege checks, whose failure must not stop the benchmark. A query that got no
     response is not sent again."""
 
-    def __init__(self, dialect: Dialect, calls: CallRunner, pool: Pool[SqlConnection]) -> None:
+    def __init__(self, dialect: Dialect, calls: DatabaseCallRunner, pool: Pool[SqlConnection]) -> None:
         self._dialect, self._calls, self._pool = dialect, calls, pool
         self.failed_topics: dict[str, str] = {}
         """The error message for each query topic that got no response. These queries are not sent again."""

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.sql.dialect import Dialect
 
-__all__ = ["FieldNames", "RecordStatements"]
+__all__ = ["FieldNames", "YcsbSqlBuilder"]
 
 FieldNames = tuple[str, ...]
 
@@ -23,7 +23,7 @@ _PARAMETER_OVERHEAD_BYTES = 12
 """The protocol overhead for a parameter's type and length."""
 
 
-class RecordStatements:
+class YcsbSqlBuilder:
     """Generates and caches the SQL for each YCSB operation.
 
     Queries are returned with the names of their result fields, in the configured order. ``fields=None`` means all

@@ -10,7 +10,7 @@ from ycsbpy.drivers.leader_reads import force_leader_reads
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.databases.common.calls import CallRunner
+    from ycsbpy.databases.common.calls import DatabaseCallRunner
     from ycsbpy.databases.sql.dialect import SqlConnection
 
 __all__ = ["SamplerConnection"]
@@ -27,7 +27,7 @@ class SamplerConnection:
     because an extra connection would only queue.
     """
 
-    def __init__(self, calls: CallRunner, admin_pool: Pool[SqlConnection], *, has_pooler: bool = False) -> None:
+    def __init__(self, calls: DatabaseCallRunner, admin_pool: Pool[SqlConnection], *, has_pooler: bool = False) -> None:
         self._calls, self._admin_pool, self._has_pooler = calls, admin_pool, has_pooler
         self._fallback_pool = Pool(admin_pool.connector, 1)
 

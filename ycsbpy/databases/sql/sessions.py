@@ -21,8 +21,8 @@ from ycsbpy.databases.sql.statements.mysql_literals import (
     check_character_sets,
     reject_backslash_quotes,
 )
-from ycsbpy.databases.sql.statements.parsing import StatementEffect, parse, parse_cache_capacity
-from ycsbpy.databases.sql.statements.session_changes import changes_session, restarts_transaction
+from ycsbpy.databases.sql.statements.parsing import SqlStatementCategory, parse, parse_cache_capacity
+from ycsbpy.databases.sql.statements.session_changes import modifies_session_state, restarts_transaction
 from ycsbpy.drivers.access import ISOLATION_LEVELS, DatabaseCallError, unsupported_call_error
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.drivers.sessions import (
@@ -103,7 +103,7 @@ class SqlSessionFactory(SessionFactory):
             batch_transaction_class,
             make_key_value_api,
         )
-        self.call_timeout_s = self.connect_seconds = dialect.login.timeout_s
+        self.call_timeout_s = self.connect_seconds = dialect.login.statement_timeout_s
         self.statement_counters = StatementCountersByText()
         self.known: dict[str, SqlStatement] = {}
         self.mergeable_inserts: dict[str, Any] = {}
@@ -142,7 +142,7 @@ class SqlSessionFactory(SessionFactory):
             plain.on_connect = None
             other.pool = _SingleUsePool(plain)
         else:
-            self._channel_connector.may_have_dirty_sessions = True
+            self._channel_connector.session_settings_may_differ = True
         return other
 
     @property
@@ -159,8 +159,8 @@ class SqlSessionFactory(SessionFactory):
     async def connect(self, clients: int) -> None:
         if self.dialect.has_pooler and self._channel_connector.on_connect is not None:
             connection_log().pooler_with_settings = self.dialect.server_label
-        if self._channel_connector.may_have_dirty_sessions:  # only some of the clients would get them
-            self._channel_connector.may_have_dirty_sessions = False
+        if self._channel_connector.session_settings_may_differ:  # only some of the clients would get them
+            self._channel_connector.session_settings_may_differ = False
             self.pool.close()
         await self.pool.fill(self.dialect.connection_count_for(clients))
         self.pool.size = max(self.pool.size, 2 * clients)  # an operation may use a transaction beside its own calls
@@ -220,7 +220,7 @@ class SqlSessionFactory(SessionFactory):
             raise TypeError(f"a statement must be a str, not {type(text).__name__}")
         syntax = self.dialect.syntax
         parsed = parse(text, syntax)
-        if self.only_reads and parsed.effect in (StatementEffect.WRITES, StatementEffect.UNKNOWN):
+        if self.only_reads and parsed.effect in (SqlStatementCategory.WRITES, SqlStatementCategory.UNKNOWN):
             raise UsageError(READ_ONLY_HOOK_MESSAGE)
         if self._inlines_parameters and parsed.order:
             reject_backslash_quotes(text)
@@ -231,15 +231,15 @@ class SqlSessionFactory(SessionFactory):
             self.parameter_types.clear()
         counts = self.statement_counters.counter_for_statement(report_label or text)
         if not is_key_value:
-            if not self.first_session_change and changes_session(text, syntax):
+            if not self.first_session_change and modifies_session_state(text, syntax):
                 self.first_session_change = text
             self.known[text] = StatementBuilder(syntax, counts, self.parameter_types).statement(text)
             self.known[text].skips_row_decoding = self.skips_row_decoding
             self.known[text].restarts_transaction = restarts_transaction(text, syntax)
             return self.known[text]
-        if parsed.effect is StatementEffect.READS:
+        if parsed.effect is SqlStatementCategory.READS:
             parsed = parsed._replace(
-                effect=StatementEffect.CONTROLS_TRANSACTION
+                effect=SqlStatementCategory.CONTROLS_TRANSACTION
             )  # so that a lost response is a plain failure
         self.known[text] = SqlStatement(**parsed._asdict(), plain_value=syntax.encode_parameter, counts=counts)
         return self.known[text]
@@ -250,7 +250,7 @@ class SqlSession(SqlSender, Session):
     operation ends."""
 
     session_factory: SqlSessionFactory
-    _waiting: list[SqlRequest]
+    _requests_awaiting_connection: list[SqlRequest]
     """The requests that are waiting for a connection to open."""
     _transaction_class: type[SqlTransaction]
 
@@ -284,9 +284,9 @@ class SqlSession(SqlSender, Session):
         if self._is_released:
             raise UsageError("this db belongs to an operation that has ended; await all of its calls before it returns")
         if self._connect_task is None:
-            self._waiting = []
+            self._requests_awaiting_connection = []
             self._connect_task = asyncio.create_task(self._connect())
-        self._waiting.append(request)
+        self._requests_awaiting_connection.append(request)
 
     def _stop_connecting(self) -> None:
         assert self._connect_task is not None
@@ -299,14 +299,14 @@ class SqlSession(SqlSender, Session):
         except ClusterError as error:
             self._fail_waiting_requests(str(error))
         else:
-            while self._waiting:
-                self._channel.submit(self._waiting.pop(0))
+            while self._requests_awaiting_connection:
+                self._channel.submit(self._requests_awaiting_connection.pop(0))
         finally:
             self._connect_task = None
 
     def _fail_waiting_requests(self, reason: str) -> None:
-        while self._waiting:
-            self._waiting.pop(0).fail(StatementError(Outcome.FAILED, "no_connection", reason))
+        while self._requests_awaiting_connection:
+            self._requests_awaiting_connection.pop(0).fail(StatementError(Outcome.FAILED, "no_connection", reason))
 
 
 # ruff: noqa: SLF001  a transaction borrows the connection of its operation's session

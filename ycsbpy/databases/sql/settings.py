@@ -86,7 +86,7 @@ class Login:
     tls: TlsContext | None
     needs_tls: bool
     """Whether TLS is required. If not, ``tls`` is used only if the server supports TLS."""
-    timeout_s: float
+    statement_timeout_s: float
 
     @classmethod
     def from_config(cls, config: Config, prefix: str, socket: str) -> Login:
@@ -112,7 +112,7 @@ class Login:
             database=database,
             tls=None if mode == "disable" or socket else tls_context(config, check=check, **names),
             needs_tls=needs_tls,
-            timeout_s=config.number(f"{prefix}.timeout"),
+            statement_timeout_s=config.number(f"{prefix}.timeout"),
         )
 
 

@@ -9,7 +9,7 @@ from ycsbpy.config.database_url import drop_empty_values
 if TYPE_CHECKING:
     from ycsbpy.config.database_url import DatabaseUrl
 
-__all__ = ["read_url"]
+__all__ = ["url_to_properties"]
 
 _OPTION_ALIASES = {
     "dbname": "db",
@@ -29,7 +29,7 @@ _MYSQL_SSL_MODES = {
 }
 
 
-def read_url(url: DatabaseUrl, addresses: list[str]) -> dict[str, str]:
+def url_to_properties(url: DatabaseUrl, addresses: list[str]) -> dict[str, str]:
     hosts, ports = zip(*map(url.host_and_port, addresses), strict=True)
     port = ",".join(ports) if any(ports) else ""
     values = drop_empty_values(host=",".join(hosts), port=port, user=url.user, password=url.password, db=url.db)

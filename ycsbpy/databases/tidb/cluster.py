@@ -114,7 +114,7 @@ class ClusterWatcher(NullObserver):
             node_metric_deltas(self._metrics_before, self._metrics_after),
         )
         stores = tuple(
-            with_tidb_request_times(shift_timestamps(store, -origin_s), nodes.store_request_metrics)
+            with_tidb_request_times(shift_timestamps(store, -origin_s), nodes.tikv_request_metrics)
             for store in self._scraped.stores
         )
         counters = replace(

@@ -42,7 +42,7 @@ class ClusteredIndexSetting:
         recreated rather than truncated.
         """
         if _CLUSTERED_CLAUSE in definition:
-            design = replace(design, defaults_to_report=(_CLUSTERED_KEY_LABEL,))
+            design = replace(design, notable_default_options=(_CLUSTERED_KEY_LABEL,))
         may_differ = (
             NONCLUSTERED_KEY_LABEL in design.non_default_options
             if self.wants_clustered
@@ -64,7 +64,9 @@ class ClusteredIndexSetting:
                 if is_met
                 else f"tidb.cluster_index=true: the table has {NONCLUSTERED_KEY_LABEL}; load it with dropdata=true"
             )
-        if not (self.is_clustered_by_default if design is None else _CLUSTERED_KEY_LABEL in design.defaults_to_report):
+        if not (
+            self.is_clustered_by_default if design is None else _CLUSTERED_KEY_LABEL in design.notable_default_options
+        ):
             return ""
         advice = "load it with dropdata=true"
         if self.is_clustered_by_default:

@@ -35,7 +35,7 @@ _SUMMARY_COLUMNS_QUERY = (
     "SELECT LOWER(column_name) FROM information_schema.columns WHERE table_schema = 'INFORMATION_SCHEMA' "
     "AND table_name = 'STATEMENTS_SUMMARY'"
 )
-_MIN_RECORDED_STATEMENT_FRACTION = 0.9
+_MIN_STATEMENT_SUMMARY_COVERAGE = 0.9
 _STATEMENT_HISTORY_MARGIN_S = 5.0
 _MAX_PLANS_TO_FETCH = 20
 _SAMPLE_INTERVAL_S, _MAX_SAMPLE_INTERVAL_S = 0.5, 2.0
@@ -125,7 +125,7 @@ def _missing_statement_stats_warning(phase: Summary, counters: ServerCounters) -
         statements = (each for counts in phase.calls.values() for each in counts.statements.values())
         sent = sum(each.count - each.failed for each in statements) if phase.phase != "load" else 0  # a load merges
     found = sum(counters.deltas_by_table_or_command("executions").values())
-    if found >= _MIN_RECORDED_STATEMENT_FRACTION * sent:
+    if found >= _MIN_STATEMENT_SUMMARY_COVERAGE * sent:
         return ""
     settings = "tidb_stmt_summary_history_size and tidb_stmt_summary_max_stmt_count"
     return f"TiDB's summary has only {found / sent:.0%} of their executions; see {settings}"
@@ -171,6 +171,6 @@ def _create_lock_wait_sampler(connection: SamplerConnection) -> ActivitySampler:
             else found.blocker_activity
         )
         waiting = [seen for seen in found.session_groups if seen.activity is SessionActivity.ROW_LOCK]
-        return ActivitySample(waiting, holder, found.external_blocker)
+        return ActivitySample(waiting, holder, found.lock_holder_in_other_app)
 
     return ActivitySampler(poll, _SAMPLE_INTERVAL_S, close=connection.close)

@@ -57,12 +57,12 @@ NodeMetrics = Mapping[str, float]
 class NodeMetricDeltas(NamedTuple):
     """The growth of the TiDB nodes' metrics during a phase.
 
-    ``store_request_metrics`` has the total time and the number of requests per TiKV store and request type, under keys
+    ``tikv_request_metrics`` has the total time and the number of requests per TiKV store and request type, under keys
     such as ``1.kv_get.sum`` and ``1.kv_get.count``. ``missing_data_reason`` names the nodes without data.
     """
 
     counters: NodeMetrics
-    store_request_metrics: NodeMetrics
+    tikv_request_metrics: NodeMetrics
     missing_data_reason: str
 
 

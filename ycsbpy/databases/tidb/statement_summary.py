@@ -37,7 +37,7 @@ __all__ = [
     "uncacheable_plan_reasons",
 ]
 
-_MEAN_COLUMNS = {
+_PER_EXECUTION_AVERAGE_COLUMNS = {
     "reading_ns": "avg_process_time + avg_wait_time",
     "writing_ns": "avg_prewrite_time + avg_commit_time",
     "timestamp_ns": "avg_pd_time",
@@ -51,7 +51,7 @@ _MEAN_COLUMNS = {
     "written_keys": "avg_write_keys",
     "conflicts": "avg_txn_retry",
 }
-_SUM_COLUMNS = {
+_CUMULATIVE_TOTAL_COLUMNS = {
     "executions": "exec_count",
     "errors": "sum_errors",
     "ns": "sum_latency",
@@ -69,7 +69,7 @@ _FROM_RECENT_SUMMARY_SQL = (
 Keep the upper time bound, although it looks redundant. Without it, TiDB reads only one hour of an on-disk history.
 """
 _TRUNCATION_SUFFIX_PATTERN = re.compile(r"\(len:\d+\)$")
-_PLAN_COUNT_BY_SQL_PATTERN = {r" in [( ]+\.\.\.": 16, r" limit [?.]": 100, "": 1}
+_PLAN_CACHE_ENTRIES_BY_PATTERN = {r" in [( ]+\.\.\.": 16, r" limit [?.]": 100, "": 1}
 """Maps SQL patterns to the estimated number of plan cache entries that a matching statement needs. TiDB caches a
 separate plan for each ``IN`` list length and ``LIMIT`` value."""
 
@@ -111,8 +111,8 @@ def summary_query(seconds: float, columns: Collection[str]) -> str:
     """Build the query for the last ``seconds`` of TiDB's statement summary. ``columns`` lists the columns that this
     TiDB version has."""
     wanted = (
-        *_SUM_COLUMNS.values(),
-        *_MEAN_COLUMNS.values(),
+        *_CUMULATIVE_TOTAL_COLUMNS.values(),
+        *_PER_EXECUTION_AVERAGE_COLUMNS.values(),
         *_PLAN_CACHE_COLUMNS.values(),
         _UNCACHEABLE_REASON_COLUMN,
     )
@@ -140,10 +140,12 @@ def parse_rows(response: Iterable[Sequence[Any]]) -> dict[str, SummaryRow]:
     for key, digest, plan, text, tables, is_ours, backoffs, *cells, reason in response:
         sums = dict(
             zip(
-                (*_SUM_COLUMNS, *_MEAN_COLUMNS, *_PLAN_CACHE_COLUMNS), (float(cell or 0) for cell in cells), strict=True
+                (*_CUMULATIVE_TOTAL_COLUMNS, *_PER_EXECUTION_AVERAGE_COLUMNS, *_PLAN_CACHE_COLUMNS),
+                (float(cell or 0) for cell in cells),
+                strict=True,
             )
         )
-        sums |= {name: sums[name] * sums["executions"] for name in _MEAN_COLUMNS}
+        sums |= {name: sums[name] * sums["executions"] for name in _PER_EXECUTION_AVERAGE_COLUMNS}
         empty = SummaryRow(
             digest, plan or "", text, tables or "", bool(is_ours), backoffs or "", reason or "", Counter()
         )
@@ -200,7 +202,7 @@ def compute_workload_counters(
         )
     for statement_key, text in {(statement_key, row.text) for statement_key, row in ours if row.accesses_user_tables}:
         counters[f"plans:{statement_key}"] += max(
-            count for form, count in _PLAN_COUNT_BY_SQL_PATTERN.items() if re.search(form, text)
+            count for form, count in _PLAN_CACHE_ENTRIES_BY_PATTERN.items() if re.search(form, text)
         )
     commit_ns = sum(row.metric_totals["writing_ns"] + row.metric_totals["timestamp_ns"] for _, row in ours) / (
         counters["commits"] or 1

@@ -14,7 +14,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.databases.tikv.compaction import reclaim_space
 from ycsbpy.databases.tikv.data_kind import raw_txn_mismatch_error
 from ycsbpy.databases.tikv.deletion import open_key_deleter
-from ycsbpy.databases.tikv.errors import ApplyCertainty, Failure
+from ycsbpy.databases.tikv.errors import Failure, WriteOutcome
 from ycsbpy.databases.tikv.region_client import CallFailed
 from ycsbpy.databases.tikv.storage_api import check_api_version
 from ycsbpy.drivers.base import SyncDriver
@@ -88,11 +88,11 @@ class TikvCatalog(Catalog):
                 return {name: await self._read_metadata(table, name) for name in self._known_metadata_names()}
             keys = found.keys or ()
             for key, row in zip(keys, found.rows or (), strict=True):
-                if name := _metadata_name_from_key(table, key):
+                if name := _parse_metadata_key(table, key):
                     texts[name] = _metadata_text(row)
             if (
                 len(keys) < _KEYS_PER_PAGE
-                or not _metadata_name_from_key(table, keys[-1])
+                or not _parse_metadata_key(table, keys[-1])
                 or not keys[-1].startswith(_encode_utf8(prefix))
             ):
                 return texts
@@ -122,9 +122,9 @@ class TikvCatalog(Catalog):
         skip, manifest = len(METADATA_TABLE) + 1, _full_metadata_key(table)
 
         async def select_entries(found: list[bytes]) -> list[bytes]:
-            return [key for key in found if key == manifest or _metadata_name_from_key(table, key[skip:])]
+            return [key for key in found if key == manifest or _parse_metadata_key(table, key[skip:])]
 
-        with _as_cluster_error():
+        with _reraise_as_cluster_error():
             async with open_key_deleter(self._settings()) as keys:
                 await keys.delete(*_prefix_range(_full_metadata_key(f"{table}/load-")), select_entries)
                 await keys.delete(manifest, manifest + b"\0", select_entries)
@@ -138,7 +138,7 @@ class TikvCatalog(Catalog):
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
         settings, prefix, sizes = self._settings(), _encode_utf8(f"{table}:"), list[int]()
-        with _as_cluster_error():
+        with _reraise_as_cluster_error():
             async with open_key_deleter(settings) as keys:
 
                 async def rows(wanted: Sequence[bytes]) -> Mapping[bytes, Row | None]:
@@ -172,7 +172,7 @@ class TikvCatalog(Catalog):
         if result.outcome in (Outcome.OK, Outcome.NOT_FOUND):
             return result
         # An API V2 cluster accepts V1 at open if the table's name begins like TiDB's keys, so check again here.
-        check_api_version(Failure(result.error, ApplyCertainty.MAYBE_APPLIED, result.detail), self._settings())
+        check_api_version(Failure(result.error, WriteOutcome.MAYBE_APPLIED, result.detail), self._settings())
         raise ClusterError(": ".join(filter(None, (result.error, result.detail))))
 
     def _settings(self) -> TikvSettings:
@@ -200,7 +200,7 @@ async def _reject_mixing_raw_and_txn(table: str, tikv: TikvSettings, prefix: byt
 
 
 @contextmanager
-def _as_cluster_error() -> Iterator[None]:
+def _reraise_as_cluster_error() -> Iterator[None]:
     try:
         yield
     except CallFailed as error:
@@ -214,7 +214,7 @@ def _metadata_key(table: str, name: str) -> bytes:
     return _encode_utf8(f"{table}/{name}" if _CHECKPOINT_NAME_PATTERN.fullmatch(name) else f"{table}:{name}")
 
 
-def _metadata_name_from_key(table: str, key: bytes) -> str:
+def _parse_metadata_key(table: str, key: bytes) -> str:
     """Extract the name of a metadata entry from its key, such as ``NAME`` from ``usertable:NAME``.
 
     Return an empty string if the key is only the table's name, or belongs to another table.

@@ -35,7 +35,7 @@ _ROCKSDB_DATA_KEY_PREFIX = b"z"
 _MIN_COMPACTION_BYTES = 10_000_000
 """The minimum size of a dropped table for which its key range is compacted. Smaller tables are not worth the cost,
 which includes flushing the stores' memtables."""
-_MIN_BYTES_PER_DELETED_KEY = 1000
+_MIN_ASSUMED_RECORD_BYTES = 1000
 """The minimum record size to assume when estimating whether a dropped table is large enough to need compaction.
 
 Tiny records are rounded up to this size, because their tombstones slow down scans even though they use little space.
@@ -60,7 +60,7 @@ async def reclaim_space(
     """
     lines = []
     if (deleted.deleted_key_count - deleted.mvcc_deleted_key_count) * max(
-        value_bytes, _MIN_BYTES_PER_DELETED_KEY
+        value_bytes, _MIN_ASSUMED_RECORD_BYTES
     ) >= _MIN_COMPACTION_BYTES:
         waiting = f"compacting the table's range on {format_count(len(deleted.store_addresses), 'store')} …"
         timer = asyncio.get_running_loop().call_later(_WAITING_MESSAGE_DELAY_S, notify, waiting)

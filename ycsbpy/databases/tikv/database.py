@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 __all__ = ["TikvDatabase"]
 
 _PYTHON_DRIVER = DriverChoice("python", TikvPythonDriver)
-_DEFAULT_MAX_ENTRY_BYTES = 8 * 2**20
+_DEFAULT_MAX_RAFT_ENTRY_BYTES = 8 * 2**20
 """TiKV's default ``raftstore.raft-entry-max-size``."""
 
 
@@ -93,7 +93,7 @@ class TikvDatabase(DatabaseUnderTest):
     def check_job(self, job: Job, warn: Notify) -> None:
         if job.should_pre_split_table:
             check_pre_split(job.workload, self.choice.driver_class)
-        if (settings := settings_of(job.workload)) and settings.largest_record > _DEFAULT_MAX_ENTRY_BYTES:
+        if (settings := settings_of(job.workload)) and settings.largest_record > _DEFAULT_MAX_RAFT_ENTRY_BYTES:
             mib = format_value(round(settings.largest_record / 2**20, 1))
             warn(f"records have up to {mib} MiB; TiKV rejects those above 8 MiB unless raft-entry-max-size is raised")
 

@@ -111,14 +111,14 @@ class KeyDeleter(ABC):
         stats = DeletionStats(self._codec.to_pd_key(start), self._codec.to_pd_key(end))
         key_ranges = deque([part async for part in self._regions.split_range(start, end)])
         await self._resolve_locks(key_ranges.copy(), notify)
-        delete_part = partial(self._delete_selected_in_range, choose, stats)
+        delete_part = partial(self._delete_matching_keys_in_range, choose, stats)
         # Delete the first selected keys first: after a failure, the table counts as intact if they still exist.
         while key_ranges and not stats.deleted_key_count:
             await delete_part(*key_ranges.popleft())
         await _run_concurrently(delete_part, key_ranges)
         return stats
 
-    async def _delete_selected_in_range(
+    async def _delete_matching_keys_in_range(
         self, choose: _SelectKeys, stats: DeletionStats, start: bytes, end: bytes
     ) -> None:
         deleted_to = start

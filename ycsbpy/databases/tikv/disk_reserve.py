@@ -17,7 +17,13 @@ if TYPE_CHECKING:
     from ycsbpy.config.tls import TlsFiles
     from ycsbpy.databases.tikv.pd_directory import Disk
 
-__all__ = ["MIN_RESERVE_FRACTION", "NO_RESERVE", "DiskReserve", "compute_disk_reserve", "fetch_disk_reserves"]
+__all__ = [
+    "MIN_RESERVE_FRACTION",
+    "NO_RESERVED_SPACE",
+    "ReservedDiskSpace",
+    "compute_reserved_disk_space",
+    "fetch_reserved_disk_space",
+]
 
 MIN_RESERVE_FRACTION = 0.05
 """The minimum fraction of its disk that a TiKV store keeps free, unless ``storage.reserve-space`` is 0."""
@@ -26,7 +32,7 @@ _HTTP_TIMEOUT_S = 2.0
 _MAX_CONCURRENT_REQUESTS = 32
 
 
-class DiskReserve(NamedTuple):
+class ReservedDiskSpace(NamedTuple):
     """The number of bytes that a TiKV store keeps free on its disk, and the setting or rule that determines this
     number."""
 
@@ -38,27 +44,27 @@ class DiskReserve(NamedTuple):
         return self.reserved_bytes if is_txn else self.reserved_bytes // 2
 
 
-NO_RESERVE = DiskReserve(0)
+NO_RESERVED_SPACE = ReservedDiskSpace(0)
 
 
-def compute_disk_reserve(disk: Disk, setting: str = "") -> DiskReserve:
+def compute_reserved_disk_space(disk: Disk, setting: str = "") -> ReservedDiskSpace:
     """Compute how much disk space a TiKV store keeps free. ``setting`` is the store's ``storage.reserve-space``; if it
     is empty, TiKV's default is assumed."""
     size, minimum = size_in_bytes(setting), int(disk.capacity * MIN_RESERVE_FRACTION)
     if size is None:
-        return DiskReserve(max(_DEFAULT_RESERVE_BYTES, minimum), "assuming the default of storage.reserve-space")
+        return ReservedDiskSpace(max(_DEFAULT_RESERVE_BYTES, minimum), "assuming the default of storage.reserve-space")
     if 0 < size < minimum:
-        return DiskReserve(minimum, "5 % of its capacity")
-    return DiskReserve(size)
+        return ReservedDiskSpace(minimum, "5 % of its capacity")
+    return ReservedDiskSpace(size)
 
 
-def fetch_disk_reserves(disks: Sequence[Disk], tls: TlsFiles | None) -> dict[int, DiskReserve]:
+def fetch_reserved_disk_space(disks: Sequence[Disk], tls: TlsFiles | None) -> dict[int, ReservedDiskSpace]:
     """Return how much disk space each TiKV store keeps free (``storage.reserve-space``), by store ID. The setting is
     read from each store's HTTP status port."""
 
-    def fetch(disk: Disk) -> DiskReserve:
+    def fetch(disk: Disk) -> ReservedDiskSpace:
         settings = fetch_store_settings(disk.address, disk.status_address, tls, _HTTP_TIMEOUT_S)
-        return compute_disk_reserve(disk, settings.get("storage.reserve-space", ""))
+        return compute_reserved_disk_space(disk, settings.get("storage.reserve-space", ""))
 
     with ThreadPoolExecutor(_MAX_CONCURRENT_REQUESTS) as pool:
         return dict(zip((disk.store for disk in disks), pool.map(fetch, disks), strict=True))

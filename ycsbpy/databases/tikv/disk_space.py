@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.databases.tikv.disk_reserve import (
     MIN_RESERVE_FRACTION,
-    NO_RESERVE,
-    DiskReserve,
-    compute_disk_reserve,
-    fetch_disk_reserves,
+    NO_RESERVED_SPACE,
+    ReservedDiskSpace,
+    compute_reserved_disk_space,
+    fetch_reserved_disk_space,
 )
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.problems import ProblemKind, make_problem
@@ -33,12 +33,12 @@ if TYPE_CHECKING:
 __all__ = ["DiskSpaceMonitor", "check_free_space", "watch_disks"]
 
 DISK_POLL_INTERVAL_S = 1.0
-_SMALL_LOAD_MAX_DISK_FRACTION = 0.1
+_NEGLIGIBLE_FRACTION_OF_FREE_SPACE = 0.1
 """A data load counts as small if it needs less than this fraction of a store's usable free space.
 
 Small loads are allowed even on an almost full disk.
 """
-_DISK_USAGE_FORECAST_S = 12
+_DISK_FORECAST_HORIZON_S = 12
 """How many seconds ahead a load's disk usage is predicted. This must cover the ten seconds until a store next reports
 its free space to PD."""
 _DISK_MEASURE_INTERVAL_S = 60
@@ -61,7 +61,7 @@ class DiskSpaceMonitor(NullObserver):
     def __init__(
         self,
         size: int,
-        reserves: Mapping[int, DiskReserve] | None = None,
+        reserves: Mapping[int, ReservedDiskSpace] | None = None,
         *,
         is_txn: bool = False,
         is_forced: bool = False,
@@ -94,10 +94,10 @@ class DiskSpaceMonitor(NullObserver):
                 self._free_space_changed_at_s[disk.store] = self._now_s
             age_s = min(self._now_s - self._free_space_changed_at_s.get(disk.store, 0.0), _DISK_MEASURE_INTERVAL_S)
             copies = _WRITE_AMPLIFICATION * disk.sharers
-            ahead = max(self._bytes_per_second * (age_s + _DISK_USAGE_FORECAST_S) * copies, 2 * fall)
+            ahead = max(self._bytes_per_second * (age_s + _DISK_FORECAST_HORIZON_S) * copies, 2 * fall)
             ahead = min(ahead, self.size * copies or ahead)
             if disk.available - ahead <= self.min_free_bytes(disk):
-                line = f"{_format_free_space(disk)}, and {self.describe_min_free(disk)}"
+                line = f"{_format_free_space(disk)}, and {self.describe_required_free_space(disk)}"
                 if disk.available > self.min_free_bytes(disk):
                     line += (
                         "; with its Raft log, "
@@ -112,9 +112,9 @@ class DiskSpaceMonitor(NullObserver):
         The amount can depend on the current free space. It is cached on first use, so that it stays constant while the
         load fills the disk.
         """
-        return self._min_free_by_store.setdefault(disk.store, self._compute_min_free(disk))
+        return self._min_free_by_store.setdefault(disk.store, self._compute_min_free_bytes(disk))
 
-    def describe_min_free(self, disk: Disk) -> str:
+    def describe_required_free_space(self, disk: Disk) -> str:
         """Describe how much space must stay free on a disk, and why."""
         floor, reserve = self.min_free_bytes(disk), self._reserved_space_of(disk)
         if floor == reserve.reserved_bytes:
@@ -125,10 +125,10 @@ class DiskSpaceMonitor(NullObserver):
             reason = "this load may use half of the space that was left for it"
         return f"{_format_size(floor)} must stay free ({reason})"
 
-    def _reserved_space_of(self, disk: Disk) -> DiskReserve:
-        return self._reserves.get(disk.store) or max(self._reserves.values(), default=NO_RESERVE)
+    def _reserved_space_of(self, disk: Disk) -> ReservedDiskSpace:
+        return self._reserves.get(disk.store) or max(self._reserves.values(), default=NO_RESERVED_SPACE)
 
-    def _compute_min_free(self, disk: Disk) -> float:
+    def _compute_min_free_bytes(self, disk: Disk) -> float:
         reserve = self._reserved_space_of(disk)
         usual, limit = max(reserve.reserved_bytes, disk.capacity * MIN_RESERVE_FRACTION), reserve.reserved_bytes
         if (
@@ -138,7 +138,7 @@ class DiskSpaceMonitor(NullObserver):
         if self._is_forced and disk.available <= limit:
             limit = 0
         usable = disk.available - limit
-        if self._is_forced or self.size * disk.sharers < usable * _SMALL_LOAD_MAX_DISK_FRACTION:
+        if self._is_forced or self.size * disk.sharers < usable * _NEGLIGIBLE_FRACTION_OF_FREE_SPACE:
             return min(usual, limit + usable / 2)
         return usual
 
@@ -150,9 +150,9 @@ async def check_free_space(guard: ClusterSafetyChecker, tikv: TikvSettings) -> N
         return
     with closing(guard.new_pd_directory()) as directory:
         disks: list[Disk] = await asyncio.to_thread(answer_or, directory.disks, [])
-    low = [disk for disk in disks if disk.available <= compute_disk_reserve(disk).reserved_bytes]
+    low = [disk for disk in disks if disk.available <= compute_reserved_disk_space(disk).reserved_bytes]
     if len(low) > len(disks) / 2:
-        full = _describe_full_stores(low, await asyncio.to_thread(fetch_disk_reserves, low, tikv.tls_files), tikv)
+        full = _describe_full_stores(low, await asyncio.to_thread(fetch_reserved_disk_space, low, tikv.tls_files), tikv)
         if len(full) > len(disks) / 2:
             guard.reject_unless_forced(full[0], _DISK_FULL_ADVICE)
 
@@ -171,7 +171,7 @@ async def watch_disks(running: RunningJob, guard: ClusterSafetyChecker, tikv: Ti
         reserves = (
             {}
             if guard.cluster.is_tikv_emulator
-            else await asyncio.to_thread(fetch_disk_reserves, disks, tikv.tls_files)
+            else await asyncio.to_thread(fetch_reserved_disk_space, disks, tikv.tls_files)
         )
         watch = DiskSpaceMonitor(size, reserves, is_txn=tikv.type == "txn", is_forced=guard.has_force_flag)
         if full := _describe_full_stores(disks, reserves, tikv):
@@ -188,11 +188,13 @@ async def watch_disks(running: RunningJob, guard: ClusterSafetyChecker, tikv: Ti
             watching.cancel()
 
 
-def _describe_full_stores(disks: Sequence[Disk], reserves: Mapping[int, DiskReserve], tikv: TikvSettings) -> list[str]:
+def _describe_full_stores(
+    disks: Sequence[Disk], reserves: Mapping[int, ReservedDiskSpace], tikv: TikvSettings
+) -> list[str]:
     """Return a message for each store that is already too full to accept the job's writes."""
     lines, is_txn = [], tikv.type == "txn"
     for disk in disks:
-        reserve = reserves.get(disk.store, NO_RESERVE)
+        reserve = reserves.get(disk.store, NO_RESERVED_SPACE)
         if reserve.reserved_bytes and disk.available <= reserve.min_free_bytes_for_writes(is_txn=is_txn):
             refused = "transactions below its" if is_txn else "all writes below half of its"
             lines.append(
@@ -214,7 +216,7 @@ def _load_too_large_message(watch: DiskSpaceMonitor, disks: Sequence[Disk], tikv
         return ""
     needed = f"about {_format_size(size * replicas)} ({format_count(replicas, 'replica')} of {_format_size(size)})"
     fullest = disks[free.index(min(free))]
-    example = f"{_format_free_space(fullest)}, and {watch.describe_min_free(fullest)}"
+    example = f"{_format_free_space(fullest)}, and {watch.describe_required_free_space(fullest)}"
     return f"this load needs {needed}, but the stores have only {_format_size(usable)} for it: {example}"
 
 

@@ -29,7 +29,7 @@ from ycsbpy._native.workload import ReadResultDecoder
 from ycsbpy.clock import NS_PER_SECOND, SystemClock
 from ycsbpy.config import TikvSettings
 from ycsbpy.config.tls import explain_connection_error
-from ycsbpy.databases.tikv.errors import ApplyCertainty, Failure, snake_case
+from ycsbpy.databases.tikv.errors import Failure, WriteOutcome, snake_case
 from ycsbpy.databases.tikv.keyspace import DEFAULT_KEYSPACE, KeyCodec
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
 from ycsbpy.databases.tikv.storage_api import check_api_version
@@ -91,7 +91,7 @@ _OPEN_ERROR_MESSAGES = {
     "timeout": "the cluster of PD {pd} did not respond in time",
 }
 
-OperationBody = Callable[[KeyValueCalls], Awaitable[list[Result]]]
+OperationCallback = Callable[[KeyValueCalls], Awaitable[list[Result]]]
 
 
 def _insert_method_with_ttl(driver: TikvDriver) -> Callable[..., Awaitable[Result]] | None:
@@ -204,7 +204,7 @@ class TikvDriver(Driver):
                     await asyncio.sleep(_CONNECT_RETRY_PAUSE_S)
         except TimeoutError:
             await self._disconnect()
-            raise self._to_cluster_error(failure or Failure("timeout", ApplyCertainty.MAYBE_APPLIED)) from None
+            raise self._to_cluster_error(failure or Failure("timeout", WriteOutcome.MAYBE_APPLIED)) from None
 
     async def _try_to_connect(self) -> Failure | None:
         try:
@@ -295,7 +295,7 @@ class TikvDriver(Driver):
         try:
             value = self._codec.encode(values)
             if self._is_txn:
-                return await self._run_with_single_result(table, _INSERT, partial(_put, key, value, ttl))
+                return await self._run_operation(table, _INSERT, partial(_put, key, value, ttl))
             await self._access(table, _INSERT).put(key, value, ttl=ttl)
         except _OPERATION_ERRORS as error:
             return _result_of_error(error)
@@ -306,12 +306,10 @@ class TikvDriver(Driver):
             old = await calls.get(key, to_write=True)
             return _NOT_FOUND_RESULT if old is None else await self._merge_and_put(calls, key, old, values)
 
-        return await self._run_with_single_result(table, _UPDATE, update)
+        return await self._run_operation(table, _UPDATE, update)
 
     async def delete(self, table: str, key: bytes) -> Result:
-        return await self._run_with_single_result(
-            table, OpKind.DELETE, lambda calls: _result_of_write(calls.delete(key))
-        )
+        return await self._run_operation(table, OpKind.DELETE, lambda calls: _result_of_write(calls.delete(key)))
 
     async def read_modify_write(
         self, table: str, key: bytes, fields: Sequence[str] | None, values: Mapping[str, bytes]
@@ -326,7 +324,7 @@ class TikvDriver(Driver):
                 return read
             return (await self._merge_and_put(calls, key, old, values))._replace(row=read.row)
 
-        return await self._run_with_single_result(table, OpKind.READ_MODIFY_WRITE, modify)
+        return await self._run_operation(table, OpKind.READ_MODIFY_WRITE, modify)
 
     async def change(
         self, table: str, keys: Sequence[bytes], change: Callable[[Sequence[Row]], Sequence[Row]]
@@ -346,7 +344,7 @@ class TikvDriver(Driver):
             await calls.put_many(new)
             return _OK_RESULT
 
-        return await self._run_with_single_result(table, OpKind.READ_MODIFY_WRITE, work)
+        return await self._run_operation(table, OpKind.READ_MODIFY_WRITE, work)
 
     async def batch_read(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         try:
@@ -360,7 +358,7 @@ class TikvDriver(Driver):
             await calls.put_many({row.key: self._codec.encode(row.values or {}) for row in rows})
             return _OK_RESULT
 
-        return [await self._run_with_single_result(table, OpKind.BATCH_INSERT, insert)] * len(rows)
+        return [await self._run_operation(table, OpKind.BATCH_INSERT, insert)] * len(rows)
 
     async def batch_update(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         """Update several records. Changes to the same key are applied in order."""
@@ -370,12 +368,12 @@ class TikvDriver(Driver):
                 calls, rows, await calls.get_many([row.key for row in rows], to_write=True)
             )
 
-        return await self._run_operation(table, OpKind.BATCH_UPDATE, update, len(rows))
+        return await self._run_batch_operation(table, OpKind.BATCH_UPDATE, update, len(rows))
 
     async def batch_delete(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         keys = [row.key for row in rows]
         return [
-            await self._run_with_single_result(
+            await self._run_operation(
                 table, OpKind.BATCH_DELETE, lambda calls: _result_of_write(calls.delete_many(keys))
             )
         ] * len(rows)
@@ -390,7 +388,7 @@ class TikvDriver(Driver):
             existing = [row for row, read in zip(rows, reads, strict=True) if read.outcome is _OK]
             return modified(reads, await self._merge_and_put_batch(calls, existing, stored))
 
-        return await self._run_operation(table, OpKind.BATCH_READ_MODIFY_WRITE, modify, len(rows))
+        return await self._run_batch_operation(table, OpKind.BATCH_READ_MODIFY_WRITE, modify, len(rows))
 
     async def _merge_and_put(self, calls: KeyValueCalls, key: bytes, old: bytes, values: Mapping[str, bytes]) -> Result:
         try:
@@ -425,7 +423,7 @@ class TikvDriver(Driver):
 
     # -- operations
 
-    async def _run_with_single_result(
+    async def _run_operation(
         self, table: str, kind: OpKind, work: Callable[[KeyValueCalls], Awaitable[Result]]
     ) -> Result:
         if not self._is_txn:
@@ -437,9 +435,9 @@ class TikvDriver(Driver):
         async def work_with_list(calls: KeyValueCalls) -> list[Result]:
             return [await work(calls)]
 
-        return (await self._run_operation(table, kind, work_with_list, 1))[0]
+        return (await self._run_batch_operation(table, kind, work_with_list, 1))[0]
 
-    async def _run_operation(self, table: str, kind: OpKind, work: OperationBody, count: int) -> list[Result]:
+    async def _run_batch_operation(self, table: str, kind: OpKind, work: OperationCallback, count: int) -> list[Result]:
         """Run one operation on ``count`` records, in a transaction if configured. Return a result for each record."""
         try:
             access = self._access(table, kind)
@@ -447,7 +445,7 @@ class TikvDriver(Driver):
         except _OPERATION_ERRORS as error:
             return [_result_of_error(error)] * count
 
-    async def _run_transaction(self, access: KeyValueApi, work: OperationBody, count: int) -> list[Result]:
+    async def _run_transaction(self, access: KeyValueApi, work: OperationCallback, count: int) -> list[Result]:
         settings = self.settings
         deadline, retries = time.monotonic() + settings.timeout_seconds, settings.txn_retries
         while True:

@@ -34,14 +34,14 @@ if TYPE_CHECKING:
 
 __all__ = [
     "CONNECT_FAILED_PATTERN",
-    "GUARANTEE_BY_GRPC_STATUS",
-    "GUARANTEE_BY_REGION_ERROR",
     "LOCK_LOST_FAILURE",
     "LOST_RESPONSE_FAILURE",
     "PD_UNREACHABLE_FAILURE",
     "WRITE_CONFLICT",
-    "ApplyCertainty",
+    "WRITE_OUTCOME_BY_GRPC_STATUS",
+    "WRITE_OUTCOME_BY_REGION_ERROR",
     "Failure",
+    "WriteOutcome",
     "classify_grpc_status",
     "classify_key_error",
     "classify_region_error",
@@ -51,7 +51,7 @@ __all__ = [
 ]
 
 
-class ApplyCertainty(enum.IntEnum):
+class WriteOutcome(enum.IntEnum):
     """How certainly an error shows that a write was not applied."""
 
     MAYBE_APPLIED = 0
@@ -67,51 +67,51 @@ class Failure(NamedTuple):
     message."""
 
     name: str
-    apply_certainty: ApplyCertainty
+    write_outcome: WriteOutcome
     detail: str = ""
 
 
-LOST_RESPONSE_FAILURE = Failure("lost", ApplyCertainty.MAYBE_APPLIED, "the result of an earlier attempt is unknown")
+LOST_RESPONSE_FAILURE = Failure("lost", WriteOutcome.MAYBE_APPLIED, "the result of an earlier attempt is unknown")
 """The failure that is assumed for an attempt whose result is unknown, as when a client library retried silently. A
 write may have been applied."""
 
-PD_UNREACHABLE_FAILURE = Failure("pd_unreachable", ApplyCertainty.NOT_APPLIED)
+PD_UNREACHABLE_FAILURE = Failure("pd_unreachable", WriteOutcome.NOT_APPLIED)
 """The failure of a request that was not sent, because PD did not respond to the Region or store lookup."""
 
 
 LOCK_LOST_FAILURE = Failure(
     "lock_lost",
-    ApplyCertainty.NOT_APPLIED,
+    WriteOutcome.NOT_APPLIED,
     "a store has lost a lock of the transaction, and another one has used the key",
 )
 """The failure for a lost pessimistic lock. TiKV keeps these locks only in the leader's memory."""
 
-GUARANTEE_BY_REGION_ERROR: Mapping[str, ApplyCertainty] = {
+WRITE_OUTCOME_BY_REGION_ERROR: Mapping[str, WriteOutcome] = {
     # Checked before the request is proposed. The last three of the first group are checked again when the entry is
     # applied, with the same result on every replica.
-    "not_leader": ApplyCertainty.NOT_APPLIED,
-    "store_not_match": ApplyCertainty.NOT_APPLIED,
-    "mismatch_peer_id": ApplyCertainty.NOT_APPLIED,
-    "region_not_initialized": ApplyCertainty.NOT_APPLIED,
-    "is_witness": ApplyCertainty.NOT_APPLIED,
-    "server_is_busy": ApplyCertainty.NOT_APPLIED,  # the queue was full, or the deadline passed in the queue
-    "disk_full": ApplyCertainty.NOT_APPLIED,
-    "max_timestamp_not_synced": ApplyCertainty.NOT_APPLIED,
-    "recovery_in_progress": ApplyCertainty.NOT_APPLIED,
-    "proposal_in_merging_mode": ApplyCertainty.NOT_APPLIED,
-    "flashback_in_progress": ApplyCertainty.NOT_APPLIED,
-    "flashback_not_prepared": ApplyCertainty.NOT_APPLIED,
-    "epoch_not_match": ApplyCertainty.NOT_APPLIED,
-    "key_not_in_region": ApplyCertainty.NOT_APPLIED,
-    "raft_entry_too_large": ApplyCertainty.REQUEST_REFUSED,
+    "not_leader": WriteOutcome.NOT_APPLIED,
+    "store_not_match": WriteOutcome.NOT_APPLIED,
+    "mismatch_peer_id": WriteOutcome.NOT_APPLIED,
+    "region_not_initialized": WriteOutcome.NOT_APPLIED,
+    "is_witness": WriteOutcome.NOT_APPLIED,
+    "server_is_busy": WriteOutcome.NOT_APPLIED,  # the queue was full, or the deadline passed in the queue
+    "disk_full": WriteOutcome.NOT_APPLIED,
+    "max_timestamp_not_synced": WriteOutcome.NOT_APPLIED,
+    "recovery_in_progress": WriteOutcome.NOT_APPLIED,
+    "proposal_in_merging_mode": WriteOutcome.NOT_APPLIED,
+    "flashback_in_progress": WriteOutcome.NOT_APPLIED,
+    "flashback_not_prepared": WriteOutcome.NOT_APPLIED,
+    "epoch_not_match": WriteOutcome.NOT_APPLIED,
+    "key_not_in_region": WriteOutcome.NOT_APPLIED,
+    "raft_entry_too_large": WriteOutcome.REQUEST_REFUSED,
     # Also returned for requests that were already proposed, whose entries may still be committed.
-    "stale_command": ApplyCertainty.MAYBE_APPLIED,
-    "region_not_found": ApplyCertainty.MAYBE_APPLIED,
-    "undetermined_result": ApplyCertainty.MAYBE_APPLIED,
+    "stale_command": WriteOutcome.MAYBE_APPLIED,
+    "region_not_found": WriteOutcome.MAYBE_APPLIED,
+    "undetermined_result": WriteOutcome.MAYBE_APPLIED,
     # Returned for reads; writes should never receive them.
-    "read_index_not_ready": ApplyCertainty.MAYBE_APPLIED,
-    "data_is_not_ready": ApplyCertainty.MAYBE_APPLIED,
-    "bucket_version_not_match": ApplyCertainty.MAYBE_APPLIED,
+    "read_index_not_ready": WriteOutcome.MAYBE_APPLIED,
+    "data_is_not_ready": WriteOutcome.MAYBE_APPLIED,
+    "bucket_version_not_match": WriteOutcome.MAYBE_APPLIED,
 }
 """Maps each kind of Region error (a field of ``errorpb.Error``) to whether the write may have been applied. After an
 unlisted error, the write counts as possibly applied."""
@@ -149,11 +149,11 @@ _INVALID_REQUEST_PATTERNS = _compile_patterns(
 )
 """Patterns for TiKV's error messages about invalid requests, such as an oversized key. These requests wrote nothing."""
 
-GUARANTEE_BY_GRPC_STATUS: Mapping[str, ApplyCertainty] = {
+WRITE_OUTCOME_BY_GRPC_STATUS: Mapping[str, WriteOutcome] = {
     # The gRPC layer returns this before any handler runs. A broken connection can cause any of the other codes.
-    "unimplemented": ApplyCertainty.NOT_APPLIED,
-    "unauthenticated": ApplyCertainty.NOT_APPLIED,
-    "permission_denied": ApplyCertainty.NOT_APPLIED,
+    "unimplemented": WriteOutcome.NOT_APPLIED,
+    "unauthenticated": WriteOutcome.NOT_APPLIED,
+    "permission_denied": WriteOutcome.NOT_APPLIED,
 }
 
 CONNECT_FAILED_PATTERN = re.compile(
@@ -171,58 +171,56 @@ def classify_region_error(kind: str, detail: str = "") -> Failure:
     if not kind:
         for pattern, name in _NOT_PROPOSED_PATTERNS:
             if pattern.search(detail):
-                return Failure(name, ApplyCertainty.NOT_APPLIED, detail)
+                return Failure(name, WriteOutcome.NOT_APPLIED, detail)
     if kind == "region_not_found" and detail == _REGION_NOT_FOUND_MESSAGE:
-        return Failure(kind, ApplyCertainty.NOT_APPLIED, detail)
-    return Failure(kind or "region_error", GUARANTEE_BY_REGION_ERROR.get(kind, ApplyCertainty.MAYBE_APPLIED), detail)
+        return Failure(kind, WriteOutcome.NOT_APPLIED, detail)
+    return Failure(kind or "region_error", WRITE_OUTCOME_BY_REGION_ERROR.get(kind, WriteOutcome.MAYBE_APPLIED), detail)
 
 
 def classify_store_error(text: str) -> Failure:
     """Classify the text in a response's ``error`` field."""
     for pattern, name in _INVALID_REQUEST_PATTERNS:
         if pattern.search(text):
-            return Failure(name, ApplyCertainty.REQUEST_REFUSED, text)
-    return Failure("store_error", ApplyCertainty.MAYBE_APPLIED, text)
+            return Failure(name, WriteOutcome.REQUEST_REFUSED, text)
+    return Failure("store_error", WriteOutcome.MAYBE_APPLIED, text)
 
 
 def classify_key_error(error: kvrpcpb.KeyError) -> Failure:
     """Classify a transaction's ``KeyError``. A request that received one had no effect."""
     text = error.retryable or error.abort
     rejection = classify_store_error(error.abort)
-    if rejection.apply_certainty is ApplyCertainty.REQUEST_REFUSED:
+    if rejection.write_outcome is WriteOutcome.REQUEST_REFUSED:
         return rejection
     if error.HasField("conflict"):
         detail = text or "another transaction has changed the same record"
-        return Failure(WRITE_CONFLICT, ApplyCertainty.NOT_APPLIED, detail)
+        return Failure(WRITE_CONFLICT, WriteOutcome.NOT_APPLIED, detail)
     if "PessimisticLockNotFound" in error.abort:
         return LOCK_LOST_FAILURE
     if text or error.HasField("txn_lock_not_found"):
         detail = text or "another client has rolled back the transaction"
-        return Failure("txn_aborted", ApplyCertainty.NOT_APPLIED, detail)
+        return Failure("txn_aborted", WriteOutcome.NOT_APPLIED, detail)
     kind = next((field.name for field, _ in error.ListFields()), "key_error")
-    return Failure(kind, ApplyCertainty.NOT_APPLIED, " ".join(str(error).split()))
+    return Failure(kind, WriteOutcome.NOT_APPLIED, " ".join(str(error).split()))
 
 
 def classify_grpc_status(status: str, message: str) -> Failure:
     """Classify a gRPC status. ``status`` is the code's name in any spelling (``Unavailable``, ``UNAVAILABLE``)."""
     code = snake_case(status)
     if code == "unavailable" and CONNECT_FAILED_PATTERN.search(message):
-        return Failure("store_unreachable", ApplyCertainty.NOT_APPLIED, message)
+        return Failure("store_unreachable", WriteOutcome.NOT_APPLIED, message)
     if code == "deadline_exceeded" or (code == "cancelled" and _TIMEOUT_PATTERN.search(message)):
-        return Failure("timeout", ApplyCertainty.MAYBE_APPLIED, message)
+        return Failure("timeout", WriteOutcome.MAYBE_APPLIED, message)
     if code == "unavailable":
-        return Failure("connection_lost", ApplyCertainty.MAYBE_APPLIED, message)
+        return Failure("connection_lost", WriteOutcome.MAYBE_APPLIED, message)
     if _MESSAGE_TOO_LARGE_PATTERN.search(message):
-        return Failure("message_too_large", ApplyCertainty.MAYBE_APPLIED, message)
-    return Failure(f"grpc_{code}", GUARANTEE_BY_GRPC_STATUS.get(code, ApplyCertainty.MAYBE_APPLIED), message)
+        return Failure("message_too_large", WriteOutcome.MAYBE_APPLIED, message)
+    return Failure(f"grpc_{code}", WRITE_OUTCOME_BY_GRPC_STATUS.get(code, WriteOutcome.MAYBE_APPLIED), message)
 
 
 def result_from_failures(attempts: Sequence[Failure], *, write: bool) -> Result:
     """Build the ``FAILED`` or ``UNKNOWN`` result of an operation from the failures of all its attempts, in order."""
     last = attempts[-1]
-    certain = last.apply_certainty is ApplyCertainty.REQUEST_REFUSED or all(
-        attempt.apply_certainty for attempt in attempts
-    )
+    certain = last.write_outcome is WriteOutcome.REQUEST_REFUSED or all(attempt.write_outcome for attempt in attempts)
     outcome = Outcome.UNKNOWN if write and not certain else Outcome.FAILED
     return Result(outcome, error=last.name, detail=last.detail)
 

@@ -24,9 +24,9 @@ if TYPE_CHECKING:
     from ycsbpy.databases.tikv.find_cluster import Cluster
     from ycsbpy.drivers.base import DriverBase
 
-__all__ = ["OWN_CLUSTERS_ENV_VAR", "ClusterSafetyChecker"]
+__all__ = ["DISPOSABLE_CLUSTERS_ENV_VAR", "ClusterSafetyChecker"]
 
-OWN_CLUSTERS_ENV_VAR = "YCSBPY_OWN_CLUSTERS"
+DISPOSABLE_CLUSTERS_ENV_VAR = "YCSBPY_OWN_CLUSTERS"
 """The environment variable that lists the PD addresses of disposable test clusters. On these clusters, some unsafe
 actions are allowed, such as mixing raw and transactional data."""
 
@@ -155,6 +155,6 @@ class ClusterSafetyChecker:
         This is true if ycsbpy started the cluster for this user, or if ``YCSBPY_OWN_CLUSTERS`` lists it.
         """
         pd = self.cluster.tikv_settings.pd
-        if self.cluster.is_newly_started or set(pd) <= set(os.environ.get(OWN_CLUSTERS_ENV_VAR, "").split(",")):
+        if self.cluster.is_newly_started or set(pd) <= set(os.environ.get(DISPOSABLE_CLUSTERS_ENV_VAR, "").split(",")):
             return True
         return all(find_playground_by_pd([address, address.replace("localhost:", "127.0.0.1:")]) for address in pd)

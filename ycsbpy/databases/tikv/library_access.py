@@ -10,7 +10,7 @@ import asyncio
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
-from ycsbpy.databases.tikv.errors import ApplyCertainty, Failure, result_from_failures
+from ycsbpy.databases.tikv.errors import Failure, WriteOutcome, result_from_failures
 from ycsbpy.databases.tikv.region_client import CallFailed
 from ycsbpy.drivers.access import (
     CONFLICT_ERRORS,
@@ -174,7 +174,7 @@ class TxnKeyValueApi(AutoCommitKeyValueApi):
     def _begin_read(self) -> Transaction:
         return _Transaction(self, is_latest=not self._read_timestamps)
 
-    async def begin_underlying_transaction(self, *, is_pessimistic: bool, is_latest: bool) -> TikvTransactionProtocol:
+    async def begin_tikv_transaction(self, *, is_pessimistic: bool, is_latest: bool) -> TikvTransactionProtocol:
         deadline = asyncio.get_running_loop().time() + self._retry_timeout_s
         return await self._library.begin(deadline, is_pessimistic=is_pessimistic, is_latest=is_latest)
 
@@ -198,7 +198,7 @@ class _Transaction(Transaction):
             if self._has_ended:
                 raise unsupported_call_error("ended")
             try:
-                self._inner = self._inner or await self._access.begin_underlying_transaction(
+                self._inner = self._inner or await self._access.begin_tikv_transaction(
                     is_pessimistic=self._is_pessimistic, is_latest=self._is_latest
                 )
                 yield self._inner
@@ -292,6 +292,6 @@ async def _await_batch_write(call: Awaitable[None]) -> None:
         raise _to_access_error(
             [last]
             if last.name in _REGION_INDEPENDENT_ERRORS
-            else [last._replace(apply_certainty=ApplyCertainty.MAYBE_APPLIED)],
+            else [last._replace(write_outcome=WriteOutcome.MAYBE_APPLIED)],
             write=True,
         ) from None

@@ -67,19 +67,19 @@ class LockRequestDispatcher:
         with self._forward_errors_to_engine(request_id):
             if not lock:
                 settled = self._resolver.resolve_commit(start_ts, primary, keys, seconds=self._seconds)
-                settled.add_done_callback(partial(self._report_commit_ts, request_id))
+                settled.add_done_callback(partial(self._send_commit_ts_to_engine, request_id))
             elif seconds > 0:  # otherwise the operation has ended
                 resolved = self._resolver.resolve(lock, start_ts, is_write=is_write, seconds=seconds)
-                resolved.add_done_callback(partial(self._report_lock_state, request_id))
+                resolved.add_done_callback(partial(self._send_lock_state_to_engine, request_id))
 
-    def _report_lock_state(self, request_id: LockRequestId, future: Future[LockResolution]) -> None:
+    def _send_lock_state_to_engine(self, request_id: LockRequestId, future: Future[LockResolution]) -> None:
         with self._forward_errors_to_engine(request_id):
             resolution = future.result()
             self._engine.deliver_lock_resolution(
                 request_id, resolution.state, pause_ns=resolution.retry_delay_ms * 1_000_000
             )
 
-    def _report_commit_ts(self, request_id: LockRequestId, future: Future[int]) -> None:
+    def _send_commit_ts_to_engine(self, request_id: LockRequestId, future: Future[int]) -> None:
         with self._forward_errors_to_engine(request_id):
             self._engine.deliver_lock_resolution(request_id, 0, commit_ts=future.result())
 

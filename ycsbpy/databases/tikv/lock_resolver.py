@@ -27,7 +27,7 @@ class LockState(IntEnum):
 
     REMOVED = 0
     """The lock was removed by a commit or rollback. Retry immediately."""
-    IGNORED = 1
+    READER_MAY_BYPASS = 1
     """The blocked read can ignore the lock. Never returned for writes.
 
     The lock's transaction either was rolled back, or commits after the reader's snapshot. Add that transaction to the
@@ -65,7 +65,7 @@ class LockResolver(Protocol):
         removed if its owner has ended or expired.
 
         - A blocked write (``is_write``) needs the lock to be gone, so the result is ``REMOVED`` or ``ALIVE``.
-        - A blocked read can bypass the lock, so the result may also be ``IGNORED`` or ``COMMITTED``. Any removal then
+        - A blocked read can bypass the lock, so the result may also be ``READER_MAY_BYPASS`` or ``COMMITTED``. Any removal then
           happens in the background.
         """
         ...

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, ClassVar
 
 from ycsbpy.databases.tikv.data_kind import reject_mixing_raw_and_txn
 from ycsbpy.databases.tikv.driver import TikvDriver
-from ycsbpy.databases.tikv.errors import ApplyCertainty, Failure, snake_case
+from ycsbpy.databases.tikv.errors import Failure, WriteOutcome, snake_case
 from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.databases.tikv.library_access import RawKeyValueApi, TxnKeyValueApi
 from ycsbpy.databases.tikv.pd_client import PdClient, credentials
@@ -172,4 +172,4 @@ class TikvPythonDriver(TikvDriver):
         """Classify a request's exception by whether a write may have been applied."""
         if isinstance(error, CallFailed):
             return error.failures[-1]
-        return Failure(snake_case(type(error).__name__), ApplyCertainty.MAYBE_APPLIED, str(error))
+        return Failure(snake_case(type(error).__name__), WriteOutcome.MAYBE_APPLIED, str(error))

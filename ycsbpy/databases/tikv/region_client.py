@@ -23,8 +23,8 @@ from google.protobuf.message import Message
 
 from ycsbpy.databases.tikv.errors import (
     PD_UNREACHABLE_FAILURE,
-    ApplyCertainty,
     Failure,
+    WriteOutcome,
     classify_grpc_status,
     classify_region_error,
     classify_store_error,
@@ -61,7 +61,7 @@ _MIN_WRITE_RESPONSE_TIMEOUT_S = 4.0
 A read can simply be cancelled and sent to the new leader, but a write cannot safely be retried.
 """
 _STALLED_STORE_FAILURE = Failure(
-    "store_silent", ApplyCertainty.MAYBE_APPLIED, "the store did not respond, and another one is now the leader"
+    "store_silent", WriteOutcome.MAYBE_APPLIED, "the store did not respond, and another one is now the leader"
 )
 _MAX_KEYS_PER_REQUEST = 512
 """The maximum number of keys in one request."""
@@ -119,7 +119,7 @@ class StoreRpc(Generic[ResponseT]):
     @property
     def may_have_run(self) -> bool:
         """Whether one of the failed attempts may have taken effect."""
-        return any(failure.apply_certainty is ApplyCertainty.MAYBE_APPLIED for failure in self.failures)
+        return any(failure.write_outcome is WriteOutcome.MAYBE_APPLIED for failure in self.failures)
 
 
 class _RpcAttempt:
@@ -252,7 +252,7 @@ class RegionClient:
                 async with asyncio.timeout_at(deadline):
                     region = await self._locate_region(key)
                 if region is None:
-                    outcome = Failure("no_region", ApplyCertainty.NOT_APPLIED, "PD knows no leader of the Region")
+                    outcome = Failure("no_region", WriteOutcome.NOT_APPLIED, "PD knows no leader of the Region")
                 elif call.reverse_scan_end > region.end > b"":
                     key = region.end
                     continue
@@ -261,17 +261,17 @@ class RegionClient:
                 else:
                     outcome = await self._send_once(call, key, region, deadline - loop.time())
             except PdResponseError as error:
-                outcome = Failure(error.name.lower(), ApplyCertainty.NOT_APPLIED, str(error))
+                outcome = Failure(error.name.lower(), WriteOutcome.NOT_APPLIED, str(error))
             except ClusterError as error:
                 outcome = PD_UNREACHABLE_FAILURE._replace(detail=str(error))
             except TimeoutError:  # while waiting for PD
-                outcome = Failure("timeout", ApplyCertainty.NOT_APPLIED)
+                outcome = Failure("timeout", WriteOutcome.NOT_APPLIED)
             if not isinstance(outcome, Failure):
                 assert region is not None
                 self.response_count += 1
                 return outcome, region
             failures.append(outcome)
-            final = outcome.apply_certainty is ApplyCertainty.REQUEST_REFUSED or outcome.name in (
+            final = outcome.write_outcome is WriteOutcome.REQUEST_REFUSED or outcome.name in (
                 "timeout",
                 "store_error",
             )
@@ -280,7 +280,7 @@ class RegionClient:
             )
             if (
                 final
-                or (call.write and outcome.apply_certainty is ApplyCertainty.MAYBE_APPLIED)
+                or (call.write and outcome.write_outcome is WriteOutcome.MAYBE_APPLIED)
                 or loop.time() + wait >= deadline
             ):
                 raise CallFailed(failures)

@@ -50,8 +50,8 @@ from ycsbpy.databases.tikv.errors import (
     LOST_RESPONSE_FAILURE,
     PD_UNREACHABLE_FAILURE,
     WRITE_CONFLICT,
-    ApplyCertainty,
     Failure,
+    WriteOutcome,
     classify_grpc_status,
     classify_region_error,
     classify_store_error,
@@ -86,17 +86,17 @@ _REGION_ERROR_KIND_PATTERN = re.compile(r"\b(\w+): Some\(")
 _ERROR_PATTERNS: Sequence[tuple[re.Pattern[str], Callable[[re.Match[str]], Failure]]] = tuple(
     (re.compile(pattern, re.DOTALL), make)
     for pattern, make in (
-        (r"\bconflict: Some\(", lambda _: Failure(WRITE_CONFLICT, ApplyCertainty.NOT_APPLIED)),
+        (r"\bconflict: Some\(", lambda _: Failure(WRITE_CONFLICT, WriteOutcome.NOT_APPLIED)),
         (
             r"\blocked: Some\(|^Failed to resolve lock",
-            lambda match: Failure("locked", ApplyCertainty.NOT_APPLIED, match.string),
+            lambda match: Failure("locked", WriteOutcome.NOT_APPLIED, match.string),
         ),
         (r"\bPessimisticLockNotFound\b", lambda _: LOCK_LOST_FAILURE),
         (
             r'\b(retryable|abort): "[^"]|\btxn_lock_not_found: Some\(',
-            lambda match: Failure("txn_aborted", ApplyCertainty.NOT_APPLIED, match.string),
+            lambda match: Failure("txn_aborted", WriteOutcome.NOT_APPLIED, match.string),
         ),
-        (r"is undetermined$", lambda match: Failure("undetermined_result", ApplyCertainty.MAYBE_APPLIED, match.string)),
+        (r"is undetermined$", lambda match: Failure("undetermined_result", WriteOutcome.MAYBE_APPLIED, match.string)),
         (r"^Region error: (?P<error>.*)", lambda match: _parse_region_error(match["error"])),
         (r'KvError \{ message: "(?P<text>.*)" \}', lambda match: classify_store_error(match["text"])),
         (r"^Kv error\. (?P<text>.*)", lambda match: classify_store_error(match["text"])),
@@ -105,13 +105,13 @@ _ERROR_PATTERNS: Sequence[tuple[re.Pattern[str], Callable[[re.Match[str]], Failu
             lambda match: classify_grpc_status(match["status"], match["text"]),
         ),
         # only when connecting
-        (r"^gRPC error: ", lambda _: Failure("store_unreachable", ApplyCertainty.NOT_APPLIED)),
+        (r"^gRPC error: ", lambda _: Failure("store_unreachable", WriteOutcome.NOT_APPLIED)),
         (r"PD cluster failed to respond|failed to connect to \[", lambda _: PD_UNREACHABLE_FAILURE),
-        (r"not bootstrapped", lambda _: Failure("not_bootstrapped", ApplyCertainty.NOT_APPLIED)),
+        (r"not bootstrapped", lambda _: Failure("not_bootstrapped", WriteOutcome.NOT_APPLIED)),
         (r"/src/pd/\w+\.rs:\d+\]: (?P<text>.*)",
-         lambda match: Failure("pd_error", ApplyCertainty.NOT_APPLIED, match["text"])),
-        (r"^Leader of region \d+ is not found", lambda _: Failure("no_leader", ApplyCertainty.NOT_APPLIED)),
-        (r"^Region (is not found for|\d+ is not found)", lambda _: Failure("no_region", ApplyCertainty.NOT_APPLIED)),
+         lambda match: Failure("pd_error", WriteOutcome.NOT_APPLIED, match["text"])),
+        (r"^Leader of region \d+ is not found", lambda _: Failure("no_leader", WriteOutcome.NOT_APPLIED)),
+        (r"^Region (is not found for|\d+ is not found)", lambda _: Failure("no_region", WriteOutcome.NOT_APPLIED)),
     )
 )  # fmt: skip
 """Patterns for classifying tikv-client's error messages. After an unlisted error, a write may have been applied."""
@@ -244,10 +244,10 @@ class TikvClientDriver(TikvDriver):
         if type(error) is Exception:
             return text_failure(str(error))
         if isinstance(error, TimeoutError):
-            return Failure("timeout", ApplyCertainty.MAYBE_APPLIED)
+            return Failure("timeout", WriteOutcome.MAYBE_APPLIED)
         if isinstance(error, CallFailed):
             return error.failures[-1]
-        return Failure(snake_case(type(error).__name__), ApplyCertainty.MAYBE_APPLIED, str(error))
+        return Failure(snake_case(type(error).__name__), WriteOutcome.MAYBE_APPLIED, str(error))
 
 
 def _unsupported_error(what: str) -> NotSupportedError:
@@ -414,7 +414,7 @@ def text_failure(text: str) -> Failure:
     for pattern, make in _ERROR_PATTERNS:
         if match := pattern.search(text):
             return make(match)
-    return Failure("error", ApplyCertainty.MAYBE_APPLIED, text)
+    return Failure("error", WriteOutcome.MAYBE_APPLIED, text)
 
 
 def _parse_region_error(text: str) -> Failure:

@@ -35,7 +35,7 @@ __all__ = ["TxnDataEvidence", "detect_txn_data"]
 
 _SEARCH_BUDGET_S = 0.7
 _FIRST_PAGE_REGIONS, _REGIONS_PER_PAGE, _MAX_SAMPLED_KEY_PREFIXES = 1024, 8, 24
-_SAMPLING_PREFIX_LENGTHS = (1, 8)
+_KEY_PREFIX_LENGTHS_TO_SAMPLE = (1, 8)
 """The key prefix lengths, in bytes, used to sample a cluster that has too many Regions to check them all.
 
 A few Regions are sampled per distinct prefix, so that one large table cannot hide other data. The first pass groups
@@ -89,7 +89,7 @@ async def detect_txn_data(
         if bound := next(
             (bound for region in regions for bound in region if _region_bound_implies_txn_data(bound)), None
         ):
-            return TxnDataEvidence(f"a Region begins at the encoded key {_key_for_message(bound)}")
+            return TxnDataEvidence(f"a Region begins at the encoded key {_format_key(bound)}")
         regions.sort(key=_scan_priority)
         to_scan = [
             region
@@ -119,7 +119,7 @@ def _sample_regions(directory: PdDirectory, table_key: bytes) -> list[RegionBoun
     regions = dict(first)
     for key in (table_key, b"m", b"t", b"x", b"\xff" * 16):  # TiDB has its keys below m and t
         regions.update(directory.bounds(key, _REGIONS_PER_PAGE))
-    for length in _SAMPLING_PREFIX_LENGTHS:
+    for length in _KEY_PREFIX_LENGTHS_TO_SAMPLE:
         end = first_end
         for _ in range(_MAX_SAMPLED_KEY_PREFIXES):
             page = directory.bounds(end[:length] + b"\xff" * 16, _REGIONS_PER_PAGE)
@@ -160,7 +160,7 @@ async def _scan_regions_for_mvcc_keys(
                 if loop.time() < deadline:
                     key = await _first_mvcc_key(calls, region, deadline)
                     return TxnDataEvidence(
-                        "" if key is None else f"the column family write has the key {_key_for_message(key)}"
+                        "" if key is None else f"the column family write has the key {_format_key(key)}"
                     )
                 unknown = "not all Regions were read in time"
             except CallFailed as error:
@@ -244,5 +244,5 @@ def _is_txn_key_boundary(bound: bytes) -> bool:
     return len(key) != _KEYSPACE_PREFIX_BYTES or key[:1] not in (b"x", b"r")
 
 
-def _key_for_message(key: bytes) -> str:
+def _format_key(key: bytes) -> str:
     return repr((_decode_key(key) or _decode_key(key[:-_TIMESTAMP_BYTES]) or key)[:32])[1:]

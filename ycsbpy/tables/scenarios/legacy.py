@@ -71,11 +71,11 @@ async def correct_legacy_object_list(
             kept[each] = KeepOnDropReason.BEFORE_RUN
         elif each.reference not in created_by_load and (each.kind == "table" or scenario._before_run_hooks_that_write):
             kept[each] = KeepOnDropReason.DOUBTFUL
-    doubtful = {manager.table_id_unaffected_by_ddl(each.identity) for each in renamed}
+    doubtful = {manager.to_stable_table_id(each.identity) for each in renamed}
     tables = {
         name: identity
         for name, identity in created_objects.table_ids_by_name.items()
-        if manager.table_id_unaffected_by_ddl(identity) not in doubtful
+        if manager.to_stable_table_id(identity) not in doubtful
     }
     return replace(
         created_objects,

@@ -278,7 +278,7 @@ class _SchemaHookCall:
         ycsbpy drops a table only if its id matches the saved one. ``ALTER`` and ``TRUNCATE`` can change part of the id
         string, so only the stable part is saved.
         """
-        before, lasting = self._ownership_before, self._table_manager.table_id_unaffected_by_ddl
+        before, lasting = self._ownership_before, self._table_manager.to_stable_table_id
         await self._inventory.kept_object_store.write(self._kept_objects)
         self._created_objects = replace(
             before.created_objects,

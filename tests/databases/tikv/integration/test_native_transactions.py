@@ -216,7 +216,7 @@ def test_a_lock_that_disappears_soon_needs_no_question() -> None:
 @pytest.mark.parametrize(
     ("answer", "field"),
     [
-        (LockResolution(LockState.IGNORED), "resolved_locks"),
+        (LockResolution(LockState.READER_MAY_BYPASS), "resolved_locks"),
         (LockResolution(LockState.COMMITTED), "committed_locks"),
         (LockResolution(LockState.REMOVED), ""),
         (LockResolution(LockState.ALIVE, 1), ""),

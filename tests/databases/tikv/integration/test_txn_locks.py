@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from ycsbpy.config import TikvSettings, make_config
-from ycsbpy.databases.tikv.errors import ApplyCertainty, Failure
+from ycsbpy.databases.tikv.errors import Failure, WriteOutcome
 from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.databases.tikv.lock_resolver import LockState
 from ycsbpy.databases.tikv.pd_client import PdClient
@@ -144,7 +144,7 @@ def test_a_writer_waits_until_its_deadline(cluster: MiniCluster, keys: list[byte
             transaction.put(keys[1], b"mine")
             with pytest.raises(CallFailed) as caught:
                 await transaction.commit()
-            assert {each.apply_certainty for each in caught.value.failures} == {ApplyCertainty.NOT_APPLIED}
+            assert {each.write_outcome for each in caught.value.failures} == {WriteOutcome.NOT_APPLIED}
             assert caught.value.failures[-1].name in {"locked", "timeout"}  # the time may end during an attempt
 
     asyncio.run(test())
@@ -157,7 +157,7 @@ def test_a_pessimistic_lock_without_an_answer_writes_nothing_and_frees_the_other
 
     async def lock_first(held: PessimisticLocks, key: bytes) -> bytes | None:
         if key != memcomparable(keys[0]):
-            raise CallFailed([Failure("timeout", ApplyCertainty.MAYBE_APPLIED)])
+            raise CallFailed([Failure("timeout", WriteOutcome.MAYBE_APPLIED)])
         return await lock_one(held, key)
 
     async def test() -> None:
@@ -168,7 +168,7 @@ def test_a_pessimistic_lock_without_an_answer_writes_nothing_and_frees_the_other
             monkeypatch.setattr(PessimisticLocks, "lock", lock_first)
             with pytest.raises(CallFailed) as caught:
                 await transaction.commit()
-            assert [each.apply_certainty for each in caught.value.failures] == [ApplyCertainty.NOT_APPLIED]
+            assert [each.write_outcome for each in caught.value.failures] == [WriteOutcome.NOT_APPLIED]
             await write(client, keys[0], value=b"other")
 
     asyncio.run(test())
@@ -233,7 +233,7 @@ def lose(monkeypatch: pytest.MonkeyPatch, method: str, *, arrives: bool) -> None
         if arrives:
             assert not isinstance(await attempt(self, call, *arguments), Failure)
         call.write = True  # do not send it again
-        return Failure("connection_lost", ApplyCertainty.MAYBE_APPLIED)
+        return Failure("connection_lost", WriteOutcome.MAYBE_APPLIED)
 
     monkeypatch.setattr(RegionClient, "_send_once", lossy)
 
@@ -272,7 +272,7 @@ def test_a_lost_answer_is_found_out(
             else:
                 with pytest.raises(CallFailed) as caught:
                     await write(client, *keys, value=b"new")
-                assert all(failure.apply_certainty for failure in caught.value.failures)
+                assert all(failure.write_outcome for failure in caught.value.failures)
             assert await read(client, *keys) == [b"new" if decides and arrives else b"old"] * len(keys)
             await write(client, *keys, value=b"newer")
 
@@ -305,7 +305,7 @@ def test_the_engine_is_answered_from_another_thread(cluster: MiniCluster, keys: 
                     for is_write in (True, False)
                 )
             )
-            assert [answer.state for answer in answers] == [LockState.ALIVE, LockState.IGNORED]
+            assert [answer.state for answer in answers] == [LockState.ALIVE, LockState.READER_MAY_BYPASS]
             assert 0 < answers[0].retry_delay_ms <= 60_000
             assert await asyncio.wrap_future(resolver.resolve_commit(start_ts, keys[0], keys, seconds=20)) == 0
             await asyncio.to_thread(resolver.close)

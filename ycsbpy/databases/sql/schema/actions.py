@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-__all__ = ["ActionKind", "ObjectAction", "normalize_object_type", "parse_actions", "unquoted"]
+__all__ = ["ActionKind", "SqlActionOnObject", "normalize_object_type", "parse_actions", "unquoted"]
 
 
 class ActionKind(Enum):
@@ -22,12 +22,12 @@ class ActionKind(Enum):
     MAY_CREATE = "tries to create"
     """A ``CREATE … IF NOT EXISTS``. Its success does not prove that the object is new."""
     CREATES_OR_REPLACES = "replaces"
-    RENAMES_TO = "renames an object to"
+    ASSIGNS_NEW_NAME = "renames an object to"
     """The statement gives an object a new name. ``RENAME TABLE a TO b`` is parsed as two actions: ``ALTERS`` for ``a``,
-    and ``RENAMES_TO`` for ``b``."""
+    and ``ASSIGNS_NEW_NAME`` for ``b``."""
     DROPS = "drops"
-    EMPTIES = "empties"
-    DELETES = "deletes from"
+    DELETES_ALL_ROWS = "empties"
+    DELETES_SOME_ROWS = "deletes from"
     ALTERS = "changes"
     """An ``ALTER`` that can remove or replace part of the object."""
     WRITES = "writes to"
@@ -35,7 +35,7 @@ class ActionKind(Enum):
     USES_DATABASE = "switches to"
 
 
-class ObjectAction(NamedTuple):
+class SqlActionOnObject(NamedTuple):
     """The effect of a statement on one database object."""
 
     action_kind: ActionKind
@@ -89,7 +89,7 @@ def unquoted(token: str) -> str:
     return token[1:-1].replace(token[0] * 2, token[0]) if token[:1] in ("'", '"', "`") else token
 
 
-def parse_actions(tokens: Sequence[str], *, is_mysql: bool) -> list[ObjectAction]:
+def parse_actions(tokens: Sequence[str], *, is_mysql: bool) -> list[SqlActionOnObject]:
     """Return a tokenised statement's effects on database objects. The list is empty if the statement only reads, or
     only calls other code."""
     return list(_ActionParser(tokens, is_mysql=is_mysql).parse_actions())
@@ -105,7 +105,7 @@ class _ActionParser:
         self._position = 0
         self._cascades = not is_mysql and self._words[-1:] == ["cascade"]
 
-    def parse_actions(self) -> Iterator[ObjectAction]:
+    def parse_actions(self) -> Iterator[SqlActionOnObject]:
         if self._skip_if_next("set", "statement"):  # MariaDB's settings for one statement
             self._skip_past("for")
         self._skip_tidb_statement_prefix()
@@ -120,7 +120,7 @@ class _ActionParser:
             yield from readers[verb]()
         elif verb == "truncate":
             self._skip_if_next("table")
-            yield from self._parse_target_list(ActionKind.EMPTIES, "table")
+            yield from self._parse_target_list(ActionKind.DELETES_ALL_ROWS, "table")
         elif verb == "use":
             yield self._parse_target(ActionKind.USES_DATABASE, "schema")
         elif verb in ("with", "explain"):
@@ -131,7 +131,8 @@ class _ActionParser:
         elif verb in ("insert", "replace", "update", "merge") or self._skip_bulk_import_prefix(verb):
             self._skip_any(_DML_MODIFIERS)
             yield self._parse_target(
-                ActionKind.DELETES if verb == "merge" and "delete" in self._words else ActionKind.WRITES, "table"
+                ActionKind.DELETES_SOME_ROWS if verb == "merge" and "delete" in self._words else ActionKind.WRITES,
+                "table",
             )
 
     def _skip_tidb_statement_prefix(self) -> None:
@@ -146,7 +147,7 @@ class _ActionParser:
             verb == "import" and self._skip_if_next("into")
         )
 
-    def _parse_create(self) -> Iterator[ObjectAction]:
+    def _parse_create(self) -> Iterator[SqlActionOnObject]:
         verb = ActionKind.CREATES_OR_REPLACES if self._skip_if_next("or", "replace") else ActionKind.CREATES
         if object_type := self._parse_object_type():
             self._skip_if_next("concurrently")
@@ -154,13 +155,13 @@ class _ActionParser:
             self._skip_if_next("authorization")
             yield self._parse_target(verb, object_type)
 
-    def _parse_drop(self) -> Iterator[ObjectAction]:
+    def _parse_drop(self) -> Iterator[SqlActionOnObject]:
         if object_type := self._parse_object_type():
             self._skip_if_next("concurrently")
             self._skip_if_next("if", "exists")
             yield from self._parse_target_list(ActionKind.DROPS, object_type)
 
-    def _parse_alter(self) -> Iterator[ObjectAction]:
+    def _parse_alter(self) -> Iterator[SqlActionOnObject]:
         object_type = self._parse_object_type()
         if not object_type or (
             object_type == "schema" and self._skip_any(_DATABASE_OPTION_KEYWORDS)
@@ -174,27 +175,27 @@ class _ActionParser:
         )
         yield action._replace(action_kind=ActionKind.ALTERS) if takes_away else action
         if self._skip_if_next("set", "schema"):
-            yield action._replace(action_kind=ActionKind.RENAMES_TO, schema=self._parse_identifier())
+            yield action._replace(action_kind=ActionKind.ASSIGNS_NEW_NAME, schema=self._parse_identifier())
         elif self._skip_if_next("rename") and (
             self._skip_if_next("to") or self._skip_if_next("as") or "to" not in outside
         ):
-            renamed = self._parse_target(ActionKind.RENAMES_TO, object_type)
+            renamed = self._parse_target(ActionKind.ASSIGNS_NEW_NAME, object_type)
             yield renamed if self._is_mysql else renamed._replace(schema=action.schema, table=action.table)
         elif object_type == "table" and (self._skip_past("attach", "partition") or self._skip_past("with", "table")):
             yield self._parse_target(ActionKind.ALTERS, object_type)  # its rows pass to the first table
 
-    def _parse_rename(self) -> Iterator[ObjectAction]:
+    def _parse_rename(self) -> Iterator[SqlActionOnObject]:
         if self._parse_object_type() == "table":
             self._skip_if_next("if", "exists")
             while self._position < len(self._tokens):
                 yield self._parse_target(ActionKind.ALTERS, "table")
                 self._skip_past("to")
-                yield self._parse_target(ActionKind.RENAMES_TO, "table")
+                yield self._parse_target(ActionKind.ASSIGNS_NEW_NAME, "table")
                 self._skip_if_next(",")
 
-    def _parse_delete(self) -> Iterator[ObjectAction]:
+    def _parse_delete(self) -> Iterator[SqlActionOnObject]:
         self._skip_any(_DML_MODIFIERS)
-        verb = ActionKind.DELETES if "where" in self._words[self._position :] else ActionKind.EMPTIES
+        verb = ActionKind.DELETES_SOME_ROWS if "where" in self._words[self._position :] else ActionKind.DELETES_ALL_ROWS
         yield self._parse_target(verb, "table")
         while self._is_mysql and self._position < len(self._words) and (word := self._next_word()) != "where":
             if word in (",", "from", "using", "join"):  # the first names may be aliases of these
@@ -218,7 +219,7 @@ class _ActionParser:
             self._skip_if_next(_TWO_WORD_OBJECT_KINDS[word])
         return "schema" if self._is_mysql and word == "database" else normalize_object_type(word)
 
-    def _parse_target_list(self, verb: ActionKind, object_type: str) -> Iterator[ObjectAction]:
+    def _parse_target_list(self, verb: ActionKind, object_type: str) -> Iterator[SqlActionOnObject]:
         yield self._parse_target(verb, object_type)
         depth = 0
         while word := self._next_word():
@@ -226,11 +227,11 @@ class _ActionParser:
             if word == "," and depth == 0:
                 yield self._parse_target(verb, object_type)
 
-    def _parse_target(self, verb: ActionKind, object_type: str) -> ObjectAction:
+    def _parse_target(self, verb: ActionKind, object_type: str) -> SqlActionOnObject:
         """Parse the name of the object that an SQL statement affects, such as ``idx ON orders`` after ``DROP
         INDEX``."""
         if object_type in _UNNAMED_OBJECT_TYPES:
-            return ObjectAction(verb, object_type, "", cascades=self._cascades)
+            return SqlActionOnObject(verb, object_type, "", cascades=self._cascades)
         schema, name, table = *self._parse_qualified_name(), ""
         if object_type in _TABLE_CHILD_OBJECT_TYPES:
             self._position -= name == "on"  # an index without a name
@@ -240,7 +241,7 @@ class _ActionParser:
             ):
                 schema_of_table, table = self._parse_qualified_name()
                 schema = schema_of_table or schema
-        return ObjectAction(verb, object_type, name, schema, table, self._cascades)
+        return SqlActionOnObject(verb, object_type, name, schema, table, self._cascades)
 
     def _parse_qualified_name(self) -> tuple[str, str]:
         if not self._is_mysql and self._skip_if_next("only"):

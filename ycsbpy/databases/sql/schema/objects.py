@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.sql.catalog import SqlCatalog
     from ycsbpy.databases.sql.dialect import Dialect
-    from ycsbpy.databases.sql.schema.actions import ObjectAction
+    from ycsbpy.databases.sql.schema.actions import SqlActionOnObject
     from ycsbpy.drivers.scenario_tables import DatabaseObject
 
 __all__ = [
@@ -101,7 +101,7 @@ class SchemaObjects(ABC):
         return first == second
 
     def statement_may_refer_to(
-        self, action: ObjectAction, found: DatabaseObject, path: Sequence[str] | None = None
+        self, action: SqlActionOnObject, found: DatabaseObject, path: Sequence[str] | None = None
     ) -> bool:
         """Return whether the object name in a statement (``action``) may refer to the existing object ``found``.
         ``path`` is the schema search path, if known."""
@@ -127,7 +127,7 @@ class SchemaObjects(ABC):
         """Extract the server's internal table id, such as an OID, from a ``DatabaseObject.identity``. Return an empty
         string if there is none."""
 
-    def table_id_unaffected_by_ddl(self, identity: str) -> str:
+    def to_stable_table_id(self, identity: str) -> str:
         """Return the part of a table's unique id string that stays the same after ``ALTER`` or ``TRUNCATE``."""
         return identity
 
@@ -142,7 +142,7 @@ class SchemaObjects(ABC):
         keys = set(map(object_key, objects))
         return {object_key(each): each for each in found if object_key(each) in keys}
 
-    async def objects_not_recreated(self, recorded: Mapping[Any, str], present: Mapping[Any, str]) -> list[Any]:
+    async def objects_with_unchanged_id(self, recorded: Mapping[Any, str], present: Mapping[Any, str]) -> list[Any]:
         """Return the keys of the objects that have not been dropped and recreated. ``recorded`` has each object's
         earlier identity, such as its OID, and ``present`` the current one."""
         return [key for key, identity in present.items() if recorded.get(key) == identity]
@@ -151,7 +151,7 @@ class SchemaObjects(ABC):
         """Return those of the given database objects that still exist, and were not dropped and recreated."""
         present = await self.refetch(recorded)
         then = {object_key(each): each.identity for each in recorded}
-        same = set(await self.objects_not_recreated(then, {key: each.identity for key, each in present.items()}))
+        same = set(await self.objects_with_unchanged_id(then, {key: each.identity for key, each in present.items()}))
         return [present[key] for key in then if key in same]
 
     async def add_ownership_markers(self, objects: Iterable[DatabaseObject]) -> bool:

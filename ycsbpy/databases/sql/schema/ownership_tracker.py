@@ -21,14 +21,14 @@ from ycsbpy.drivers.scenario_tables import DatabaseObject
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from ycsbpy.databases.sql.schema.actions import ObjectAction
+    from ycsbpy.databases.sql.schema.actions import SqlActionOnObject
     from ycsbpy.databases.sql.schema.objects import SchemaObjects
     from ycsbpy.databases.sql.schema.script_analyzer import AnalyzedStatement
 
-__all__ = ["DatabaseObjectOwner", "ObjectReference", "OwnershipTracker", "object_references"]
+__all__ = ["ObjectOwnership", "ObjectReference", "OwnershipTracker", "object_references"]
 
 
-class DatabaseObjectOwner(IntEnum):
+class ObjectOwnership(IntEnum):
     """Who a database object belongs to: the user, or the benchmark scenario that created it.
 
     The members are ordered from most to least protected. If several owners are possible, the most protected one is
@@ -36,12 +36,12 @@ class DatabaseObjectOwner(IntEnum):
     """
 
     USER = auto()
-    USER_BUT_SCRIPT_MAY_REPLACE = auto()
+    REPLACEABLE_USER_OBJECT = auto()
     """An object that ``ycsbpy drop`` never deletes, but that the benchmark script may drop and recreate.
 
     An example is a scratch table that the script rebuilds before each run.
     """
-    SCENARIO_JUST_CREATED = auto()
+    JUST_CREATED_BY_SCENARIO = auto()
     """The object was just created by the benchmark script, in the function that is still running."""
     SCENARIO = auto()
 
@@ -53,7 +53,7 @@ class ObjectReference(NamedTuple):
     - ``search_path``: the schemas in which to look up the name; ``None`` if unknown.
     """
 
-    action: ObjectAction
+    action: SqlActionOnObject
     search_path: tuple[str, ...] | None
 
     def to_catalog_lookup_key(self) -> DatabaseObject:
@@ -78,21 +78,21 @@ def object_references(
 class OwnershipTracker:
     def __init__(self, objects: SchemaObjects, database: str, unowned_table_ids: Iterable[str]) -> None:
         self._objects, self._database = objects, database
-        self._owner_by_table_id = dict.fromkeys(unowned_table_ids, DatabaseObjectOwner.USER)
-        self._known_objects: dict[tuple[str, str], tuple[DatabaseObject, DatabaseObjectOwner]] = {}
+        self._owner_by_table_id = dict.fromkeys(unowned_table_ids, ObjectOwnership.USER)
+        self._known_objects: dict[tuple[str, str], tuple[DatabaseObject, ObjectOwnership]] = {}
         """The owners of the objects recorded in the metadata, and of other objects found to exist already."""
-        self._history: list[tuple[ObjectReference, DatabaseObjectOwner | None]] = []
+        self._history: list[tuple[ObjectReference, ObjectOwnership | None]] = []
         """The ownership changes of names, in statement order. ``None`` means that the name became free."""
         self.has_altered_user_table = False
         """Whether an ``ALTER`` has changed a user's table. It may also have renamed the table, in a clause that
         ``actions.py`` does not parse."""
 
-    def assign_owner(self, objects: Iterable[DatabaseObject], owner: DatabaseObjectOwner) -> None:
+    def assign_owner(self, objects: Iterable[DatabaseObject], owner: ObjectOwnership) -> None:
         for each in objects:
             self._known_objects[object_key(each)] = each, owner
             self._remember_table_id(each, owner)
 
-    def _remember_table_id(self, found: DatabaseObject, owner: DatabaseObjectOwner) -> None:
+    def _remember_table_id(self, found: DatabaseObject, owner: ObjectOwnership) -> None:
         if serial := self._objects.extract_internal_table_id(found.identity):
             self._owner_by_table_id[serial] = owner
 
@@ -106,36 +106,36 @@ class OwnershipTracker:
         )
         for each in found:
             owner = self.owner_of(each)
-            if owner in (None, DatabaseObjectOwner.USER):
-                self.assign_owner([each], DatabaseObjectOwner.USER)
+            if owner in (None, ObjectOwnership.USER):
+                self.assign_owner([each], ObjectOwnership.USER)
             else:
                 self._remember_table_id(each, owner)
         return found
 
-    def owner_of(self, found: DatabaseObject) -> DatabaseObjectOwner | None:
+    def owner_of(self, found: DatabaseObject) -> ObjectOwnership | None:
         """Return an object's owner, or ``None`` if its origin is unknown."""
         if owner := self._owner_by_table_id.get(self._objects.extract_internal_table_id(found.identity)):
             return owner
         _, owner = self._known_objects.get(object_key(found), (None, None))
-        if owner is DatabaseObjectOwner.USER:
+        if owner is ObjectOwnership.USER:
             return owner
         return self._owner_from_ddl_history(found, owner)
 
     def _owner_from_ddl_history(
-        self, found: DatabaseObject, at_start: DatabaseObjectOwner | None
-    ) -> DatabaseObjectOwner | None:
+        self, found: DatabaseObject, at_start: ObjectOwnership | None
+    ) -> ObjectOwnership | None:
         return next(
             (owner for reference, owner in reversed(self._history) if self.may_refer_to(reference, found)), at_start
         )
 
-    def scenario_may_change(self, found: DatabaseObject) -> bool:
+    def is_modifiable_by_scenario(self, found: DatabaseObject) -> bool:
         """Return whether the benchmark script may alter or drop a database object. If it may change a table, it may
         also change that table's indexes and triggers."""
         owners = {self.owner_of(found)}
         if found.parent:
             owners |= {owner for each, owner in self._known_objects.values() if each.reference == found.parent}
             owners.add(self.owner_of(DatabaseObject("table", found.schema, found.table, found.parent, "")))
-        return bool(owners - {None, DatabaseObjectOwner.USER})
+        return bool(owners - {None, ObjectOwnership.USER})
 
     def update_owners_after_ddl(self, references: Sequence[ObjectReference], *, is_certain: bool) -> None:
         """Update the owners of the database objects that a DDL statement has created, altered, renamed or dropped.
@@ -149,15 +149,15 @@ class OwnershipTracker:
         for position, reference in enumerate(references):
             verb, is_table = reference.action.action_kind, reference.action.object_type == "table"
             if verb is ActionKind.CREATES and is_certain:
-                self._history.append((reference, DatabaseObjectOwner.SCENARIO_JUST_CREATED))
+                self._history.append((reference, ObjectOwnership.JUST_CREATED_BY_SCENARIO))
             elif verb in (ActionKind.CREATES, ActionKind.MAY_CREATE, ActionKind.CREATES_OR_REPLACES):
                 self._history.append(
                     (
                         reference,
-                        self._owner_from_metadata_and_ddl(reference) or DatabaseObjectOwner.SCENARIO_JUST_CREATED,
+                        self._owner_from_metadata_and_ddl(reference) or ObjectOwnership.JUST_CREATED_BY_SCENARIO,
                     )
                 )
-            elif verb is ActionKind.RENAMES_TO:
+            elif verb is ActionKind.ASSIGNS_NEW_NAME:
                 source = references[position - 1]
                 owners = [self._owner_of_name(source), self._owner_from_metadata_and_ddl(reference)]
                 if is_certain:
@@ -165,43 +165,43 @@ class OwnershipTracker:
                 else:
                     owners += changed
                 self._history.append(
-                    (reference, min(filter(None, owners), default=DatabaseObjectOwner.SCENARIO_JUST_CREATED))
+                    (reference, min(filter(None, owners), default=ObjectOwnership.JUST_CREATED_BY_SCENARIO))
                 )
             elif verb is ActionKind.DROPS and is_table and is_certain:
                 self._history.append((reference, None))
-            elif verb is ActionKind.ALTERS and is_table and DatabaseObjectOwner.USER in changed:
+            elif verb is ActionKind.ALTERS and is_table and ObjectOwnership.USER in changed:
                 self.has_altered_user_table = True
 
-    def _owner_of_name(self, reference: ObjectReference) -> DatabaseObjectOwner | None:
+    def _owner_of_name(self, reference: ObjectReference) -> ObjectOwnership | None:
         return (
-            DatabaseObjectOwner.USER
+            ObjectOwnership.USER
             if self.refers_to_user_object(reference)
             else self._owner_from_metadata_and_ddl(reference)
         )
 
     def refers_to_user_object(self, reference: ObjectReference) -> bool:
-        return DatabaseObjectOwner.USER in self._known_owners(reference)
+        return ObjectOwnership.USER in self._known_owners(reference)
 
-    def _owner_from_metadata_and_ddl(self, reference: ObjectReference) -> DatabaseObjectOwner | None:
+    def _owner_from_metadata_and_ddl(self, reference: ObjectReference) -> ObjectOwnership | None:
         """Return whether the user or the benchmark script created the named database object, or ``None`` if unknown.
 
         The server is not queried. The result comes from the DDL sent so far, or else from the saved list of objects
         that the script has created.
         """
-        at_start = min(self._known_owners(reference) - {DatabaseObjectOwner.USER}, default=None)
+        at_start = min(self._known_owners(reference) - {ObjectOwnership.USER}, default=None)
         return self._owner_from_ddl_history(reference.to_catalog_lookup_key(), at_start)
 
-    def _known_owners(self, reference: ObjectReference) -> set[DatabaseObjectOwner]:
+    def _known_owners(self, reference: ObjectReference) -> set[ObjectOwnership]:
         return {owner for each, owner in self._known_objects.values() if self.may_refer_to(reference, each)}
 
-    async def fetch_changeable_objects(self) -> dict[DatabaseObject, DatabaseObjectOwner]:
+    async def fetch_unprotected_objects(self) -> dict[DatabaseObject, ObjectOwnership]:
         """Return the existing database objects that the benchmark script is allowed to alter or drop, each with its
         ownership status."""
-        names = [each for each, owner in self._known_objects.values() if owner is not DatabaseObjectOwner.USER]
+        names = [each for each, owner in self._known_objects.values() if owner is not ObjectOwnership.USER]
         names += [reference.to_catalog_lookup_key() for reference, _ in self._history]
         owners = {each: self.owner_of(each) for each in await self._objects.find_by_names(names, self._database)}
         return {
-            each: owner for each, owner in owners.items() if owner is not None and owner is not DatabaseObjectOwner.USER
+            each: owner for each, owner in owners.items() if owner is not None and owner is not ObjectOwnership.USER
         }
 
     def matching_objects(self, reference: ObjectReference, found: Iterable[DatabaseObject]) -> list[DatabaseObject]:

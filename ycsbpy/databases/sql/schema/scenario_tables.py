@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, cast
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.key_value_table import KeyValueTable
-from ycsbpy.databases.sql.schema.actions import ActionKind, ObjectAction, normalize_object_type
+from ycsbpy.databases.sql.schema.actions import ActionKind, SqlActionOnObject, normalize_object_type
 from ycsbpy.databases.sql.schema.batch_log import SqlLoadProgressLog
 from ycsbpy.databases.sql.schema.objects import OBJECT_KINDS_KEPT_IF_IN_USE, build_drop_sql, group_by_drop_statement
 from ycsbpy.databases.sql.schema.script_guard import DestructiveSqlGuard
@@ -62,10 +62,10 @@ class SqlScenarioTableManager(ScenarioTableManager):
         return {name: table.identity for name, table in (await self._objects.fetch_tables(names)).items()}
 
     async def tables_not_recreated(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
-        return await self._objects.objects_not_recreated(recorded, present)
+        return await self._objects.objects_with_unchanged_id(recorded, present)
 
-    def table_id_unaffected_by_ddl(self, identity: str) -> str:
-        return self._objects.table_id_unaffected_by_ddl(identity)
+    def to_stable_table_id(self, identity: str) -> str:
+        return self._objects.to_stable_table_id(identity)
 
     async def table_ids(self) -> set[str]:
         return await self._objects.table_ids()
@@ -90,7 +90,7 @@ class SqlScenarioTableManager(ScenarioTableManager):
         if not objects:
             return []
         names = [
-            ObjectAction(ActionKind.CREATES, normalize_object_type(each.kind), each.name, each.schema, each.table)
+            SqlActionOnObject(ActionKind.CREATES, normalize_object_type(each.kind), each.name, each.schema, each.table)
             for each in objects
         ]
         found = await self._objects.find_by_names(objects, await self.database_name())

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.databases.sql.schema.actions import ActionKind, ObjectAction, parse_actions, unquoted
+from ycsbpy.databases.sql.schema.actions import ActionKind, SqlActionOnObject, parse_actions, unquoted
 from ycsbpy.databases.sql.settings import NOTES
 from ycsbpy.databases.sql.statements.scripts import tokenize_sql
 
@@ -24,7 +24,13 @@ __all__ = ["CREATING_ACTIONS", "DESTRUCTIVE_ACTIONS", "AnalyzedStatement", "Scri
 
 CREATING_ACTIONS = frozenset({ActionKind.CREATES, ActionKind.MAY_CREATE, ActionKind.CREATES_OR_REPLACES})
 DESTRUCTIVE_ACTIONS = frozenset(
-    {ActionKind.DROPS, ActionKind.CREATES_OR_REPLACES, ActionKind.EMPTIES, ActionKind.DELETES, ActionKind.ALTERS}
+    {
+        ActionKind.DROPS,
+        ActionKind.CREATES_OR_REPLACES,
+        ActionKind.DELETES_ALL_ROWS,
+        ActionKind.DELETES_SOME_ROWS,
+        ActionKind.ALTERS,
+    }
 )
 _CODE_BLOCK_KEYWORDS = frozenset({"do", "if", "case", "for", "loop", "repeat", "while", "prepare", "execute", "call"})
 _STATEMENT_BOUNDARY_TOKENS = frozenset({";", "begin", "atomic", "then", "else", "loop", "do", "repeat", "as", ")"})
@@ -40,7 +46,7 @@ class AnalyzedStatement(NamedTuple):
     source: ScriptStatement
     first_keyword: str
     """The statement's first keyword, in lower case."""
-    actions: Sequence[ObjectAction]
+    actions: Sequence[SqlActionOnObject]
     search_path: tuple[str, ...] | None
     """The schema search path for unqualified names; ``None`` if unknown."""
     runs_procedural_code: bool
@@ -51,7 +57,7 @@ class AnalyzedStatement(NamedTuple):
     rejection_reason: str
     """The reason why the statement is never allowed in a script, or an empty string."""
     targets_metadata_table: bool
-    replication_setting: str
+    changed_replication_setting: str
     """The replication setting that the statement changes, if any."""
 
 
@@ -107,7 +113,7 @@ class ScriptAnalyzer:
             has_destructive_dynamic_sql=builds_removal,
             rejection_reason=self._rejection_reason(tokens, words),
             targets_metadata_table=targets_metadata_table,
-            replication_setting=_changed_replication_setting(words),
+            changed_replication_setting=_changed_replication_setting(words),
         )
         self._track_session_settings(tokens, words)
         return statement
@@ -120,16 +126,16 @@ class ScriptAnalyzer:
         - the statement's own body, if it is a block such as ``DO`` (``is_block``);
         - each routine that it calls directly or indirectly, if an earlier statement defined that routine.
         """
-        pending, called = [self._expand_quoted_body(tokens) if is_block else tokens], set[str]()
+        pending, called = [self._tokenize_routine_body(tokens) if is_block else tokens], set[str]()
         if is_block:
             yield pending[0]
         while pending:
             for name in {unquoted(token).lower() for token in pending.pop()} & self._routines.keys() - called:
                 called.add(name)
-                pending.append(self._expand_quoted_body(self._routines[name]))
+                pending.append(self._tokenize_routine_body(self._routines[name]))
                 yield pending[-1][1:]
 
-    def _expand_quoted_body(self, tokens: Sequence[str]) -> Sequence[str]:
+    def _tokenize_routine_body(self, tokens: Sequence[str]) -> Sequence[str]:
         """Expand the quoted body of a PostgreSQL block or routine into tokens."""
         if self._syntax.is_mysql or tokens[0].lower() not in ("do", "create"):
             return tokens
@@ -194,7 +200,7 @@ def _changed_replication_setting(words: Sequence[str]) -> str:
     return found[1] if found else ""
 
 
-def _as_conditional_create(action: ObjectAction) -> ObjectAction:
+def _as_conditional_create(action: SqlActionOnObject) -> SqlActionOnObject:
     return action._replace(action_kind=ActionKind.MAY_CREATE) if action.action_kind is ActionKind.CREATES else action
 
 

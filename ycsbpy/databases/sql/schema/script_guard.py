@@ -13,16 +13,16 @@ from itertools import takewhile
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.sql.schema.actions import ActionKind, ObjectAction, parse_actions, unquoted
+from ycsbpy.databases.sql.schema.actions import ActionKind, SqlActionOnObject, parse_actions, unquoted
 from ycsbpy.databases.sql.schema.objects import object_key, split_table_name
 from ycsbpy.databases.sql.schema.ownership_tracker import (
-    DatabaseObjectOwner,
+    ObjectOwnership,
     ObjectReference,
     OwnershipTracker,
     object_references,
 )
 from ycsbpy.databases.sql.schema.script_analyzer import CREATING_ACTIONS, DESTRUCTIVE_ACTIONS, ScriptAnalyzer
-from ycsbpy.databases.sql.schema.source_analysis import parse_source_strings
+from ycsbpy.databases.sql.schema.source_analysis import parse_string_literals_as_sql
 from ycsbpy.databases.sql.statements.scripts import tokenize_sql
 from ycsbpy.drivers.scenario_tables import (
     INTERPOLATED_VALUE_PLACEHOLDER,
@@ -43,7 +43,9 @@ if TYPE_CHECKING:
 
 __all__ = ["DestructiveSqlGuard"]
 
-_DROP_REPLACE_TRUNCATE_ACTIONS = frozenset({ActionKind.DROPS, ActionKind.CREATES_OR_REPLACES, ActionKind.EMPTIES})
+_DROP_REPLACE_TRUNCATE_ACTIONS = frozenset(
+    {ActionKind.DROPS, ActionKind.CREATES_OR_REPLACES, ActionKind.DELETES_ALL_ROWS}
+)
 """The actions that destroy an object's entire content."""
 _TABLE_CONTAINER_TYPES = frozenset({"database", "schema", "owned"})
 """The keywords after ``DROP`` that can remove tables indirectly, as in ``DROP SCHEMA``."""
@@ -136,13 +138,13 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
     async def find_write_to_user_table(self, texts: Sequence[str], *, only_removals: bool = False) -> str:
         if self._single_statement_parser is None:
             await self._fetch_object_owners()
-        statements = parse_source_strings(texts, self._objects.dialect.syntax, self._session_state)
+        statements = parse_string_literals_as_sql(texts, self._objects.dialect.syntax, self._session_state)
         writes = [reference for each in statements for reference in self._written_tables(each)]
         if only_removals:
             writes = [each for each in writes if each.action.action_kind in DESTRUCTIVE_ACTIONS]
         if any(each.action.name == INTERPOLATED_VALUE_PLACEHOLDER for each in writes):
             writes += [
-                ObjectReference(ObjectAction(ActionKind.WRITES, "table", text), self._session_state.search_path)
+                ObjectReference(SqlActionOnObject(ActionKind.WRITES, "table", text), self._session_state.search_path)
                 for text in texts
                 if text
             ]
@@ -156,9 +158,9 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         self._ownership_tracker = OwnershipTracker(objects, self._session_state.database, permissions.unowned_table_ids)
         self._ownership_tracker.assign_owner(
             await objects.objects_that_still_exist(permissions.objects_script_may_recreate),
-            DatabaseObjectOwner.USER_BUT_SCRIPT_MAY_REPLACE,
+            ObjectOwnership.REPLACEABLE_USER_OBJECT,
         )
-        self._ownership_tracker.assign_owner(self._owned_before, DatabaseObjectOwner.SCENARIO)
+        self._ownership_tracker.assign_owner(self._owned_before, ObjectOwnership.SCENARIO)
 
     def _needs_catalog_lookup(self, reference: ObjectReference, *, is_script: bool) -> bool:
         """Return whether a statement's target object must be looked up in the system catalog before the statement is
@@ -186,7 +188,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         Such a setting could keep the new tables from reaching a replica, whose replication would then fail at the first
         write.
         """
-        setting = statement.replication_setting
+        setting = statement.changed_replication_setting
         if not setting or statement.rejection_reason:
             return False
         if setting not in self._skipped_settings:
@@ -213,8 +215,8 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
             for each in tables
             for table in self._ownership_tracker.matching_objects(each, found)
         }
-        if DatabaseObjectOwner.USER in owners and DatabaseObjectOwner.SCENARIO in owners:
-            source, target = owners[DatabaseObjectOwner.USER], owners[DatabaseObjectOwner.SCENARIO]
+        if ObjectOwnership.USER in owners and ObjectOwnership.SCENARIO in owners:
+            source, target = owners[ObjectOwnership.USER], owners[ObjectOwnership.SCENARIO]
             return f"moves your rows from {source} into {target}, where a drop would delete them; copy the rows instead"
         return ""
 
@@ -266,7 +268,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
                 reference._replace(search_path=reference.search_path and reference.search_path[:1]), found
             ):
                 if (
-                    not ownership.scenario_may_change(table)
+                    not ownership.is_modifiable_by_scenario(table)
                     and table.reference not in self.permissions.user_tables_with_name_clash
                 ):
                     self.permissions.user_tables_with_name_clash.add(table.reference)
@@ -284,7 +286,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
                     actions += parse_actions(tokens[start:], is_mysql=self._is_mysql)
                 if word == "update" and self._is_mysql:  # MySQL can update each table of a join
                     joined = takewhile(lambda token: token.lower() != "set", tokens[start:])
-                    actions += [ObjectAction(ActionKind.WRITES, "table", unquoted(token)) for token in joined]
+                    actions += [SqlActionOnObject(ActionKind.WRITES, "table", unquoted(token)) for token in joined]
         return [ObjectReference(action, statement.search_path) for action in actions if action.name]
 
     async def _find_write_to_user_table(self, writes: Sequence[ObjectReference]) -> str:
@@ -311,7 +313,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         planned = [
             each.to_catalog_lookup_key()
             for each in object_refs
-            if each.action.action_kind in (*CREATING_ACTIONS, ActionKind.RENAMES_TO) and each.action.name
+            if each.action.action_kind in (*CREATING_ACTIONS, ActionKind.ASSIGNS_NEW_NAME) and each.action.name
             if (each.action.table or each.action.name) not in self.permissions.declared_tables
             if not self._ownership_tracker.refers_to_user_object(each)
         ]
@@ -362,7 +364,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
             return "builds a statement that removes something, and ycsbpy cannot tell what"
         for action in statement.actions:
             if action.action_kind not in DESTRUCTIVE_ACTIONS or (
-                action.action_kind is ActionKind.DELETES and not is_strict
+                action.action_kind is ActionKind.DELETES_SOME_ROWS and not is_strict
             ):
                 continue
             if action.object_type not in self._objects.listable_object_types:
@@ -379,7 +381,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
             for target in self._ownership_tracker.matching_objects(
                 ObjectReference(action, statement.search_path), found
             ):
-                is_allowed = self._ownership_tracker.scenario_may_change(target) or (
+                is_allowed = self._ownership_tracker.is_modifiable_by_scenario(target) or (
                     is_trusted and target.kind != "schema"
                 )
                 if not is_allowed and not await self._is_routine_unchanged(action, statement, target):
@@ -389,7 +391,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         return ""
 
     async def _is_routine_unchanged(
-        self, action: ObjectAction, statement: AnalyzedStatement, target: DatabaseObject
+        self, action: SqlActionOnObject, statement: AnalyzedStatement, target: DatabaseObject
     ) -> bool:
         """Return whether a ``CREATE OR REPLACE`` statement has the same body as the existing function or procedure, and
         is therefore harmless."""
@@ -404,19 +406,19 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
             return tokens[-len(code) :] == code
         return body in map(unquoted, tokens)
 
-    async def _find_user_object_in_cascade(self, action: ObjectAction, target: DatabaseObject) -> str:
+    async def _find_user_object_in_cascade(self, action: SqlActionOnObject, target: DatabaseObject) -> str:
         """Describe an object that the scenario does not own and that ``CASCADE`` may drop or truncate along with
         ``target``. Return an empty string if there is none."""
         if not action.cascades and not (
             self._is_mysql and target.kind == "schema" and action.action_kind in _DROP_REPLACE_TRUNCATE_ACTIONS
         ):
             return ""
-        dependents = await self._objects.dependents(list(await self._ownership_tracker.fetch_changeable_objects()))
+        dependents = await self._objects.dependents(list(await self._ownership_tracker.fetch_unprotected_objects()))
         return next(
             (
                 each.description
                 for each in dependents
-                if each.is_foreign_key or action.action_kind is not ActionKind.EMPTIES
+                if each.is_foreign_key or action.action_kind is not ActionKind.DELETES_ALL_ROWS
             ),
             "",
         )
@@ -439,7 +441,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
             return True
         if (
             targets
-            and all(map(self._is_dropped_with_scenario, targets))
+            and all(map(self._will_be_dropped_by_cleanup, targets))
             and statement.first_keyword in ("drop", "truncate")
         ):
             return False
@@ -458,7 +460,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
             permissions.notify(f"skipped in before_drop: a statement that {printable(reason, 300)}")
         return not reason
 
-    def _is_dropped_with_scenario(self, found: DatabaseObject) -> bool:
+    def _will_be_dropped_by_cleanup(self, found: DatabaseObject) -> bool:
         return any(
             object_key(each) == object_key(found) or each.reference == found.parent for each in self._owned_before
         )
@@ -524,7 +526,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
             )
         if len(targets := [target for each in creations for target in ownership.matching_objects(each, found)]) == 1:
             ownership.assign_owner(
-                targets, DatabaseObjectOwner.SCENARIO_JUST_CREATED
+                targets, ObjectOwnership.JUST_CREATED_BY_SCENARIO
             )  # that call may have been killed before recording it
         return True
 
@@ -535,22 +537,22 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
             return await super().owned_objects(has_failed=has_failed)
         named = await self._objects.fetch_tables(self.permissions.declared_tables)
         tables = {name: each for name, each in named.items() if self._is_scenario_table(each, has_failed=has_failed)}
-        present = await self._ownership_tracker.fetch_changeable_objects()
+        present = await self._ownership_tracker.fetch_unprotected_objects()
         parents = {each.reference for each in (*present, *tables.values())}
         named_keys = set(map(object_key, named.values()))
-        by_owner: dict[DatabaseObjectOwner, list[DatabaseObject]] = {owner: [] for owner in DatabaseObjectOwner}
+        by_owner: dict[ObjectOwnership, list[DatabaseObject]] = {owner: [] for owner in ObjectOwnership}
         for each, owner in present.items():
             goes_with_parent = each.kind != "table" and each.parent in parents
             if (
                 object_key(each) not in named_keys
                 and not goes_with_parent
-                and not self._procedure_may_have_recreated(each)
+                and not self._is_table_possibly_recreated(each)
             ):
                 by_owner[owner].append(each)
         owned, kept, new = (
-            by_owner[DatabaseObjectOwner.SCENARIO],
-            by_owner[DatabaseObjectOwner.USER_BUT_SCRIPT_MAY_REPLACE],
-            by_owner[DatabaseObjectOwner.SCENARIO_JUST_CREATED],
+            by_owner[ObjectOwnership.SCENARIO],
+            by_owner[ObjectOwnership.REPLACEABLE_USER_OBJECT],
+            by_owner[ObjectOwnership.JUST_CREATED_BY_SCENARIO],
         )
         if not self.permissions.hook.runs_during_load:
             return ScenarioOwnedObjects(list(tables), owned, kept, created_during_run_setup=new)
@@ -569,17 +571,17 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         - The script failed (``has_failed``), and the effects of all its statements are known.
         """
         ownership = self._ownership_tracker
-        if self._procedure_may_have_recreated(table):
+        if self._is_table_possibly_recreated(table):
             return False
         if (owner := ownership.owner_of(table)) is not None:
-            return owner in (DatabaseObjectOwner.SCENARIO_JUST_CREATED, DatabaseObjectOwner.SCENARIO)
+            return owner in (ObjectOwnership.JUST_CREATED_BY_SCENARIO, ObjectOwnership.SCENARIO)
         if ownership.has_altered_user_table or any(
             ownership.may_refer_to(each, table) for each in self._failed_creates
         ):
             return False
         return self._has_run_code or not has_failed
 
-    def _procedure_may_have_recreated(self, found: DatabaseObject) -> bool:
+    def _is_table_possibly_recreated(self, found: DatabaseObject) -> bool:
         """Return whether a stored procedure may have replaced a benchmark table with another table of the same name.
 
         Always false if the server exposes internal table ids, because a replacement is then detected by its different
@@ -587,9 +589,9 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         """
         if not self._has_run_code or found.kind != "table" or self._objects.extract_internal_table_id(found.identity):
             return False
-        if self._ownership_tracker.owner_of(found) is DatabaseObjectOwner.SCENARIO_JUST_CREATED:
+        if self._ownership_tracker.owner_of(found) is ObjectOwnership.JUST_CREATED_BY_SCENARIO:
             return False
-        lasting = self._objects.table_id_unaffected_by_ddl
+        lasting = self._objects.to_stable_table_id
         earlier = (each for each in self._owned_before if object_key(each) == object_key(found))
         return any(lasting(each.identity) != lasting(found.identity) for each in earlier)
 

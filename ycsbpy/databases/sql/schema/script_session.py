@@ -12,9 +12,9 @@ from ycsbpy._native.channels import Rows, SqlStatement
 from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.schema.actions import ActionKind
 from ycsbpy.databases.sql.sessions import SqlSession, SqlTransaction
-from ycsbpy.databases.sql.statements.parsing import StatementEffect, reject_unsupported_sql
+from ycsbpy.databases.sql.statements.parsing import SqlStatementCategory, reject_unsupported_sql
 from ycsbpy.databases.sql.statements.scripts import ScriptStatement, split_script
-from ycsbpy.databases.sql.statements.session_changes import changes_session
+from ycsbpy.databases.sql.statements.session_changes import modifies_session_state
 from ycsbpy.drivers.scenario_tables import CURRENT_SCHEMA_GUARD
 from ycsbpy.drivers.sessions import StatementError
 from ycsbpy.errors import UsageError
@@ -74,7 +74,7 @@ class ScriptSession(SqlSession):
         for step in statements:
             reject_unsupported_sql(step.text, syntax)
         if statements and all(
-            changes_session(step.text, syntax) for step in statements
+            modifies_session_state(step.text, syntax) for step in statements
         ):  # they are meant for other statements
             self.session_factory.first_session_change = self.session_factory.first_session_change or statements[0].text
         return self._run_script(statements, _current_script_guard())
@@ -103,7 +103,7 @@ class ScriptSession(SqlSession):
         plain = SqlStatement(
             text=statement.source.text.encode(),
             id=0,
-            effect=StatementEffect.UNKNOWN,
+            effect=SqlStatementCategory.UNKNOWN,
             order=(),
             returns_changed=False,
             plain_value=self.session_factory.dialect.syntax.encode_parameter,

@@ -16,18 +16,20 @@ from ycsbpy.errors import UsageError
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ycsbpy.databases.sql.schema.actions import ObjectAction
+    from ycsbpy.databases.sql.schema.actions import SqlActionOnObject
     from ycsbpy.databases.sql.schema.objects import SchemaObjects, SessionState
     from ycsbpy.databases.sql.schema.script_analyzer import AnalyzedStatement
     from ycsbpy.databases.sql.statements.parsing import Syntax
     from ycsbpy.drivers.scenario_tables import DatabaseObject
 
-__all__ = ["find_defined_objects", "parse_source_strings"]
+__all__ = ["find_defined_objects", "parse_string_literals_as_sql"]
 
 _FORMAT_FIELD_PATTERN = re.compile(r"\{\w*\}|%[sd]")
 
 
-def parse_source_strings(texts: Sequence[str], syntax: Syntax, state: SessionState) -> Iterator[AnalyzedStatement]:
+def parse_string_literals_as_sql(
+    texts: Sequence[str], syntax: Syntax, state: SessionState
+) -> Iterator[AnalyzedStatement]:
     """Parse the string literals of a scenario's source code as SQL, to find the objects that they affect. A string that
     is not SQL affects none."""
     for template in texts:
@@ -45,7 +47,7 @@ async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> 
     ``f"CREATE TABLE {name}"``, every literal in ``texts`` is tried as the table name.
     """
     state = await objects.session_state()
-    statements = list(parse_source_strings(texts, objects.dialect.syntax, state))
+    statements = list(parse_string_literals_as_sql(texts, objects.dialect.syntax, state))
     actions = [action for each in statements for action in each.actions]
     schemas = {*state.search_path, *(schema for each in statements for schema in each.search_path or ())}
     creations = [each for each in actions if each.action_kind in CREATING_ACTIONS]
@@ -53,11 +55,11 @@ async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> 
     if not (named := [*creations, *new_names]):
         return ObjectsNamedInDdl()
 
-    def is_named(found: DatabaseObject, action: ObjectAction) -> bool:
+    def is_named(found: DatabaseObject, action: SqlActionOnObject) -> bool:
         is_all_computed = INTERPOLATED_VALUE_PLACEHOLDER in action.name and not action.name.replace(
             INTERPOLATED_VALUE_PLACEHOLDER, ""
         )
-        if is_all_computed and action.action_kind is not ActionKind.RENAMES_TO and found.name not in texts:
+        if is_all_computed and action.action_kind is not ActionKind.ASSIGNS_NEW_NAME and found.name not in texts:
             return False
         if normalize_object_type(found.kind) != action.object_type or (
             found.schema and not action.schema and found.schema not in schemas
@@ -79,7 +81,7 @@ async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> 
     )
 
 
-def _find_renames_of_user_objects(actions: Sequence[ObjectAction]) -> list[ObjectAction]:
+def _find_renames_of_user_objects(actions: Sequence[SqlActionOnObject]) -> list[SqlActionOnObject]:
     """Return the renames in an SQL script that may affect the user's objects.
 
     If the script renames even one object that it did not create, all its renames are returned, because renames can be
@@ -88,12 +90,12 @@ def _find_renames_of_user_objects(actions: Sequence[ObjectAction]) -> list[Objec
     created = set()
     for action, following in pairwise(actions):
         if (
-            action.action_kind in (ActionKind.CREATES, ActionKind.RENAMES_TO)
+            action.action_kind in (ActionKind.CREATES, ActionKind.ASSIGNS_NEW_NAME)
             and INTERPOLATED_VALUE_PLACEHOLDER not in action.name
         ):
             created.add((action.schema, action.name))
-        if following.action_kind is ActionKind.RENAMES_TO and (action.schema, action.name) not in created:
-            return [each for each in actions if each.action_kind is ActionKind.RENAMES_TO]
+        if following.action_kind is ActionKind.ASSIGNS_NEW_NAME and (action.schema, action.name) not in created:
+            return [each for each in actions if each.action_kind is ActionKind.ASSIGNS_NEW_NAME]
     return []
 
 

@@ -6,7 +6,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.channels import SqlStatement
-from ycsbpy.databases.sql.statements.parsing import PlaceholderContext, find_placeholders, parse, reject_unsupported_sql
+from ycsbpy.databases.sql.statements.parsing import (
+    PlaceholderSyntaxRole,
+    find_placeholders,
+    parse,
+    reject_unsupported_sql,
+)
 from ycsbpy.databases.sql.statements.postgres_types import ParameterTypes
 from ycsbpy.databases.sql.statements.rewriting import StatementRewriter
 from ycsbpy.databases.sql.statements.scripts import split_script
@@ -21,9 +26,9 @@ if TYPE_CHECKING:
 __all__ = ["StatementBuilder", "validate_sql_call"]
 
 _COMPARISON_CONTEXTS = (
-    PlaceholderContext.COMPARISON_OPERAND,
-    PlaceholderContext.IN_LIST,
-    PlaceholderContext.NOT_IN_LIST,
+    PlaceholderSyntaxRole.COMPARISON_OPERAND,
+    PlaceholderSyntaxRole.OPERAND_OF_IN,
+    PlaceholderSyntaxRole.OPERAND_OF_NOT_IN,
 )
 
 

@@ -26,7 +26,9 @@ _POSTGRES_TABLE_QUERY = """SELECT oid::text FROM pg_class
 It returns no row if the table has triggers, rules or row security, or if a column default may read data. Such a default
 calls ``currval``, ``lastval``, or a user-defined function (unless immutable or written in C).
 """
-_POSTGRES_PARENTS_QUERY = "SELECT confrelid::text FROM pg_constraint WHERE conrelid = $1::oid AND contype = 'f'"
+_POSTGRES_REFERENCED_TABLES_QUERY = (
+    "SELECT confrelid::text FROM pg_constraint WHERE conrelid = $1::oid AND contype = 'f'"
+)
 _POSTGRES_COLUMNS_QUERY = """SELECT attname, format_type(atttypid, NULL), attidentity = 'a' FROM pg_attribute
     WHERE attrelid = $1::oid AND attnum > 0 AND NOT attisdropped ORDER BY attnum"""
 _MYSQL_TABLE_QUERY = """SELECT 1 FROM information_schema.tables
@@ -34,7 +36,7 @@ _MYSQL_TABLE_QUERY = """SELECT 1 FROM information_schema.tables
         SELECT 1 FROM information_schema.triggers WHERE event_object_schema = $1 AND event_object_table = $2
     ) AND NOT EXISTS (SELECT 1 FROM information_schema.columns
         WHERE table_schema = $1 AND table_name = $2 AND column_default LIKE '%lastval(%')"""
-_MYSQL_PARENTS_QUERY = """SELECT referenced_table_name FROM information_schema.key_column_usage
+_MYSQL_REFERENCED_TABLES_QUERY = """SELECT referenced_table_name FROM information_schema.key_column_usage
     WHERE table_schema = $1 AND table_name = $2 AND referenced_table_name IS NOT NULL"""
 
 
@@ -71,7 +73,7 @@ async def inspect_postgres_table(query: Query, name: str) -> InsertTarget | None
     if not re.match(r"PostgreSQL \d\d(?!.*-YB-)", version):
         return None
     for (table,) in await query(_POSTGRES_TABLE_QUERY, name):
-        parents = frozenset(parent for (parent,) in await query(_POSTGRES_PARENTS_QUERY, table))
+        parents = frozenset(parent for (parent,) in await query(_POSTGRES_REFERENCED_TABLES_QUERY, table))
         columns = [TargetColumn(*row) for row in await query(_POSTGRES_COLUMNS_QUERY, table)]
         return InsertTarget(table, parents, columns)
     return None
@@ -88,6 +90,6 @@ async def inspect_mysql_table(query: Query, name: str) -> InsertTarget | None:
     schema = given_schema[0] if given_schema else usual_schema
     if not await query(_MYSQL_TABLE_QUERY, schema, table):
         return None
-    parents = [parent for (parent,) in await query(_MYSQL_PARENTS_QUERY, schema, table)]
+    parents = [parent for (parent,) in await query(_MYSQL_REFERENCED_TABLES_QUERY, schema, table)]
     names = (parent.decode() if isinstance(parent, bytes) else parent for parent in parents)
     return InsertTarget(table.lower(), frozenset(map(str.lower, names)))

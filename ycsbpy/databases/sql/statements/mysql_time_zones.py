@@ -17,14 +17,14 @@ if TYPE_CHECKING:
     from collections.abc import Generator, Iterator, Sequence
     from typing import Any
 
-__all__ = ["find_parameters_to_send_in_utc"]
+__all__ = ["find_datetime_placeholders"]
 
 _COLUMNS_QUERY = """SELECT CONCAT(LOWER(table_name)), CONCAT(LOWER(column_name)), CONCAT(data_type)
     FROM information_schema.columns
     WHERE table_schema IN (DATABASE(), {names}) AND table_name IN ({names}) ORDER BY ordinal_position"""
 _IDENTIFIER_PATTERN = re.compile(r"[^\W0-9][\w$]*")
-_ZONE_AWARE_TYPE = "timestamp"
-_TEMPORAL_TYPES = (_ZONE_AWARE_TYPE, "datetime", "date")
+_TIME_ZONE_AWARE_COLUMN_TYPE = "timestamp"
+_TEMPORAL_TYPES = (_TIME_ZONE_AWARE_COLUMN_TYPE, "datetime", "date")
 
 
 class _Column(NamedTuple):
@@ -33,7 +33,7 @@ class _Column(NamedTuple):
     type: str
 
 
-def find_parameters_to_send_in_utc(text: str) -> Generator[TypeLookupRequest, Sequence[tuple[Any, ...]], set[int]]:
+def find_datetime_placeholders(text: str) -> Generator[TypeLookupRequest, Sequence[tuple[Any, ...]], set[int]]:
     """Return the offsets in ``text`` of the placeholders for ``DATETIME`` and ``DATE`` columns. These columns have no
     time zone, so their values are sent in UTC.
 
@@ -50,8 +50,8 @@ def find_parameters_to_send_in_utc(text: str) -> Generator[TypeLookupRequest, Se
     in_utc = set()
     for index, piece in enumerate(pieces):
         if piece.lastgroup == "mark":
-            met = [inserted[index]] if index in inserted else _nearest_temporal_columns(words, index, columns)
-            if met and all(column.type != _ZONE_AWARE_TYPE for column in met):
+            met = [inserted[index]] if index in inserted else _date_columns_near_placeholder(words, index, columns)
+            if met and all(column.type != _TIME_ZONE_AWARE_COLUMN_TYPE for column in met):
                 in_utc.add(piece.start())
     return in_utc
 
@@ -77,7 +77,7 @@ def _inserted_columns(words: Sequence[str], columns: Sequence[_Column]) -> Itera
             yield index, column
 
 
-def _nearest_temporal_columns(words: Sequence[str], index: int, columns: Sequence[_Column]) -> list[_Column]:
+def _date_columns_near_placeholder(words: Sequence[str], index: int, columns: Sequence[_Column]) -> list[_Column]:
     """Guess which date or time column the placeholder at ``words[index]`` belongs to.
 
     The guess is the nearest date or time column to the left, as in ``created > $1``. If the placeholder starts a

@@ -21,8 +21,8 @@ __all__ = [
     "POSTGRES_SYNTAX",
     "ParsedStatement",
     "Placeholder",
-    "PlaceholderContext",
-    "StatementEffect",
+    "PlaceholderSyntaxRole",
+    "SqlStatementCategory",
     "Syntax",
     "calls_procedure",
     "find_placeholders",
@@ -33,7 +33,7 @@ __all__ = [
 ]
 
 
-class StatementEffect(IntEnum):
+class SqlStatementCategory(IntEnum):
     """The possible effect of a statement on data and transactions. The values must match
     ``ext/bindings/sql_channel.pxi``."""
 
@@ -72,19 +72,19 @@ class ParsedStatement(NamedTuple):
 
     text: bytes
     id: int
-    effect: StatementEffect
+    effect: SqlStatementCategory
     order: tuple[int, ...]
     returns_changed: bool
 
 
-class PlaceholderContext(Enum):
+class PlaceholderSyntaxRole(Enum):
     """The syntactic context of a placeholder."""
 
     COMPARISON_OPERAND = auto()
     """The placeholder is one entire side of a comparison."""
-    IN_LIST = auto()
-    NOT_IN_LIST = auto()
-    ADDED_OR_SUBTRACTED = auto()
+    OPERAND_OF_IN = auto()
+    OPERAND_OF_NOT_IN = auto()
+    PLUS_OR_MINUS_OPERAND = auto()
     """The placeholder is an operand of an addition or subtraction."""
     OTHER = auto()
 
@@ -95,7 +95,7 @@ class Placeholder(NamedTuple):
     parameter_index: int
     start: int
     end: int
-    context: PlaceholderContext
+    context: PlaceholderSyntaxRole
     in_clause_column_count: int = 0
     """For a placeholder in ``IN ($1)``, the number of columns on the left, such as 2 for ``(a, b) IN ($1)``. Otherwise
     0."""
@@ -103,15 +103,16 @@ class Placeholder(NamedTuple):
     """The offset after the closing parenthesis, if the placeholder is alone in ``IN (…)``."""
 
 
-_EFFECT_BY_KEYWORD = {
+_STATEMENT_CATEGORY_BY_KEYWORD = {
     **dict.fromkeys(
-        ("select", "with", "values", "table", "show", "explain", "describe", "desc"), StatementEffect.READS
+        ("select", "with", "values", "table", "show", "explain", "describe", "desc"), SqlStatementCategory.READS
     ),
-    **dict.fromkeys(("insert", "update", "delete", "replace", "merge", "upsert"), StatementEffect.WRITES),
+    **dict.fromkeys(("insert", "update", "delete", "replace", "merge", "upsert"), SqlStatementCategory.WRITES),
     **dict.fromkeys(
-        ("begin", "start", "rollback", "abort", "savepoint", "release", "set"), StatementEffect.CONTROLS_TRANSACTION
+        ("begin", "start", "rollback", "abort", "savepoint", "release", "set"),
+        SqlStatementCategory.CONTROLS_TRANSACTION,
     ),
-    **dict.fromkeys(("commit", "end"), StatementEffect.COMMITS),
+    **dict.fromkeys(("commit", "end"), SqlStatementCategory.COMMITS),
 }
 _TABLE_CHECK_COMMANDS = (
     ["admin", "check"],
@@ -124,7 +125,7 @@ _TABLE_CHECK_COMMANDS = (
 prepared."""
 MAX_PARAMETERS = 65_535
 _SHORT_SQL_CACHE_SIZE, _LONG_SQL_CACHE_SIZE, _MAX_SHORT_SQL_LENGTH = 25_000, 2000, 200
-_MYSQL_PLACEHOLDER = "\0"
+_MYSQL_PARAMETER_SENTINEL = "\0"
 """The character that replaces ``$1``, ``$2`` and so on in a parsed MySQL statement. It must match ``kPlaceholder`` in
 ``ext/servers/mysql/literals.hpp``."""
 _PLACEHOLDER_OR_WORD_PATTERN = r"\$(?P<mark>[0-9]+)|(?P<word>[^\W0-9][\w$]*)|(?P<end>;)"
@@ -155,10 +156,10 @@ def _parse(text: str, syntax: Syntax) -> ParsedStatement:
     reject_unsupported_sql(text, syntax)
     tokens = list(syntax.token_pattern.finditer(text))
     words = [token["word"].lower() for token in tokens if token["word"]]
-    effect = _classify_effect(words)
+    effect = _classify_statement(words)
     placeholders = (
         [token for token in tokens if token["mark"]]
-        if effect is not StatementEffect.UNKNOWN or _takes_parameters(words)
+        if effect is not SqlStatementCategory.UNKNOWN or _takes_parameters(words)
         else []
     )
     order = [int(placeholder["mark"]) - 1 for placeholder in placeholders]
@@ -169,14 +170,15 @@ def _parse(text: str, syntax: Syntax) -> ParsedStatement:
             [0, *(placeholder.end() for placeholder in placeholders)],
             [*(placeholder.start() for placeholder in placeholders), len(text)],
         )
-        text = _MYSQL_PLACEHOLDER.join(text[start:end] for start, end in zip(starts, ends, strict=True))
+        text = _MYSQL_PARAMETER_SENTINEL.join(text[start:end] for start, end in zip(starts, ends, strict=True))
     else:
         order = sorted(set(order))
     may_be_plain = (
-        effect in (StatementEffect.CONTROLS_TRANSACTION, StatementEffect.COMMITS) or words[:2] in _TABLE_CHECK_COMMANDS
+        effect in (SqlStatementCategory.CONTROLS_TRANSACTION, SqlStatementCategory.COMMITS)
+        or words[:2] in _TABLE_CHECK_COMMANDS
     )
     is_plain = may_be_plain and not order and not any(token["end"] for token in tokens)
-    returns_changed = effect is StatementEffect.WRITES and words[0] != "with"
+    returns_changed = effect is SqlStatementCategory.WRITES and words[0] != "with"
     return ParsedStatement(
         text.encode(), 0 if is_plain else next(_statement_ids), effect, tuple(order), returns_changed
     )
@@ -199,17 +201,17 @@ def _lowercase_words(text: str, syntax: Syntax) -> Iterator[str]:
 def find_placeholders(text: str, syntax: Syntax) -> list[Placeholder]:
     """Return a statement's placeholders, each with its syntactic context."""
     pieces = list(iter_tokens(text, syntax))
-    names = [piece[0].lower() for piece in pieces]
+    tokens = [piece[0].lower() for piece in pieces]
     placeholders = []
     for index, piece in enumerate(pieces):
         if piece.lastgroup == "mark":
             placeholder = Placeholder(
-                int(piece["mark"]) - 1, piece.start(), piece.end(), _placeholder_context(names, index)
+                int(piece["mark"]) - 1, piece.start(), piece.end(), _placeholder_context(tokens, index)
             )
-            if placeholder.context in (PlaceholderContext.IN_LIST, PlaceholderContext.NOT_IN_LIST):
-                operator = index - (3 if placeholder.context is PlaceholderContext.NOT_IN_LIST else 2)
+            if placeholder.context in (PlaceholderSyntaxRole.OPERAND_OF_IN, PlaceholderSyntaxRole.OPERAND_OF_NOT_IN):
+                operator = index - (3 if placeholder.context is PlaceholderSyntaxRole.OPERAND_OF_NOT_IN else 2)
                 placeholder = placeholder._replace(
-                    in_clause_column_count=_count_operand_columns(names, operator - 1),
+                    in_clause_column_count=_count_columns_in_tuple(tokens, operator - 1),
                     in_clause_end_offset=pieces[index + 1].end(),
                 )
             placeholders.append(placeholder)
@@ -227,48 +229,51 @@ def iter_tokens(text: str, syntax: Syntax) -> Iterator[re.Match[str]]:
     yield from _OPERATOR_PATTERN.finditer(text, end)
 
 
-def _placeholder_context(names: Sequence[str], index: int) -> PlaceholderContext:
+def _placeholder_context(tokens: Sequence[str], index: int) -> PlaceholderSyntaxRole:
     third, second, before, after = (
-        names[near] if 0 <= near < len(names) else "" for near in (index - 3, index - 2, index - 1, index + 1)
+        tokens[near] if 0 <= near < len(tokens) else "" for near in (index - 3, index - 2, index - 1, index + 1)
     )
     if (second, before, after) == ("in", "(", ")"):
-        return PlaceholderContext.NOT_IN_LIST if third == "not" else PlaceholderContext.IN_LIST
+        return PlaceholderSyntaxRole.OPERAND_OF_NOT_IN if third == "not" else PlaceholderSyntaxRole.OPERAND_OF_IN
     ends_operand = after in ("", ")", ",", ";") or after.isalpha()
     if (before in ("+", "-") and (ends_operand or after in ("+", "-", *COMPARISON_OPERATORS))) or after == "+":
-        return PlaceholderContext.ADDED_OR_SUBTRACTED
+        return PlaceholderSyntaxRole.PLUS_OR_MINUS_OPERAND
     is_right_side = ends_operand and (
         before in (*COMPARISON_OPERATORS, "between") or (third, before) == ("between", "and")
     )
     is_left_side = before in _TOKENS_BEFORE_CONDITION and after in COMPARISON_OPERATORS
     is_item = before in ("(", ",") and after in (",", ")")
-    before_list = names[max(0, _find_opening_paren(names, index) - 1)] if is_item else ""
+    before_list = tokens[max(0, _find_opening_paren(tokens, index) - 1)] if is_item else ""
     if is_right_side or is_left_side or before_list == "in":
-        return PlaceholderContext.COMPARISON_OPERAND
+        return PlaceholderSyntaxRole.COMPARISON_OPERAND
     return (
-        PlaceholderContext.ADDED_OR_SUBTRACTED if before_list in _FUNCTIONS_WITH_INTERVALS else PlaceholderContext.OTHER
+        PlaceholderSyntaxRole.PLUS_OR_MINUS_OPERAND
+        if before_list in _FUNCTIONS_WITH_INTERVALS
+        else PlaceholderSyntaxRole.OTHER
     )
 
 
-def _find_opening_paren(names: Sequence[str], inside: int) -> int:
+def _find_opening_paren(tokens: Sequence[str], inside: int) -> int:
     """Search backwards from the token ``names[inside]`` for the enclosing opening parenthesis, and return its index.
     Return 0 if there is none within ``_MAX_PAREN_SEARCH_TOKENS`` tokens."""
     depth = 0
     for index in range(inside, max(-1, inside - _MAX_PAREN_SEARCH_TOKENS), -1):
-        depth += (names[index] == ")") - (names[index] == "(")
+        depth += (tokens[index] == ")") - (tokens[index] == "(")
         if depth < 0:
             return index
     return 0
 
 
-def _count_operand_columns(names: Sequence[str], last: int) -> int:
-    """Return the number of columns in the operand that ends at ``last``, such as 2 for ``(a, b)``."""
-    if last < 0 or names[last] != ")":
+def _count_columns_in_tuple(tokens: Sequence[str], last_token_index: int) -> int:
+    """Return the number of columns in the operand that ends at ``last_token_index``, such as 2 for ``(a, b)``."""
+    if last_token_index < 0 or tokens[last_token_index] != ")":
         return 1
-    opening = _find_opening_paren(names, last - 1)
-    if names[opening - 1] not in _TOKENS_BEFORE_CONDITION or names[opening + 1] == "select":
+    opening = _find_opening_paren(tokens, last_token_index - 1)
+    if tokens[opening - 1] not in _TOKENS_BEFORE_CONDITION or tokens[opening + 1] == "select":
         return 1
     return 1 + sum(
-        names[index] == "," and _find_opening_paren(names, index) == opening for index in range(opening, last)
+        tokens[index] == "," and _find_opening_paren(tokens, index) == opening
+        for index in range(opening, last_token_index)
     )
 
 
@@ -292,16 +297,20 @@ def reject_unsupported_sql(text: str, syntax: Syntax) -> None:
             )
 
 
-def _classify_effect(words: list[str]) -> StatementEffect:
+def _classify_statement(words: list[str]) -> SqlStatementCategory:
     if words[:3] == ["begin", "not", "atomic"]:
-        return StatementEffect.UNKNOWN
+        return SqlStatementCategory.UNKNOWN
     if words[:2] in _TABLE_CHECK_COMMANDS:
-        return StatementEffect.READS
-    effect = _EFFECT_BY_KEYWORD.get(words[0], StatementEffect.UNKNOWN) if words else StatementEffect.UNKNOWN
-    if effect is StatementEffect.READS and words[0] in ("with", "explain"):
+        return SqlStatementCategory.READS
+    effect = (
+        _STATEMENT_CATEGORY_BY_KEYWORD.get(words[0], SqlStatementCategory.UNKNOWN)
+        if words
+        else SqlStatementCategory.UNKNOWN
+    )
+    if effect is SqlStatementCategory.READS and words[0] in ("with", "explain"):
         after_no_lock = (word for before, word in itertools.pairwise(words) if before not in ("for", "key"))
         if any(word in ("insert", "update", "delete", "merge") for word in after_no_lock):
-            return StatementEffect.WRITES
+            return SqlStatementCategory.WRITES
     return effect
 
 

@@ -30,46 +30,64 @@ if TYPE_CHECKING:
 __all__ = ["ParameterTypes", "TypeLookupRequest"]
 
 # PostgreSQL type OIDs
-_UNSPECIFIED_OID, _BOOL, _BYTEA, _INT8, _INT2, _INT4, _TEXT, _JSON, _POINT = 0, 16, 17, 20, 21, 23, 25, 114, 600
-_FLOAT4, _FLOAT8, _DATE, _TIME, _TIMESTAMP, _TIMESTAMPTZ, _INTERVAL = 700, 701, 1082, 1083, 1114, 1184, 1186
-_CHAR, _VARCHAR, _NUMERIC, _UUID, _JSONB = 1042, 1043, 1700, 2950, 3802
-_TEXT_ARRAY, _CHAR_ARRAY, _VARCHAR_ARRAY, _INT8_ARRAY, _FLOAT8_ARRAY = 1009, 1014, 1015, 1016, 1022
-_INTEGER_OIDS = (_INT2, _INT4, _INT8)
-_NUMBER_OIDS = (*_INTEGER_OIDS, _FLOAT4, _FLOAT8, _NUMERIC)
-_INT_PARAMETER_TYPE_BY_COLUMN_TYPE = {_FLOAT4: _FLOAT8} | {
-    same: same for same in (_INT8, _FLOAT8, _NUMERIC, _TEXT, _VARCHAR)
+_UNSPECIFIED_OID, _BOOL_OID, _BYTEA_OID, _INT8_OID, _INT2_OID, _INT4_OID, _TEXT_OID, _JSON_OID, _POINT_OID = (
+    0,
+    16,
+    17,
+    20,
+    21,
+    23,
+    25,
+    114,
+    600,
+)
+_FLOAT4_OID, _FLOAT8_OID, _DATE_OID, _TIME_OID, _TIMESTAMP_OID, _TIMESTAMPTZ_OID, _INTERVAL_OID = (
+    700,
+    701,
+    1082,
+    1083,
+    1114,
+    1184,
+    1186,
+)
+_CHAR_OID, _VARCHAR_OID, _NUMERIC_OID, _UUID_OID, _JSONB_OID = 1042, 1043, 1700, 2950, 3802
+_TEXT_ARRAY_OID, _CHAR_ARRAY_OID, _VARCHAR_ARRAY_OID, _INT8_ARRAY_OID, _FLOAT8_ARRAY_OID = 1009, 1014, 1015, 1016, 1022
+_INTEGER_OIDS = (_INT2_OID, _INT4_OID, _INT8_OID)
+_NUMBER_OIDS = (*_INTEGER_OIDS, _FLOAT4_OID, _FLOAT8_OID, _NUMERIC_OID)
+_INT_PARAMETER_TYPE_BY_COLUMN_TYPE = {_FLOAT4_OID: _FLOAT8_OID} | {
+    same: same for same in (_INT8_OID, _FLOAT8_OID, _NUMERIC_OID, _TEXT_OID, _VARCHAR_OID)
 }
 _TYPE_NOT_CHOSEN = -1
 
-_PREFERRED_TYPES = {
-    ValueKind.BOOLEAN: _BOOL,
-    ValueKind.INTEGER: _INT4,
-    ValueKind.LARGE_INTEGER: _INT8,
-    ValueKind.FLOAT: _FLOAT8,
-    ValueKind.WHOLE_FLOAT: _FLOAT8,
-    ValueKind.DECIMAL: _NUMERIC,
-    ValueKind.WHOLE_DECIMAL: _NUMERIC,
-    ValueKind.BYTES: _BYTEA,
-    ValueKind.INTERVAL: _INTERVAL,
+_DEFAULT_OID_BY_VALUE_KIND = {
+    ValueKind.BOOLEAN: _BOOL_OID,
+    ValueKind.INTEGER: _INT4_OID,
+    ValueKind.LARGE_INTEGER: _INT8_OID,
+    ValueKind.FLOAT: _FLOAT8_OID,
+    ValueKind.INTEGER_VALUED_FLOAT: _FLOAT8_OID,
+    ValueKind.DECIMAL: _NUMERIC_OID,
+    ValueKind.INTEGER_VALUED_DECIMAL: _NUMERIC_OID,
+    ValueKind.BYTES: _BYTEA_OID,
+    ValueKind.INTERVAL: _INTERVAL_OID,
 }
 """The PostgreSQL type in which to send each kind of Python value by default. For unlisted kinds, the server infers the
 type."""
-_FALLBACK_TYPES = {
-    ValueKind.DATE: _DATE,
-    ValueKind.TIME: _TIME,
-    ValueKind.DATETIME: _TIMESTAMP,
-    ValueKind.AWARE_DATETIME: _TIMESTAMPTZ,
-    ValueKind.UUID: _UUID,
-    ValueKind.JSON: _JSONB,
-    ValueKind.LIST: _TEXT_ARRAY,
-    ValueKind.LIST_OF_INTEGERS: _INT8_ARRAY,
-    ValueKind.LIST_OF_FLOATS: _FLOAT8_ARRAY,
+_FALLBACK_OID_BY_VALUE_KIND = {
+    ValueKind.DATE: _DATE_OID,
+    ValueKind.TIME: _TIME_OID,
+    ValueKind.DATETIME: _TIMESTAMP_OID,
+    ValueKind.AWARE_DATETIME: _TIMESTAMPTZ_OID,
+    ValueKind.UUID: _UUID_OID,
+    ValueKind.JSON: _JSONB_OID,
+    ValueKind.LIST: _TEXT_ARRAY_OID,
+    ValueKind.LIST_OF_INTEGERS: _INT8_ARRAY_OID,
+    ValueKind.LIST_OF_FLOATS: _FLOAT8_ARRAY_OID,
 }
 """The type OID for each value kind if the server infers no type, or a wrong one."""
 _UNSUITABLE_INFERRED_TYPES = {
-    ValueKind.DATE: (_INTERVAL, *_NUMBER_OIDS),
-    ValueKind.DATETIME: (_INTERVAL, *_NUMBER_OIDS),
-    ValueKind.AWARE_DATETIME: (_INTERVAL, *_NUMBER_OIDS),
+    ValueKind.DATE: (_INTERVAL_OID, *_NUMBER_OIDS),
+    ValueKind.DATETIME: (_INTERVAL_OID, *_NUMBER_OIDS),
+    ValueKind.AWARE_DATETIME: (_INTERVAL_OID, *_NUMBER_OIDS),
 }
 _KINDS_NEEDING_EXPLICIT_TYPE = (ValueKind.BOOLEAN, ValueKind.LIST, ValueKind.LIST_OF_INTEGERS, ValueKind.LIST_OF_FLOATS)
 """The kinds of Python value whose PostgreSQL type must be chosen before they are sent, because the type determines
@@ -137,7 +155,7 @@ class ParameterTypes:
         """
         if is_in_transaction:  # an error would abort the transaction
             yield TypeLookupRequest(b"SAVEPOINT " + _SAVEPOINT_NAME)
-        while (kinds := self._next_value_types_to_resolve(values)) is not None:
+        while (kinds := self._find_uncached_value_types(values)) is not None:
             types = yield from _TypeResolver(self, kinds, is_in_transaction).resolve_types()
             if types is None:
                 break
@@ -150,13 +168,13 @@ class ParameterTypes:
         """Encode a list for a parameter type that needs a special format, such as JSON. Return ``None`` if the default
         array literal will do."""
         with suppress(TypeError, ValueError):  # the server then rejects the default encoding
-            if chosen_type in (_JSON, _JSONB):
+            if chosen_type in (_JSON_OID, _JSONB_OID):
                 return json_text(items)
-            if chosen_type in (_TEXT_ARRAY, _CHAR_ARRAY, _VARCHAR_ARRAY) and bytes in map(type, items):
+            if chosen_type in (_TEXT_ARRAY_OID, _CHAR_ARRAY_OID, _VARCHAR_ARRAY_OID) and bytes in map(type, items):
                 return array_literal(items, decodes_bytes=True)
         return None
 
-    def _next_value_types_to_resolve(self, values: Iterable[tuple[int, int]]) -> list[ValueKind] | None:
+    def _find_uncached_value_types(self, values: Iterable[tuple[int, int]]) -> list[ValueKind] | None:
         """Return the Python type (``ValueKind``) of each parameter, as input for the next PostgreSQL type lookup.
         Return ``None`` if no more lookups are needed.
 
@@ -204,7 +222,9 @@ class _TypeResolver:
             for index, kind in kinds.items()
             if best.parameter_types[index] in _UNSUITABLE_INFERRED_TYPES.get(kind, ())
         ]
-        best = yield from self._try_type_changes(best, {index: _FALLBACK_TYPES[kinds[index]] for index in wrong})
+        best = yield from self._try_type_changes(
+            best, {index: _FALLBACK_OID_BY_VALUE_KIND[kinds[index]] for index in wrong}
+        )
         better = yield from self._find_usable_inferred_types(best)
         best = yield from self._try_type_changes(best, better, keeps_columns=True)
         if self._statement.is_insert_only:  # so that a text has the type of the numbers in its column
@@ -214,14 +234,14 @@ class _TypeResolver:
             for index, kind in kinds.items()
         ]
         for index in self._statement.compared:
-            if kinds[index] >= ValueKind.LIST and types[index] in (_TEXT, _CHAR):
-                types[index] = _TEXT_ARRAY  # the server then rejects the comparison, instead of finding no row
+            if kinds[index] >= ValueKind.LIST and types[index] in (_TEXT_OID, _CHAR_OID):
+                types[index] = _TEXT_ARRAY_OID  # the server then rejects the comparison, instead of finding no row
         return types
 
     def _find_accepted_types(self) -> LookupGenerator[_DescribeResult | None]:
         """Find parameter types that the server accepts. As many parameters as possible keep the natural type of their
         Python value, such as ``float8`` for a ``float``."""
-        first_choices = [_PREFERRED_TYPES.get(kind, _UNSPECIFIED_OID) for kind in self._kinds]
+        first_choices = [_DEFAULT_OID_BY_VALUE_KIND.get(kind, _UNSPECIFIED_OID) for kind in self._kinds]
         accepted = yield from self._describe_statement(first_choices)
         if accepted is not None or self._last_error not in _TYPE_ERROR_CODES:
             return accepted
@@ -232,8 +252,12 @@ class _TypeResolver:
 
     def _fallback_type_combinations(self, first_choices: Sequence[int]) -> Iterator[tuple[int, ...]]:
         kinds = self._kinds
-        inferred = [_INTERVAL if kind == ValueKind.INTERVAL else _UNSPECIFIED_OID for kind in kinds]
-        for own_types in ({}, _FALLBACK_TYPES, _FALLBACK_TYPES | {ValueKind.TEXT: _TEXT, ValueKind.NULL: _TEXT}):
+        inferred = [_INTERVAL_OID if kind == ValueKind.INTERVAL else _UNSPECIFIED_OID for kind in kinds]
+        for own_types in (
+            {},
+            _FALLBACK_OID_BY_VALUE_KIND,
+            _FALLBACK_OID_BY_VALUE_KIND | {ValueKind.TEXT: _TEXT_OID, ValueKind.NULL: _TEXT_OID},
+        ):
             for others in (first_choices, inferred):
                 yield tuple(map(own_types.get, kinds, others))
         yield (_UNSPECIFIED_OID,) * len(kinds)
@@ -257,32 +281,32 @@ class _TypeResolver:
         # Bytes become text only where the server would convert any type to text, and so print them in hex. The type
         # point tests for that: md5($1), which is meaningful for bytes, rejects it.
         of_bytes = [index for index in better if self._kinds[index] == ValueKind.BYTES]
-        with_points = yield from self._try_type_changes(best, dict.fromkeys(of_bytes, _POINT))
+        with_points = yield from self._try_type_changes(best, dict.fromkeys(of_bytes, _POINT_OID))
         return {
             index: better[index]
             for index in better
-            if index not in of_bytes or with_points.requested_types[index] == _POINT
+            if index not in of_bytes or with_points.requested_types[index] == _POINT_OID
         }
 
     def _may_use_inferred_type(self, index: int) -> bool:
         kind = self._kinds[index]
         if kind in (ValueKind.INTEGER, ValueKind.LARGE_INTEGER):
             return self._statement.is_insert_only
-        if kind in (ValueKind.WHOLE_DECIMAL, ValueKind.INTERVAL):
+        if kind in (ValueKind.INTEGER_VALUED_DECIMAL, ValueKind.INTERVAL):
             return index in self._statement.compared
-        return kind in (ValueKind.FLOAT, ValueKind.WHOLE_FLOAT, ValueKind.BYTES)
+        return kind in (ValueKind.FLOAT, ValueKind.INTEGER_VALUED_FLOAT, ValueKind.BYTES)
 
     def _usable_inferred_type(self, index: int, inferred: int) -> int | None:
         kind = self._kinds[index]
         if kind == ValueKind.BYTES:
-            return None if inferred == _BYTEA else inferred
+            return None if inferred == _BYTEA_OID else inferred
         if kind in (ValueKind.INTEGER, ValueKind.LARGE_INTEGER):  # so that all numbers of a column have one type
             return _INT_PARAMETER_TYPE_BY_COLUMN_TYPE.get(inferred)
         if kind == ValueKind.INTERVAL:
-            return _TIME if inferred == _TIME else None
+            return _TIME_OID if inferred == _TIME_OID else None
         if inferred in _INTEGER_OIDS and kind != ValueKind.FLOAT and index in self._statement.compared:
-            return _INT8
-        return _NUMERIC if inferred == _NUMERIC else None
+            return _INT8_OID
+        return _NUMERIC_OID if inferred == _NUMERIC_OID else None
 
     def _try_type_changes(
         self, start: _DescribeResult, changes: dict[int, int], *, keeps_columns: bool = False

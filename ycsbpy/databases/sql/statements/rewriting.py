@@ -14,8 +14,8 @@ from decimal import Decimal
 from enum import Enum, auto
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ycsbpy.databases.sql.statements.mysql_time_zones import find_parameters_to_send_in_utc
-from ycsbpy.databases.sql.statements.parsing import MAX_PARAMETERS, PlaceholderContext
+from ycsbpy.databases.sql.statements.mysql_time_zones import find_datetime_placeholders
+from ycsbpy.databases.sql.statements.parsing import MAX_PARAMETERS, PlaceholderSyntaxRole
 from ycsbpy.databases.sql.statements.values import LIST_PARAMETER_HINT, MICROSECOND
 
 if TYPE_CHECKING:
@@ -74,7 +74,9 @@ class StatementRewriter:
         }
         conditions = [range(*found.span()) for found in _CONDITION_CLAUSE_PATTERN.finditer(text)]
         compared = (
-            placeholder for placeholder in placeholders if placeholder.context is PlaceholderContext.COMPARISON_OPERAND
+            placeholder
+            for placeholder in placeholders
+            if placeholder.context is PlaceholderSyntaxRole.COMPARISON_OPERAND
         )
         self._in_conditions = [
             placeholder.parameter_index
@@ -88,7 +90,7 @@ class StatementRewriter:
         type. The connection must then run ``fetch_column_types`` and call ``rewrite_for_values`` again."""
 
     def fetch_column_types(self) -> Generator[Any, Any, None]:
-        self._utc_placeholders = yield from find_parameters_to_send_in_utc(self._text)
+        self._utc_placeholders = yield from find_datetime_placeholders(self._text)
         self._variants.clear()
         self.needs_column_types = False
 
@@ -205,7 +207,7 @@ class StatementRewriter:
         For example, on PostgreSQL, ``x IN ()`` becomes ``x IN (NULL) IS TRUE``. This is always false, so the server
         need not read the table.
         """
-        if placeholder.context is PlaceholderContext.NOT_IN_LIST:
+        if placeholder.context is PlaceholderSyntaxRole.OPERAND_OF_NOT_IN:
             return f"{nulls}) IS NOT FALSE"
         if not self._is_mysql:
             return f"{nulls}) IS TRUE"
@@ -232,7 +234,7 @@ def _choose_placeholder_binding(placeholder: Placeholder, shape: ParameterShape)
         return _BindMode.ONE_PARAMETER_PER_ITEM, [
             _CONVERT_TZ_TEMPLATE if form == _CONVERT_TZ_TEMPLATE else _PLAIN_PLACEHOLDER_TEMPLATE for form in shape
         ]
-    if shape == _INTERVAL_TEMPLATE and placeholder.context is PlaceholderContext.ADDED_OR_SUBTRACTED:
+    if shape == _INTERVAL_TEMPLATE and placeholder.context is PlaceholderSyntaxRole.PLUS_OR_MINUS_OPERAND:
         return _BindMode.INTERVAL_AS_MICROSECONDS, [_INTERVAL_TEMPLATE]
     return _BindMode.SINGLE_VALUE, [
         _CONVERT_TZ_TEMPLATE if shape == _CONVERT_TZ_TEMPLATE else _PLAIN_PLACEHOLDER_TEMPLATE

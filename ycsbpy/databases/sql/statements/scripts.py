@@ -90,7 +90,7 @@ def split_script(text: str, syntax: Syntax) -> list[ScriptStatement] | None:
 def _join_segments(text: str, segments: Sequence[_StatementFragment], syntax: Syntax) -> list[ScriptStatement]:
     steps, first, line, counted = [], 0, 1, 0
     while first < len(segments):
-        last = _last_segment_index(segments, first, is_mysql=syntax.is_mysql)
+        last = _find_end_of_statement(segments, first, is_mysql=syntax.is_mysql)
         start = segments[first].start
         line, counted = line + text.count("\n", counted, start), start
         steps.append(ScriptStatement(text[start : segments[last].end].rstrip(), line))
@@ -184,7 +184,7 @@ def _check_psql_command(text: str, line: int, caller: str) -> None:
         raise ScriptRefusedError(f"{caller}: line {line} of the script has {command}, which only psql can do; {advice}")
 
 
-def _last_segment_index(segments: Sequence[_StatementFragment], first: int, *, is_mysql: bool) -> int:
+def _find_end_of_statement(segments: Sequence[_StatementFragment], first: int, *, is_mysql: bool) -> int:
     """Return the index of the last segment of the statement that begins at ``segments[first]``.
 
     ``segments`` is an SQL script split at semicolons. Most statements are one segment, but the body of a stored routine

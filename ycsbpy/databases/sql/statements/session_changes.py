@@ -12,7 +12,7 @@ from ycsbpy.databases.sql.statements.parsing import iter_tokens
 if TYPE_CHECKING:
     from ycsbpy.databases.sql.statements.parsing import Syntax
 
-__all__ = ["changes_session", "restarts_transaction"]
+__all__ = ["modifies_session_state", "restarts_transaction"]
 
 _MAX_LEADING_TOKENS = 12
 _CHAINED_COMMIT_PATTERN = re.compile(r"(commit|end) (work |transaction )?and chain\b")
@@ -33,7 +33,7 @@ def restarts_transaction(text: str, syntax: Syntax) -> bool:
     return bool(_CHAINED_COMMIT_PATTERN.match(beginning) or (syntax.is_mysql and _BEGIN_PATTERN.match(beginning)))
 
 
-def changes_session(text: str, syntax: Syntax) -> bool:
+def modifies_session_state(text: str, syntax: Syntax) -> bool:
     """Return whether a statement changes session state, such as a setting or a temporary table."""
     beginning = _leading_tokens(text, syntax)
     return bool(

@@ -38,9 +38,9 @@ class ValueKind(IntEnum):
     INTEGER = 2
     LARGE_INTEGER = 3
     FLOAT = 4
-    WHOLE_FLOAT = 5
+    INTEGER_VALUED_FLOAT = 5
     DECIMAL = 6
-    WHOLE_DECIMAL = 7
+    INTEGER_VALUED_DECIMAL = 7
     TEXT = 8
     BYTES = 9
     DATE = 10

@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.tikv.errors import ApplyCertainty
+from ycsbpy.databases.tikv.errors import WriteOutcome
 from ycsbpy.databases.tikv.region_client import CallFailed, RegionClient
 from ycsbpy.databases.tikv.txn.commit import CommitOptions, Committer
 from ycsbpy.databases.tikv.txn.locks import LockManager
@@ -180,7 +180,7 @@ class Transaction:
                 await held.lock(key)
         except CallFailed as error:
             self.rollback()
-            nothing_sent = [failure._replace(apply_certainty=ApplyCertainty.NOT_APPLIED) for failure in error.failures]
+            nothing_sent = [failure._replace(write_outcome=WriteOutcome.NOT_APPLIED) for failure in error.failures]
             raise CallFailed(nothing_sent) from None
 
     def rollback(self) -> None:

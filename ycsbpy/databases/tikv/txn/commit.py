@@ -20,8 +20,8 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.databases.tikv.errors import (
     LOST_RESPONSE_FAILURE,
     WRITE_CONFLICT,
-    ApplyCertainty,
     Failure,
+    WriteOutcome,
     classify_key_error,
 )
 from ycsbpy.databases.tikv.lock_resolver import LockState
@@ -176,7 +176,7 @@ class Committer:
                 break
             if any(error.locked.lock_version > self._start_ts for error in response.errors) and not self._for_update_ts:
                 raise CallFailed(
-                    [Failure(WRITE_CONFLICT, ApplyCertainty.NOT_APPLIED, "a later transaction has locked a key")]
+                    [Failure(WRITE_CONFLICT, WriteOutcome.NOT_APPLIED, "a later transaction has locked a key")]
                 )
             await wait_for_locks(response.errors, self._locks, self._start_ts, backoff, self._deadline)
         self._prewrite_responses.append(response)
@@ -283,5 +283,5 @@ class Committer:
         elif self._prewrite_responses or self._for_update_ts or any(call.may_have_run for call in self._prewrites):
             self._locks.roll_back(self._start_ts, self._keys)
         raise CallFailed(
-            [failure._replace(apply_certainty=ApplyCertainty.NOT_APPLIED) for failure in error.failures]
+            [failure._replace(write_outcome=WriteOutcome.NOT_APPLIED) for failure in error.failures]
         ) from None

@@ -13,7 +13,7 @@ from collections import OrderedDict
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ycsbpy.databases.tikv.errors import ApplyCertainty, Failure, classify_key_error
+from ycsbpy.databases.tikv.errors import Failure, WriteOutcome, classify_key_error
 from ycsbpy.databases.tikv.lock_resolver import LockResolution, LockState
 from ycsbpy.databases.tikv.region_client import CallFailed, StoreRpc
 from ycsbpy.databases.tikv.txn.timestamps import MAX_TS, ms_between
@@ -34,7 +34,7 @@ _LARGE_TXN_KEYS = 16
 Region in one request, instead of key by key."""
 _LOCK_CLEANUP_IDLE_TIMEOUT_S = 2.0
 """How long ``close`` waits for background lock cleanup that makes no progress."""
-_BACKGROUND_TIMEOUT_S = 20.0
+_LOCK_CLEANUP_TIMEOUT_S = 20.0
 
 
 class _TxnStatus(NamedTuple):
@@ -64,7 +64,7 @@ class LockBackoff:
         seconds = min((0.5 + random.random() / 2) * self._next_s, max_ms / 1000)  # noqa: S311
         if asyncio.get_running_loop().time() + seconds >= deadline:
             reason = f"the lock of transaction {lock.lock_version} was not removed in time"
-            raise CallFailed([Failure("locked", ApplyCertainty.NOT_APPLIED, reason)])
+            raise CallFailed([Failure("locked", WriteOutcome.NOT_APPLIED, reason)])
         await asyncio.sleep(seconds)
         self._next_s = min(2 * self._next_s, self._max_s)
 
@@ -119,13 +119,13 @@ class LockManager:
         status = await self._txn_status(lock, 0 if is_write else start_ts, deadline)
         if status.ttl_left_ms:
             if status.is_min_commit_ts_pushed and not is_write:
-                return LockResolution(LockState.IGNORED)
+                return LockResolution(LockState.READER_MAY_BYPASS)
             return LockResolution(LockState.ALIVE, status.ttl_left_ms)
         if is_write:
             await self._remove_lock(lock, status, deadline)
             return LockResolution(LockState.REMOVED)
         self.run_in_background(self._remove_lock(lock, status, background_cleanup_deadline()))
-        return LockResolution(LockState.COMMITTED if 0 < status.commit_ts <= start_ts else LockState.IGNORED)
+        return LockResolution(LockState.COMMITTED if 0 < status.commit_ts <= start_ts else LockState.READER_MAY_BYPASS)
 
     async def resolve_commit(self, start_ts: int, primary: bytes, keys: Iterable[bytes], deadline: float) -> int:
         """Determine whether a transaction was committed although the response was lost. If it was not, roll it back.
@@ -318,4 +318,4 @@ class LockManager:
 
 def background_cleanup_deadline() -> float:
     """Return the deadline for a background lock cleanup that starts now, on the event loop's clock."""
-    return asyncio.get_running_loop().time() + _BACKGROUND_TIMEOUT_S
+    return asyncio.get_running_loop().time() + _LOCK_CLEANUP_TIMEOUT_S

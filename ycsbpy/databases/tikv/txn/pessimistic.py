@@ -13,7 +13,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.tikv.errors import ApplyCertainty, Failure
+from ycsbpy.databases.tikv.errors import Failure, WriteOutcome
 from ycsbpy.databases.tikv.region_client import CallFailed, StoreRpc
 from ycsbpy.databases.tikv.txn.commit import wait_for_locks
 from ycsbpy.databases.tikv.txn.locks import LockBackoff
@@ -30,7 +30,7 @@ _LOCK_TTL_S = 20.0
 _TTL_MARGIN_S = 3.0
 """The maximum time by which a lock outlives its transaction's deadline."""
 _DEADLOCK_FAILURE = Failure(
-    "deadlock", ApplyCertainty.NOT_APPLIED, "it waited long for a lock while it held that of a later key"
+    "deadlock", WriteOutcome.NOT_APPLIED, "it waited long for a lock while it held that of a later key"
 )
 
 

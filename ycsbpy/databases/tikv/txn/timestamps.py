@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
-from ycsbpy.databases.tikv.errors import ApplyCertainty, Failure
+from ycsbpy.databases.tikv.errors import Failure, WriteOutcome
 from ycsbpy.databases.tikv.pd_client import CancellablePdCalls
 from ycsbpy.databases.tikv.region_client import CallFailed, connect
 from ycsbpy.errors import ClusterError
@@ -74,7 +74,7 @@ class TsoClient:
             async with asyncio.timeout_at(deadline):
                 return await waiter
         except TimeoutError:
-            raise CallFailed([Failure("no_timestamp", ApplyCertainty.NOT_APPLIED, self._last_error)]) from None
+            raise CallFailed([Failure("no_timestamp", WriteOutcome.NOT_APPLIED, self._last_error)]) from None
 
     async def _serve_waiters(self) -> None:
         pause = _INITIAL_BACKOFF_S
