@@ -8,7 +8,7 @@ import pytest
 import reportkit
 from planted_causes import recorded
 
-from ycsbpy.diagnosis.call_profiles import CallProfile, choose_dominant_call
+from ycsbpy.diagnosis.call_profiles import StatementProfile, choose_most_time_consuming_call
 from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS, StatementCounts
 from ycsbpy.measure.diagnosis import get_most_time_consuming_call, get_server_counters
@@ -130,7 +130,7 @@ def test_the_statement_whose_time_differs_most(old, new, ending):
 )
 def test_only_a_statement_that_the_user_has_written_is_named(text, is_named):
     counts = StatementCounts(1, sum_ns=50)
-    call = CallProfile(
+    call = StatementProfile(
         "add",
         text,
         counts,
@@ -139,7 +139,7 @@ def test_only_a_statement_that_the_user_has_written_is_named(text, is_named):
         total_operation_ns=100,
         fastest_operation_ns=100,
     )
-    assert (choose_dominant_call([call], None, ["add"]) is not None) == is_named
+    assert (choose_most_time_consuming_call([call], None, ["add"]) is not None) == is_named
 
 
 @pytest.mark.parametrize(("running_ms", "is_named"), [(8, True), (1, False)])

@@ -24,9 +24,9 @@ if TYPE_CHECKING:
     from ycsbpy.measure.store_info import Store
     from ycsbpy.measure.summary import Series, Summary
 
-__all__ = ["compute_latency_breakdowns", "latency_breakdown_of", "stage_latencies_of_request"]
+__all__ = ["compute_latency_breakdowns", "latency_breakdown_of", "request_time_per_stage"]
 
-NsByLatencyComponent = dict[str, float]
+LatencyByComponent = dict[str, float]
 
 _MAX_STORE_TO_CLIENT_LATENCY_RATIO = 1.25
 """The factor by which the mean latency in a store's metrics may exceed the latency that the client measured.
@@ -75,7 +75,7 @@ def compute_latency_breakdowns(summary: Summary, stores: Sequence[Store]) -> tup
     ]
     current = [store for store in stores if _has_fresh_metrics(store, request_types)]
     stages = {
-        request_type: stage_latencies_of_request(request_type, current, request_types) for request_type in request_types
+        request_type: request_time_per_stage(request_type, current, request_types) for request_type in request_types
     }
     trip_ns = round_trip_ns(summary, ping_times_s(stores))
     return tuple(
@@ -113,7 +113,7 @@ def _series_of_all_outcomes(summary: Summary, name: str) -> list[Series]:
     return [summary.series[name + end] for end in _OUTCOME_SUFFIXES if name + end in summary.series]
 
 
-def _time_in_script_and_backoff(summary: Summary, name: str) -> NsByLatencyComponent:
+def _time_in_script_and_backoff(summary: Summary, name: str) -> LatencyByComponent:
     """Return the time that a scenario spent in its own code, and in backoff after conflicts."""
     counts = [each for operation, each in summary.calls.items() if name in (operation, TOTAL)]
     return {"scenario": sum(each.own_ns for each in counts), "locks": sum(each.paused_ns for each in counts)}
@@ -123,8 +123,8 @@ def _compute_latency_breakdown(
     name: str,
     series: Sequence[Series],
     sums: Mapping[str, float],
-    stages: Mapping[str, NsByLatencyComponent],
-    outside: NsByLatencyComponent,
+    stages: Mapping[str, LatencyByComponent],
+    outside: LatencyByComponent,
 ) -> Breakdown:
     count, service = sum(one.count for one in series), sum(one.service.sum_ns for one in series)
     response = count * sum(one.latencies().sum_ns for one in series) / sum(one.latencies().total for one in series)
@@ -135,21 +135,21 @@ def _compute_latency_breakdown(
     requests = []
     for request_type, from_metrics in stages.items():
         parts = _scale_latencies(
-            _stage_latencies_from_responses(request_type, sums, from_metrics) or from_metrics,
+            _time_per_stage_from_responses(request_type, sums, from_metrics) or from_metrics,
             sums.get(f"{request_type}.count", 0),
         )
         seen = sums.get(f"{request_type}.ns")
         if sum(parts.values()) > _MAX_STORE_TO_CLIENT_LATENCY_RATIO * (seen or left):
             parts = {}
-        requests.append(_fit_latencies_to_total(parts, seen, "rest") if seen else parts)
+        requests.append(_adjust_latencies_to_sum(parts, seen, "rest") if seen else parts)
     # The requests of a batch overlap, so their sum can exceed the time of the operation.
-    parts = {"client": response - service, **waits, **_fit_latencies_to_total(added(requests), left, "rest")}
+    parts = {"client": response - service, **waits, **_adjust_latencies_to_sum(added(requests), left, "rest")}
     return Breakdown(name, count, {part: round(parts[part] / count) for part in PARTS if parts.get(part, 0) >= count})
 
 
-def _stage_latencies_from_responses(
-    request_type: str, sums: Mapping[str, float], from_metrics: NsByLatencyComponent
-) -> NsByLatencyComponent:
+def _time_per_stage_from_responses(
+    request_type: str, sums: Mapping[str, float], from_metrics: LatencyByComponent
+) -> LatencyByComponent:
     """Return the mean time that one request type spent in each stage inside TiKV, such as queueing, fsync and apply.
 
     The source is the time details that TiKV attaches to responses. The result is empty if no response had them.
@@ -168,18 +168,18 @@ def _stage_latencies_from_responses(
     sampled_ns = sums.get(f"{request_type}.detailed_ns", 0)
     weight = max(responses, sums[f"{request_type}.count"] * sampled_ns / (sums.get(f"{request_type}.ns") or 1))
     parts = _scale_latencies(
-        _fit_latencies_to_total(parts, sums.get(f"{request_type}.store_ns", 0), "store_rest"), 1 / weight
+        _adjust_latencies_to_sum(parts, sums.get(f"{request_type}.store_ns", 0), "store_rest"), 1 / weight
     )
     # If the read pool has a queue, TiKV merges gets, and their responses report neither queue nor read time.
     unreported = {stage: from_metrics.get(stage, 0) - parts.get(stage, 0) for stage in ("read_queue", "read")}
     unreported["read"] -= parts.get("block_read", 0)
     unexplained = parts.pop("store_rest", 0)
-    return added([parts, _fit_latencies_to_total(unreported, unexplained, "store_rest")])
+    return added([parts, _adjust_latencies_to_sum(unreported, unexplained, "store_rest")])
 
 
-def stage_latencies_of_request(
+def request_time_per_stage(
     request_type: str, stores: Sequence[Store], request_types: Collection[str]
-) -> NsByLatencyComponent:
+) -> LatencyByComponent:
     """Return the mean time that one request type spent in each stage inside TiKV, such as queueing, fsync and apply.
 
     The source is the stores' Prometheus metrics.
@@ -187,8 +187,10 @@ def stage_latencies_of_request(
     rate = sum(store.rate(f"{request_type}.count") for store in stores)
     return added(
         _scale_latencies(
-            _fit_latencies_to_total(
-                _stage_latencies_in_store(request_type, store, request_types), store.mean_ns(request_type), "store_rest"
+            _adjust_latencies_to_sum(
+                _time_per_stage_from_store_metrics(request_type, store, request_types),
+                store.mean_ns(request_type),
+                "store_rest",
             ),
             store.rate(f"{request_type}.count") / rate,
         )
@@ -197,7 +199,9 @@ def stage_latencies_of_request(
     )
 
 
-def _stage_latencies_in_store(request_type: str, store: Store, request_types: Collection[str]) -> NsByLatencyComponent:
+def _time_per_stage_from_store_metrics(
+    request_type: str, store: Store, request_types: Collection[str]
+) -> LatencyByComponent:
     calls = sum(
         store.count(each)
         for each in (READ_REQUEST_TYPES if request_type in READ_REQUEST_TYPES else WRITE_REQUEST_TYPES)
@@ -222,8 +226,8 @@ def _stage_latencies_in_store(request_type: str, store: Store, request_types: Co
     if request_type in READ_REQUEST_TYPES:
         return {"read_queue": mean("read_queue"), "read": mean(f"{request_type}.work"), "grpc": mean("grpc")}
     raft = {"raft_queue": store.mean_ns("raft_queue"), "sync": store.mean_ns("sync")}
-    raft = _fit_latencies_to_total(raft, store.mean_ns("raft") or sum(raft.values()), "replication")
-    raft |= _fit_latencies_to_total({"apply_queue": store.mean_ns("apply_queue")}, store.mean_ns("apply"), "apply")
+    raft = _adjust_latencies_to_sum(raft, store.mean_ns("raft") or sum(raft.values()), "replication")
+    raft |= _adjust_latencies_to_sum({"apply_queue": store.mean_ns("apply_queue")}, store.mean_ns("apply"), "apply")
     proposed = min(1.0, (store.count("apply") or calls) / calls)  # a write that meets a conflict is not proposed
     parts = {"latch": per_call("latch"), "throttle": per_call("throttle"), "grpc": mean("grpc")}
     parts |= _scale_latencies(raft, proposed)
@@ -246,7 +250,7 @@ def _are_standard_ycsb_operations(names: Collection[str]) -> bool:
 
 def _estimate_tikv_request_stats(
     summary: Summary, stores: Sequence[Store], names: Collection[str]
-) -> dict[str, NsByLatencyComponent]:
+) -> dict[str, LatencyByComponent]:
     """Estimate how many TiKV requests of each type were sent per operation type. Used if the driver does not count
     them."""
     seen = {
@@ -263,7 +267,7 @@ def _estimate_tikv_request_stats(
     other_reads = (
         sum(seen[request_type] for request_type in READ_REQUEST_TYPES) - sum(done.values()) + sum(writers.values())
     )
-    sums: dict[str, NsByLatencyComponent] = {name: {} for name in names}
+    sums: dict[str, LatencyByComponent] = {name: {} for name in names}
     for name in names:
         batch = "batch_" * name.startswith("BATCH_")
         tries = 1 + conflicts / sum(writers.values()) if name in writers else 1
@@ -275,20 +279,20 @@ def _estimate_tikv_request_stats(
     return sums
 
 
-def _scale_latencies(parts: Mapping[str, float], factor: float) -> NsByLatencyComponent:
+def _scale_latencies(parts: Mapping[str, float], factor: float) -> LatencyByComponent:
     return {name: ns * factor for name, ns in parts.items() if ns > 0}
 
 
-def _scale_down_latencies_to_total(parts: Mapping[str, float], whole: float) -> NsByLatencyComponent:
+def _scale_down_latencies_to_total(parts: Mapping[str, float], whole: float) -> LatencyByComponent:
     """Scale latency components down proportionally, so that their sum does not exceed ``whole``."""
     return _scale_latencies(parts, min(1.0, whole / (sum(ns for ns in parts.values() if ns > 0) or 1)))
 
 
-def _fit_latencies_to_total(parts: Mapping[str, float], whole: float, rest: str) -> NsByLatencyComponent:
+def _adjust_latencies_to_sum(parts: Mapping[str, float], whole: float, remainder_key: str) -> LatencyByComponent:
     """Return a copy of the latencies in ``parts``, adjusted so that their sum equals ``whole``.
 
     If the sum is too large, all values are scaled down. If it is too small, the difference is added under the key
-    ``rest``.
+    ``remainder_key``.
     """
     fitted = _scale_down_latencies_to_total(parts, whole)
-    return fitted | {rest: fitted.get(rest, 0.0) + max(0.0, whole - sum(fitted.values()))}
+    return fitted | {remainder_key: fitted.get(remainder_key, 0.0) + max(0.0, whole - sum(fitted.values()))}

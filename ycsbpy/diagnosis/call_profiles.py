@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.diagnosis import Finding
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["BottleneckCause", "CallProfile", "choose_dominant_call", "profile_calls"]
+__all__ = ["BottleneckCause", "StatementProfile", "build_statement_profiles", "choose_most_time_consuming_call"]
 
 _STATEMENT_PATTERN_BY_LOCK_TYPE = {
     SessionActivity.TABLE_LOCK: re.compile(
@@ -30,11 +30,11 @@ _STATEMENT_PATTERN_BY_LOCK_TYPE = {
 _MONGODB_COMMAND_PATTERN = re.compile(
     r"(find|aggregate|count|distinct|findAndModify|insert|update|delete) ([^\s:]+)($|:| by )"
 )
-_MIN_DOMINANT_CALL_TIME_FRACTION = 0.2
+_MIN_TIME_FRACTION_TO_REPORT = 0.2
 _MAX_LABEL_CHARS = 40
 
 
-class CallProfile(NamedTuple):
+class StatementProfile(NamedTuple):
     """The timing statistics of one SQL statement or command within one operation type, such as TPC-C's payment.
 
     - ``statement``: the statement's text. Empty if only whole operations are timed, as in YCSB workloads.
@@ -112,18 +112,18 @@ class BottleneckCause(NamedTuple):
     """
 
     finding: Finding
-    call: CallProfile | None = None
+    call: StatementProfile | None = None
     server_time_fraction: float = 0.0
     operation: str = ""
 
 
-def profile_calls(summary: Summary) -> list[CallProfile]:
+def build_statement_profiles(summary: Summary) -> list[StatementProfile]:
     """Return the timings of all statements in a phase, sorted by descending total time."""
     calls = [call for name in summary.by_kind for call in _profile_operation(summary, name)]
     return sorted(calls, key=lambda call: -call.time_in_statement_ns)
 
 
-def _profile_operation(summary: Summary, operation: str) -> Iterator[CallProfile]:
+def _profile_operation(summary: Summary, operation: str) -> Iterator[StatementProfile]:
     series = [
         each.service for name, each in summary.series.items() if name != TOTAL and operation_name_of(name) == operation
     ]
@@ -133,7 +133,7 @@ def _profile_operation(summary: Summary, operation: str) -> Iterator[CallProfile
     fastest_ns = min(each.min_ns for each in series if each.total)
     counts = summary.calls.get(operation)
     if counts is None:
-        yield CallProfile(operation, "", StatementCounts(count, sum_ns=all_ns), all_ns, count, all_ns, fastest_ns)
+        yield StatementProfile(operation, "", StatementCounts(count, sum_ns=all_ns), all_ns, count, all_ns, fastest_ns)
         return
     named, groups = sum_statement_groups(timed_calls(counts)), group_statements(timed_calls(counts))
     if OTHER_STATEMENTS in named:  # merge rare statements, which are listed only because they came first
@@ -147,11 +147,11 @@ def _profile_operation(summary: Summary, operation: str) -> Iterator[CallProfile
     fitted = min(1.0, waited_ns / (sum(each.sum_ns for each in named.values()) or 1))
     for text, each in named.items():
         texts = tuple(groups.get(text, [text]))
-        yield CallProfile(operation, text, each, each.sum_ns * fitted, count, all_ns, fastest_ns, texts)
+        yield StatementProfile(operation, text, each, each.sum_ns * fitted, count, all_ns, fastest_ns, texts)
 
 
-def choose_dominant_call(
-    calls: Sequence[CallProfile], cause: BottleneckCause | None, operations: Collection[str]
+def choose_most_time_consuming_call(
+    calls: Sequence[StatementProfile], cause: BottleneckCause | None, operations: Collection[str]
 ) -> MostTimeConsumingCall | None:
     """Choose the statement that a diagnosis shows as the main consumer of time, or return ``None``.
 
@@ -164,9 +164,7 @@ def choose_dominant_call(
         candidates = (call for call in calls if call.operation in operations or TOTAL in operations)
         call, server_share = next(candidates, None), 0.0  # type: ignore[assignment]
         if (
-            call is None
-            or call.fraction_of_operation_time < _MIN_DOMINANT_CALL_TIME_FRACTION
-            or NOTES in call.statement
+            call is None or call.fraction_of_operation_time < _MIN_TIME_FRACTION_TO_REPORT or NOTES in call.statement
         ):  # skip metadata queries
             return None
     if call.statement in ("", OTHER_STATEMENTS):

@@ -14,7 +14,7 @@ from ycsbpy.wording import format_count, format_latency
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.diagnosis.call_profiles import CallProfile
+    from ycsbpy.diagnosis.call_profiles import StatementProfile
     from ycsbpy.diagnosis.phase_metrics import PhaseMetrics
     from ycsbpy.measure.diagnosis import Breakdown
 
@@ -24,7 +24,7 @@ _MIN_LATENCY_FRACTION_TO_REPORT = 0.5
 _MIN_STATEMENT_REPEATS_TO_REPORT = 20
 """How often one operation must send the same statement before the diagnosis reports too many round trips."""
 _MIN_CALLS_PER_OP_TO_REPORT = 100
-_MAX_CALL_TO_OPERATION_TIME_RATIO = 1.5
+_OVERLAPPING_CALLS_THRESHOLD = 1.5
 """The threshold for detecting concurrent database calls within an operation.
 
 The calls must have overlapped if their durations add up to more than this multiple of the operation's duration.
@@ -50,7 +50,7 @@ def detect_slow_network(run: PhaseMetrics, operation: Breakdown, round_trip_ns: 
     )
 
 
-def detect_many_round_trips(run: PhaseMetrics, calls: Sequence[CallProfile]) -> BottleneckCause | None:
+def detect_many_round_trips(run: PhaseMetrics, calls: Sequence[StatementProfile]) -> BottleneckCause | None:
     """Detect an operation that makes many sequential calls."""
     if run.summary.phase == "load":  # an operation is a batch of records
         return None
@@ -59,11 +59,10 @@ def detect_many_round_trips(run: PhaseMetrics, calls: Sequence[CallProfile]) -> 
         if counts is None:
             continue
         all_calls = counts.calls / call.operation_count  # a pipeline counts as one call
-        together = [each for each in run.call_profiles if each.operation == call.operation]
+        together = [each for each in run.statement_profiles if each.operation == call.operation]
         if (
             all_calls < _MIN_STATEMENT_REPEATS_TO_REPORT
-            or sum(each.counts.sum_ns for each in together)
-            > _MAX_CALL_TO_OPERATION_TIME_RATIO * call.total_operation_ns
+            or sum(each.counts.sum_ns for each in together) > _OVERLAPPING_CALLS_THRESHOLD * call.total_operation_ns
         ):
             continue
         if (
@@ -89,7 +88,7 @@ def detect_many_round_trips(run: PhaseMetrics, calls: Sequence[CallProfile]) -> 
     return None
 
 
-def _batching_advice(call: CallProfile) -> str:
+def _batching_advice(call: StatementProfile) -> str:
     if call.statement in _BATCH_EQUIVALENTS:
         return f"Pass the keys to one {_BATCH_EQUIVALENTS[call.statement]}"
     if call.statement.startswith("db."):
@@ -100,7 +99,7 @@ def _batching_advice(call: CallProfile) -> str:
 
 
 def detect_large_results(
-    run: PhaseMetrics, calls: Sequence[CallProfile], record_bytes: int = 0
+    run: PhaseMetrics, calls: Sequence[StatementProfile], record_bytes: int = 0
 ) -> BottleneckCause | None:
     """Detect an operation that is slow because its main database call sends or receives a lot of data.
 

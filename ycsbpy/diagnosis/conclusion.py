@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.diagnosis.breakdown import compute_latency_breakdowns, latency_breakdown_of
-from ycsbpy.diagnosis.call_profiles import choose_dominant_call
+from ycsbpy.diagnosis.call_profiles import choose_most_time_consuming_call
 from ycsbpy.diagnosis.client_waits import with_load_generator_delays
 from ycsbpy.diagnosis.phase_metrics import PhaseMetrics
 from ycsbpy.diagnosis.plan_cache import find_poorly_cached_statements
@@ -112,7 +112,7 @@ def diagnose_from_recorded_metrics(
     is_short = _is_too_short_to_diagnose(run, few_slow_calls_are_enough=True)
     causes = [] if is_short or counters.restarted else find_server_bottlenecks(replace(server, phase_metrics=run))
     further = (
-        _SESSION_NAME_COLLISION_MESSAGE * server.has_session_name_collision,
+        _SESSION_NAME_COLLISION_MESSAGE * server.has_application_name_collision,
         _describe_unreachable_stores(run.stores) or _describe_missing_metrics(run),
     )
     gap = ", and ".join(filter(None, (recorded.gap, *(text for text in further if text not in recorded.gap))))
@@ -144,7 +144,7 @@ def _find_dominant_call(run: PhaseMetrics, causes: Sequence[BottleneckCause]) ->
     is_outside = operation.of(*CLIENT_LATENCY_COMPONENTS, "network", "scenario") >= operation.service_ns / 2
     if blame is None and is_outside and not any(cause.finding.rule == "conflicts" for cause in causes):
         return None
-    return choose_dominant_call(run.call_profiles, blame, explained or [operation.operation])
+    return choose_most_time_consuming_call(run.statement_profiles, blame, explained or [operation.operation])
 
 
 def diagnose_merged_shards(

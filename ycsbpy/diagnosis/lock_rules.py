@@ -20,7 +20,7 @@ from ycsbpy.runner.contention import count_conflict_failures, time_lost_to_confl
 from ycsbpy.wording import format_count, format_latency
 
 if TYPE_CHECKING:
-    from ycsbpy.diagnosis.call_profiles import CallProfile
+    from ycsbpy.diagnosis.call_profiles import StatementProfile
     from ycsbpy.diagnosis.server_metrics import ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
 
@@ -112,7 +112,7 @@ def may_have_slow_lock_holders(server: ServerMetrics, operation: Breakdown) -> b
     another program.
     """
     kind = _most_awaited_lock_type(server, operation)
-    return server.lock_holder_activity != SessionActivity.EXTERNAL_LOCK_HOLDER and kind in (
+    return server.most_common_lock_holder_state != SessionActivity.EXTERNAL_LOCK_HOLDER and kind in (
         SessionActivity.ROW_LOCK,
         SessionActivity.ADVISORY_LOCK,
     )
@@ -125,8 +125,8 @@ def _is_lock_held_by_other_program(server: ServerMetrics, operation: Breakdown) 
         SessionActivity.TABLE_LOCK,
         SessionActivity.GLOBAL_LOCK,
     ) and not _find_statement_taking_lock(server, kind)
-    return server.lock_holder_activity == SessionActivity.EXTERNAL_LOCK_HOLDER or (
-        not server.lock_holder_activity and is_foreign_kind
+    return server.most_common_lock_holder_state == SessionActivity.EXTERNAL_LOCK_HOLDER or (
+        not server.most_common_lock_holder_state and is_foreign_kind
     )
 
 
@@ -191,20 +191,24 @@ def _max_deadlock_wait_ns(server: ServerMetrics, deadlocks: int) -> float:
 def _most_awaited_lock_type(server: ServerMetrics, operation: Breakdown) -> SessionActivity:
     return max(
         LOCK_ACTIVITIES,
-        key=lambda kind: sum(server.activity_time_ns(call, kind) for call in server.call_profiles_of(operation)),
+        key=lambda kind: sum(server.activity_time_ns(call, kind) for call in server.statement_profiles_of(operation)),
     )
 
 
-def _find_statement_taking_lock(server: ServerMetrics, kind: SessionActivity) -> CallProfile | None:
+def _find_statement_taking_lock(server: ServerMetrics, kind: SessionActivity) -> StatementProfile | None:
     """Return a benchmark statement that explicitly takes the given type of lock, such as ``LOCK TABLES``, or
     ``None``."""
-    return next((call for call in server.phase_metrics.call_profiles if call.takes_lock(kind)), None)
+    return next((call for call in server.phase_metrics.statement_profiles if call.takes_lock(kind)), None)
 
 
 def _describe_lock_waits(server: ServerMetrics, operation: Breakdown) -> tuple[str, str]:
     """Return the evidence and advice for an operation's lock waits."""
-    run, kind, holder = server.phase_metrics, _most_awaited_lock_type(server, operation), server.lock_holder_activity
-    time = run.summarize_latency_source(lambda each: each.of("lock_waits") if each is operation else 0.0)
+    run, kind, holder = (
+        server.phase_metrics,
+        _most_awaited_lock_type(server, operation),
+        server.most_common_lock_holder_state,
+    )
+    time = run.summarize_latency_component(lambda each: each.of("lock_waits") if each is operation else 0.0)
     clients, waiting = run.summary.clients, round(time.mean_ns * run.operation_count / run.summary.elapsed_ns)
     evidence = f"{format_time_fraction(time)} is spent waiting for {_LOCK_LABELS[kind]}"
     if waiting >= max(2, MIN_BOTTLENECK_TIME_FRACTION * clients):
@@ -241,7 +245,7 @@ def _describe_idle_in_transaction(server: ServerMetrics, operation: Breakdown) -
     if (
         not summary.calls
         or _is_lock_held_by_other_program(server, operation)
-        or server.lock_holder_activity in LATENCY_COMPONENT_BY_ACTIVITY
+        or server.most_common_lock_holder_state in LATENCY_COMPONENT_BY_ACTIVITY
     ):
         return ""
     name, counts = max(summary.calls.items(), key=lambda item: item[1].own_in_transactions_ns)

@@ -11,7 +11,7 @@ from statistics import median
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.diagnosis.call_profiles import profile_calls
+from ycsbpy.diagnosis.call_profiles import build_statement_profiles
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, THREAD_POOLS, WRITE_REQUEST_TYPES
 from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.store_info import host_of
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Sequence
 
     from ycsbpy._native.recording import CoarseCounts
-    from ycsbpy.diagnosis.call_profiles import CallProfile
+    from ycsbpy.diagnosis.call_profiles import StatementProfile
     from ycsbpy.measure.diagnosis import Breakdown, KeyMap
     from ycsbpy.measure.store_info import Store
     from ycsbpy.measure.summary import Summary
@@ -123,7 +123,7 @@ class PhaseMetrics:
     @cached_property
     def mean_service_ns(self) -> float:
         """The mean service time."""
-        return self.summarize_latency_source(lambda each: each.service_ns).mean_ns
+        return self.summarize_latency_component(lambda each: each.service_ns).mean_ns
 
     @property
     def total_service_ns(self) -> float:
@@ -144,27 +144,27 @@ class PhaseMetrics:
         )
 
     @cached_property
-    def call_profiles(self) -> list[CallProfile]:
+    def statement_profiles(self) -> list[StatementProfile]:
         """The timings of all statements, sorted by descending total time."""
-        return profile_calls(self.summary)
+        return build_statement_profiles(self.summary)
 
     @cached_property
-    def calls_to_diagnose(self) -> list[CallProfile]:
+    def statements_to_diagnose(self) -> list[StatementProfile]:
         """The timings of the statements that the diagnosis examines.
 
         These are the statements of every operation type that takes at least 5 % of the total time. If
         ``operations_to_diagnose`` is set, it selects the operation types instead.
         """
         if self.operations_to_diagnose:
-            return [call for call in self.call_profiles if call.operation in self.operations_to_diagnose]
+            return [call for call in self.statement_profiles if call.operation in self.operations_to_diagnose]
         min_ns = _MIN_TIME_FRACTION_TO_DIAGNOSE * self.mean_service_ns * self.operation_count
-        return [call for call in self.call_profiles if call.total_operation_ns >= min_ns]
+        return [call for call in self.statement_profiles if call.total_operation_ns >= min_ns]
 
     @property
     def round_trip_ns(self) -> float:
         return round_trip_ns(self.summary, ping_times_s(self.stores))
 
-    def summarize_latency_source(self, extract_ns: Callable[[Breakdown], float]) -> LatencyComponent:
+    def summarize_latency_component(self, extract_ns: Callable[[Breakdown], float]) -> LatencyComponent:
         """Return the mean time that operations spent on one activity, such as lock waits, and the most affected
         operation type.
 
@@ -182,7 +182,7 @@ class PhaseMetrics:
         )
 
     def time_spent_on(self, *latency_sources: str) -> LatencyComponent:
-        return self.summarize_latency_source(lambda each: each.of(*latency_sources))
+        return self.summarize_latency_component(lambda each: each.of(*latency_sources))
 
     @cached_property
     def requests_by_store(self) -> dict[int, StoreRequestStats]:
@@ -279,7 +279,7 @@ class PhaseMetrics:
         return busy / (ticks or 1)
 
     @cached_property
-    def total_and_external_qps(self) -> tuple[float, float]:
+    def total_and_non_benchmark_qps(self) -> tuple[float, float]:
         """The requests per second that the TiKV stores received: in total, and from programs other than this benchmark.
 
         The rate of other programs is a lower bound. Both rates are 0 if they cannot be determined.

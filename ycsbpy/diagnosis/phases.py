@@ -104,7 +104,7 @@ class StoreWatcher(NullObserver):
             stores = _without_secrets(stores_from_json(data))
             return ScrapeResult(stores, summarize_store_settings(stores, data["replicas"]), data["problem"])
         except Exception as error:  # noqa: BLE001  whatever a store has sent, the figures of the run must not be lost
-            return ScrapeResult(error_message=_failure_message(error))
+            return ScrapeResult(error_message=_format_diagnosis_error(error))
 
     def build_diagnosis(self, summary: Summary, *, covers_all_shards: bool) -> Diagnosis:
         stores, setup, problem = self.finish_scraping(summary.started_wall_ns / NS_PER_SECOND)
@@ -113,7 +113,7 @@ class StoreWatcher(NullObserver):
                 summary, stores, self._keys.build_heatmap(), covers_all_shards=covers_all_shards, problem=problem
             )
         except Exception as error:  # noqa: BLE001  the same
-            return Diagnosis(summary.throughput, gap=_failure_message(error))
+            return Diagnosis(summary.throughput, gap=_format_diagnosis_error(error))
         return replace(found, setup=setup)
 
     def _scrape(self) -> None:
@@ -140,7 +140,7 @@ class StoreWatcher(NullObserver):
                 process.kill()
 
 
-def _failure_message(error: Exception) -> str:
+def _format_diagnosis_error(error: Exception) -> str:
     return f"the diagnosis failed: {type(error).__name__}: {error}"
 
 

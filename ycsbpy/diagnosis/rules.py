@@ -90,7 +90,7 @@ def find_tikv_bottlenecks(run: PhaseMetrics) -> list[BottleneckCause]:
         run.latency_breakdowns,
         key=lambda each: (each.operation in run.operations_to_diagnose, each.count * each.service_ns),
     )
-    causes = [rule(run, run.calls_to_diagnose) for rule in (detect_large_results, detect_many_round_trips)]
+    causes = [rule(run, run.statements_to_diagnose) for rule in (detect_large_results, detect_many_round_trips)]
     if costliest.of("network") >= MIN_BOTTLENECK_TIME_FRACTION * costliest.service_ns:
         causes.append(detect_slow_network(run, costliest, run.round_trip_ns))
     findings = [rule(run) for rule in TIKV_DIAGNOSIS_RULES]
@@ -207,13 +207,13 @@ def detect_slow_timestamps(run: PhaseMetrics) -> Finding | None:
     return Finding("slow_timestamps", "Slow timestamps", evidence, advice, time.mean_ns)
 
 
-def detect_other_traffic(run: PhaseMetrics) -> Finding | None:
+def detect_non_benchmark_traffic(run: PhaseMetrics) -> Finding | None:
     """Detect that programs other than this benchmark send many requests to the TiKV stores.
 
     For example, if they send 30 % of all requests, they are blamed for 30 % of the latency that depends on the stores'
     CPU.
     """
-    received, others = run.total_and_external_qps
+    received, others = run.total_and_non_benchmark_qps
     return other_traffic_finding(others, received, "requests per second to the stores", _cpu_bound_latency_ns(run))
 
 
@@ -289,7 +289,7 @@ def detect_slow_store(run: PhaseMetrics) -> Finding | None:
     Uses the client's timings, because a frozen store cannot time its own pause.
     """
     excess, store = max(
-        ((_excess_latency_fraction(run, store), store) for store in run.requests_by_store), default=(0.0, 0)
+        ((_time_fraction_lost_to_slow_store(run, store), store) for store in run.requests_by_store), default=(0.0, 0)
     )
     if excess < 0.8 * MIN_BOTTLENECK_TIME_FRACTION:
         return None
@@ -435,7 +435,7 @@ def detect_cache_misses(run: PhaseMetrics) -> Finding | None:
     misses, hits = (sum(store.rate(name) for store in run.stores) for name in ("cache_misses", "cache_hits"))
     of_reads = _disk_read_fraction(run, run.stores)
     # Threads that wait for the disk also cause their share of the queue.
-    time = run.summarize_latency_source(
+    time = run.summarize_latency_component(
         lambda each: (
             (each.of("block_read") / each.of("read", "block_read") if each.of("block_read") else of_reads)
             * each.of("read", "block_read", "read_queue")
@@ -452,7 +452,7 @@ def detect_compaction_debt(run: PhaseMetrics) -> Finding | None:
     throttle raw writes, so raw workloads show only the backlog."""
     growing = [store for store in run.stores if _is_compaction_debt_growing(store)]
     stalled = max((store.rate("stall_us") / 1e6 for store in run.stores), default=0.0)
-    time = run.summarize_latency_source(
+    time = run.summarize_latency_component(
         lambda each: each.of("throttle") + (each.of("apply", "apply_queue") if stalled > 0.05 else 0.0)
     )
     evidence = (
@@ -490,7 +490,7 @@ TIKV_DIAGNOSIS_RULES = (
         detect_cpu_taken_by_other_programs,
         detect_saturated_pool,
         detect_saturated_grpc_thread,
-        detect_other_traffic,
+        detect_non_benchmark_traffic,
         detect_slow_timestamps,
         detect_client_cpu_bottleneck,
         detect_too_few_clients,
@@ -502,7 +502,7 @@ TIKV_DIAGNOSIS_RULES = (
 
 
 def _raft_log_fsync_wait_time(run: PhaseMetrics) -> LatencyComponent:
-    return run.summarize_latency_source(
+    return run.summarize_latency_component(
         lambda each: min(2 * each.of("sync"), each.of("sync", "replication", "raft_queue", "apply_queue"))
     )
 
@@ -521,7 +521,7 @@ def _fraction_blamed_on_cpu_shortage(run: PhaseMetrics, stores: Sequence[int]) -
 
     The estimated cost of a CPU shortage is scaled by this fraction, because those two causes are reported separately.
     """
-    (received, others), (busiest, excess) = run.total_and_external_qps, find_overloaded_store(run)
+    (received, others), (busiest, excess) = run.total_and_non_benchmark_qps, find_overloaded_store(run)
     return (1 - others / (received or 1)) * (1 - excess if [*stores] == [busiest] else 1)
 
 
@@ -592,7 +592,7 @@ def _is_on_saturated_host(run: PhaseMetrics, store: int) -> bool:
     return any(store in host.store_ids for host in _saturated_hosts(run))
 
 
-def _excess_latency_fraction(run: PhaseMetrics, store: int) -> float:
+def _time_fraction_lost_to_slow_store(run: PhaseMetrics, store: int) -> float:
     """Return the fraction of total request time that is lost because this store is slower than the others."""
     served, usual = run.requests_by_store[store], run.expected_latency_ns(store)
     stalls = median([each.mean_stall_ns for other, each in run.requests_by_store.items() if other != store] or [0.0])

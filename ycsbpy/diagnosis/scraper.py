@@ -161,7 +161,7 @@ class _StoreStatusClient:
             self._deltas.add(began_s + half_s, metrics, half_s)
             self._problem = "" if metrics else f"{self._address}: no metrics of TiKV"
 
-    def get_collected_metrics(self, phase_start_s: float) -> Store:
+    def get_store_with_metrics(self, phase_start_s: float) -> Store:
         with self._lock:
             store = self._deltas.copy_store_with_metrics(
                 replace(self.store, config=self._config, problem=self._problem), phase_start_s
@@ -229,7 +229,7 @@ class Scraper:
         for source, thread in sources:
             if now_s - (source.pending_since_s or now_s) < FINAL_SCRAPE_WAIT_S:
                 thread.join(max(0.0, until_s - time.monotonic()))
-        stores = [source.get_collected_metrics(phase_start_s) for source, _ in sources]
+        stores = [source.get_store_with_metrics(phase_start_s) for source, _ in sources]
         return {**stores_to_json(stores), "problem": "" if stores else self._problem, "replicas": self._replicas}
 
     def _poll_pd(self, endpoints: Sequence[str], tls: TlsFiles | None) -> None:

@@ -11,7 +11,7 @@ from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.diagnosis.breakdown import stage_latencies_of_request
+from ycsbpy.diagnosis.breakdown import request_time_per_stage
 from ycsbpy.diagnosis.client_waits import with_latency_components, with_load_generator_delays
 from ycsbpy.diagnosis.common_findings import SLOW_ROUND_TRIP_NS
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, WRITE_REQUEST_TYPES
@@ -22,7 +22,7 @@ from ycsbpy.runner.contention import conflict_fraction
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.diagnosis.call_profiles import CallProfile
+    from ycsbpy.diagnosis.call_profiles import StatementProfile
     from ycsbpy.diagnosis.server_metrics import ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
     from ycsbpy.measure.store_info import Store
@@ -44,7 +44,7 @@ def compute_server_latency_breakdowns(server: ServerMetrics) -> tuple[Breakdown,
 
 
 def _break_down_call_latency(breakdown: Breakdown, server: ServerMetrics, unexplained_part: str) -> Breakdown:
-    calls = [call for call in server.phase_metrics.call_profiles if call.operation == breakdown.operation]
+    calls = [call for call in server.phase_metrics.statement_profiles if call.operation == breakdown.operation]
     parts: defaultdict[str, float] = defaultdict(float)
     for call in calls:
         for activity, ns in server.execution_and_wait_times[call].items():
@@ -73,7 +73,7 @@ def _split_tikv_time_into_stages(parts: defaultdict[str, float], stores: Sequenc
         seen_s = {kind: sum(store.figures.get(f"tidb.{kind}.sum", 0.0) for store in stores) for kind in kinds}
         whole_ns = parts[part]
         for kind in filter(seen_s.__getitem__, kinds):
-            stages = stage_latencies_of_request(kind, stores, (*READ_REQUEST_TYPES, *WRITE_REQUEST_TYPES))
+            stages = request_time_per_stage(kind, stores, (*READ_REQUEST_TYPES, *WRITE_REQUEST_TYPES))
             seen_ns = seen_s[kind] * NS_PER_SECOND / sum(store.count(f"tidb.{kind}") for store in stores)
             factor = whole_ns * seen_s[kind] / sum(seen_s.values()) / max(seen_ns, sum(stages.values()))
             for stage, ns in stages.items():
@@ -81,7 +81,7 @@ def _split_tikv_time_into_stages(parts: defaultdict[str, float], stores: Sequenc
                 parts[part] -= ns * factor
 
 
-def _estimate_round_trips(calls: Sequence[CallProfile], server: ServerMetrics) -> float:
+def _estimate_round_trips(calls: Sequence[StatementProfile], server: ServerMetrics) -> float:
     """Estimate the number of sequential round trips per operation."""
     if not calls:
         return 0.0

@@ -18,12 +18,12 @@ from ycsbpy.measure.waits import SessionActivity, SessionWaitStats
 from ycsbpy.ops import READING_KINDS
 
 if TYPE_CHECKING:
-    from ycsbpy.diagnosis.call_profiles import CallProfile
+    from ycsbpy.diagnosis.call_profiles import StatementProfile
     from ycsbpy.diagnosis.phase_metrics import PhaseMetrics
     from ycsbpy.measure.diagnosis import Breakdown
     from ycsbpy.measure.server_info import DatabaseSetup, ServerCounters
 
-    ActivityTimesByCall = dict[CallProfile, dict[str, float]]
+    ActivityTimesByCall = dict[StatementProfile, dict[str, float]]
 
 __all__ = ["MAX_SERVER_TO_CLIENT_TIME_RATIO", "MIN_SAMPLE_SIZE", "ServerMetrics"]
 
@@ -32,7 +32,7 @@ MIN_SAMPLE_SIZE = 10
 """How often an event, such as a conflict or an fsync, must occur before the diagnosis draws conclusions from it."""
 _MIN_LOCK_HOLDER_SAMPLES = 3
 _SATURATED_CPU_FRACTION = 0.95
-_SLOW_FSYNC_ON_BUSY_HOST_S = 0.01
+_SLOW_FSYNC_THRESHOLD_IF_CPU_BUSY_S = 0.01
 _SETUP_REQUESTS_PER_CONNECTION, _EXTRA_REQUESTS_PER_FAILURE = 8, 4
 """Upper bounds for ycsbpy's overhead requests: those that set up a connection, and those that follow a failed
 operation.
@@ -40,7 +40,7 @@ operation.
 They are subtracted from the server's request count, so that they are not mistaken for another program's traffic.
 """
 _METADATA_REQUESTS_PER_S, _REQUESTS_PER_SAMPLE = 6, 2
-_METADATA_REQUESTS_PER_PROCESS = 50
+_ASSUMED_SETUP_QUERIES_PER_PROCESS = 50
 """An allowance for the metadata queries and checks that each ycsbpy process sends, so that they are not mistaken for
 another program's traffic."""
 
@@ -115,7 +115,7 @@ class ServerMetrics:
         ours *= 1 + 2 * counters.lag_s / summary.seconds  # the step before this one may have had twice the rate
         ours += _REQUESTS_PER_SAMPLE * counters.waits.samples if counters.waits and counter == "requests" else 0
         ours += _SETUP_REQUESTS_PER_CONNECTION * summary.clients * max(1, counters.servers)
-        ours += (_METADATA_REQUESTS_PER_PROCESS + _METADATA_REQUESTS_PER_S * counters.seconds) * max(
+        ours += (_ASSUMED_SETUP_QUERIES_PER_PROCESS + _METADATA_REQUESTS_PER_S * counters.seconds) * max(
             1, len(summary.load_generators)
         )
         return max(0.0, counters.counter_delta(counter) - ours)
@@ -124,10 +124,10 @@ class ServerMetrics:
     def round_trip_ns(self) -> float:
         return round_trip_ns(self.phase_metrics.summary, [self.counters.round_trip_s])
 
-    def call_profiles_of(self, operation: Breakdown) -> list[CallProfile]:
-        return [call for call in self.phase_metrics.call_profiles if call.operation == operation.operation]
+    def statement_profiles_of(self, operation: Breakdown) -> list[StatementProfile]:
+        return [call for call in self.phase_metrics.statement_profiles if call.operation == operation.operation]
 
-    def activity_time_ns(self, call: CallProfile, *activities: str) -> float:
+    def activity_time_ns(self, call: StatementProfile, *activities: str) -> float:
         """Return the total time that the server spent on a statement in the given activities, such as running or
         waiting for a lock."""
         return sum(self.execution_and_wait_times[call].get(activity, 0.0) for activity in activities)
@@ -153,12 +153,12 @@ class ServerMetrics:
         If sessions of other workers or programs were sampled too, the samples are discarded and the result is empty.
         """
         waits, run = self.counters.waits, self.phase_metrics
-        if waits is None or not run.covers_all_shards or self.has_session_name_collision:
+        if waits is None or not run.covers_all_shards or self.has_application_name_collision:
             return SessionWaitStats()
         return waits
 
     @property
-    def has_session_name_collision(self) -> bool:
+    def has_application_name_collision(self) -> bool:
         """Whether another program appears to connect with the same application name as the benchmark.
 
         ycsbpy finds its sessions on the server by that name, so it would sample the other program's sessions too. A
@@ -180,7 +180,7 @@ class ServerMetrics:
         )
 
     @property
-    def lock_holder_activity(self) -> str:
+    def most_common_lock_holder_state(self) -> str:
         """The state in which lock-holding sessions were most often sampled, such as running or syncing the log. Empty
         if there are too few samples."""
         holders = self.sampled_waits.holders
@@ -211,4 +211,4 @@ class ServerMetrics:
     def slow_sync_threshold_ns(self) -> float:
         """The duration from which a log sync counts as slow. It is higher on a saturated machine, where measured syncs
         include waiting for a CPU."""
-        return (_SLOW_FSYNC_ON_BUSY_HOST_S if self.is_machine_saturated else SLOW_SYNC_S) * NS_PER_SECOND
+        return (_SLOW_FSYNC_THRESHOLD_IF_CPU_BUSY_S if self.is_machine_saturated else SLOW_SYNC_S) * NS_PER_SECOND

@@ -45,12 +45,12 @@ _MIN_TIME_FRACTION_TO_DIAGNOSE = 0.1
 
 def _detect_large_results(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
     return call_rules.detect_large_results(
-        server.phase_metrics, server.call_profiles_of(operation), server.counters.record_bytes
+        server.phase_metrics, server.statement_profiles_of(operation), server.counters.record_bytes
     )
 
 
 def _detect_many_round_trips(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
-    return call_rules.detect_many_round_trips(server.phase_metrics, server.call_profiles_of(operation))
+    return call_rules.detect_many_round_trips(server.phase_metrics, server.statement_profiles_of(operation))
 
 
 def _detect_slow_network(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
@@ -80,13 +80,13 @@ _RULES_BY_LATENCY_COMPONENTS: dict[tuple[str, ...], tuple[Rule, ...]] = {
     _LOCK_LATENCY_COMPONENTS: (lock_rules.detect_conflicts,),
     ("log",): (wait_rules.detect_slow_syncs, *_RESULT_SIZE_AND_ROUND_TRIP_RULES),
     ("replicas",): (wait_rules.detect_slow_replicas, *_RESULT_SIZE_AND_ROUND_TRIP_RULES),
-    ("disk",): (work_rules.detect_wasteful_scans, wait_rules.report_cache_misses, work_rules.detect_slow_statement),
+    ("disk",): (work_rules.detect_wasteful_scans, wait_rules.diagnose_cache_misses, work_rules.detect_slow_statement),
     ("queues",): (
         work_rules.detect_slow_command,
         wait_rules.detect_latch_contention,
         *_RESULT_SIZE_AND_ROUND_TRIP_RULES,
     ),
-    ("sleep",): (work_rules.report_sleep_call_in_sql,),
+    ("sleep",): (work_rules.diagnose_sleep_call_in_sql,),
     ("other_waits",): (_detect_large_results, work_rules.detect_slow_statement),
     tidb_rules.CLUSTER_LATENCY_COMPONENTS: (
         work_rules.detect_wasteful_scans,
@@ -96,8 +96,8 @@ _RULES_BY_LATENCY_COMPONENTS: dict[tuple[str, ...], tuple[Rule, ...]] = {
         _detect_many_round_trips,
     ),
     ("timestamps",): (tidb_rules.detect_slow_timestamps,),
-    ("retries",): (tidb_rules.detect_cluster_bottleneck, tidb_rules.report_time_in_retry_backoff),
-    ("quota",): (tidb_rules.report_throttling,),
+    ("retries",): (tidb_rules.detect_cluster_bottleneck, tidb_rules.diagnose_retry_backoff),
+    ("quota",): (tidb_rules.diagnose_throttling,),
     UNEXPLAINED_LATENCY_COMPONENTS: (
         wait_rules.detect_exhausted_pooler,
         *_EXPENSIVE_STATEMENT_RULES,
@@ -109,11 +109,11 @@ _RULES_BY_LATENCY_COMPONENTS: dict[tuple[str, ...], tuple[Rule, ...]] = {
 tried in order until one returns a finding."""
 
 
-class _LatencyComponentTime(NamedTuple):
+class _LatencyContribution(NamedTuple):
     """The total time that one operation type spent on one source of latency, such as locks or the network."""
 
     total_ns: float
-    breakdown: Breakdown
+    latency_breakdown: Breakdown
     component_names: tuple[str, ...]
 
     @property
@@ -123,9 +123,9 @@ class _LatencyComponentTime(NamedTuple):
         For this comparison, the operation's latency is reduced by the load generator's own wait for a CPU, but at most
         halved. That wait would otherwise hide server problems.
         """
-        service_ns = self.breakdown.service_ns
-        return self.breakdown.of(*self.component_names) >= MIN_BOTTLENECK_TIME_FRACTION * max(
-            service_ns / 2, service_ns - self.breakdown.of("core")
+        service_ns = self.latency_breakdown.service_ns
+        return self.latency_breakdown.of(*self.component_names) >= MIN_BOTTLENECK_TIME_FRACTION * max(
+            service_ns / 2, service_ns - self.latency_breakdown.of("core")
         )
 
 
@@ -172,7 +172,7 @@ def find_server_bottlenecks(server: ServerMetrics) -> list[BottleneckCause]:
             [
                 one
                 for one in components
-                if one.component_names == _LOCK_LATENCY_COMPONENTS and one.breakdown.of("lock_waits")
+                if one.component_names == _LOCK_LATENCY_COMPONENTS and one.latency_breakdown.of("lock_waits")
             ],
             server,
         )[-1:]
@@ -192,11 +192,11 @@ def find_server_bottlenecks(server: ServerMetrics) -> list[BottleneckCause]:
     return causes
 
 
-def _latency_component_times(operations: Iterable[Breakdown]) -> list[_LatencyComponentTime]:
+def _latency_component_times(operations: Iterable[Breakdown]) -> list[_LatencyContribution]:
     """Return how much time each operation type spent on each source of latency, such as locks or the network, largest
     first."""
     components = (
-        _LatencyComponentTime(each.of(*parts) * each.count, each, parts)
+        _LatencyContribution(each.of(*parts) * each.count, each, parts)
         for each in operations
         for parts in _RULES_BY_LATENCY_COMPONENTS
     )
@@ -204,7 +204,7 @@ def _latency_component_times(operations: Iterable[Breakdown]) -> list[_LatencyCo
 
 
 def _diagnose_latency_components(
-    components: Sequence[_LatencyComponentTime], server: ServerMetrics
+    components: Sequence[_LatencyContribution], server: ServerMetrics
 ) -> list[BottleneckCause]:
     """Apply the diagnosis rules to the latency components, largest first, and return the bottlenecks found.
 
@@ -220,32 +220,32 @@ def _diagnose_latency_components(
                 if component.component_names == _LOCK_LATENCY_COMPONENTS
                 else [cause]
             )
-            is_largest_part = component.breakdown.of(*component.component_names) >= component.breakdown.of(
-                *CLIENT_LATENCY_COMPONENTS
-            )
+            is_largest_part = component.latency_breakdown.of(
+                *component.component_names
+            ) >= component.latency_breakdown.of(*CLIENT_LATENCY_COMPONENTS)
             return [*found, *causes] if is_largest_part else [*causes, *found]
         causes = causes or [*filter(None, [cause])]
     return causes
 
 
 def _apply_rules(
-    component: _LatencyComponentTime, rules: Sequence[Rule], server: ServerMetrics
+    component: _LatencyContribution, rules: Sequence[Rule], server: ServerMetrics
 ) -> BottleneckCause | None:
-    cause = next(filter(None, (rule(server, component.breakdown) for rule in rules)), None)
+    cause = next(filter(None, (rule(server, component.latency_breakdown) for rule in rules)), None)
     if cause is None:
         return None
     finding = replace(cause.finding, explains_ns=component.total_ns / server.phase_metrics.operation_count)
-    return cause._replace(finding=finding, operation=component.breakdown.operation)
+    return cause._replace(finding=finding, operation=component.latency_breakdown.operation)
 
 
-def _explain_long_held_locks(locks: _LatencyComponentTime, server: ServerMetrics) -> list[BottleneckCause]:
+def _explain_long_held_locks(locks: _LatencyContribution, server: ServerMetrics) -> list[BottleneckCause]:
     """Find out why transactions hold their locks for so long, for example because of a full scan or a slow fsync.
 
     This diagnoses the activity on which the lock holders spend the most time, apart from their own lock waits. Return a
     list with the one cause, or an empty list if none is found.
     """
-    holder = server.lock_holder_activity
-    if not lock_rules.may_have_slow_lock_holders(server, locks.breakdown):
+    holder = server.most_common_lock_holder_state
+    if not lock_rules.may_have_slow_lock_holders(server, locks.latency_breakdown):
         return []
     components = [
         component
@@ -256,7 +256,7 @@ def _explain_long_held_locks(locks: _LatencyComponentTime, server: ServerMetrics
         part = "tidb" if server.counters.is_tidb else LATENCY_COMPONENT_BY_ACTIVITY[holder]
         components = [component for component in components if part in component.component_names]
     else:
-        components = [component for component in components if component.breakdown is locks.breakdown]
+        components = [component for component in components if component.latency_breakdown is locks.latency_breakdown]
     largest = components[0]
     if largest.component_names in (
         CLIENT_LATENCY_COMPONENTS,

@@ -21,7 +21,7 @@ from ycsbpy.ops import READING_KINDS
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ycsbpy.diagnosis.call_profiles import CallProfile
+    from ycsbpy.diagnosis.call_profiles import StatementProfile
     from ycsbpy.diagnosis.server_metrics import ActivityTimesByCall, ServerMetrics
 
 __all__ = [
@@ -63,9 +63,9 @@ The counter of fsync time is omitted. Many commits share one fsync, so it would 
 
 def attribute_server_time(server: ServerMetrics) -> ActivityTimesByCall:
     """Return each statement's total time in each server activity, such as running or waiting for a lock."""
-    times_by_call: ActivityTimesByCall = {call: defaultdict(float) for call in server.phase_metrics.call_profiles}
+    times_by_call: ActivityTimesByCall = {call: defaultdict(float) for call in server.phase_metrics.statement_profiles}
     _attribute_statement_timings(times_by_call, server)
-    _attribute_sampled_waits(times_by_call, server)
+    _assign_sampled_waits_to_statements(times_by_call, server)
     _attribute_redis_command_time(times_by_call, server)
     for counter, activity in _SERVER_ACTIVITY_BY_METRIC_NAME.items():
         if seconds := server.counters.counter_delta(counter):
@@ -95,7 +95,7 @@ def _attribute_statement_timings(times_by_call: ActivityTimesByCall, server: Ser
             activity: counters.counter_delta(f"{activity}_s:{fingerprint}")
             for activity in LATENCY_COMPONENT_BY_ACTIVITY
         }
-        calls = calls_matching_fingerprint(server.phase_metrics.call_profiles, fingerprint)
+        calls = calls_matching_fingerprint(server.phase_metrics.statement_profiles, fingerprint)
         left = {call: max(0.0, call.time_in_statement_ns - sum(times_by_call[call].values())) for call in calls}
         benchmark_fraction = min(
             1.0,
@@ -107,7 +107,7 @@ def _attribute_statement_timings(times_by_call: ActivityTimesByCall, server: Ser
                 times_by_call[call][activity] += ns
 
 
-def calls_matching_fingerprint(calls: Sequence[CallProfile], fingerprint: str) -> list[CallProfile]:
+def calls_matching_fingerprint(calls: Sequence[StatementProfile], fingerprint: str) -> list[StatementProfile]:
     """Return the benchmark's statements that may match ``fingerprint``, a normalised SQL text from the server's
     statistics."""
     if fingerprint == "begin":
@@ -120,7 +120,7 @@ def calls_matching_fingerprint(calls: Sequence[CallProfile], fingerprint: str) -
     return [call for call in unnamed if not (call.statement or call.operation).endswith(others)]
 
 
-def _execution_count_upper_bound(server: ServerMetrics, call: CallProfile, fingerprint: str) -> float:
+def _execution_count_upper_bound(server: ServerMetrics, call: StatementProfile, fingerprint: str) -> float:
     """Return an upper bound for how often the benchmark executed a SQL statement.
 
     ``call`` has the client's call counts, and ``fingerprint`` is the statement's normalised text.
@@ -137,7 +137,7 @@ def _execution_count_upper_bound(server: ServerMetrics, call: CallProfile, finge
     return call.counts.count * server.phase_metrics.summary.batch * per_record
 
 
-def _attribute_sampled_waits(times_by_call: ActivityTimesByCall, server: ServerMetrics) -> None:
+def _assign_sampled_waits_to_statements(times_by_call: ActivityTimesByCall, server: ServerMetrics) -> None:
     """Correct each statement's running and waiting times in ``times_by_call``, using samples of the server's sessions.
 
     The existing times come from statement statistics, which count some waits as running time. For example, if the
@@ -150,7 +150,9 @@ def _attribute_sampled_waits(times_by_call: ActivityTimesByCall, server: ServerM
         hits[LATENCY_COMPONENT_BY_ACTIVITY[wait.activity]] += wait.hits
     for wait in waits:
         if hits[LATENCY_COMPONENT_BY_ACTIVITY[wait.activity]] >= _MIN_SESSION_SAMPLES:
-            calls = _calls_that_may_have_waited(server.phase_metrics.call_profiles, wait.activity, wait.statement)
+            calls = _statements_matching_wait_event(
+                server.phase_metrics.statement_profiles, wait.activity, wait.statement
+            )
             for call, ns in _split_by_weight(
                 wait.seconds * NS_PER_SECOND, {call: call.time_in_statement_ns for call in calls}
             ).items():
@@ -162,19 +164,19 @@ def _attribute_sampled_waits(times_by_call: ActivityTimesByCall, server: ServerM
 
 
 def _distribute_time_over_statements(
-    times_by_call: ActivityTimesByCall, server: ServerMetrics, activity: SessionActivity, ns: float
+    times_by_call: ActivityTimesByCall, server: ServerMetrics, activity: SessionActivity, total_activity_ns: float
 ) -> None:
     """Divide the server's total time in one activity, such as lock waits, among the statements in ``times_by_call``.
 
     Each statement's part is proportional to its latency, excluding known waits. Nothing is counted twice: if the total
     is 10 s of lock waits and the statements already have 7 s, only 3 s are divided.
     """
-    calls = _calls_that_may_have_waited(server.phase_metrics.call_profiles, activity, "")
-    if ns > MAX_SERVER_TO_CLIENT_TIME_RATIO * sum(
+    calls = _statements_matching_wait_event(server.phase_metrics.statement_profiles, activity, "")
+    if total_activity_ns > MAX_SERVER_TO_CLIENT_TIME_RATIO * sum(
         call.time_in_statement_ns for call in calls
     ):  # it is the time of other clients
         return
-    missed_ns = max(0.0, ns - sum(times_by_call[call][activity] for call in calls))
+    missed_ns = max(0.0, total_activity_ns - sum(times_by_call[call][activity] for call in calls))
     unclear = {
         call: max(
             0.0,
@@ -237,7 +239,7 @@ def _attribute_redis_command_time(times_by_call: ActivityTimesByCall, server: Se
     run, counters = server.phase_metrics, server.counters
     rate, all_calls_ns = run.operation_count / run.summary.seconds, 0.0
     for name, (count, seconds) in server.redis_command_stats.items():
-        if call := find_profile_of_redis_command(run.call_profiles, name):
+        if call := find_profile_of_redis_command(run.statement_profiles, name):
             times_by_call[call][SessionActivity.RUNNING] += (
                 seconds * NS_PER_SECOND * min(1.0, call.counts.count / count)
             )
@@ -272,14 +274,16 @@ def is_ycsb_redis_command(server: ServerMetrics, command: str) -> bool:
     return not has_own_commands and _YCSB_REDIS_COMMAND_PATTERN.fullmatch(command) is not None
 
 
-def find_profile_of_redis_command(calls: Sequence[CallProfile], name: str) -> CallProfile | None:
+def find_profile_of_redis_command(calls: Sequence[StatementProfile], name: str) -> StatementProfile | None:
     """Return the client-side timings of a Redis command such as ``GET``, or ``None``. Subcommands are not
     distinguished."""
     first_word = re.split(r"[ |]", name)[0]
     return next((call for call in calls if call.statement.upper().split(" ")[0] == first_word), None)
 
 
-def _calls_that_may_have_waited(calls: Sequence[CallProfile], activity: str, statement: str) -> Sequence[CallProfile]:
+def _statements_matching_wait_event(
+    calls: Sequence[StatementProfile], activity: str, statement: str
+) -> Sequence[StatementProfile]:
     """Return the benchmark's statements that could have been waiting when the server recorded a wait.
 
     ``activity`` is the type of wait, such as a row lock. ``statement`` is the text of the waiting statement, if known.

@@ -38,8 +38,8 @@ __all__ = [
     "detect_cluster_bottleneck",
     "detect_old_mvcc_versions",
     "detect_slow_timestamps",
-    "report_throttling",
-    "report_time_in_retry_backoff",
+    "diagnose_retry_backoff",
+    "diagnose_throttling",
 ]
 
 CLUSTER_LATENCY_COMPONENTS = ("tidb", *TIDB_STORE_WAIT_COMPONENTS, *IN_STORES)
@@ -48,11 +48,11 @@ CLUSTER_LATENCY_COMPONENTS = ("tidb", *TIDB_STORE_WAIT_COMPONENTS, *IN_STORES)
 They are diagnosed as one group. TiDB does not time all of its TiKV requests, so some TiKV time appears as TiDB time.
 """
 
-_SLOW_STORE_CHECK_REQUEST_TYPES = (*READ_REQUEST_TYPES, "kv_prewrite", "kv_commit")
+_RPCS_COMPARED_ACROSS_STORES = (*READ_REQUEST_TYPES, "kv_prewrite", "kv_commit")
 """The request types whose latency is compared between stores to find a slow store. Lock requests are excluded, because
 their latency depends on other transactions."""
-_SLOW_TIMESTAMP_NS, _SLOW_COMMIT_NS = 5_000_000, 50_000_000
-_BUSY_HOST_LATENCY_MULTIPLIER, _BUSY_CPU_FRACTION = 4, 0.85
+_SLOW_TSO_REQUEST_THRESHOLD_NS, _SLOW_COMMIT_THRESHOLD_NS = 5_000_000, 50_000_000
+_SLOWDOWN_TOLERATED_ON_BUSY_HOST, _BUSY_CPU_FRACTION = 4, 0.85
 """The thresholds for reporting a latency as slow are multiplied by 4 if the machine's CPU utilisation is at least 85 %.
 
 Higher latencies are normal on such a machine, because TiDB, PD and TiKV each wait for a core.
@@ -60,18 +60,18 @@ Higher latencies are normal on such a machine, because TiDB, PD and TiKV each wa
 _LOCKING_STATEMENT_PATTERN = re.compile(r"^(UPDATE|DELETE)\b|\bFOR UPDATE\b", re.IGNORECASE)
 _MAX_KEYS_IN_SMALL_TRANSACTION = 30
 _MIN_OLD_MVCC_VERSIONS_TO_REPORT = 3000
-_MIN_HOTSPOT_LOAD_FRACTION = 0.8
-_SLOW_STATEMENT_FACTOR = 10
+_HOTSPOT_THRESHOLD_FRACTION = 0.8
+_EXPECTED_SLOWDOWN_VS_OTHER_DBS = 10
 """How many times longer a statement must take on TiDB than on other databases to be reported as slow. TiDB's statements
 are expected to be slower, because they read from TiKV over the network."""
 
 
 def _latency_component(server: ServerMetrics, operation: Breakdown, *parts: str) -> LatencyComponent:
-    return server.phase_metrics.summarize_latency_source(lambda each: each.of(*parts) if each is operation else 0.0)
+    return server.phase_metrics.summarize_latency_component(lambda each: each.of(*parts) if each is operation else 0.0)
 
 
-def _busy_host_latency_multiplier(server: ServerMetrics) -> int:
-    return _BUSY_HOST_LATENCY_MULTIPLIER if server.machine_cpu_fraction >= _BUSY_CPU_FRACTION else 1
+def _tolerated_slowdown_factor(server: ServerMetrics) -> int:
+    return _SLOWDOWN_TOLERATED_ON_BUSY_HOST if server.machine_cpu_fraction >= _BUSY_CPU_FRACTION else 1
 
 
 def detect_slow_timestamps(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
@@ -94,9 +94,9 @@ def detect_slow_timestamps(server: ServerMetrics, operation: Breakdown) -> Bottl
         * NS_PER_SECOND
         / (counters.counter_delta("all_timestamps") or counters.counter_delta("timestamps") or math.inf)
     )
-    fastest_ns = min(call.fastest_operation_ns for call in server.call_profiles_of(operation))
+    fastest_ns = min(call.fastest_operation_ns for call in server.statement_profiles_of(operation))
     may_be_hidden = fastest_ns >= each_ns / 2 and min(each_ns, operation.of("tidb")) >= operation.service_ns / 2
-    if each_ns < _SLOW_TIMESTAMP_NS * _busy_host_latency_multiplier(server) or (
+    if each_ns < _SLOW_TSO_REQUEST_THRESHOLD_NS * _tolerated_slowdown_factor(server) or (
         time.service_time_fraction < MIN_BOTTLENECK_TIME_FRACTION / 2 and not may_be_hidden
     ):
         return None
@@ -107,7 +107,7 @@ def detect_slow_timestamps(server: ServerMetrics, operation: Breakdown) -> Bottl
     return BottleneckCause(Finding("slow_timestamps", "Slow timestamps", evidence, advice))
 
 
-def report_throttling(server: ServerMetrics, operation: Breakdown) -> BottleneckCause:
+def diagnose_throttling(server: ServerMetrics, operation: Breakdown) -> BottleneckCause:
     """Report that TiDB throttles statements because their resource group has used up its request units."""
     evidence = (
         f"{format_time_fraction(_latency_component(server, operation, 'quota'))} is spent waiting for request units"
@@ -116,7 +116,7 @@ def report_throttling(server: ServerMetrics, operation: Breakdown) -> Bottleneck
     return BottleneckCause(Finding("resource_group", "Resource group", evidence, advice))
 
 
-def report_time_in_retry_backoff(server: ServerMetrics, operation: Breakdown) -> BottleneckCause:
+def diagnose_retry_backoff(server: ServerMetrics, operation: Breakdown) -> BottleneckCause:
     """Report the time that TiDB spends backing off before it retries store requests."""
     evidence = (
         f"{format_time_fraction(_latency_component(server, operation, 'retries'))} "
@@ -133,7 +133,8 @@ def report_time_in_retry_backoff(server: ServerMetrics, operation: Breakdown) ->
 def detect_old_mvcc_versions(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
     """Detect reads that skip many deleted or old MVCC versions which garbage collection has not yet removed."""
     call = max(
-        server.call_profiles_of(operation), key=lambda call: server.activity_time_ns(call, SessionActivity.STORE_READ)
+        server.statement_profiles_of(operation),
+        key=lambda call: server.activity_time_ns(call, SessionActivity.STORE_READ),
     )
     skipped = rows_per_call(server, call, "skipped_rows")
     if (
@@ -183,7 +184,7 @@ def _detect_slow_commits(server: ServerMetrics, operation: Breakdown) -> Finding
     if (
         time.service_time_fraction < MIN_BOTTLENECK_TIME_FRACTION
         or not is_small
-        or each_ns < _SLOW_COMMIT_NS * _busy_host_latency_multiplier(server)
+        or each_ns < _SLOW_COMMIT_THRESHOLD_NS * _tolerated_slowdown_factor(server)
     ):
         return None
     evidence = f"a commit waits {format_latency(each_ns)} for them, which explains {format_time_fraction(time)}"
@@ -194,10 +195,10 @@ def _detect_slow_commits(server: ServerMetrics, operation: Breakdown) -> Finding
 
 def _detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
     busy = (SessionActivity.RUNNING, SessionActivity.STORE_READ)
-    call = max(server.call_profiles_of(operation), key=lambda call: server.activity_time_ns(call, *busy))
+    call = max(server.statement_profiles_of(operation), key=lambda call: server.activity_time_ns(call, *busy))
     ns = server.activity_time_ns(call, *busy)
     if ns < MIN_BOTTLENECK_TIME_FRACTION * call.total_operation_ns or not is_slow_statement(
-        server, call, ns / _SLOW_STATEMENT_FACTOR
+        server, call, ns / _EXPECTED_SLOWDOWN_VS_OTHER_DBS
     ):
         return None
     evidence = f"{call.name} takes {format_latency(ns / call.counts.count)} in TiDB and its reads from the stores"
@@ -243,16 +244,16 @@ def _detect_slow_syncs(server: ServerMetrics) -> Finding | None:
 
 def _detect_slow_store(server: ServerMetrics) -> Finding | None:
     """Detect a store for which TiDB waits much longer than for the others."""
-    run, factor = server.phase_metrics, max(2, _busy_host_latency_multiplier(server))
+    run, factor = server.phase_metrics, max(2, _tolerated_slowdown_factor(server))
     all_ns = sum(
         store.mean_ns(f"tidb.{kind}") * store.count(f"tidb.{kind}")
         for store in run.stores
-        for kind in _SLOW_STORE_CHECK_REQUEST_TYPES
+        for kind in _RPCS_COMPARED_ACROSS_STORES
     )
     worst = None
     for store in run.stores:
         others = [other for other in run.stores if other is not store]
-        kinds = [kind for kind in _SLOW_STORE_CHECK_REQUEST_TYPES if store.count(f"tidb.{kind}") >= MIN_SAMPLE_SIZE / 2]
+        kinds = [kind for kind in _RPCS_COMPARED_ACROSS_STORES if store.count(f"tidb.{kind}") >= MIN_SAMPLE_SIZE / 2]
         count = sum(store.count(f"tidb.{kind}") for kind in kinds) or math.inf
         seen_ns = sum(store.mean_ns(f"tidb.{kind}") * store.count(f"tidb.{kind}") for kind in kinds)
         usual_ns = sum(_expected_latency_ns(store, others, kind) * store.count(f"tidb.{kind}") for kind in kinds)
@@ -285,7 +286,7 @@ def _expected_latency_ns(store: Store, others: Sequence[Store], kind: str) -> fl
     network_ns = [
         max(0.0, other.mean_ns(f"tidb.{each}") - other.mean_ns(each))
         for other in others
-        for each in _SLOW_STORE_CHECK_REQUEST_TYPES
+        for each in _RPCS_COMPARED_ACROSS_STORES
         if other.count(f"tidb.{each}") and other.count(each)
     ]
     return store.mean_ns(kind) + median(network_ns) if network_ns and store.count(kind) else store.mean_ns(seen)
@@ -305,10 +306,10 @@ def _detect_hot_store(server: ServerMetrics) -> Finding | None:
     time = run.time_spent_on(*CLUSTER_LATENCY_COMPONENTS)
     only_inserts = counters.counter_delta("inserts") >= max(
         MIN_SAMPLE_SIZE,
-        _MIN_HOTSPOT_LOAD_FRACTION * counters.counter_delta("requests") * server.benchmark_traffic_fraction,
+        _HOTSPOT_THRESHOLD_FRACTION * counters.counter_delta("requests") * server.benchmark_traffic_fraction,
     )
     if not (
-        only_inserts and len(writes) > 1 and share >= _MIN_HOTSPOT_LOAD_FRACTION and run.mean_operations_in_flight >= 2
+        only_inserts and len(writes) > 1 and share >= _HOTSPOT_THRESHOLD_FRACTION and run.mean_operations_in_flight >= 2
     ):
         store, _ = rules.find_overloaded_store(run)
         if not store or len({host_of(each.address) for each in run.stores}) == 1:
@@ -321,6 +322,6 @@ def _detect_hot_store(server: ServerMetrics) -> Finding | None:
         evidence += (
             f", and leads {leaders.get(store, 0):,} of the tables' {format_count(sum(leaders.values()), 'Region')}"
         )
-    if leaders.get(store, 0) >= _MIN_HOTSPOT_LOAD_FRACTION * sum(leaders.values()):
+    if leaders.get(store, 0) >= _HOTSPOT_THRESHOLD_FRACTION * sum(leaders.values()):
         advice = "Split and scatter the table (load --pre-split, SPLIT TABLE), and avoid ascending keys"
     return Finding("hot_region", "Hot Region", evidence, advice, time.mean_ns * share * (1 - 1 / len(writes)), (store,))

@@ -33,7 +33,7 @@ __all__ = [
     "detect_latch_contention",
     "detect_slow_replicas",
     "detect_slow_syncs",
-    "report_cache_misses",
+    "diagnose_cache_misses",
 ]
 
 _MAJORITY_FRACTION = 0.5
@@ -53,7 +53,7 @@ def _time_lost_to_wait_type(server: ServerMetrics, operation: Breakdown, part: s
         if server.sampled_waits.fraction_of_lock_holders_in(part) >= _MAJORITY_FRACTION
         else (part,)
     )
-    return server.phase_metrics.summarize_latency_source(lambda each: each.of(*parts) if each is operation else 0.0)
+    return server.phase_metrics.summarize_latency_component(lambda each: each.of(*parts) if each is operation else 0.0)
 
 
 def _wait_per_commit_ns(server: ServerMetrics, operation: Breakdown, part: str) -> float:
@@ -62,7 +62,7 @@ def _wait_per_commit_ns(server: ServerMetrics, operation: Breakdown, part: str) 
     Return 0 if the CPU is saturated and at least one operation was fast. The fast operation proves that the disk and
     replicas are not slow, so the other commits were really waiting for a CPU.
     """
-    fastest_ns = min(call.fastest_operation_ns for call in server.call_profiles_of(operation))
+    fastest_ns = min(call.fastest_operation_ns for call in server.statement_profiles_of(operation))
     if server.is_machine_saturated and fastest_ns < server.slow_sync_threshold_ns:
         return 0.0
     return (
@@ -114,7 +114,7 @@ def detect_slow_replicas(server: ServerMetrics, operation: Breakdown) -> Bottlen
     return BottleneckCause(Finding("slow_replicas", "Slow replica", evidence, advice))
 
 
-def report_cache_misses(server: ServerMetrics, operation: Breakdown) -> BottleneckCause:
+def diagnose_cache_misses(server: ServerMetrics, operation: Breakdown) -> BottleneckCause:
     """Report the time that statements wait for pages to be read from disk."""
     time = _time_lost_to_wait_type(server, operation, "disk")
     return BottleneckCause(

@@ -31,7 +31,7 @@ from ycsbpy.ops import READING_KINDS
 from ycsbpy.wording import format_latency
 
 if TYPE_CHECKING:
-    from ycsbpy.diagnosis.call_profiles import CallProfile
+    from ycsbpy.diagnosis.call_profiles import StatementProfile
     from ycsbpy.diagnosis.server_metrics import ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
 
@@ -40,8 +40,8 @@ __all__ = [
     "detect_slow_statement",
     "detect_unexplained_time",
     "detect_wasteful_scans",
+    "diagnose_sleep_call_in_sql",
     "is_slow_statement",
-    "report_sleep_call_in_sql",
     "rows_per_call",
 ]
 
@@ -55,7 +55,7 @@ _QUERY_EXECUTION_ACTIVITIES = (
     ),
     SessionActivity.STORE_READ,
 )
-_MAJORITY_FRACTION, _MIN_STALL_FRACTION = 0.5, 0.4
+_MIN_FRACTION_TO_BLAME_STATEMENT, _MIN_STALL_FRACTION = 0.5, 0.4
 _MIN_ROWS_FOR_WASTEFUL_SCAN = 3000
 """The minimum rows read per call for reporting a wasteful scan. A smaller scan costs about as much as the call's
 overhead, and needs no index."""
@@ -105,7 +105,7 @@ def detect_wasteful_scans(server: ServerMetrics, operation: Breakdown) -> Bottle
     """Detect a statement for which the server reads far more rows than the operation needs."""
     counters = server.counters
     calls = sorted(
-        server.call_profiles_of(operation),
+        server.statement_profiles_of(operation),
         key=lambda call: -server.activity_time_ns(call, *_QUERY_EXECUTION_ACTIVITIES),
     )
     calls = [
@@ -125,7 +125,7 @@ def detect_wasteful_scans(server: ServerMetrics, operation: Breakdown) -> Bottle
             if server.phase_metrics.covers_all_shards and _is_source_of_excess_row_reads(server, call, reads)
         ]
         if call := next((call for call in fitting if _mentions_table(call, reads.table)), next(iter(fitting), None)):
-            return _report_wasteful_reads(server, call, reads)
+            return _diagnose_wasteful_reads(server, call, reads)
     return next(filter(None, (_detect_collection_scan(server, call) for call in calls)), None)
 
 
@@ -140,7 +140,7 @@ def _counter_by_table(server: ServerMetrics, counter: str) -> dict[str, float]:
         names = (
             name
             for name in (table, wildcard_table_name(table))
-            for call in server.phase_metrics.call_profiles
+            for call in server.phase_metrics.statement_profiles
             if _mentions_table(call, name)
         )
         name = next(names, table) if table else ""
@@ -148,9 +148,9 @@ def _counter_by_table(server: ServerMetrics, counter: str) -> dict[str, float]:
     return sums
 
 
-def rows_per_call(server: ServerMetrics, call: CallProfile, counter: str) -> float:
+def rows_per_call(server: ServerMetrics, call: StatementProfile, counter: str) -> float:
     """Return a statement's mean rows per execution, according to a server counter such as ``read_rows``."""
-    counters, calls = server.counters, server.phase_metrics.call_profiles
+    counters, calls = server.counters, server.phase_metrics.statement_profiles
     ours = {
         fingerprint: rows
         for fingerprint, rows in counters.deltas_by_table_or_command(counter).items()
@@ -166,7 +166,7 @@ def rows_per_call(server: ServerMetrics, call: CallProfile, counter: str) -> flo
     )
 
 
-def _detect_tidb_scan(server: ServerMetrics, call: CallProfile) -> BottleneckCause | None:
+def _detect_tidb_scan(server: ServerMetrics, call: StatementProfile) -> BottleneckCause | None:
     """Detect a wasteful scan from TiDB's per-statement row counts and plans."""
     rows = rows_per_call(server, call, "read_rows") * call.counts.count
     if rows < max(
@@ -177,13 +177,14 @@ def _detect_tidb_scan(server: ServerMetrics, call: CallProfile) -> BottleneckCau
     tables = [
         table
         for table in scanned
-        if scanned[table] >= _MAJORITY_FRACTION * rows and (_mentions_table(call, table) or not call.statement)
+        if scanned[table] >= _MIN_FRACTION_TO_BLAME_STATEMENT * rows
+        and (_mentions_table(call, table) or not call.statement)
     ]
     table = max(tables, key=scanned.__getitem__, default="")
-    return _report_wasteful_reads(server, call, _RowsRead(rows, call.counts.count if table else None, table))
+    return _diagnose_wasteful_reads(server, call, _RowsRead(rows, call.counts.count if table else None, table))
 
 
-def _time_excluding_waits_ns(server: ServerMetrics, *calls: CallProfile) -> float:
+def _time_excluding_waits_ns(server: ServerMetrics, *calls: StatementProfile) -> float:
     """Return an upper bound for the time that the server worked on these calls: their total time minus known waits."""
     return sum(
         call.time_in_statement_ns
@@ -192,13 +193,13 @@ def _time_excluding_waits_ns(server: ServerMetrics, *calls: CallProfile) -> floa
     )
 
 
-def _mentions_table(call: CallProfile, table: str) -> bool:
+def _mentions_table(call: StatementProfile, table: str) -> bool:
     """Return whether a statement mentions a table. A truncated statement matches any table."""
     is_named = re.search(rf"\b{re.escape(table)}(?![\w*])", call.statement, re.IGNORECASE) is not None
     return bool(table) and (is_named or call.statement.endswith(TRUNCATION_SUFFIX))
 
 
-def _is_source_of_excess_row_reads(server: ServerMetrics, call: CallProfile, reads: _RowsRead) -> bool:
+def _is_source_of_excess_row_reads(server: ServerMetrics, call: StatementProfile, reads: _RowsRead) -> bool:
     """Return whether ``call`` is the likely source of the excessive row reads that the server counted (``reads``).
 
     The server must have read far more rows than the statement returned or changed. The statement must also have run
@@ -219,16 +220,22 @@ def _is_source_of_excess_row_reads(server: ServerMetrics, call: CallProfile, rea
     )
     if worked_ns < rows / count * _MIN_SCAN_NS_PER_ROW or fastest_ns > rows / count * _MAX_SCAN_NS_PER_ROW:
         return False
-    if "innodb_buffer_pool_size" in server.server_config.settings and not _ran_long_enough_to_scan_rows(
+    if "innodb_buffer_pool_size" in server.server_config.settings and not _is_latency_consistent_with_scan(
         server, call, rows / count, fastest_ns
     ):
         return False
     # MySQL counts the scans of queries only. Those of our samples are among them.
     is_uncounted = not reads.table and not _READ_QUERY_PATTERN.match(call.statement)
-    return reads.full_scan_count is None or reads.full_scan_count >= _MAJORITY_FRACTION * count or is_uncounted
+    return (
+        reads.full_scan_count is None
+        or reads.full_scan_count >= _MIN_FRACTION_TO_BLAME_STATEMENT * count
+        or is_uncounted
+    )
 
 
-def _ran_long_enough_to_scan_rows(server: ServerMetrics, call: CallProfile, rows: float, min_latency_ns: float) -> bool:
+def _is_latency_consistent_with_scan(
+    server: ServerMetrics, call: StatementProfile, rows: float, min_latency_ns: float
+) -> bool:
     """Return whether a statement ran long enough to have scanned ``rows`` rows per execution on MySQL.
 
     MySQL's scan counters include all sessions. This check avoids blaming a quick statement for another session's scans.
@@ -253,14 +260,14 @@ def _ran_long_enough_to_scan_rows(server: ServerMetrics, call: CallProfile, rows
     return ns >= rows * (_MIN_NS_PER_LOCKED_ROW if _is_write(call) else _MIN_INNODB_NS_PER_ROW)
 
 
-def _reads_no_rows(server: ServerMetrics, call: CallProfile) -> bool:
+def _reads_no_rows(server: ServerMetrics, call: StatementProfile) -> bool:
     """Return whether a statement is a plain ``INSERT`` or a commit, with no known trigger. Such a statement scans no
     rows."""
     is_insert = _PLAIN_INSERT_PATTERN.match(call.statement) if call.statement else call.operation.endswith("INSERT")
     return bool(is_insert or call.is_commit) and not _describe_triggers(server, call)
 
 
-def _estimate_rows_read(call: CallProfile, reads: _RowsRead) -> float:
+def _estimate_rows_read(call: StatementProfile, reads: _RowsRead) -> float:
     """Estimate the total number of rows that a statement read, from the server's counters in ``reads``.
 
     Normally, all counted rows are attributed to the statement. If the server counted far more scans than the statement
@@ -271,7 +278,7 @@ def _estimate_rows_read(call: CallProfile, reads: _RowsRead) -> float:
     return reads.rows
 
 
-def _rows_returned_or_changed(server: ServerMetrics, call: CallProfile) -> float:
+def _rows_returned_or_changed(server: ServerMetrics, call: StatementProfile) -> float:
     """Return an upper bound for the number of rows that a statement returned or changed.
 
     ycsbpy counts rows per benchmark operation, and an operation can run several statements. So the bound includes the
@@ -283,7 +290,7 @@ def _rows_returned_or_changed(server: ServerMetrics, call: CallProfile) -> float
     return counts.keys_found + (server.counters.counter_delta("changed_rows") if counts.bytes_written else 0.0)
 
 
-def _report_wasteful_reads(server: ServerMetrics, call: CallProfile, reads: _RowsRead) -> BottleneckCause:
+def _diagnose_wasteful_reads(server: ServerMetrics, call: StatementProfile, reads: _RowsRead) -> BottleneckCause:
     rows = f"{float(f'{_estimate_rows_read(call, reads) / call.counts.count:.2g}'):,.0f}"
     if reads.full_scan_count is None:
         evidence = (
@@ -312,7 +319,7 @@ def _report_wasteful_reads(server: ServerMetrics, call: CallProfile, reads: _Row
     return BottleneckCause(Finding("full_scan", "Full scan", evidence, _full_scan_advice(call)), call)
 
 
-def _detect_collection_scan(server: ServerMetrics, call: CallProfile) -> BottleneckCause | None:
+def _detect_collection_scan(server: ServerMetrics, call: StatementProfile) -> BottleneckCause | None:
     """Detect a MongoDB command that scans a whole collection, from the query plans in ``$currentOp`` samples.
 
     This works without privileges. In contrast, the scan counters of ``serverStatus`` need a privilege, and cover only
@@ -324,11 +331,11 @@ def _detect_collection_scan(server: ServerMetrics, call: CallProfile) -> Bottlen
     )
     if ns < max(
         _SLOW_STATEMENT_NS / 5 * call.counts.count,
-        _MAJORITY_FRACTION * server.activity_time_ns(call, *_QUERY_EXECUTION_ACTIVITIES),
+        _MIN_FRACTION_TO_BLAME_STATEMENT * server.activity_time_ns(call, *_QUERY_EXECUTION_ACTIVITIES),
     ):
         return None
     if (
-        server.counters.counter_delta("full_scans:") >= _MAJORITY_FRACTION * call.counts.count
+        server.counters.counter_delta("full_scans:") >= _MIN_FRACTION_TO_BLAME_STATEMENT * call.counts.count
     ):  # the counters show no waste
         return None
     if (
@@ -341,7 +348,7 @@ def _detect_collection_scan(server: ServerMetrics, call: CallProfile) -> Bottlen
     return BottleneckCause(Finding("full_scan", "Full scan", evidence, _full_scan_advice(call)), call)
 
 
-def _sole_table_name(call: CallProfile) -> str:
+def _sole_table_name(call: StatementProfile) -> str:
     """Return the table of a query or MongoDB command if there is exactly one, otherwise an empty string."""
     if call.is_mongodb_command:
         return "" if _JOIN_PATTERN.search(call.statement) else call.statement.split()[1].removesuffix(":")
@@ -350,11 +357,11 @@ def _sole_table_name(call: CallProfile) -> str:
     return "" if comma or _is_write(call) else table
 
 
-def _is_write(call: CallProfile) -> bool:
+def _is_write(call: StatementProfile) -> bool:
     return not _READ_QUERY_PATTERN.match(call.statement) and call.operation not in READING_KINDS
 
 
-def _full_scan_advice(call: CallProfile) -> str:
+def _full_scan_advice(call: StatementProfile) -> str:
     patterns = {"condition": _FILTER_PATTERN, "join": _JOIN_PATTERN, "order": _SORT_PATTERN}
     parts = [name for name, pattern in patterns.items() if pattern.search(call.statement)]
     if not parts and not _is_write(call):
@@ -367,19 +374,19 @@ def _full_scan_advice(call: CallProfile) -> str:
     return format_possible_causes(*causes, *["a trigger"] * may_have_triggers, test=_advice_to_run_explain(call))
 
 
-def _advice_to_run_explain(call: CallProfile) -> str:
+def _advice_to_run_explain(call: StatementProfile) -> str:
     if not call.statement:
         return _CHECK_SCHEMA_ADVICE
     return f"Its {'explain' if call.is_mongodb_command else 'EXPLAIN'} shows which"
 
 
-def _describe_triggers(server: ServerMetrics, call: CallProfile) -> str:
+def _describe_triggers(server: ServerMetrics, call: StatementProfile) -> str:
     return (
         ", and the table has triggers" if _is_write(call) and "triggers" in (server.server_config.layout or "") else ""
     )
 
 
-def _describe_temp_file_spills(server: ServerMetrics, call: CallProfile) -> str:
+def _describe_temp_file_spills(server: ServerMetrics, call: StatementProfile) -> str:
     megabytes = server.counters.counter_delta("temporary_bytes") / call.counts.count / 1e6
     return f", and writes {megabytes:.2g} MB of temporary files (work_mem)" if megabytes >= 0.5 else ""
 
@@ -387,7 +394,7 @@ def _describe_temp_file_spills(server: ServerMetrics, call: CallProfile) -> str:
 # ---- slow calls
 
 
-def is_slow_statement(server: ServerMetrics, call: CallProfile, ns: float) -> bool:
+def is_slow_statement(server: ServerMetrics, call: StatementProfile, ns: float) -> bool:
     """Return whether a statement is slow to execute, as opposed to merely queueing behind other clients.
 
     ``ns`` is the total time of all its executions. The mean must be at least 5 ms. To rule out queueing, one of these
@@ -414,7 +421,8 @@ def detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> Bottle
     """Detect a statement that takes long to execute in the server. This is the fallback if no specific cause, such as a
     full scan, was found."""
     call = max(
-        server.call_profiles_of(operation), key=lambda call: server.activity_time_ns(call, *_QUERY_EXECUTION_ACTIVITIES)
+        server.statement_profiles_of(operation),
+        key=lambda call: server.activity_time_ns(call, *_QUERY_EXECUTION_ACTIVITIES),
     )
     ns = server.activity_time_ns(call, *_QUERY_EXECUTION_ACTIVITIES)
     if server.redis_command_stats or not is_slow_statement(server, call, ns):
@@ -440,10 +448,10 @@ def detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> Bottle
     )
 
 
-def report_sleep_call_in_sql(server: ServerMetrics, operation: Breakdown) -> BottleneckCause:
+def diagnose_sleep_call_in_sql(server: ServerMetrics, operation: Breakdown) -> BottleneckCause:
     """Report a statement that sleeps in the server, directly or in a trigger or function."""
     call = max(
-        server.call_profiles_of(operation), key=lambda call: server.activity_time_ns(call, SessionActivity.SLEEP)
+        server.statement_profiles_of(operation), key=lambda call: server.activity_time_ns(call, SessionActivity.SLEEP)
     )
     each_ns = server.activity_time_ns(call, SessionActivity.SLEEP) / call.counts.count
     evidence = f"{call.name} sleeps in the server for {format_latency(each_ns)}"
@@ -455,7 +463,7 @@ def report_sleep_call_in_sql(server: ServerMetrics, operation: Breakdown) -> Bot
 
 def detect_unexplained_time(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
     """Detect slow calls that no measurement explains."""
-    summary, calls = server.phase_metrics.summary, server.call_profiles_of(operation)
+    summary, calls = server.phase_metrics.summary, server.statement_profiles_of(operation)
     call = max(calls, key=lambda call: call.time_in_statement_ns - server.activity_time_ns(call, *SessionActivity))
     ns = min(call.time_in_statement_ns, operation.of(*UNEXPLAINED_LATENCY_COMPONENTS) * operation.count)
     if total_stall_ns(summary) or has_outage(summary):  # already shown in the report's headline
@@ -510,13 +518,13 @@ def detect_slow_command(server: ServerMetrics, operation: Breakdown) -> Bottlene
     count, seconds = commands[name]
     mean_ns = seconds / count * NS_PER_SECOND
     load = min(1.0, seconds / (min(counters.seconds, run.summary.seconds) * counters.servers))
-    call = find_profile_of_redis_command(run.call_profiles, name)
+    call = find_profile_of_redis_command(run.statement_profiles, name)
     is_own_time = (
-        call in server.call_profiles_of(operation)
+        call in server.statement_profiles_of(operation)
         and operation.of("running") >= MIN_BOTTLENECK_TIME_FRACTION * operation.service_ns
     )
     if not (load >= _NOTABLE_REDIS_TIME_FRACTION or is_own_time) or (
-        mean_ns < _SLOW_COMMAND_NS and load < _MAJORITY_FRACTION
+        mean_ns < _SLOW_COMMAND_NS and load < _MIN_FRACTION_TO_BLAME_STATEMENT
     ):
         return None
     evidence = f"{name} takes Redis {format_latency(mean_ns)} each time, and all other commands wait meanwhile"
