@@ -8,7 +8,7 @@ from ycsbpy.measure.problems import ProblemKind
 
 __all__ = ["render_problems_page"]
 
-_HEAD = """# Problems and warnings
+_PAGE_INTRO_MARKDOWN = """# Problems and warnings
 
 A [result](report.md#errors-warnings-and-exit-codes) lists its problems first.
 The most severe one sets the exit code.
@@ -69,7 +69,10 @@ def render_problems_page() -> str:
     Raises ``KeyError`` if ``_PROBLEM_KINDS_BY_EXIT_CODE`` or ``_PROBLEM_KINDS_BY_DOC_LINK`` refers to an unknown
     ``ProblemKind``.
     """
-    exit_codes, links = _by_kind(_PROBLEM_KINDS_BY_EXIT_CODE), _by_kind(_PROBLEM_KINDS_BY_DOC_LINK)
+    exit_codes, links = (
+        _index_text_by_problem_kind(_PROBLEM_KINDS_BY_EXIT_CODE),
+        _index_text_by_problem_kind(_PROBLEM_KINDS_BY_DOC_LINK),
+    )
     failures = ["## Problems that fail a command", "", "| Problem and `kind` | When | Exit code |", "| --- " * 3 + "|"]
     warnings = ["## Warnings", "", "| Warning and `kind` | When |", "| --- " * 2 + "|"]
     for kind in sorted(ProblemKind, key=lambda kind: kind.heading):
@@ -79,8 +82,8 @@ def render_problems_page() -> str:
             failures.append(f"| {title}<br>`{kind}` | {meaning} | {exit_codes[kind]} |")
         else:
             warnings.append(f"| {title}<br>`{kind}` | {meaning} |")
-    return "\n".join([_HEAD, *failures, "", *warnings, ""])
+    return "\n".join([_PAGE_INTRO_MARKDOWN, *failures, "", *warnings, ""])
 
 
-def _by_kind(table: dict[str, str]) -> dict[ProblemKind, str]:
+def _index_text_by_problem_kind(table: dict[str, str]) -> dict[ProblemKind, str]:
     return {ProblemKind[name.upper()]: text for text, names in table.items() for name in names.split()}

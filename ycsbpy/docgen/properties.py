@@ -82,7 +82,9 @@ def properties_page() -> str:
     parts = [_PAGE_HEAD]
     for heading, entries in sections.items():
         parts.append(f"## {heading}\n")
-        parts.append(_markdown_table(("Property", "Default", "Values", "Meaning", "Known to"), map(_page_row, entries)))
+        parts.append(
+            _markdown_table(("Property", "Default", "Values", "Meaning", "Known to"), map(_property_table_row, entries))
+        )
     parts.append(f"## {Section.PEERS.value}\n")
     parts.append("Setting one of these to a value other than its default prints a warning.\n")
     rows = [
@@ -151,7 +153,7 @@ def _format_property_with_comments(entry: Property) -> str:
     return "".join(lines)
 
 
-def _page_row(entry: Property) -> tuple[str, str, str, str, str]:
+def _property_table_row(entry: Property) -> tuple[str, str, str, str, str]:
     meaning = entry.meaning
     if entry.flag:
         meaning += f" Flag: `{entry.flag}`."
