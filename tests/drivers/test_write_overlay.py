@@ -6,7 +6,7 @@ import random
 import pytest
 
 from ycsbpy.drivers.memory_access import InMemoryKeyValueApi, MemoryKeyValueStore
-from ycsbpy.drivers.write_overlay import WriteOverlay
+from ycsbpy.drivers.write_overlay import UncommittedWrites
 
 
 def key(number):
@@ -19,7 +19,7 @@ def scanned(model, start, end, count, reverse):
 
 @pytest.mark.parametrize("seed", range(6))
 def test_scans_answer_like_a_dictionary_while_others_write(seed, monkeypatch):
-    monkeypatch.setattr("ycsbpy.drivers.write_overlay._MAX_EXTRA_SCAN_PAIRS", 1)
+    monkeypatch.setattr("ycsbpy.drivers.write_overlay._MAX_SCAN_OVERFETCH_KEYS", 1)
     monkeypatch.setattr("ycsbpy.drivers.sorted_keys._KEYS_PER_BLOCK", 2)
     dice, keys = random.Random(seed), [b"", b"\0", b"k000001\0", *map(key, range(40))]
 
@@ -63,7 +63,7 @@ class CountedValues(dict):
 @pytest.mark.parametrize("change", ["put", "delete behind the scan", "delete the first", "delete the second"])
 def test_the_work_of_a_scan_does_not_grow_with_the_transaction(change, reverse):
     async def work(size):
-        pairs, own, rows = MemoryKeyValueStore(), WriteOverlay(), []
+        pairs, own, rows = MemoryKeyValueStore(), UncommittedWrites(), []
         own.values = CountedValues()
         for number in range(2 * size + 9):
             pairs.write(key(number), b"stored")
@@ -89,6 +89,6 @@ def test_the_work_of_a_scan_does_not_grow_with_the_transaction(change, reverse):
 
 
 def test_a_scan_need_not_go_beyond_enough_own_writes():
-    own = WriteOverlay()
+    own = UncommittedWrites()
     own.update({b"a": b"", b"b": None, b"c": b"", b"d": b""})
     assert [own.tighten_scan_end(b"a", b"z", count) for count in (1, 2, 3, 2**70)] == [b"c", b"d", b"z", b"z"]

@@ -64,7 +64,7 @@ async def _confirmation_prompt(database: DatabaseUnderTest, notify: Notify, *, a
     For a scripted workload (a scenario), this connects to the database to find out which tables would be dropped.
     """
     lifecycle = lifecycle_for(database.config)
-    if lifecycle.cannot_read_back_records and database.capabilities.scenario_tables is not None:
+    if lifecycle.cannot_read_back_records and database.capabilities.create_table_manager is not None:
         async with database.open_driver_for_drop(notify) as (driver, config):
             if (table := lifecycle.open_table(driver, config)) is not None:
                 return await lifecycle.drop_prompt(table)

@@ -15,7 +15,7 @@ import time
 from abc import abstractmethod
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
-from ycsbpy.drivers.write_overlay import WriteOverlay
+from ycsbpy.drivers.write_overlay import UncommittedWrites
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Outcome, Result
 
@@ -33,7 +33,7 @@ __all__ = [
     "KeyValueCalls",
     "Pair",
     "Transaction",
-    "WriteOverlay",
+    "UncommittedWrites",
     "aborted_transaction_error",
     "unsupported_call_error",
 ]
@@ -73,7 +73,7 @@ class DatabaseCallError(Exception):
     conflicted with another one and can be retried from its beginning.
     """
 
-    other_errors: Sequence[DatabaseCallError] = ()
+    more_errors_from_same_call: Sequence[DatabaseCallError] = ()
     """Additional errors from the same call, for example from other commands in a pipeline."""
     ends_transaction = True
     """Whether the transaction must be rolled back after this error."""

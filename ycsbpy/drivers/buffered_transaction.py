@@ -5,7 +5,13 @@ from __future__ import annotations
 from abc import abstractmethod
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.access import WRITE_CONFLICT, DatabaseCallError, Transaction, WriteOverlay, unsupported_call_error
+from ycsbpy.drivers.access import (
+    WRITE_CONFLICT,
+    DatabaseCallError,
+    Transaction,
+    UncommittedWrites,
+    unsupported_call_error,
+)
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Outcome
 
@@ -48,7 +54,7 @@ class BufferedTransaction(Transaction):
         self._writes: dict[bytes, bytes | None] = {}
         """The buffered writes. A value of ``None`` deletes the key."""
         self._locked: set[bytes] = set()
-        self._overlay = WriteOverlay()
+        self._overlay = UncommittedWrites()
         """The values that override the snapshot: buffered writes, and the newest values of locked keys."""
         self._has_ended = False
 

@@ -34,7 +34,7 @@ __all__ = [
     "capabilities_of",
     "catalog_of",
     "engine_adapter_of",
-    "modifies_in_two_calls",
+    "splits_read_modify_write",
     "unwrapped",
 ]
 
@@ -160,7 +160,7 @@ class Capabilities:
 
     get_server_address: Callable[[Any], str] | None = None
     """Returns the address that the driver would connect to, without secrets. The driver need not be open."""
-    set_wait_notifier: Callable[[Any, Callable[[str], None]], None] | None = None
+    register_progress_callback: Callable[[Any, Callable[[str], None]], None] | None = None
     """Registers a callback that shows the user a message during a long wait, for example while the driver connects."""
     get_ttl_insert_function: Callable[[Any], Callable[..., Awaitable[Result]] | None] | None = None
     """Returns an ``insert`` function that takes a time to live as its last argument, if the driver's settings allow
@@ -176,7 +176,7 @@ class Capabilities:
     validate_sql_or_command: Callable[[Any, tuple[object, ...]], list[str] | None] | None = None
     """A hook that validates the arguments of a scenario's ``db.command`` or ``db.sql`` call in a dry run. If the SQL is
     a multi-statement script, the hook returns the individual statements."""
-    scenario_tables: Callable[[Any], ScenarioTableManager] | None = None
+    create_table_manager: Callable[[Any], ScenarioTableManager] | None = None
     """Returns the object that finds and drops the tables that a scenario declares. ``None`` if the database does not
     support ``tables=``."""
     wait_for_cancellations: Callable[[Any], Awaitable[Problem | None]] | None = None
@@ -252,7 +252,7 @@ def unwrapped(driver: DriverBase) -> DriverBase:
     return driver.unwrapped if has_attribute_of_type(driver, "unwrapped", DriverBase) else driver
 
 
-def modifies_in_two_calls(driver: DriverBase) -> bool:
+def splits_read_modify_write(driver: DriverBase) -> bool:
     """Return whether the driver implements a read-modify-write as a separate read and update."""
     if has_attribute_of_type(driver, "modifies_in_two_calls", int):
         return driver.modifies_in_two_calls

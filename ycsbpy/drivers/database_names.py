@@ -26,13 +26,14 @@ def parse_database_name_or_url(text: str) -> tuple[str, dict[str, str]]:
     register_secrets("database", text)
     scheme = scheme_of(text)
     for server in SERVERS:
-        if server.url is not None and scheme in server.url.schemes:
+        if server.url_syntax is not None and scheme in server.url_syntax.schemes:
             values = {
                 name: Placed(value, Origin.URL_SCHEME)
-                for name, value in server.url.defaults_by_scheme.get(scheme, {}).items()
+                for name, value in server.url_syntax.defaults_by_scheme.get(scheme, {}).items()
             }
             values |= {
-                name: Placed(value, Origin.URL) for name, value in server.url.parse_url(DatabaseUrl(text)).items()
+                name: Placed(value, Origin.URL)
+                for name, value in server.url_syntax.parse_url(DatabaseUrl(text)).items()
             }
             return server.name, {f"{server.name}.{name}": value for name, value in values.items()}
     raise UsageError(f"{scheme}:// is not the URL of a database{_scheme_hint(scheme)}")
@@ -45,13 +46,13 @@ def unknown_database_hint(name: str) -> str:
     if not meant:
         return ""
     hint = "; write " + " or ".join(server.name for server in meant)
-    if examples := [server.url.example for server in meant if server.url is not None]:
+    if examples := [server.url_syntax.example for server in meant if server.url_syntax is not None]:
         hint += ", or " + " or ".join(examples)
     return hint
 
 
 def _scheme_hint(scheme: str) -> str:
-    known = [each for server in SERVERS if server.url is not None for each in server.url.schemes]
+    known = [each for server in SERVERS if server.url_syntax is not None for each in server.url_syntax.schemes]
     if scheme.removeprefix("jdbc:") in known:
         return '; leave out "jdbc:"'
     if scheme in ("tikv", "pd"):

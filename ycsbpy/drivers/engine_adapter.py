@@ -170,6 +170,6 @@ class NativeEngineAdapter(ABC):
         ``create_engine_for_python_clients`` and be connected."""
         raise NotImplementedError
 
-    def response_wait_ns(self) -> int:
+    def total_response_queue_time_ns(self) -> int:
         """Return the total time between the native engine receiving responses and the Python thread picking them up."""
         return 0

@@ -15,7 +15,7 @@ from ycsbpy.drivers.access import (
     AutoCommitKeyValueApi,
     DatabaseCallError,
     Transaction,
-    WriteOverlay,
+    UncommittedWrites,
     unsupported_call_error,
 )
 from ycsbpy.drivers.sorted_keys import SortedKeys
@@ -108,7 +108,7 @@ class _Transaction(Transaction):
         self._writes: dict[bytes, bytes | None] = {}
         self._locked: set[bytes] = set()
         self._changed: set[bytes] = set()
-        self._overlay = WriteOverlay()
+        self._overlay = UncommittedWrites()
         """The transaction's writes, and the snapshot values of keys that other writers have changed since it began."""
         pairs.open_transactions.add(self)
 

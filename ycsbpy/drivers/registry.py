@@ -4,7 +4,7 @@ Drivers are entry points of the group ``ycsbpy.drivers``, and are imported on de
 listed here, so that they work in a checkout that is not installed. Plugins can override the drivers in
 ``server_names.py``, but not the TiKV and memory drivers.
 
-``tikv`` is a database name, not a driver name; ``tikv.driver`` selects its driver.
+``tikv_settings`` is a database name, not a driver name; ``tikv_settings.driver`` selects its driver.
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ __all__ = [
 
 ENTRY_POINT_GROUP = "ycsbpy.drivers"
 DATABASE_TIKV = "tikv"
-"""TiKV's name on the command line, as in ``ycsbpy run tikv``. The property ``tikv.driver`` selects the driver."""
+"""TiKV's name on the command line, as in ``ycsbpy run tikv``. The property ``tikv_settings.driver`` selects the driver."""
 
 _BUILT_IN_DRIVERS: Mapping[str, str] = {
     "memory": "ycsbpy.drivers.memory:MemoryDriver",
@@ -78,12 +78,12 @@ class DriverChoice(NamedTuple):
     name: str
     driver_class: type[DriverBase]
     reason: str = ""
-    tikv: TikvSettings | None = None
+    tikv_settings: TikvSettings | None = None
     """The TiKV settings, if they were parsed to select the driver."""
 
 
 def driver_names() -> list[str]:
-    """Return the valid values of the DB argument, sorted: ``tikv`` and all driver names. No driver is imported."""
+    """Return the valid values of the DB argument, sorted: ``tikv_settings`` and all driver names. No driver is imported."""
     return sorted({DATABASE_TIKV, *_BUILT_IN_DRIVERS, *SERVER_DRIVERS, *_entry_points()})
 
 
@@ -130,7 +130,7 @@ def driver_properties(database: str, tikv_driver: str | None = None) -> list[Pro
     """Return the definitions of a database's driver-specific properties, for ``load_config(extra=…)``. This works
     before any configuration is loaded.
 
-    For ``tikv``, only driver plugins add properties. Their names become choices of ``tikv.driver``, and the selected
+    For ``tikv_settings``, only driver plugins add properties. Their names become choices of ``tikv_settings.driver``, and the selected
     plugin (``tikv_driver``) adds its own properties.
 
     Raises the same errors as ``driver_class``.

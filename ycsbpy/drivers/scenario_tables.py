@@ -70,7 +70,7 @@ class ObjectsNamedInDdl(NamedTuple):
     """The existing objects whose names appear as targets of a script's ``CREATE`` and ``RENAME`` statements."""
 
     created: Sequence[DatabaseObject] = ()
-    renamed: Sequence[DatabaseObject] = ()
+    rename_destinations: Sequence[DatabaseObject] = ()
     """The existing objects whose name follows ``TO`` in a rename statement, such as the table ``b`` for ``RENAME TABLE
     a TO b``."""
 
@@ -82,12 +82,12 @@ class ScenarioOwnedObjects(NamedTuple):
     """The names of the tables that the benchmark script has created."""
     objects: Sequence[DatabaseObject]
     """The views, types and other objects that the load created, apart from those in ``Scenario(tables=…)``."""
-    objects_script_may_recreate: Sequence[DatabaseObject]
+    replaceable_objects: Sequence[DatabaseObject]
     """The objects that ``ycsbpy drop`` never deletes, but that the benchmark script may drop and recreate.
 
     An example is a scratch table that the script rebuilds before each run.
     """
-    created_during_run_setup: Sequence[DatabaseObject] = ()
+    objects_created_by_run_setup: Sequence[DatabaseObject] = ()
     """The database objects that the ``before_run`` hook has just created. ``ycsbpy drop`` leaves them in place, because
     it deletes only what a load has created."""
 
@@ -118,7 +118,7 @@ class DdlSafetyContext:
     owned_objects: Sequence[DatabaseObject]
     """The views, functions and other database objects that the benchmark script has created in addition to its main
     tables."""
-    objects_script_may_recreate: Sequence[DatabaseObject]
+    replaceable_objects: Sequence[DatabaseObject]
     """The objects that ``ycsbpy drop`` never deletes, but that the benchmark script may drop and recreate.
 
     An example is a scratch table that the script rebuilds before each run.
@@ -178,7 +178,7 @@ class DestructiveStatementGuard:
         """
         return ""
 
-    async def owned_objects(self, *, has_failed: bool) -> ScenarioOwnedObjects:
+    async def list_objects_created_by_script(self, *, has_failed: bool) -> ScenarioOwnedObjects:
         """Return the tables and other database objects that the benchmark script has created.
 
         Call this after the script's setup function has ended. Set ``has_failed`` if that function raised an exception.
@@ -186,7 +186,7 @@ class DestructiveStatementGuard:
         return ScenarioOwnedObjects(
             self.permissions.declared_tables,
             self.permissions.owned_objects,
-            self.permissions.objects_script_may_recreate,
+            self.permissions.replaceable_objects,
         )
 
 
@@ -206,14 +206,14 @@ class CommittedBatchLog:
     """The committed ranges of record numbers, sorted, with adjacent ranges merged."""
     has_partial_batch: bool
     """Whether a batch was only partly committed, because one of its statements committed the transaction early."""
-    sql_to_log_batch_start: Callable[[int], tuple[str, Sequence[object]]]
-    sql_to_log_batch_end: Callable[[range], tuple[str, Sequence[object]]]
+    sql_to_mark_batch_started: Callable[[int], tuple[str, Sequence[object]]]
+    sql_to_mark_batch_done: Callable[[range], tuple[str, Sequence[object]]]
     """A function that builds the last statement of a batch's transaction, which logs the batch as loaded.
 
     It takes the batch's range of record numbers, and returns the SQL and its parameters.
     """
     reload: Callable[[], Awaitable[CommittedBatchLog]]
-    compact: Callable[[], Awaitable[None]]
+    merge_adjacent_entries: Callable[[], Awaitable[None]]
     """Shrinks the stored log by merging adjacent record ranges."""
 
     def unloaded_ranges(self, records: range) -> list[range]:
@@ -247,7 +247,7 @@ class ScenarioTableManager(ABC):
         The id is empty if the database provides none. Raises ``UsageError`` for an invalid table name.
         """
 
-    async def tables_not_recreated(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
+    async def tables_with_unchanged_id(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
         """Return the tables that have not been dropped and recreated. ``recorded`` has each table's earlier identity,
         such as its OID, and ``present`` the current one."""
         return [name for name, identity in present.items() if recorded.get(name) == identity]
@@ -255,7 +255,7 @@ class ScenarioTableManager(ABC):
     def to_stable_table_id(self, identity: str) -> str:
         """Return the part of a table's unique id string that stays the same after ``ALTER`` or ``TRUNCATE``.
 
-        The result can be passed to ``tables_not_recreated`` in place of the full id.
+        The result can be passed to ``tables_with_unchanged_id`` in place of the full id.
         """
         return identity
 
@@ -297,7 +297,7 @@ class ScenarioTableManager(ABC):
         """Return the views among ``candidates`` that depend on the given tables and objects."""
         return []
 
-    async def find_defined_objects(self, texts: Sequence[str]) -> ObjectsNamedInDdl:
+    async def find_objects_named_in_ddl(self, texts: Sequence[str]) -> ObjectsNamedInDdl:
         """Return the existing database objects that are named in the ``CREATE`` and ``RENAME`` statements in ``texts``.
         The statements are not executed."""
         return ObjectsNamedInDdl()
@@ -374,10 +374,10 @@ class ScenarioTableManager(ABC):
     async def make_statement_idempotency_test(self) -> Callable[[Any], bool]:
         """Return a predicate that tests whether a statement or command is idempotent."""
 
-    async def read_load_log(self, table: str) -> CommittedBatchLog | None:
+    async def read_committed_batch_log(self, table: str) -> CommittedBatchLog | None:
         """Return the log of committed batches from which a load of ``table`` resumes, or ``None`` if the database keeps
         no such log."""
         return None
 
-    async def clear_load_log(self, table: str) -> None:  # noqa: B027  optional
+    async def clear_committed_batch_log(self, table: str) -> None:  # noqa: B027  optional
         """Delete the record of which batches a load has committed. Called after the loaded tables were dropped."""

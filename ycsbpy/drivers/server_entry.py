@@ -45,7 +45,7 @@ class DatabaseRegistryEntry:
     """The packages required to import the driver. Each package name is also its import name."""
     pip_requirements: tuple[str, ...] = ()
     """The requirements of the driver's pip extra, as in ``pyproject.toml``, such as ``asyncpg>=0.32``."""
-    url: UrlSyntax | None = None
+    url_syntax: UrlSyntax | None = None
     names_in_other_tools: tuple[str, ...] = ()
     """Names that other tools use for this or a compatible database. They are rejected with a hint."""
     unsupported_scheme_hints: Mapping[str, str] = field(default_factory=dict)

@@ -183,7 +183,7 @@ class SessionFactory(ABC):
 
     If so, ``Session.begin`` takes a predicate, ``is_expected``, that selects the errors to recover from.
     """
-    merges_inserts = False
+    supports_multi_row_inserts = False
     """Whether a load's transactions can merge single-row INSERTs into multi-row statements (see
     ``scenario/batch_loader.py``)."""
 

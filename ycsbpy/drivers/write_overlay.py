@@ -14,9 +14,9 @@ if TYPE_CHECKING:
 
     Pairs = list[tuple[bytes, bytes]]
 
-__all__ = ["WriteOverlay"]
+__all__ = ["UncommittedWrites"]
 
-_MAX_EXTRA_SCAN_PAIRS = 64
+_MAX_SCAN_OVERFETCH_KEYS = 64
 """The maximum number of extra pairs that a scan's first request fetches to make up for keys deleted in the
 transaction."""
 
@@ -79,7 +79,7 @@ class _SortedWrites(NamedTuple):
     deleted_keys: SortedKeys
 
 
-class WriteOverlay:
+class UncommittedWrites:
     """A transaction's uncommitted writes, which its reads and scans see in place of the snapshot's values.
 
     A scan's cost does not depend on the number of writes. The keys are sorted at the first scan, so a transaction
@@ -117,7 +117,7 @@ class WriteOverlay:
             return await scan_snapshot(start, end, count, reverse=reverse, keys_only=keys_only)
         present, deleted = self._present_and_deleted_keys()
         found: Pairs = []
-        rest, max_extra = _ScanRange(start, end or None, reverse), _MAX_EXTRA_SCAN_PAIRS
+        rest, max_extra = _ScanRange(start, end or None, reverse), _MAX_SCAN_OVERFETCH_KEYS
         while len(found) < count:
             requested, wanted = self._overwritten.advance_past_overwritten_keys(rest), count - len(found)
             limit = wanted + len(list(islice(requested.keys_in_range(deleted), max_extra)))
@@ -126,7 +126,7 @@ class WriteOverlay:
                 page = await scan_snapshot(
                     requested.start, requested.end or b"", limit, reverse=reverse, keys_only=keys_only
                 )
-                self._remember_overwritten_range(requested, page)
+                self._cache_range_to_skip_in_scans(requested, page)
             is_last = len(page) < limit
             passed = rest
             if not is_last:
@@ -159,7 +159,7 @@ class WriteOverlay:
             self._order = _SortedWrites(SortedKeys(present), SortedKeys(deleted))
         return self._order
 
-    def _remember_overwritten_range(self, requested: _ScanRange, page: Pairs) -> None:
+    def _cache_range_to_skip_in_scans(self, requested: _ScanRange, page: Pairs) -> None:
         replaced = list(takewhile(self.values.__contains__, (key for key, _ in page)))
         if any(self.values[key] is None for key in replaced):
             passed, _ = requested.split_after(replaced[-1])

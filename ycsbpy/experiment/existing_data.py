@@ -111,7 +111,7 @@ def _may_use_externally_loaded_tables(case: SweepCase, config: Config, state: Sw
         return not any(has_table_metadata(case, config, state.table_name(table)) for table in state.tables.values())
 
     async def have_no_owner(driver: DriverBase, table: Table) -> bool:
-        if (own_tables := capabilities_of(driver).scenario_tables) is None:
+        if (own_tables := capabilities_of(driver).create_table_manager) is None:
             return False
         metadata = {}
         with suppress(ClusterError):  # a backup may lack the metadata table

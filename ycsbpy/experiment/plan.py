@@ -258,7 +258,7 @@ class SweepCase:
         """Whether the benchmark script runs its own DDL without listing the names of the tables that it creates."""
         if self.hardcoded_table_names or not lifecycle_for(self.config).runs_custom_ddl:
             return False
-        return make_database(self.database, self.config).capabilities.scenario_tables is not None
+        return make_database(self.database, self.config).capabilities.create_table_manager is not None
 
     def may_share_table_names(self, other: SweepCase) -> bool:
         """Return whether this configuration and ``other`` may use the same table names, so that their data cannot

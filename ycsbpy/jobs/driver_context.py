@@ -27,7 +27,7 @@ CLOSE_TIMEOUT_S = 5.0
 @asynccontextmanager
 async def open_driver(driver: Driver | SyncDriver, notify: Notify, warn: Notify | None = None) -> AsyncIterator[None]:
     """Open the driver for the duration of the context."""
-    if set_wait_notifier := capabilities_of(driver).set_wait_notifier:
+    if set_wait_notifier := capabilities_of(driver).register_progress_callback:
         set_wait_notifier(driver, notify)
     try:
         if isinstance(driver, SyncDriver):

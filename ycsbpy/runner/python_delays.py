@@ -240,7 +240,7 @@ def detect_thread_saturation(
 
 
 def _response_wait_ns(adapter: NativeEngineAdapter | None) -> int:
-    return 0 if adapter is None else adapter.response_wait_ns()
+    return 0 if adapter is None else adapter.total_response_queue_time_ns()
 
 
 def _user_code_location(frame: FrameType | None) -> str:

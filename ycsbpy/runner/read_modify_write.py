@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.drivers.base import Driver
-from ycsbpy.drivers.capabilities import modifies_in_two_calls
+from ycsbpy.drivers.capabilities import splits_read_modify_write
 from ycsbpy.ops import Operation, OpKind, Outcome, Result
 
 if TYPE_CHECKING:
@@ -29,7 +29,7 @@ def with_read_update_timing(methods: DispatchTable, phase: PhaseState) -> Dispat
     The times go to ``phase.inner_recorder``. If the driver reads and writes in one call, the table is unchanged.
     """
     driver = phase.driver
-    if not modifies_in_two_calls(driver) or phase.plan.batch_size > 1:
+    if not splits_read_modify_write(driver) or phase.plan.batch_size > 1:
         return methods
     modify = (
         _async_read_modify_write(driver, phase)

@@ -157,7 +157,7 @@ class BatchLoader:
                     await load_record(db, number)
                 raise_unhandled_errors(db)
 
-        if table.has_session_per_client and table.backend.merges_inserts:
+        if table.has_session_per_client and table.backend.supports_multi_row_inserts:
             mode = {**table.transaction_options(step.transaction or True), "is_block": True}
             load_batch: AsyncUserFunction = in_transactions
         else:
@@ -183,7 +183,7 @@ class BatchLoader:
         try:
             if self.committed_batch_log is not None:
                 transaction.sql(
-                    *self.committed_batch_log.sql_to_log_batch_start(self.record_number_offset + records.start)
+                    *self.committed_batch_log.sql_to_mark_batch_started(self.record_number_offset + records.start)
                 ).close()
                 transaction.end_record()
             count = await LoadFunctionLoop(db, function, source, records, self)
@@ -201,7 +201,7 @@ class BatchLoader:
         await transaction.flush_inserts()
         if (
             self.committed_batch_log is not None
-            and not (await transaction.sql(*self.committed_batch_log.sql_to_log_batch_end(records))).changed
+            and not (await transaction.sql(*self.committed_batch_log.sql_to_mark_batch_done(records))).changed
         ):
             raise UsageError("a statement has rolled back a batch of the load; leave transactions to ycsbpy")
 
@@ -221,7 +221,7 @@ class BatchLoader:
         """
         transaction = session.begin()
         try:
-            await transaction.sql(*log.sql_to_log_batch_start(self.record_number_offset + first_record))
+            await transaction.sql(*log.sql_to_mark_batch_started(self.record_number_offset + first_record))
         except StatementError as error:
             if not match_expected_error(error, frozenset({"duplicate_key"})):
                 raise

@@ -81,7 +81,7 @@ def match_expected_error(error: BaseException, expected: Collection[str]) -> str
         return ROLLBACK_COUNTER_NAME if error._was_rolled_back and ROLLBACK_COUNTER_NAME in expected else ""  # noqa: SLF001  hidden from users
     if not isinstance(error, DatabaseCallError) or error.result.outcome is not Outcome.FAILED:
         return ""
-    if not all(match_expected_error(other, expected) for other in error.other_errors):
+    if not all(match_expected_error(other, expected) for other in error.more_errors_from_same_call):
         return ""
     name = error.result.error
     if name not in expected and name in _DUPLICATE_KEY_ALIASES:

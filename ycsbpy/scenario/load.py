@@ -200,7 +200,7 @@ class ScenarioDataLoader(ScenarioWorkload):
         if self._committed_batch_log is not None and self._shard.index == 0:
             with suppress(ClusterError, TimeoutError):
                 async with asyncio.timeout(_PROGRESS_LOG_COMPACTION_TIMEOUT_S):
-                    await self._committed_batch_log.compact()
+                    await self._committed_batch_log.merge_adjacent_entries()
 
     def _count_new_records(self, task: _LoadStepTask, first_record: int) -> int:
         """Count the records of a batch, excluding those that an earlier load committed."""
@@ -250,7 +250,7 @@ class ScenarioDataLoader(ScenarioWorkload):
         return {task.step.name: task.loaded_records for task in self._tasks}
 
     async def _ycsbpy_maybe_connect_clients(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
-        scenario_tables = capabilities_of(driver).scenario_tables
+        scenario_tables = capabilities_of(driver).create_table_manager
         if self.scenario.loads_in_blocks and scenario_tables is not None:
             await self._prepare_batches(scenario_tables(driver))
         if self.config.origin("insertcount") is Origin.RESUMED_LOAD_WITH_OVERLAP:
@@ -263,7 +263,7 @@ class ScenarioDataLoader(ScenarioWorkload):
         """Read the log of already committed batches, and choose the order in which to send the batches."""
         self._can_roll_back = not await scenario_tables.why_not_durable(self.tables)
         if not self.config.boolean("ignoremanifest"):
-            self._committed_batch_log = await scenario_tables.read_load_log(self.table)
+            self._committed_batch_log = await scenario_tables.read_committed_batch_log(self.table)
         has_key_ranges = self.scenario._traits.key_ranges_function is not None  # noqa: SLF001  hidden from users
         if (
             has_key_ranges

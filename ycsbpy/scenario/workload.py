@@ -140,7 +140,7 @@ class ScenarioWorkload(OperationChooser, Workload):
     async def _check_table_name_resolution(self, driver: DriverBase, clients: SessionFactory) -> None:
         """Raise ``UsageError`` if an ``on_connect`` hook redirects table names away from the loaded tables, for example
         by changing the search path."""
-        scenario_tables, has_set_up = capabilities_of(driver).scenario_tables, bool(self.scenario._connect_steps)  # noqa: SLF001  ours
+        scenario_tables, has_set_up = capabilities_of(driver).create_table_manager, bool(self.scenario._connect_steps)  # noqa: SLF001  ours
         if (
             scenario_tables is None
             or not (has_set_up and self.tables and self.scenario.schema_steps)
@@ -159,9 +159,9 @@ class ScenarioWorkload(OperationChooser, Workload):
         self._supported_apis = capabilities_of(driver).scenario_apis
         if check_command := capabilities_of(driver).validate_sql_or_command:
             self._command_validator = partial(check_command, driver)
-        if self.tables and capabilities_of(driver).scenario_tables is not None:
+        if self.tables and capabilities_of(driver).create_table_manager is not None:
             self._supported_apis -= {"keys"}
-        if self.tables and capabilities_of(driver).scenario_tables is None and driver.keeps_data:
+        if self.tables and capabilities_of(driver).create_table_manager is None and driver.keeps_data:
             database = "TiKV" if driver.needs_tikv else driver.name
             advice = suggest_compatible_databases(self.script, self.config)
             raise NotSupportedError(f"{database} has only the key-value API, and this scenario has tables; {advice}")

@@ -79,7 +79,7 @@ class MongoDriver(Driver):
         create_server_watcher=lambda driver: ServerWatcher(driver.read_stats, driver.ping),
         create_engine_adapter=lambda driver: MongoAdapter(driver.config, driver.connector, driver.databases),
         scenario_apis=frozenset({"command"}),
-        scenario_tables=lambda driver: MongoTables(
+        create_table_manager=lambda driver: MongoTables(
             driver.catalog(), driver.databases.database_of(driver.config.text("table"))
         ),
     )

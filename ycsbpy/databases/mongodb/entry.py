@@ -25,7 +25,7 @@ MONGODB = DatabaseRegistryEntry(
     driver="ycsbpy.databases.mongodb.driver:MongoDriver",
     libraries=("pymongo",),
     pip_requirements=("pymongo>=4.13", "scramp>=1.4.5"),
-    url=UrlSyntax(
+    url_syntax=UrlSyntax(
         schemes=("mongodb", "mongodb+srv"), example="mongodb://HOST/DATABASE", parse_url=_properties_from_url
     ),
     names_in_other_tools=("mongo", "mongodb-async", "documentdb", "ferretdb"),

@@ -58,7 +58,7 @@ class MongoTables(ScenarioTableManager):
             if name in listed
         }
 
-    async def tables_not_recreated(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
+    async def tables_with_unchanged_id(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
         """Return the names of the collections that have not been replaced since the scenario created them.
 
         - ``recorded``: each collection's UUID at its creation, by name.

@@ -37,7 +37,7 @@ MYSQL = DatabaseRegistryEntry(
     driver="ycsbpy.databases.mysql.driver:MysqlDriver",
     libraries=("asyncmy", "cryptography"),
     pip_requirements=("asyncmy>=0.3", "cryptography>=42"),
-    url=UrlSyntax(
+    url_syntax=UrlSyntax(
         schemes=("mysql", "tidb"),
         example="mysql://USER@HOST/DATABASE",
         parse_url=_read_mysql_url,

@@ -36,7 +36,7 @@ POSTGRESQL = DatabaseRegistryEntry(
     driver="ycsbpy.databases.postgres.driver:PostgresDriver",
     libraries=("asyncpg",),
     pip_requirements=("asyncpg>=0.32", "scramp>=1.4.5", "asn1crypto>=1.5.1"),
-    url=UrlSyntax(
+    url_syntax=UrlSyntax(
         schemes=("postgres", "postgresql"), example="postgres://USER@HOST/DATABASE", parse_url=_read_postgresql_url
     ),
     names_in_other_tools=(

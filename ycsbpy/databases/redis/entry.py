@@ -26,7 +26,7 @@ REDIS = DatabaseRegistryEntry(
     driver="ycsbpy.databases.redis.driver:RedisDriver",
     libraries=("hiredis",),
     pip_requirements=("hiredis>=3.0",),
-    url=UrlSyntax(schemes=("redis", "rediss"), example="redis://HOST:PORT", parse_url=_properties_from_url),
+    url_syntax=UrlSyntax(schemes=("redis", "rediss"), example="redis://HOST:PORT", parse_url=_properties_from_url),
     names_in_other_tools=("valkey", "valkeys", "dragonfly", "keydb", "kvrocks", "garnet"),
     unsupported_property_hints={
         "host": "write redis.addr=HOST:PORT",

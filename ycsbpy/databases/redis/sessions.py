@@ -346,7 +346,7 @@ class RedisSession(Session):
         _record_stats(parts, replies, monotonic_ns() - began_ns, has_failed=bool(failures))
         if failures:
             first, *others = failures
-            first.other_errors = [other for other in others if other.result.error != "execabort"]
+            first.more_errors_from_same_call = [other for other in others if other.result.error != "execabort"]
             raise first
         return replies
 

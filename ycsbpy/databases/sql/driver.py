@@ -75,7 +75,7 @@ class SqlDriver(Driver):
         check_server=lambda driver, intent: driver.create_job_checks(intent).check_server(),
         validate_sql_or_command=lambda driver, arguments: driver.validate_and_split_sql(*arguments),
         scenario_apis=frozenset({"keys", "sql"}),
-        scenario_tables=lambda driver: driver.create_table_manager(driver.catalog()),
+        create_table_manager=lambda driver: driver.create_table_manager(driver.catalog()),
         wait_for_cancellations=lambda driver: driver.dialect.cancellations.wait_for_cancellations(),
         create_server_watcher=lambda driver: ServerWatcher(driver.read_stats_and_table_options, driver.ping),
     )

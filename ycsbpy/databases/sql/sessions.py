@@ -81,7 +81,7 @@ class _SingleUsePool(Pool["SqlChannel"]):
 
 
 class SqlSessionFactory(SessionFactory):
-    merges_inserts = transactions_survive_errors = True
+    supports_multi_row_inserts = transactions_survive_errors = True
 
     def __init__(
         self,

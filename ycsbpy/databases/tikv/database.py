@@ -60,7 +60,7 @@ class TikvDatabase(DatabaseUnderTest):
         if given is not None and has_attribute_of_type(given, "settings", TikvSettings):
             settings = given.settings  # type: ignore[union-attr]
         self._explicit_settings = settings
-        self.tikv = self._explicit_settings or choice.tikv or TikvSettings.from_config(config)
+        self.tikv = self._explicit_settings or choice.tikv_settings or TikvSettings.from_config(config)
         self._discovered_pd: tuple[str, str] | None = None
         """The discovered PD addresses, and how they were found."""
 

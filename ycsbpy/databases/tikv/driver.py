@@ -104,7 +104,7 @@ class TikvDriver(Driver):
     _ycsbpy_capabilities = Capabilities(
         needs_tikv=True,
         get_server_address=lambda driver: ",".join(driver.settings.pd),
-        set_wait_notifier=lambda driver, say: driver.reports_waits_to(say),
+        register_progress_callback=lambda driver, say: driver.reports_waits_to(say),
         get_ttl_insert_function=_insert_method_with_ttl,
     )
     reads_from_followers: ClassVar[bool] = False

@@ -75,7 +75,7 @@ class _TikvEngineAdapter(NativeEngineAdapter):
     async def route_calls_through(self, engine: NativeEngine) -> None:
         await self._driver.serve_with(engine)
 
-    def response_wait_ns(self) -> int:
+    def total_response_queue_time_ns(self) -> int:
         return self._driver.caller.result_pickup_delay_ns
 
 

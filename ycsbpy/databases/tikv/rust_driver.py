@@ -63,7 +63,7 @@ from ycsbpy.databases.tikv.library_access import RawKeyValueApi, TxnKeyValueApi
 from ycsbpy.databases.tikv.python_driver import check_table, new_calls
 from ycsbpy.databases.tikv.raw_client import CallFailed, RawKvClient
 from ycsbpy.databases.tikv.region_client import MAX_SCAN_ROWS
-from ycsbpy.drivers.access import CONFLICT_ERRORS, KeyValueApi, Pair, WriteOverlay
+from ycsbpy.drivers.access import CONFLICT_ERRORS, KeyValueApi, Pair, UncommittedWrites
 from ycsbpy.errors import DriverError, NotSupportedError
 from ycsbpy.ops import Outcome
 from ycsbpy.wording import format_count
@@ -329,7 +329,7 @@ class _Transaction:
         self._client = client
         self._transaction = transaction
         self._is_pessimistic = is_pessimistic
-        self._write_buffer = WriteOverlay()
+        self._write_buffer = UncommittedWrites()
         self._written = self._write_buffer.values
 
     async def get(self, key: bytes) -> bytes | None:

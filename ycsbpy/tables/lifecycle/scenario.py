@@ -106,11 +106,11 @@ class ScenarioLifecycle(DataLifecycle):
         table.
         """
         table, capabilities = super().open_table(driver, config, name), capabilities_of(driver)
-        if table is None or capabilities.scenario_tables is None:
+        if table is None or capabilities.create_table_manager is None:
             return table
         uses_metadata = table.uses_metadata
         table.uses_metadata &= self._workload.needs_load  # without a load, the database may be an application's
-        manager = capabilities.scenario_tables(driver)
+        manager = capabilities.create_table_manager(driver)
         inventory = ScenarioObjectInventory(
             table.catalog, manager, table.name, self._workload, uses_metadata=uses_metadata
         )
@@ -118,7 +118,7 @@ class ScenarioLifecycle(DataLifecycle):
         kind = KeyValueScenarioCatalog if has_keys else ScenarioCatalog
         table.catalog = kind(inventory, ScenarioTableDropper(inventory, driver, has_keys=has_keys))
         if self._scenario.loads_in_blocks:
-            table.batch_log_reader = manager.read_load_log
+            table.batch_log_reader = manager.read_committed_batch_log
         return table
 
     async def detect_table_properties(self, table: Table, config: Config) -> Config:

@@ -200,7 +200,7 @@ class ScenarioTableDropper:
                 await drop_with_hooks(inventory.scenario, inventory.workload.config, self._driver, drop_proven, notify)
         else:
             await manager.drop(ownership.owned_tables, ownership.created_objects.objects, notify, all_or_nothing=True)
-        await manager.clear_load_log(inventory.table)
+        await manager.clear_committed_batch_log(inventory.table)
         existing = {each.reference for each in await manager.objects_named_like(list(kept))}
         kept = {each: reason for each, reason in kept.items() if each.reference in existing}
         await inventory.kept_object_store.write(kept)
@@ -269,7 +269,9 @@ class ScenarioTableDropper:
         For brevity, indexes and triggers are omitted if their table is itself reported as dropped or kept.
         """
         unnamed = await self._undeclared_tables(ownership)
-        proven = await self._table_manager.tables_not_recreated(ownership.created_objects.table_ids_by_name, unnamed)
+        proven = await self._table_manager.tables_with_unchanged_id(
+            ownership.created_objects.table_ids_by_name, unnamed
+        )
         texts = [
             f"{text}, which tables= does not name any more" for text in self._format_names_by_object_type(proven, [])
         ]

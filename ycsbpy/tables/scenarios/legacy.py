@@ -60,9 +60,11 @@ async def correct_legacy_object_list(
         _string_literals_in_load_hooks(scenario),
         collect_literals(scenario._before_run_hooks_that_write),
     )
-    created_by_load = _qualified_object_names((await manager.find_defined_objects(load_texts)).created)
-    created_by_run = _qualified_object_names((await manager.find_defined_objects(run_texts)).created)
-    renamed = (await manager.find_defined_objects([*load_texts, *run_texts])).renamed if run_texts else ()
+    created_by_load = _qualified_object_names((await manager.find_objects_named_in_ddl(load_texts)).created)
+    created_by_run = _qualified_object_names((await manager.find_objects_named_in_ddl(run_texts)).created)
+    renamed = (
+        (await manager.find_objects_named_in_ddl([*load_texts, *run_texts])).rename_destinations if run_texts else ()
+    )
     kept: ObjectsKeptOnDrop = {}
     for each in created_objects.objects:
         if each.reference in _qualified_object_names(renamed):
@@ -87,7 +89,7 @@ async def correct_legacy_object_list(
 async def find_objects_from_legacy_load(manager: ScenarioTableManager, scenario: Scenario) -> ObjectsKeptOnDrop:
     """Guess from a benchmark script's SQL which existing tables, views and other objects it created. Releases before
     0.6.0 saved no complete list of them."""
-    created, renamed = await manager.find_defined_objects(
+    created, renamed = await manager.find_objects_named_in_ddl(
         [*_string_literals_in_load_hooks(scenario), *collect_literals(scenario._before_run_hooks_that_write)]
     )
     return {each: KeepOnDropReason.UNLISTED for each in created if each not in renamed}

@@ -158,7 +158,7 @@ class ScenarioObjectInventory:
             )
             present |= {
                 name: others[name]
-                for name in await self.table_manager.tables_not_recreated(created.table_ids_by_name, others)
+                for name in await self.table_manager.tables_with_unchanged_id(created.table_ids_by_name, others)
             }
         unnamed = {each.identity for each in created.objects}  # tables= may name them only now
         recorded = {
@@ -166,7 +166,7 @@ class ScenarioObjectInventory:
             **created.table_ids_by_name,
         }
         missing = [name for name in self.table_names if name not in present and recorded.get(name) != ""]
-        owned_tables = await self.table_manager.tables_not_recreated(recorded, present)
+        owned_tables = await self.table_manager.tables_with_unchanged_id(recorded, present)
         return TableOwnership(created, stored, disowned, bool(manifest), present, owned_tables, missing)
 
     async def verify_objects(self, state: TableOwnership) -> tuple[CreatedObjects, ObjectsKeptOnDrop]:
@@ -305,7 +305,7 @@ class ScenarioObjectInventory:
             ).items():
                 created = CreatedObjects.parse(text, other)
                 if created is not None and len(
-                    await self.table_manager.tables_not_recreated(created.table_ids_by_name, foreign)
+                    await self.table_manager.tables_with_unchanged_id(created.table_ids_by_name, foreign)
                 ) == len(foreign):
                     return printable(other)
         return ""

@@ -117,7 +117,7 @@ async def _resume_from_batch_log(
     if not await _scenario_tables_exist(table):
         return this_part.first  # the load creates the tables again, and empties the log
     with suppress(ClusterError):  # before each worker reads it; the log of an earlier release has a row for each batch
-        await log.compact()
+        await log.merge_adjacent_entries()
     await check_tables_not_emptied(table, config)
     steps = config.record_ranges_per_load_step()
     if missing := log.unloaded_ranges(range(this_part.first, min(start, steps[-1].record_numbers.stop))):

@@ -158,7 +158,9 @@ async def _user_tables_named_in_schema_ddl(
     loaded.
     """
     created = (
-        await inventory.table_manager.find_defined_objects(collect_literals(inventory.scenario.schema_steps.values()))
+        await inventory.table_manager.find_objects_named_in_ddl(
+            collect_literals(inventory.scenario.schema_steps.values())
+        )
     ).created
     known = {
         *(state.existing_tables[name] for name in state.owned_tables),
@@ -318,7 +320,7 @@ class _SchemaHookCall:
 
     async def _record_created_objects(self, *, has_failed: bool) -> None:
         inventory, hook = self._inventory, self._permissions.hook
-        owned_objects = await self._guard.owned_objects(has_failed=has_failed)
+        owned_objects = await self._guard.list_objects_created_by_script(has_failed=has_failed)
         claimable = await inventory.exclude_user_owned_tables(owned_objects.tables, self._permissions.unowned_table_ids)
         created_objects = self._with_sent_ddl_checksums(
             replace(self._created_objects, objects=tuple(owned_objects.objects))
@@ -363,7 +365,7 @@ class _SchemaHookCall:
         ).keys() - set(names)
         owned = created_objects.table_ids_by_name.keys() - before.unowned_tables
         present = await manager.fetch_unique_table_ids([name for name in names if name in owned])
-        same = await manager.tables_not_recreated(created_objects.table_ids_by_name, present)
+        same = await manager.tables_with_unchanged_id(created_objects.table_ids_by_name, present)
         present |= await manager.take_ownership([name for name in present if name not in same])
         # A name that has lost its table gets its exact identity back, which a copy of that table does not match.
         return replace(
@@ -380,13 +382,12 @@ class _SchemaHookCall:
         kept = {
             each: reason
             for each, reason in self._kept_objects.items()
-            if each not in self._permissions.objects_script_may_recreate
+            if each not in self._permissions.replaceable_objects
         }
         kept |= {
-            each: reasons.get(each.reference, KeepOnDropReason.DOUBTFUL)
-            for each in owned_objects.objects_script_may_recreate
+            each: reasons.get(each.reference, KeepOnDropReason.DOUBTFUL) for each in owned_objects.replaceable_objects
         }
-        kept |= dict.fromkeys(owned_objects.created_during_run_setup, KeepOnDropReason.BEFORE_RUN)
+        kept |= dict.fromkeys(owned_objects.objects_created_by_run_setup, KeepOnDropReason.BEFORE_RUN)
         if self._guard.statement_may_be_running:
             kept |= self._planned_objects
         return kept

@@ -54,10 +54,10 @@ class SqlLoadProgressLog(NamedTuple):
         return CommittedBatchLog(
             _merge_ranges(entries),
             has_partial_batch=not all(entries),
-            sql_to_log_batch_start=lambda first: (insert, (self.metadata_key, str(first), str(first))),
-            sql_to_log_batch_end=lambda batch: (update, (self.metadata_key, str(batch.start), str(batch.stop))),
+            sql_to_mark_batch_started=lambda first: (insert, (self.metadata_key, str(first), str(first))),
+            sql_to_mark_batch_done=lambda batch: (update, (self.metadata_key, str(batch.start), str(batch.stop))),
             reload=self.read,
-            compact=self.compact,
+            merge_adjacent_entries=self.compact,
         )
 
     async def compact(self) -> None:

@@ -14,7 +14,7 @@ from ycsbpy.databases.sql.schema.actions import ActionKind, SqlActionOnObject, n
 from ycsbpy.databases.sql.schema.batch_log import SqlLoadProgressLog
 from ycsbpy.databases.sql.schema.objects import OBJECT_KINDS_KEPT_IF_IN_USE, build_drop_sql, group_by_drop_statement
 from ycsbpy.databases.sql.schema.script_guard import DestructiveSqlGuard
-from ycsbpy.databases.sql.schema.source_analysis import find_defined_objects
+from ycsbpy.databases.sql.schema.source_analysis import find_objects_named_in_ddl
 from ycsbpy.drivers.scenario_tables import ScenarioTableManager
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.statement_progress import run_concurrently
@@ -61,7 +61,7 @@ class SqlScenarioTableManager(ScenarioTableManager):
     async def fetch_unique_table_ids(self, names: Sequence[str]) -> dict[str, str]:
         return {name: table.identity for name, table in (await self._objects.fetch_tables(names)).items()}
 
-    async def tables_not_recreated(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
+    async def tables_with_unchanged_id(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
         return await self._objects.objects_with_unchanged_id(recorded, present)
 
     def to_stable_table_id(self, identity: str) -> str:
@@ -111,8 +111,8 @@ class SqlScenarioTableManager(ScenarioTableManager):
                 return [view, *await self.dependent_views(others, (), [*to_drop, view])]
         return []
 
-    async def find_defined_objects(self, texts: Sequence[str]) -> ObjectsNamedInDdl:
-        return await find_defined_objects(texts, self._objects)
+    async def find_objects_named_in_ddl(self, texts: Sequence[str]) -> ObjectsNamedInDdl:
+        return await find_objects_named_in_ddl(texts, self._objects)
 
     async def metadata_of_all_tables_except(self, table: str, metadata_key: str) -> dict[str, str]:
         metadata_table, about = await self._catalog.metadata_location(table)
@@ -179,13 +179,13 @@ class SqlScenarioTableManager(ScenarioTableManager):
         await self._catalog.run_long_statement(f"DROP TABLE IF EXISTS {name}")
         await self._catalog.refresh_layout(table)
 
-    async def read_load_log(self, table: str) -> CommittedBatchLog:
+    async def read_committed_batch_log(self, table: str) -> CommittedBatchLog:
         return await (await SqlLoadProgressLog.for_table(self._dialect, self._catalog, table)).read()
 
     async def make_statement_idempotency_test(self) -> Callable[[Any], bool]:
         return lambda text: isinstance(text, str) and _INSERT_IF_ABSENT_PATTERN.fullmatch(text) is not None
 
-    async def clear_load_log(self, table: str) -> None:
+    async def clear_committed_batch_log(self, table: str) -> None:
         await (await SqlLoadProgressLog.for_table(self._dialect, self._catalog, table)).clear()
 
 

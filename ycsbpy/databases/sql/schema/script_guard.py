@@ -157,7 +157,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         self._owned_before = [*await objects.objects_that_still_exist(permissions.owned_objects), *tables.values()]
         self._ownership_tracker = OwnershipTracker(objects, self._session_state.database, permissions.unowned_table_ids)
         self._ownership_tracker.assign_owner(
-            await objects.objects_that_still_exist(permissions.objects_script_may_recreate),
+            await objects.objects_that_still_exist(permissions.replaceable_objects),
             ObjectOwnership.REPLACEABLE_USER_OBJECT,
         )
         self._ownership_tracker.assign_owner(self._owned_before, ObjectOwnership.SCENARIO)
@@ -532,9 +532,9 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
 
     # -- after the function
 
-    async def owned_objects(self, *, has_failed: bool) -> ScenarioOwnedObjects:
+    async def list_objects_created_by_script(self, *, has_failed: bool) -> ScenarioOwnedObjects:
         if self._single_statement_parser is None:
-            return await super().owned_objects(has_failed=has_failed)
+            return await super().list_objects_created_by_script(has_failed=has_failed)
         named = await self._objects.fetch_tables(self.permissions.declared_tables)
         tables = {name: each for name, each in named.items() if self._is_scenario_table(each, has_failed=has_failed)}
         present = await self._ownership_tracker.fetch_unprotected_objects()
@@ -555,7 +555,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
             by_owner[ObjectOwnership.JUST_CREATED_BY_SCENARIO],
         )
         if not self.permissions.hook.runs_during_load:
-            return ScenarioOwnedObjects(list(tables), owned, kept, created_during_run_setup=new)
+            return ScenarioOwnedObjects(list(tables), owned, kept, objects_created_by_run_setup=new)
         if await self._objects.add_ownership_markers(new):
             new = list((await self._objects.refetch(new)).values())
         return ScenarioOwnedObjects(list(tables), [*owned, *new], kept)

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.statements.parsing import Syntax
     from ycsbpy.drivers.scenario_tables import DatabaseObject
 
-__all__ = ["find_defined_objects", "parse_string_literals_as_sql"]
+__all__ = ["find_objects_named_in_ddl", "parse_string_literals_as_sql"]
 
 _FORMAT_FIELD_PATTERN = re.compile(r"\{\w*\}|%[sd]")
 
@@ -40,7 +40,7 @@ def parse_string_literals_as_sql(
             )
 
 
-async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> ObjectsNamedInDdl:
+async def find_objects_named_in_ddl(texts: Sequence[str], objects: SchemaObjects) -> ObjectsNamedInDdl:
     """Return the existing database objects that are named in a script's ``CREATE`` and ``RENAME`` statements.
 
     ``texts`` are the string literals in the script's Python source. They are parsed as SQL, but not executed. For
@@ -77,7 +77,7 @@ async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> 
     existing = await objects.find({each.object_type for each in named}, [""], all_schemas - {""})
     return ObjectsNamedInDdl(
         created=[found for found in existing if any(is_named(found, each) for each in creations)],
-        renamed=[found for found in existing if any(is_named(found, each) for each in new_names)],
+        rename_destinations=[found for found in existing if any(is_named(found, each) for each in new_names)],
     )
 
 

@@ -16,7 +16,7 @@ from ycsbpy.databases.tikv.txn.locks import LockManager
 from ycsbpy.databases.tikv.txn.pessimistic import PessimisticLocks
 from ycsbpy.databases.tikv.txn.snapshot import Snapshot
 from ycsbpy.databases.tikv.txn.timestamps import MAX_TS, TsoClient
-from ycsbpy.drivers.write_overlay import WriteOverlay
+from ycsbpy.drivers.write_overlay import UncommittedWrites
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -89,7 +89,7 @@ class Transaction:
         self._began = began
         self._snapshot = Snapshot(locks, start_ts, deadline)
         self._writes: dict[bytes, bytes | None] = {}
-        self._write_buffer = WriteOverlay()
+        self._write_buffer = UncommittedWrites()
         self._local_values = self._write_buffer.values
         """The values that override the snapshot: buffered writes, and the latest values of locked keys."""
         self._pessimistic_locks = PessimisticLocks(locks, start_ts, deadline, began) if is_pessimistic else None
