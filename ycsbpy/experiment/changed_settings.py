@@ -63,7 +63,7 @@ def _describe_changed_properties(document: Document, checksum: str, case: SweepC
     for name in doubtful:
         with suppress(UsageError):
             earlier = replace(case, config=case.config.with_value(name, before.get(name, ""), "its report"))
-            if plan.checksum(earlier) == checksum:
+            if plan.checksum_of_case(earlier) == checksum:
                 certain = [name]
     if certain:
         texts = [

@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from ycsbpy.experiment.plan import SweepCase, SweepPlan, SweepRun
     from ycsbpy.report.sweep.state import SweepState
 
-__all__ = ["SweepDatasetPlanner", "config_for_load", "disable_read_only_settings"]
+__all__ = ["SweepDatasetPlanner", "config_for_load", "config_with_writes_enabled"]
 
 _TIKV_LOCATION_PROPERTIES = ("tikv.pd", "tikv.type", "tikv.apiversion", "tikv.keyspace", "tikv.cf")
 _LOAD_PROPERTY_PREFIXES = ("presplit", "giveupafter", "core_workload_insertion")
@@ -82,15 +82,15 @@ class SweepDatasetPlanner:
         servers = [case for case in dict.fromkeys(self._representative_case.values()) if case.can_manage_tables]
         has_before = bool(self._plan.options.before)
         for case in servers:
-            if case.has_external_tables:
-                self._check_no_needed_rows_deleted(case)
+            if case.uses_user_managed_tables:
+                self._check_rows_kept_for_later_runs(case)
             with suppress(YcsbpyError if has_before else ClusterError):  # retried before each run
                 self._find_existing_data(case, config_of(case))
         if has_before:  # the --before command may replace the data
             self._existing.clear()
         for case in (case for found in self._existing.values() for case in found):
             self._check_equal_table_sizes(case)
-            self._reject_mix_of_fresh_and_used_data(case)
+            self._check_all_or_no_servers_reload(case)
             self._check_can_load(case, self.inherit_table_properties(case, config_of(case)))
 
     def discover_existing_tables(self, case: SweepCase, config: Config) -> None:
@@ -102,7 +102,7 @@ class SweepDatasetPlanner:
         """
         if self._plan.options.before or self._representative_case[case] not in self._existing[self.dataset_key[case]]:
             self._find_existing_data(case, config)
-            self._reject_mix_of_fresh_and_used_data(case)
+            self._check_all_or_no_servers_reload(case)
 
     def inherit_table_properties(self, case: SweepCase, config: Config) -> Config:
         """Fill in unset properties of ``config``, such as ``recordcount``, from the tables already loaded on the
@@ -129,14 +129,14 @@ class SweepDatasetPlanner:
         These three rules do not apply if the table names are hard-coded, because no second copy can be loaded then.
         """
         found = self._existing_data(case)
-        if case.has_external_tables or (found.has_needed_records and found.has_hardcoded_table_names):
+        if case.uses_user_managed_tables or (found.has_needed_records and found.has_hardcoded_table_names):
             return True
         all_fit = found.has_needed_records and all(
             each.has_needed_records for each in self._existing[self.dataset_key[case]].values()
         )
         return all_fit and not (case.may_change_row_count or self._reload == "always")
 
-    def describe_loads(self, runs: Sequence[SweepRun]) -> Iterator[str]:
+    def describe_planned_data_loads(self, runs: Sequence[SweepRun]) -> Iterator[str]:
         """Yield lines of text that describe the loads these runs need."""
         cases = [
             run.case for run in runs if run.case.can_manage_tables and run.case.job.workload.operation_names(Phase.LOAD)
@@ -201,11 +201,11 @@ class SweepDatasetPlanner:
             sizes = [variant_name({name: values[name] for name in names}) for values in settings]
             first, second = _name_variants_by_differences(*pair)
             remedy = "load them alike, or run ycsbpy drop on one of them"
-            if case.has_external_tables or not found[case].has_hardcoded_table_names:
+            if case.uses_user_managed_tables or not found[case].has_hardcoded_table_names:
                 remedy = f"load them alike, or set {' and '.join(names)} with -p"
             raise UsageError(f"your tables have {sizes[0]} on {first}, but {sizes[1]} on {second}; {remedy}")
 
-    def _reject_mix_of_fresh_and_used_data(self, case: SweepCase) -> None:
+    def _check_all_or_no_servers_reload(self, case: SweepCase) -> None:
         """Raise ``UsageError`` if one server would get fresh data for each run, while another keeps the changes of
         earlier runs.
 
@@ -231,16 +231,16 @@ class SweepDatasetPlanner:
         - new tables must be loaded, but their names are taken or the record count is unknown;
         - existing tables must be reused, but one run would delete rows that later runs need.
         """
-        if self._existing_data(case).has_needed_records or case.has_external_tables:
+        if self._existing_data(case).has_needed_records or case.uses_user_managed_tables:
             if self._existing_data(case).has_hardcoded_table_names:
-                self._check_no_needed_rows_deleted(case)
+                self._check_rows_kept_for_later_runs(case)
             return
         if not self._state.tables:
             check_table_names_unused(case, config)
         if not config.integer("recordcount") and case.job.workload.operation_names(Phase.LOAD):
             Job.from_config("load", case.database, config_for_load(config))
 
-    def _check_no_needed_rows_deleted(self, case: SweepCase) -> None:
+    def _check_rows_kept_for_later_runs(self, case: SweepCase) -> None:
         """Raise ``UsageError`` if a run deletes rows from the user's tables and other runs follow it.
 
         The missing rows would make the later runs faster.
@@ -262,7 +262,7 @@ def _count_load_records(config: Config) -> int:
     return config.optional_integer("insertcount") or config.integer("recordcount") - config.integer("insertstart")
 
 
-def disable_read_only_settings(config: Config) -> Config:
+def config_with_writes_enabled(config: Config) -> Config:
     """Turn off read-only session settings, so that the sweep can load and drop its tables."""
     for name in _MYSQL_READ_ONLY_PROPERTIES & config.settings.keys():
         config = config.with_value(name, "0", "the sweep")
@@ -276,7 +276,7 @@ def config_for_load(config: Config) -> Config:
     run_properties = (
         name for name, entry in config.properties.items() if entry.section in (Section.RUN, Section.MEASUREMENT)
     )
-    config = disable_read_only_settings(config).without(
+    config = config_with_writes_enabled(config).without(
         *(name for name in run_properties if not name.startswith(_LOAD_PROPERTY_PREFIXES))
     )
     return config.with_value("threadcount", _LOAD_THREAD_COUNT, "the sweep").with_value(

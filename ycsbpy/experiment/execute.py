@@ -18,7 +18,7 @@ from ycsbpy.errors import ClusterError, RunError, UsageError, YcsbpyError
 from ycsbpy.experiment.before_hook import execute_pre_run_command
 from ycsbpy.experiment.clusters import SweepClusters
 from ycsbpy.experiment.folder import SweepFolder, lock_folder
-from ycsbpy.experiment.tables import SweepDatabaseTables
+from ycsbpy.experiment.tables import SweepTableManager
 from ycsbpy.fleet.launcher import check_dask_workers_usable, make_worker_executor
 from ycsbpy.jobs.database import make_database
 from ycsbpy.measure.problems import ProblemCause, ProblemKind, make_problem
@@ -91,8 +91,8 @@ class _SweepRunner:
         self._plan, self._options, self._folder = plan, plan.options, folder
         self._stop, self._notify, self._observer = stop, notify, observer
         self._clusters = SweepClusters(stack, notify)
-        self._tables = SweepDatabaseTables(plan, folder, self._run_load_locally, self._notify_indented)
-        self._groups_without_script_error = {_script_error_group_key(case) for case in plan.cases}
+        self._tables = SweepTableManager(plan, folder, self._run_load_locally, self._notify_indented)
+        self._groups_without_script_error = {_key_for_grouping_script_errors(case) for case in plan.cases}
         """The groups of variants whose scenario has had no script error so far."""
         self._has_report = len(folder.remaining_runs) < len(plan.runs)
 
@@ -126,7 +126,7 @@ class _SweepRunner:
         await check_dask_workers_usable(self._options.workers)
         await self._clusters.find_and_validate_clusters(self._plan.cases, may_be_down=bool(self._options.before))
         await asyncio.to_thread(self._tables.data_plan.find_and_check_existing_data, self._clusters.config_with_address)
-        for line in self._tables.data_plan.describe_loads(self._folder.remaining_runs):
+        for line in self._tables.data_plan.describe_planned_data_loads(self._folder.remaining_runs):
             self._notify(line)
         with suppress(ClusterError):  # remaining tables are listed at the end of the sweep
             await self._tables.drop_legacy_tables(self._clusters.config_with_address)
@@ -160,7 +160,7 @@ class _SweepRunner:
         failure = make_problem(ProblemKind.FAILED, str(error), exit_code)
         if isinstance(error, ScriptError):
             failure = make_problem(ProblemKind.FAILED, error.problems[0].text, exit_code, cause=ProblemCause.MISTAKE)
-            self._groups_without_script_error.discard(_script_error_group_key(run.case))
+            self._groups_without_script_error.discard(_key_for_grouping_script_errors(run.case))
         self._folder.state.failures[run.report_file_name] = failure
         self._folder.save()
         if self._groups_without_script_error or self._has_report:  # otherwise the sweep ends with this failure
@@ -210,7 +210,7 @@ class _SweepRunner:
         self._notify(f"  {line}")
 
 
-def _script_error_group_key(case: SweepCase) -> tuple[str, ...]:
+def _key_for_grouping_script_errors(case: SweepCase) -> tuple[str, ...]:
     """Return a key for grouping the runs that would all hit the same bug in a benchmark script.
 
     The key ignores settings such as the client count, rate and duration.

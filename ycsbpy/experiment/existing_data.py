@@ -43,7 +43,7 @@ def find_existing_data(case: SweepCase, config: Config, state: SweepState) -> Pr
     """Look for already loaded tables on a benchmark configuration's database server. Raises ``YcsbpyError`` on
     failure."""
     database = case.database
-    if case.has_external_tables:
+    if case.uses_user_managed_tables:
         return PreloadedTableInfo(
             _changed_properties(config, fetch_table_config(database, config)),
             has_needed_records=True,
@@ -62,13 +62,13 @@ def find_existing_data(case: SweepCase, config: Config, state: SweepState) -> Pr
         if fits and case.hardcoded_table_names:
             properties = _changed_properties(config, fetch_table_config(database, config))
     return PreloadedTableInfo(
-        properties, fits, bool(case.hardcoded_table_names) or _scenario_created_extra_tables(case, config)
+        properties, fits, bool(case.hardcoded_table_names) or _has_undeclared_tables(case, config)
     )
 
 
 def check_table_names_unused(case: SweepCase, config: Config) -> None:
     """Raise ``UsageError`` if the table names that a benchmark script hard-codes are already taken in the database."""
-    existing = "the tables" if _scenario_created_extra_tables(case, config) else ""
+    existing = "the tables" if _has_undeclared_tables(case, config) else ""
     if case.hardcoded_table_names:
         existing = query_table(
             case.database, config, None, lambda _, table: lifecycle_for(config).format_loaded_table_names(table), ""
@@ -128,8 +128,8 @@ def has_table_metadata(case: SweepCase, config: Config, name: str) -> bool:
     return bool(query_table(case.database, config, None, lambda _, table: table.catalog.notes(name), None))
 
 
-def _scenario_created_extra_tables(case: SweepCase, config: Config) -> bool:
-    if not case.may_create_unknown_tables:
+def _has_undeclared_tables(case: SweepCase, config: Config) -> bool:
+    if not case.may_create_undeclared_tables:
         return False
     return query_table(
         case.database, config, None, lambda _, table: lifecycle_for(config).scenario_created_extra_tables(table), False

@@ -42,7 +42,7 @@ class SweepFolder:
         with _translate_os_errors(path):
             files = {file.name for file in path.iterdir()} if path.exists() else set()
         self.state = state = SweepState.read(path) if STATE_FILE in files else SweepState(secrets.randbits(32))
-        case_checksums = {case: plan.checksum(case) for case in plan.cases}
+        case_checksums = {case: plan.checksum_of_case(case) for case in plan.cases}
         checksums = {run.report_file_name: case_checksums[run.case] for run in plan.runs}
         legacy = {case: legacy_settings_checksums(plan, case) for case in plan.cases}
         for run in plan.runs:

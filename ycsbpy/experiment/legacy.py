@@ -24,10 +24,10 @@ def legacy_settings_checksums(plan: SweepPlan, case: SweepCase) -> list[str]:
     """Return the checksums that older ycsbpy releases computed for these benchmark settings, the latest release
     first."""
     return [
-        _checksum_v0_6(plan, case),
-        _checksum_v0_5(plan, case),
-        _checksum_v0_4(plan, case),
-        _oldest_legacy_settings_checksum(plan, case),
+        _settings_checksum_v0_6(plan, case),
+        _settings_checksum_v0_5(plan, case),
+        _settings_checksum_v0_4(plan, case),
+        _settings_checksum_before_v0_4(plan, case),
     ]
 
 
@@ -43,39 +43,39 @@ def default_output_folder(plan: SweepPlan) -> Path:
     return current if current.exists() else next((folder for folder in released if folder.is_dir()), current)
 
 
-def _checksum_v0_6(plan: SweepPlan, case: SweepCase) -> str:
+def _settings_checksum_v0_6(plan: SweepPlan, case: SweepCase) -> str:
     """Hash a run's settings as ycsbpy 0.6 did, so that results saved by that version are recognised.
 
     One input of the hash is the benchmark script's checksum. For a built-in script, its checksum in 0.6 is used.
     """
     if case.scenario_identity is None or not case.scenario_identity.legacy_checksum_0_6:
-        return plan.checksum(case)
+        return plan.checksum_of_case(case)
     return plan.checksum_from_settings(case, case.non_default_settings, case.scenario_identity.legacy_checksum_0_6)
 
 
-def _checksum_v0_5(plan: SweepPlan, case: SweepCase) -> str:
+def _settings_checksum_v0_5(plan: SweepPlan, case: SweepCase) -> str:
     """Hash a run's settings as ycsbpy 0.5 did, so that results saved by that version are recognised.
 
     That version also hashed the default ``batch.size`` of a built-in benchmark.
     """
     config, size = case.config, _LEGACY_BATCH_SIZE_BY_WORKLOAD.get(case.config.text("workload"))
     if case.scenario_identity is None or size is None or is_set_by_user(config, "batch.size"):
-        return plan.checksum(case)
+        return plan.checksum_of_case(case)
     settings = config.with_value("batch.size", size, "version 0.5.0").non_default()
     return plan.checksum_from_settings(case, settings, case.scenario_identity.checksum)
 
 
-def _checksum_v0_4(plan: SweepPlan, case: SweepCase) -> str:
+def _settings_checksum_v0_4(plan: SweepPlan, case: SweepCase) -> str:
     """Hash a run's settings as ycsbpy 0.4 did, so that results saved by that version are recognised.
 
     One input of the hash is the benchmark script's checksum. For a built-in script, its checksum in 0.4 is used.
     """
     if case.scenario_identity is None or not case.scenario_identity.legacy_checksum_0_4:
-        return plan.checksum(case)
+        return plan.checksum_of_case(case)
     return plan.checksum_from_settings(case, case.non_default_settings, case.scenario_identity.legacy_checksum_0_4)
 
 
-def _oldest_legacy_settings_checksum(plan: SweepPlan, case: SweepCase) -> str:
+def _settings_checksum_before_v0_4(plan: SweepPlan, case: SweepCase) -> str:
     """Hash a run's settings as ycsbpy did before 0.4 (commit b6362a7), so that results saved then are recognised.
 
     That release replaced more values with ``***`` before hashing, and did not hash the modules that a benchmark script

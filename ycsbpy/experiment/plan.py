@@ -62,7 +62,7 @@ RELOAD_MODES = ("changed", "always", "never")
 _SUITE_WORKLOADS = ("a", "b", "c", "f", "d", "e")
 """The order in which ``--suite`` runs the YCSB workloads. D and E come last, because their inserts force a reload of
 the table."""
-_DATABASE_VARIABLE, _FILE_VARIABLE, _ENV_PREFIX = "database", "file", "env."
+_DATABASE_SETTING_NAME, _FILE_SETTING_NAME, _ENV_PREFIX = "database", "file", "env."
 _ADDRESS_PROPERTY_SUFFIXES = (
     ".host",
     ".hostaddr",
@@ -90,7 +90,7 @@ _TABLE_STORAGE_SETTING_PATTERN = re.compile(
 """Matches the driver settings that can affect how tables are stored, such as the storage engine or tablespace."""
 _ROW_COUNT_PRESERVING_OPERATIONS = {"READ", "UPDATE", "SCAN", "READ_MODIFY_WRITE", "BATCH_READ", "BATCH_UPDATE"}
 _VARIED_SETTING_ALIASES = {
-    "db": _DATABASE_VARIABLE,
+    "db": _DATABASE_SETTING_NAME,
     "threads": "threadcount",
     "pd": "tikv.pd",
     "cluster": "tikv.pd",
@@ -249,12 +249,12 @@ class SweepCase:
         return set(lifecycle_for(self.config).declared_tables)
 
     @property
-    def has_external_tables(self) -> bool:
+    def uses_user_managed_tables(self) -> bool:
         """Whether the tables belong to an application or another tool, so that ycsbpy must not load or drop them."""
         return bool(self.hardcoded_table_names) and not self.job.workload.needs_load
 
     @cached_property
-    def may_create_unknown_tables(self) -> bool:
+    def may_create_undeclared_tables(self) -> bool:
         """Whether the benchmark script runs its own DDL without listing the names of the tables that it creates."""
         if self.hardcoded_table_names or not lifecycle_for(self.config).runs_custom_ddl:
             return False
@@ -264,7 +264,7 @@ class SweepCase:
         """Return whether this configuration and ``other`` may use the same table names, so that their data cannot
         coexist in one database."""
         return bool(self.hardcoded_table_names & other.hardcoded_table_names) or (
-            self.may_create_unknown_tables and other.may_create_unknown_tables
+            self.may_create_undeclared_tables and other.may_create_undeclared_tables
         )
 
     @property
@@ -338,12 +338,12 @@ class SweepPlan:
             raise UsageError(f"-P {own[0]} would override each of the varied workloads; leave it out")
         combinations = (dict(zip(variables, values, strict=True)) for values in product(*variables.values()))
         databases = [
-            parse_database_name_or_url(_format_varied_value(value))[0]
-            for value in variables.get(_DATABASE_VARIABLE, ())
+            parse_database_name_or_url(_format_setting_value(value))[0]
+            for value in variables.get(_DATABASE_SETTING_NAME, ())
         ]
         driver_property_names = {entry.name for name in databases for entry in driver_properties(name)}
         cases = _disambiguate_masked_secrets(
-            [_build_variant(values, files, configure, options, driver_property_names) for values in combinations]
+            [_build_sweep_case(values, files, configure, options, driver_property_names) for values in combinations]
         )
         by_settings: dict[str, SweepCase] = {}
         for case in cases:
@@ -362,16 +362,16 @@ class SweepPlan:
         """
         rivals: dict[str, list[SweepCase]] = {}
         for case in self.cases:
-            rivals.setdefault(variant_name({**case.masked_settings, _DATABASE_VARIABLE: ""}), []).append(case)
+            rivals.setdefault(variant_name({**case.masked_settings, _DATABASE_SETTING_NAME: ""}), []).append(case)
         cases = [case for group in rivals.values() for case in group]
         return [SweepRun(case, number) for number in range(1, self.options.repeat + 1) for case in cases]
 
     @property
     def folder_name(self) -> str:
         """The default name of the output folder. The same command always gives the same name."""
-        return f"sweep-{checksum(*map(self.checksum, self.cases))}"
+        return f"sweep-{checksum(*map(self.checksum_of_case, self.cases))}"
 
-    def checksum(self, case: SweepCase) -> str:
+    def checksum_of_case(self, case: SweepCase) -> str:
         """Hash the settings of ``case``, to detect whether a saved result was produced with the same settings."""
         return self.checksum_from_settings(
             case, case.non_default_settings, case.config.everything().get(CHECKSUM_PROPERTY)
@@ -453,7 +453,7 @@ def _validate_varied_settings(
             raise UsageError(f"--vary {printable(name)}: only the command of --before gets this value; name one")
         variables[name] = values
         for value in values:
-            register_secrets(name, _format_varied_value(value))
+            register_secrets(name, _format_setting_value(value))
     count = math.prod(map(len, variables.values()))
     if not variables and options.repeat == 1:
         raise UsageError("a sweep needs --vary NAME=VALUE,VALUE, --suite or --repeat N")
@@ -463,7 +463,7 @@ def _validate_varied_settings(
     return variables
 
 
-def _build_variant(
+def _build_sweep_case(
     values: Mapping[str, Any],
     files: Sequence[Any],
     configure: ConfigFactory,
@@ -475,11 +475,11 @@ def _build_variant(
     ``driver_property_names`` are exempt from the "unknown property" warning. For example, in a sweep over MySQL and
     PostgreSQL, the MySQL variant must not warn about ``pg.*`` properties.
     """
-    texts = {name: _format_varied_value(value) for name, value in values.items()}
+    texts = {name: _format_setting_value(value) for name, value in values.items()}
     flags: dict[str, str] = {
         name: Placed(text, Origin.VARY_FLAG)
         for name, text in texts.items()
-        if name not in (_DATABASE_VARIABLE, _FILE_VARIABLE) and not name.startswith(_ENV_PREFIX)
+        if name not in (_DATABASE_SETTING_NAME, _FILE_SETTING_NAME) and not name.startswith(_ENV_PREFIX)
     }
     if (
         WORKLOAD_SETTING_NAME in values
@@ -487,10 +487,12 @@ def _build_variant(
     ):
         files = [file, *files]
         del flags[WORKLOAD_SETTING_NAME]
-    database, in_url = parse_database_name_or_url(texts.get(_DATABASE_VARIABLE, options.database))
+    database, in_url = parse_database_name_or_url(texts.get(_DATABASE_SETTING_NAME, options.database))
     flags = {**in_url, **flags}
     config = configure(
-        database, [*files, Placed(texts[_FILE_VARIABLE], "--vary file")] if _FILE_VARIABLE in texts else files, flags
+        database,
+        [*files, Placed(texts[_FILE_SETTING_NAME], "--vary file")] if _FILE_SETTING_NAME in texts else files,
+        flags,
     )
     for_other_drivers = config.unknown.keys() & driver_property_names
     warnings = (
@@ -580,7 +582,7 @@ def _to_workload_file_argument(value: object) -> Scenario | str | None:
     return Placed(text, "--vary workload")
 
 
-def _format_varied_value(value: object) -> str:
+def _format_setting_value(value: object) -> str:
     if isinstance(value, list | tuple):
         return ",".join(map(str, value))
     return value.name if isinstance(value, Scenario) else str(value).lower() if isinstance(value, bool) else str(value)

@@ -10,7 +10,7 @@ from ycsbpy.commands.drop import drop
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
-from ycsbpy.experiment.data_plan import SweepDatasetPlanner, config_for_load, disable_read_only_settings
+from ycsbpy.experiment.data_plan import SweepDatasetPlanner, config_for_load, config_with_writes_enabled
 from ycsbpy.experiment.existing_data import check_table_names_unused, has_table_metadata
 from ycsbpy.jobs.build import LoadAlreadyComplete, build_resume_job
 from ycsbpy.jobs.execute import error_for_exit_code
@@ -35,12 +35,12 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Notify
     from ycsbpy.report.document import Document
 
-__all__ = ["SweepDatabaseTables"]
+__all__ = ["SweepTableManager"]
 
-_SETTING_ORIGIN_LABEL = "the sweep"
+_SWEEP_NAME_IN_MESSAGES = "the sweep"
 
 
-class SweepDatabaseTables:
+class SweepTableManager:
     """Loads, reuses and drops the database tables for a series of benchmark runs. Runs that need the same data on the
     same server share a table."""
 
@@ -81,7 +81,7 @@ class SweepDatabaseTables:
         if self.data_plan.uses_existing_tables(case):
             self._announce_existing_tables(case, config)
             if (
-                case.hardcoded_table_names and not case.has_external_tables
+                case.hardcoded_table_names and not case.uses_user_managed_tables
             ):  # the user may have replaced the sweep's tables
                 self.untrack_table(case)
             return config
@@ -89,10 +89,10 @@ class SweepDatabaseTables:
             await self._load_table_with_fixed_name(case, config)
             return config
         if (
-            case.hardcoded_table_names or case.may_create_unknown_tables
+            case.hardcoded_table_names or case.may_create_undeclared_tables
         ):  # only their metadata prove that the sweep may drop them
             config = config.without("ignoremanifest")
-        await self._resolve_name_collisions(case, config)
+        await self._resolve_table_name_collisions(case, config)
         database, key = case.database, self.table_key[case]
         table = self._state.tables.get(key)
         if table and (
@@ -129,7 +129,7 @@ class SweepDatabaseTables:
         if self._options.reload == "always":
             self._notify("warning: --reload always has no effect on tables that the sweep has not loaded")
 
-    async def _resolve_name_collisions(self, case: SweepCase, config: Config) -> None:
+    async def _resolve_table_name_collisions(self, case: SweepCase, config: Config) -> None:
         """Handle tables left by an earlier benchmark run that have the names which the next run needs.
 
         Reuse them if their records and storage settings match, and drop them otherwise. The server is queried even if
@@ -166,12 +166,12 @@ class SweepDatabaseTables:
         if self._has_fixed_table_name(config):  # an earlier release recorded a table that it never created
             return
         table = make_workload(config, 0).table  # a class may add a suffix to the name
-        config = with_default_table(disable_read_only_settings(config), table, _SETTING_ORIGIN_LABEL)
+        config = with_default_table(config_with_writes_enabled(config), table, _SWEEP_NAME_IN_MESSAGES)
         self._notify(f"dropping the {_describe_tables(case, table)}")
         has_any_keys = not isinstance(case.job.workload, CoreWorkload)
         dropped = await asyncio.to_thread(drop, case.database, config, all_keys=has_any_keys, notify=self._notify)
         lines = str(dropped).splitlines()
-        for remark in lines if case.hardcoded_table_names or case.may_create_unknown_tables else lines[1:]:
+        for remark in lines if case.hardcoded_table_names or case.may_create_undeclared_tables else lines[1:]:
             self._notify(remark)
 
     def untrack_table(self, case: SweepCase) -> None:
@@ -243,7 +243,7 @@ class SweepDatabaseTables:
         return table
 
     def _config_with_table(self, config: Config, table: SweepOwnedTable) -> Config:
-        return with_default_table(config, self._state.table_name(table), _SETTING_ORIGIN_LABEL)
+        return with_default_table(config, self._state.table_name(table), _SWEEP_NAME_IN_MESSAGES)
 
 
 def _describe_tables(case: SweepCase, table: str) -> str:
@@ -251,6 +251,6 @@ def _describe_tables(case: SweepCase, table: str) -> str:
     benchmark script chooses the names."""
     return (
         "scenario's tables"
-        if case.hardcoded_table_names or case.may_create_unknown_tables
+        if case.hardcoded_table_names or case.may_create_undeclared_tables
         else f"table {printable(table)}"
     )

@@ -144,7 +144,7 @@ def sweep(
             "\n".join(
                 [
                     *plan.describe(found.remaining_runs),
-                    *SweepDatasetPlanner(plan, found.state).describe_loads(found.remaining_runs),
+                    *SweepDatasetPlanner(plan, found.state).describe_planned_data_loads(found.remaining_runs),
                 ]
             )
         )

@@ -12,7 +12,7 @@ from servers import Etcd, MariaDB, MongoDB, PostgreSQL, Redis
 import ycsbpy
 from ycsbpy.config import TikvSettings
 from ycsbpy.databases.tikv.deletion import open_key_deleter
-from ycsbpy.experiment.tables import SweepDatabaseTables
+from ycsbpy.experiment.tables import SweepTableManager
 
 RECORDS = {
     "sess-1": ["payload"],
@@ -136,7 +136,7 @@ def test_drop_and_dropdata_keep_it(place, table, key, is_loaded):
 
 
 def test_a_sweep_keeps_it(place, tmp_path, monkeypatch):
-    (server, application), drop, tables = place, SweepDatabaseTables.drop, set()
+    (server, application), drop, tables = place, SweepTableManager.drop, set()
 
     async def write_then_drop(self, case, config):
         for own in self._state.tables.values():
@@ -145,7 +145,7 @@ def test_a_sweep_keeps_it(place, tmp_path, monkeypatch):
                 await asyncio.to_thread(application.put, name, "sess-1", ["payload"])
         await drop(self, case, config)
 
-    monkeypatch.setattr(SweepDatabaseTables, "drop", write_then_drop)
+    monkeypatch.setattr(SweepTableManager, "drop", write_then_drop)
     arguments = {"properties": server.properties, "recordcount": 5, "operationcount": 5, "out": tmp_path}
     ycsbpy.sweep("workloada", database=server.database, vary={"threadcount": [1, 2]}, reload="always", **arguments)
     assert tables
