@@ -61,7 +61,7 @@ def source(workload: str) -> OperationSource:
 
 def native(workload: str, domain: int) -> Callable[[int], object]:
     drawn = source(workload)
-    return lambda times: drawn.hash_operations(domain, 0, times, row=True)
+    return lambda times: drawn.compute_workload_checksum(domain, 0, times, row=True)
 
 
 def as_python_objects(workload: str, domain: int) -> Callable[[int], object]:

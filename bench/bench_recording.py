@@ -39,7 +39,7 @@ from ycsbpy._native.recording import (
     MIN_TRACKABLE_NS,
     SIGNIFICANT_DIGITS,
     LatencyCounts,
-    Recorder,
+    LatencyRecorder,
     SampleQueue,
 )
 
@@ -79,7 +79,7 @@ def by_calls() -> Callable[[int], object]:
 
 
 def in_a_recorder() -> Callable[[int], object]:
-    values, record = latencies(VALUES // 10), Recorder(6, 4, response=True).record
+    values, record = latencies(VALUES // 10), LatencyRecorder(6, 4, response=True).record
 
     def run(times: int) -> None:
         for _ in range(times // len(values)):
@@ -105,13 +105,13 @@ def with_samples() -> Callable[[int], object]:
     values = latencies(VALUES // 10)
     samples = SampleQueue([[("READ", "OK", True)] * 4] * 6, wide=True, totals=False)
     samples.configure_timestamps(0, paced=True)
-    record = Recorder(6, 4, response=True, samples=samples).record
+    record = LatencyRecorder(6, 4, response=True, samples=samples).record
 
     def run(times: int) -> None:
         for _ in range(times // len(values)):
             for value in values:
                 record(0, 0, 1000, 2000, 2000 + value)
-            samples.take(0)  # this thread also formats the lines, so their cost is included
+            samples.take_csv_lines(0)  # this thread also formats the lines, so their cost is included
 
     return run
 

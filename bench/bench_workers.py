@@ -125,7 +125,7 @@ def insert_ns(_commands: Commands) -> float:
         mix = {"readproportion": 0.95, "updateproportion": 0, "insertproportion": 0.05, "requestdistribution": "latest"}
         source = CoreWorkload.from_config(make_config({**properties, **mix}), 1).source
         start = time.thread_time_ns()
-        source.hash_operations(PHASE_RUN, 0, DRAWN)
+        source.compute_workload_checksum(PHASE_RUN, 0, DRAWN)
         return (time.thread_time_ns() - start) / DRAWN
 
     return (drawing_ns(SHARDS) - drawing_ns(1)) / SHARDS

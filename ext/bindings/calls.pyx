@@ -96,7 +96,7 @@ cdef class _PendingCall(_Future):
         return [(row_key_without_prefix(call, row), row_value_or_none(call, row)) for row in range(call.count)]
 
 
-set_send_slot(<PyTypeObject*> _PendingCall, send_to_future)
+set_send_slot(<PyTypeObject*> _PendingCall, poll_future)
 
 
 cdef _PendingCall make_completed_call(value):
@@ -124,7 +124,7 @@ cdef class TikvCallSender:
     cdef bint will_flush
     cdef int64_t timeout_ns
     cdef readonly size_t in_flight
-    cdef readonly int64_t result_pickup_delay_ns
+    cdef readonly int64_t total_event_loop_lag_ns
 
     def __cinit__(self, loop, contract, int64_t timeout_ns):
         self.queue = make_shared[CallQueue]()
@@ -174,7 +174,7 @@ cdef class TikvCallSender:
                 if now - flushed > MAX_SEND_DELAY_NS:
                     self.queue.get().sent.put(self.unsent)
                     flushed = now
-                self.result_pickup_delay_ns += now - pending.ended_ns
+                self.total_event_loop_lag_ns += now - pending.ended_ns
                 pending.resume_task(self.done_future)
         except BaseException:  # tasks pass on SystemExit and KeyboardInterrupt
             for pending in completed:
@@ -443,7 +443,7 @@ cdef class Transaction:
         self.check_open()
         require_bytes(key, "key")
         if self.is_key_written_or_locked(key):
-            return make_completed_call(self.written_or_locked_value(key))
+            return make_completed_call(self.locally_cached_value(key))
         return self.send(self.access.build_get_call(self.call_kind_for_read(to_write), key))
 
     def get_many(self, keys, *, bint to_write=False):
@@ -452,7 +452,7 @@ cdef class Transaction:
         for key in validate_keys(keys):
             if not self.is_key_written_or_locked(key):
                 others.append(key)
-            elif (value := self.written_or_locked_value(key)) is not None:
+            elif (value := self.locally_cached_value(key)) is not None:
                 local_values[key] = value
         return self.send(self.access.build_multi_get_call(self.call_kind_for_read(to_write), others, local_values))
 
@@ -521,7 +521,7 @@ cdef class Transaction:
     cdef bint is_key_written_or_locked(self, key) except -1:
         return key in self.writes or key in self.locked
 
-    cdef object written_or_locked_value(self, key):
+    cdef object locally_cached_value(self, key):
         return self.writes[key] if key in self.writes else self.locked[key]
 
     cdef CallKind call_kind_for_read(self, bint to_write) noexcept:
@@ -590,7 +590,7 @@ cdef class Transaction:
                 key = row_key_without_prefix(call, row)
                 self.locked[key] = row_value_or_none(call, row)
                 if self.local_values is not None:
-                    self.local_values.update({key: self.written_or_locked_value(key)})
+                    self.local_values.update({key: self.locally_cached_value(key)})
         waiting, self.waiting = self.waiting, None
         for pending in waiting:
             self.send(pending)

@@ -7,11 +7,11 @@ cdef int64_t YIELD_AFTER_NS = 1_000_000
 
 
 cdef class OperationDispenserBase:
-    cdef readonly object count
+    cdef readonly object max_operations
     cdef readonly object shard
     cdef readonly object schedule
     cdef readonly object deadline_ns
-    cdef public uint64_t operations_taken
+    cdef public uint64_t assigned_operation_count
     cdef public uint64_t operations_begun
     cdef public uint64_t late_operations_dropped
     cdef readonly str stopped_by
@@ -36,12 +36,12 @@ cdef class OperationDispenserBase:
         self._late_start_ns = 0
 
     cpdef next_operation_number(self):
-        if self.stopped_by or self.operations_taken == self._max_count:
+        if self.stopped_by or self.assigned_operation_count == self._max_count:
             return None
-        self.operations_taken += 1
-        return self._first + (self.operations_taken - 1) * self._step
+        self.assigned_operation_count += 1
+        return self._first + (self.assigned_operation_count - 1) * self._step
 
-    cpdef allowed_start_ns(self, number, due_ns, now_ns):
+    cpdef rate_limited_start_ns(self, number, due_ns, now_ns):
         if (
             self._catch_up == "burst" or now_ns - due_ns <= kLateThresholdNs or self.stopped_by
             or self.is_past_deadline(now_ns)
@@ -113,11 +113,11 @@ cdef class ClientLoop:
         self._check = check
         self._not_started = not_started
 
-    async def run(self, key_order_slot):
+    async def run(self, same_key_waiter):
         from asyncio import CancelledError, current_task, sleep  # `ycsbpy --help` imports this module
 
         cdef OperationDispenserBase dispenser = self._shared.dispenser
-        cdef _DirectAwaiter direct = _DirectAwaiter()
+        cdef _CoroutineAwaiter awaiter = _CoroutineAwaiter()
         cdef uint64_t operations_begun
         cdef bint is_cancelled = False
         cdef bint draws_late = self._shared.workload._ycsbpy_generates_ops_lazily
@@ -126,11 +126,11 @@ cdef class ClientLoop:
         task, result_type, intended = current_task(), type(self._not_started), 0
         while not is_cancelled and (number := dispenser.next_operation_number()) is not None:
             operation = None if draws_late else draw(phase, number)
-            if key_order_slot is not None:
-                key_order_slot.enqueue_operation(operation)
+            if same_key_waiter is not None:
+                same_key_waiter.enqueue_operation(operation)
             if dispenser.schedule is not None:
                 intended, start = dispenser.schedule.due_ns(number), now_ns()
-                begins = dispenser.allowed_start_ns(number, intended, start)
+                begins = dispenser.rate_limited_start_ns(number, intended, start)
                 if begins is None:
                     if draws_late:
                         operation = draw(phase, number)
@@ -147,8 +147,8 @@ cdef class ClientLoop:
                         return
                     finally:
                         self.sleeping_clients.discard(task)
-            if key_order_slot is not None and key_order_slot.is_blocked_by_earlier_ops:
-                await key_order_slot.wait()
+            if same_key_waiter is not None and same_key_waiter.is_blocked_by_earlier_ops:
+                await same_key_waiter.wait()
             start = now_ns()
             if not dispenser.try_begin_operation(start):
                 self.notify_completed(phase, operation, self._not_started)
@@ -158,7 +158,7 @@ cdef class ClientLoop:
                 start = now_ns()
             operations_begun, kind = dispenser.operations_begun, operation_type_of(operation)
             try:
-                result = await direct.wrap(self._methods[kind](operation))
+                result = await awaiter.make_awaitable(self._methods[kind](operation))
                 if type(result) is not result_type:
                     result = self._validate_result(result)
             except (CancelledError, Exception) as error:  # an error in a driver must not end the run

@@ -62,13 +62,13 @@ cdef extern from "tikv/worker/calls.hpp" namespace "ycsbpy::engine" nogil:
         int64_t ended_ns
         KeyValueRow* add_row(string_view, string_view, string_view, RowMutation) except +
 
-    cdef cppclass CallChannel:
+    cdef cppclass CrossThreadCallQueue:
         int fd()
         void put(vector[KeyValueCall*]&) except +
         void take(vector[KeyValueCall*]&)
 
     cdef cppclass CallQueue:
-        CallChannel sent
-        CallChannel ended
+        CrossThreadCallQueue sent
+        CrossThreadCallQueue ended
         KeyValueCall* allocate_call(CallKind) except +
         void release(KeyValueCall*) except +

@@ -37,7 +37,7 @@ cdef extern from "tikv/worker/plan.hpp" namespace "ycsbpy" nogil:
     cdef cppclass CxxOperationSource "ycsbpy::OperationSource":
         pass
 
-    cdef cppclass CxxRecorder "ycsbpy::Recorder":
+    cdef cppclass CxxLatencyRecorder "ycsbpy::LatencyRecorder":
         pass
 
     cdef cppclass CxxSampleQueue "ycsbpy::SampleQueue":
@@ -187,9 +187,9 @@ cdef extern from "tikv/worker/messages.hpp" namespace "ycsbpy::engine" nogil:
 
 
 cdef extern from "tikv/worker/engine.hpp" namespace "ycsbpy::engine" nogil:
-    bool has_tls "ycsbpy::engine::TikvClientEngine::has_tls"()
+    bool has_tls "ycsbpy::engine::TikvLoadGenerator::has_tls"()
 
-    cdef cppclass CxxPhaseEngine "ycsbpy::engine::PhaseEngine":
+    cdef cppclass CxxLoadGeneratorBase "ycsbpy::engine::LoadGeneratorBase":
         void connect(int64_t) except +
         void start(int64_t, int64_t) except +
         bool is_running()
@@ -199,13 +199,13 @@ cdef extern from "tikv/worker/engine.hpp" namespace "ycsbpy::engine" nogil:
         vector[ThreadCpuUsage] thread_cpu_times() except +
         vector[ErrorRow] errors() except +
         cppmap[string, uint64_t] attempts() except +
-        void merge_into(CxxRecorder&) except +
-        void merge_rmw_latencies_into(CxxRecorder&) except +
+        void merge_into(CxxLatencyRecorder&) except +
+        void merge_rmw_latencies_into(CxxLatencyRecorder&) except +
         string thread_error()
 
-    cdef cppclass CxxTikvClientEngine "ycsbpy::engine::TikvClientEngine"(CxxPhaseEngine):
-        CxxTikvClientEngine(const TikvPhasePlan&) except +
-        CxxTikvClientEngine(const TikvPhasePlan&, const CxxOperationSource&) except +
+    cdef cppclass CxxTikvLoadGenerator "ycsbpy::engine::TikvLoadGenerator"(CxxLoadGeneratorBase):
+        CxxTikvLoadGenerator(const TikvPhasePlan&) except +
+        CxxTikvLoadGenerator(const TikvPhasePlan&, const CxxOperationSource&) except +
         RegionScanSummary update_regions(string_view, uint32_t) except +
         void set_store_address(uint64_t, const string&) except +
         vector[uint64_t] stores_without_address() except +

@@ -133,7 +133,7 @@ cdef extern from "common/generators/draws.hpp" namespace "ycsbpy" nogil:
     cdef cppclass ZipfCache:
         pass
 
-    cdef cppclass CxxOperationRandom "ycsbpy::OperationRandom":
+    cdef cppclass CxxPerOperationRng "ycsbpy::PerOperationRng":
         void seed_for_operation(uint64_t, PhaseKind, uint64_t)
         uint64_t random_uint64()
         double random()
@@ -157,10 +157,10 @@ cdef extern from "common/generators/key_names.hpp" namespace "ycsbpy" nogil:
 cdef extern from "common/generators/live_keys.hpp" namespace "ycsbpy" nogil:
     cdef cppclass ExistingRecords:
         uint64_t oldest_live_record() except +
-        uint64_t selectable_record_limit()
+        uint64_t readable_range_end()
         uint64_t issued_insert_count()
         uint64_t first_unfinished_insert_number()
-        uint64_t unwritten_record_accesses()
+        uint64_t missing_record_access_count()
         vector[pair[uint64_t, uint64_t]] failed_insert_ranges(uint64_t, uint64_t) except +
         vector[pair[uint64_t, uint64_t]] records_written_by_inserts(uint64_t, uint64_t) except +
         void acknowledge(uint64_t, bool) except +

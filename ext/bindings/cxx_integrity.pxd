@@ -24,5 +24,5 @@ cdef extern from "common/integrity/strict_data.hpp" namespace "ycsbpy::integrity
         WriteLog& log()
         void load_write_log(const string&) except +
         uint64_t last_logged_record_plus_one()
-        void set_first_optional_record(uint64_t)
+        void set_loaded_range_end(uint64_t)
         vector[IntegrityFinding] findings() except +

@@ -83,8 +83,8 @@ cdef extern from "common/recording/sample_csv.hpp" namespace "ycsbpy" nogil:
 
 
 cdef extern from "common/recording/recorder.hpp" namespace "ycsbpy" nogil:
-    cdef cppclass CxxRecorder "ycsbpy::Recorder":
-        CxxRecorder(size_t, size_t, bool, CxxSampleQueue*) except +
+    cdef cppclass CxxLatencyRecorder "ycsbpy::LatencyRecorder":
+        CxxLatencyRecorder(size_t, size_t, bool, CxxSampleQueue*) except +
         void record(size_t, size_t, int64_t, int64_t, int64_t) except +
         void record_unsent_operation(size_t, int64_t, int64_t) except +
         void flush_samples() except +

@@ -7,7 +7,7 @@ from libcpp.string cimport string
 from libcpp.utility cimport pair
 from libcpp.vector cimport vector
 
-from cxx_engine cimport CxxOperationSource, CxxPhaseEngine, PhasePlan, TlsFiles
+from cxx_engine cimport CxxOperationSource, CxxLoadGeneratorBase, PhasePlan, TlsFiles
 
 
 cdef extern from "servers/worker/server_engine.hpp" namespace "ycsbpy::loop" nogil:
@@ -50,14 +50,14 @@ cdef extern from "servers/worker/server_engine.hpp" namespace "ycsbpy::servers" 
         int64_t sum_ns, max_ns, backoff_ns
         uint64_t rows, empty_queries, empty_writes, bytes_read, bytes_written, evictions, retries
 
-    cdef cppclass CxxDatabaseClientEngine "ycsbpy::servers::DatabaseClientEngine"(CxxPhaseEngine):
-        CxxDatabaseClientEngine(const DatabaseClientPlan&, const CxxOperationSource&, QueryCallback) except +
+    cdef cppclass CxxDatabaseLoadGenerator "ycsbpy::servers::DatabaseLoadGenerator"(CxxLoadGeneratorBase):
+        CxxDatabaseLoadGenerator(const DatabaseClientPlan&, const CxxOperationSource&, QueryCallback) except +
         void add(uint32_t, uint32_t, uint64_t, CxxNonBlockingSocket&, const vector[string]&) except +
         int lost_connection_event_fd()
         vector[uint64_t] take_lost_connections() except +
         vector[pair[uint64_t, int]] take_interrupted_connections() except +
         void set_connect_error(uint32_t, const string&) except +
-        void broadcast(const vector[string]&) except +
+        void send_update_to_all_threads(const vector[string]&) except +
         vector[StatementCounts] statement_counts() except +
         void disconnect() except +
 

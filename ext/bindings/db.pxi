@@ -61,7 +61,7 @@ cdef class _KeyCallCounts:
 
 @cython.final
 cdef class CallCounters:
-    cdef readonly CallSums call_totals
+    cdef readonly CallSums db_call_stats
     cdef readonly dict custom_event_counts
     cdef readonly dict expected_error_counts
     cdef public object statements
@@ -74,9 +74,9 @@ cdef class CallCounters:
         self.stats_by_kv_method = {}
 
     def count_retried_statement(self, int64_t backoff_ns):
-        self.call_totals.calls += 1
-        self.call_totals.repeated_transactions += 1
-        self.call_totals.paused_ns += backoff_ns
+        self.db_call_stats.calls += 1
+        self.db_call_stats.repeated_transactions += 1
+        self.db_call_stats.paused_ns += backoff_ns
 
     cdef _KeyCallCounts counters_for_method(self, str name):
         counts = self.stats_by_kv_method.get(name)
@@ -186,7 +186,7 @@ cdef class DbHandleBase:
         cdef _BufferedInsertAwaitable call = _BufferedInsertAwaitable.__new__(_BufferedInsertAwaitable)
         call.db = self
         self._pending_calls += 1
-        self._call_counters.call_totals.calls += 1
+        self._call_counters.db_call_stats.calls += 1
         self.count_bytes_written(size)
         return call
 
@@ -208,42 +208,42 @@ cdef class DbHandleBase:
         return call
 
     cdef int count_keys_and_bytes(self, CallCategory category, subject, response) except -1:
-        cdef CallSums* call_totals = &self._call_counters.call_totals
+        cdef CallSums* db_call_stats = &self._call_counters.db_call_stats
         if category == VALUE and response is None:
-            call_totals.keys_absent += 1
+            db_call_stats.keys_absent += 1
         elif category == VALUE:
-            call_totals.keys_found += 1
-            call_totals.bytes_read += bytes_length(subject) + bytes_length(response)
+            db_call_stats.keys_found += 1
+            db_call_stats.bytes_read += bytes_length(subject) + bytes_length(response)
         elif category == VALUES:
-            call_totals.keys_found += len(response)
-            call_totals.bytes_read += total_key_value_bytes(response)
+            db_call_stats.keys_found += len(response)
+            db_call_stats.bytes_read += total_key_value_bytes(response)
             if len(response) < len(subject):
-                call_totals.keys_absent += len(set(subject)) - len(response)
+                db_call_stats.keys_absent += len(set(subject)) - len(response)
         elif category == PAIRS:
-            call_totals.keys_found += len(response)
-            call_totals.keys_absent += not response
+            db_call_stats.keys_found += len(response)
+            db_call_stats.keys_absent += not response
             for key, value in response:
-                call_totals.bytes_read += bytes_length(key) + bytes_length(value)
+                db_call_stats.bytes_read += bytes_length(key) + bytes_length(value)
         elif category == ROWS:
             if len(response) != 0:
-                call_totals.keys_found += len(response)
-                call_totals.bytes_read += <size_t> response._bytes_read
+                db_call_stats.keys_found += len(response)
+                db_call_stats.bytes_read += <size_t> response._bytes_read
             elif response._is_query:
-                call_totals.keys_absent += 1
+                db_call_stats.keys_absent += 1
             self.count_bytes_written(response._bytes_written)
         elif category == SWAP:
-            call_totals.swaps += 1
+            db_call_stats.swaps += 1
             if response[0]:
-                call_totals.bytes_written += <size_t> subject
+                db_call_stats.bytes_written += <size_t> subject
             else:
-                call_totals.lost_swaps += 1
+                db_call_stats.lost_swaps += 1
         elif category == WRITE:
             self.count_bytes_written(subject)
         return 0
 
     cdef void count_bytes_written(self, size_t size) noexcept:
         if self._parent_db is None:
-            self._call_counters.call_totals.bytes_written += size
+            self._call_counters.db_call_stats.bytes_written += size
         else:
             self._written += size
 
@@ -258,9 +258,9 @@ cdef class DbHandleBase:
         cdef int64_t own_ns
         if operation_db._in_flight == 0 and operation_db._code_since_ns != 0:
             own_ns = monotonic_ns() - operation_db._code_since_ns
-            operation_db._call_counters.call_totals.own_ns += own_ns
+            operation_db._call_counters.db_call_stats.own_ns += own_ns
             if self._parent_db is not None and self._has_called:
-                operation_db._call_counters.call_totals.own_in_transactions_ns += own_ns
+                operation_db._call_counters.db_call_stats.own_in_transactions_ns += own_ns
         self._has_called = True
         operation_db._in_flight += 1
 
@@ -293,11 +293,11 @@ cdef class _MeasuredDbCall(_DelegatingCoroutine):
     cdef _KeyCallCounts counts  # None for statements and commands, which their sessions count
     cdef int64_t began_ns
 
-    cdef object first_awaitable(self):
+    cdef object start_execution(self):
         cdef CallCounters call_counters = self.db.call_counters()
         self.db._writes_possibly_applied += self.writes
         if self.category != COMPOSITE:
-            call_counters.call_totals.calls += 1
+            call_counters.db_call_stats.calls += 1
             self.db.pause_python_code_timer()
         if self.counts is not None:
             self.began_ns = monotonic_ns()
@@ -358,11 +358,11 @@ cdef class _BufferedInsertAwaitable:
         return db._merged_result
 
 
-cdef PySendResult resume_buffered_insert(call, _, PyObject** given) except PYGEN_ERROR:
-    given[0] = NULL
+cdef PySendResult await_buffered_insert(call, _, PyObject** result_out) except PYGEN_ERROR:
+    result_out[0] = NULL
     result = (<_BufferedInsertAwaitable> call).result()
     Py_INCREF(result)
-    given[0] = <PyObject*> result
+    result_out[0] = <PyObject*> result
     return PYGEN_RETURN
 
 
@@ -383,9 +383,9 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
     cdef int64_t failed_ns
     cdef int64_t commit_began_ns
 
-    cdef object first_awaitable(self):
+    cdef object start_execution(self):
         cdef CallCounters call_counters = self.outer.call_counters()
-        call_counters.call_totals.transactions += 1
+        call_counters.db_call_stats.transactions += 1
         self.began_ns = monotonic_ns()
         return self.start_attempt()
 
@@ -403,7 +403,7 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
         return self.work(self.db, self.draw)
 
     cdef object on_result(self, response):
-        cdef CallSums* call_totals = &self.outer._call_counters.call_totals
+        cdef CallSums* db_call_stats = &self.outer._call_counters.db_call_stats
         if self.state == WORKING:
             self.db.check_unhandled_errors()
             if self.outer._unawaited_error is not None:
@@ -416,12 +416,12 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
         self.outer.resume_python_code_timer()
         if self.state == COMMITTING:
             self.outer._call_counters.counters_for_method("commit").record_call(self.commit_began_ns, False)
-            call_totals.bytes_written += self.db._written
-            self.publish_event_counts()
+            db_call_stats.bytes_written += self.db._written
+            self.add_counters_to_totals()
             return self.response
         self.conflicts += 1
-        call_totals.repeated_transactions += 1
-        call_totals.paused_ns += monotonic_ns() - self.failed_ns
+        db_call_stats.repeated_transactions += 1
+        db_call_stats.paused_ns += monotonic_ns() - self.failed_ns
         self.outer._unawaited_error = None  # the conflict may have come between making a coroutine and awaiting it
         return self.delegate_to(self.start_attempt())
 
@@ -430,7 +430,7 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
             raise error
         if self.state == BACKING_OFF:
             self.outer.resume_python_code_timer()
-            self.publish_event_counts()
+            self.add_counters_to_totals()
             raise error
         if self.state == WORKING:
             self.db.pause_python_code_timer()
@@ -441,7 +441,7 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
         seconds = (self.failed_ns - self.began_ns) / 1e9
         return self.delegate_to(self.db._roll_back_and_back_off(error, self.conflicts, seconds))
 
-    cdef int publish_event_counts(self) except -1:
+    cdef int add_counters_to_totals(self) except -1:
         if self.db._txn_event_counts is not None:
             add_counts(self.outer._call_counters.custom_event_counts, self.db._txn_event_counts)
         if self.db._txn_expected_error_counts is not None:
@@ -449,9 +449,9 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
         return 0
 
 
-cdef int add_counts(dict call_totals, dict counts) except -1:
+cdef int add_counts(dict db_call_stats, dict counts) except -1:
     for name, amount in counts.items():
-        call_totals[name] = call_totals.get(name, 0) + amount
+        db_call_stats[name] = db_call_stats.get(name, 0) + amount
     return 0
 
 
@@ -466,4 +466,4 @@ cdef _RetryingTransaction make_transaction(DbHandleBase outer, work, tuple argum
 
 set_send_slot(<PyTypeObject*> _MeasuredDbCall, resume_delegating_coroutine)
 set_send_slot(<PyTypeObject*> _RetryingTransaction, resume_delegating_coroutine)
-set_send_slot(<PyTypeObject*> _BufferedInsertAwaitable, resume_buffered_insert)
+set_send_slot(<PyTypeObject*> _BufferedInsertAwaitable, await_buffered_insert)

@@ -17,7 +17,7 @@ cdef class _DelegatingCoroutine:
 
     A subclass implements three methods:
 
-    - `first_awaitable` returns the first thing to await.
+    - `start_execution` returns the first thing to await.
     - `on_result` receives the awaited result.
     - `on_error` receives any exception, including one from the other two methods.
 
@@ -29,7 +29,7 @@ cdef class _DelegatingCoroutine:
     cdef bint is_awaited
     cdef bint has_begun
 
-    cdef object first_awaitable(self):
+    cdef object start_execution(self):
         raise NotImplementedError
 
     cdef object on_result(self, response):
@@ -48,7 +48,7 @@ cdef class _DelegatingCoroutine:
 
         If the coroutine finishes instead, return its result and set `iterator` to None.
         """
-        cdef PyObject* given = NULL
+        cdef PyObject* result_out = NULL
         cdef PySendResult status
         if self.has_begun and self.iterator is None:
             raise RuntimeError("cannot reuse already awaited coroutine")
@@ -56,10 +56,10 @@ cdef class _DelegatingCoroutine:
             try:
                 if not self.has_begun:
                     self.has_begun = True
-                    self.delegate_to(self.first_awaitable())
+                    self.delegate_to(self.start_execution())
                 if thrown is None:
-                    status = PyIter_Send(self.iterator, value, &given)
-                    value = <object> given
+                    status = PyIter_Send(self.iterator, value, &result_out)
+                    value = <object> result_out
                     Py_DECREF(value)
                     if status == PYGEN_NEXT:
                         return value
@@ -109,16 +109,16 @@ cdef class _DelegatingCoroutine:
         return value
 
 
-cdef PySendResult resume_delegating_coroutine(relay, sent, PyObject** given) except PYGEN_ERROR:
-    given[0] = NULL
-    value = (<_DelegatingCoroutine> relay).resume(sent, None)
+cdef PySendResult resume_delegating_coroutine(coroutine, sent_value, PyObject** result_out) except PYGEN_ERROR:
+    result_out[0] = NULL
+    value = (<_DelegatingCoroutine> coroutine).resume(sent_value, None)
     Py_INCREF(value)
-    given[0] = <PyObject*> value
-    return PYGEN_RETURN if (<_DelegatingCoroutine> relay).iterator is None else PYGEN_NEXT
+    result_out[0] = <PyObject*> value
+    return PYGEN_RETURN if (<_DelegatingCoroutine> coroutine).iterator is None else PYGEN_NEXT
 
 
 @cython.final
-cdef class _DirectAwaiter:
+cdef class _CoroutineAwaiter:
     """A reusable adapter with which Cython code awaits Python coroutines cheaply, one at a time.
 
     A plain `await` in Cython would allocate a wrapper for each coroutine, and receive the result via StopIteration.
@@ -126,7 +126,7 @@ cdef class _DirectAwaiter:
 
     cdef object coroutine
 
-    cdef object wrap(self, awaitable):
+    cdef object make_awaitable(self, awaitable):
         if type(awaitable) is not CoroutineType:
             return awaitable
         self.coroutine = awaitable
@@ -142,8 +142,8 @@ cdef class _DirectAwaiter:
         self.coroutine.close()
 
 
-cdef PySendResult send_to_wrapped_coroutine(direct, sent, PyObject** given) except PYGEN_ERROR:
-    return PyIter_Send((<_DirectAwaiter> direct).coroutine, sent, given)
+cdef PySendResult send_to_wrapped_coroutine(awaiter, sent_value, PyObject** result_out) except PYGEN_ERROR:
+    return PyIter_Send((<_CoroutineAwaiter> awaiter).coroutine, sent_value, result_out)
 
 
-set_send_slot(<PyTypeObject*> _DirectAwaiter, send_to_wrapped_coroutine)
+set_send_slot(<PyTypeObject*> _CoroutineAwaiter, send_to_wrapped_coroutine)

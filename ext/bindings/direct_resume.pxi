@@ -1,12 +1,12 @@
 # Resumes a client's coroutine directly when a native call completes, bypassing its asyncio task. Part of workload.pyx.
 #
 # For each future that is not asyncio's own type, a task looks up four attributes and creates a callback. So the task
-# waits for one `SchedulerBypassCoroutine` as long as its coroutine awaits only native calls (future.pxi). Anything
+# waits for one `FastCoroutineWrapper` as long as its coroutine awaits only native calls (future.pxi). Anything
 # else, such as a sleep or the coroutine's end, is passed on to the task.
 
 
 @cython.final
-cdef class SchedulerBypassCoroutine:
+cdef class FastCoroutineWrapper:
     """Wraps a coroutine so that database responses resume it directly, which saves asyncio's scheduling overhead.
 
     The asyncio task that runs the wrapper stays asleep in the meantime. It wakes only when the coroutine ends or awaits
@@ -22,7 +22,7 @@ cdef class SchedulerBypassCoroutine:
     cdef object current_task
     cdef object enter_task
     cdef object leave_task
-    cdef object on_result  # `_resume`, bound only once
+    cdef object on_result  # `_resume_wrapped_coroutine`, bound only once
     cdef object call  # what the coroutine awaits; None while it runs
     cdef object call_type  # the type of the last native call
     cdef bint has_stepped  # whether the task's next step has already run; its outcome is in the next two fields
@@ -68,7 +68,7 @@ cdef class SchedulerBypassCoroutine:
 
     cdef bint is_native_call(self, yielded) except -1:
         if type(yielded) is not self.call_type:
-            if not hasattr(yielded, "_resume_with"):
+            if not hasattr(yielded, "_set_native_done_callback"):
                 return False
             self.call_type = type(yielded)
         return True
@@ -77,8 +77,8 @@ cdef class SchedulerBypassCoroutine:
 
     def add_done_callback(self, callback, *, context):
         self.task, self.wake_task = self.current_task(self._loop), callback
-        self.context, self.on_result = context, self._resume
-        self.call._resume_with(self.on_result, context)
+        self.context, self.on_result = context, self._resume_wrapped_coroutine
+        self.call._set_native_done_callback(self.on_result, context)
 
     def result(self):
         """Do nothing. This method exists only because asyncio requires every future-like object to have it.
@@ -94,7 +94,7 @@ cdef class SchedulerBypassCoroutine:
             return False
         return True
 
-    def _resume(self, _):
+    def _resume_wrapped_coroutine(self, _):
         """Resume the coroutine after the awaited call has completed. Runs in the task's context."""
         self.call = None
         if not self.task_must_throw:
@@ -107,16 +107,16 @@ cdef class SchedulerBypassCoroutine:
             self.hand_control_to_task()
 
     cdef advance_coroutine(self):
-        cdef PyObject* given = NULL
+        cdef PyObject* result_out = NULL
         cdef PySendResult status
         try:
-            status = PyIter_Send(self.coroutine, None, &given)
-            value = <object> given
+            status = PyIter_Send(self.coroutine, None, &result_out)
+            value = <object> result_out
             Py_DECREF(value)
             if status == PYGEN_RETURN:
                 raise StopIteration(value)
             if self.cancellation is None and self.is_native_call(value):
-                value._resume_with(self.on_result, self.context)
+                value._set_native_done_callback(self.on_result, self.context)
                 self.call = value
             else:
                 self.has_stepped, self.yielded = True, value

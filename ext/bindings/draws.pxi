@@ -6,7 +6,7 @@ from cpython.number cimport PyNumber_Index
 from cpython.unicode cimport PyUnicode_DATA, PyUnicode_New
 from libc.math cimport INFINITY
 
-from cxx_generators cimport CxxOperationRandom, ZipfCache, kMaxExponent, kMaxFieldLength, kMaxRecords
+from cxx_generators cimport CxxPerOperationRng, ZipfCache, kMaxExponent, kMaxFieldLength, kMaxRecords
 
 cdef uint64_t MAX_SAMPLE_SIZE = 1 << 24
 cdef int MAX_SAMPLE_ATTEMPTS = 100
@@ -89,7 +89,7 @@ cdef class Draw:
     cdef readonly unsigned long long number
     cdef readonly Py_ssize_t operation
     cdef OperationRngFactory _source
-    cdef CxxOperationRandom _draws
+    cdef CxxPerOperationRng _draws
 
     def __cinit__(self, OperationRngFactory source not None, uint64_t number):
         self._source = source

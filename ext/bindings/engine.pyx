@@ -18,10 +18,10 @@ from libcpp.vector cimport vector
 
 from cxx_engine cimport (
     CallQueue,
-    CxxTikvClientEngine,
+    CxxTikvLoadGenerator,
     CxxOperationSource,
-    CxxPhaseEngine,
-    CxxRecorder,
+    CxxLoadGeneratorBase,
+    CxxLatencyRecorder,
     CxxSampleQueue,
     CxxIntegrityChecker,
     PhaseKind,
@@ -49,7 +49,7 @@ from cxx_engine cimport (
 from cxx_pacing cimport CatchUp, Schedule as CxxSchedule
 from cxx_queue cimport CxxOperationQueue, OperationBlock, OperationHeader, OpKind, QueueSettings, now_ns
 from cxx_servers cimport (
-    QueryCallback, ByteStream, CxxDatabaseClientEngine, CxxNonBlockingSocket, DatabaseClientPlan, TlsCheck, TlsContext, TlsOptions, make_tls,
+    QueryCallback, ByteStream, CxxDatabaseLoadGenerator, CxxNonBlockingSocket, DatabaseClientPlan, TlsCheck, TlsContext, TlsOptions, make_tls,
 )
 
 
@@ -62,7 +62,7 @@ include "server_engine.pxi"
 
 @cython.final
 @cython.no_gc_clear
-cdef class TikvClientEngine(PhaseEngine):
+cdef class TikvLoadGenerator(LoadGeneratorBase):
     def __init__(
         self,
         source,
@@ -111,23 +111,23 @@ cdef class TikvClientEngine(PhaseEngine):
         capsule = source._cpp_pointer_capsule()
         if PyCapsule_IsValid(capsule, "ycsbpy.CallQueue"):
             plan.calls = dereference(<shared_ptr[CallQueue]*> PyCapsule_GetPointer(capsule, "ycsbpy.CallQueue"))
-            self._engine.reset(new CxxTikvClientEngine(plan))
+            self._engine.reset(new CxxTikvLoadGenerator(plan))
             return
         cdef CxxOperationSource* drawn = <CxxOperationSource*> PyCapsule_GetPointer(capsule, "ycsbpy.OperationSource")
-        self._engine.reset(new CxxTikvClientEngine(plan, dereference(drawn)))
+        self._engine.reset(new CxxTikvLoadGenerator(plan, dereference(drawn)))
 
-    cdef CxxTikvClientEngine* require_native(self) except NULL:
-        return <CxxTikvClientEngine*> self.require_engine()
+    cdef CxxTikvLoadGenerator* require_native(self) except NULL:
+        return <CxxTikvLoadGenerator*> self.require_engine()
 
-    def update_regions(self, bytes response not None, uint32_t field):
-        cdef CxxTikvClientEngine* engine = self.require_native()
+    def update_regions(self, bytes response not None, uint32_t protobuf_field):
+        cdef CxxTikvLoadGenerator* engine = self.require_native()
         cdef char* text
         cdef Py_ssize_t size
         cdef RegionScanSummary summary
         PyBytes_AsStringAndSize(response, &text, &size)
         cdef string_view message = string_view(text, size)
         with nogil:
-            summary = engine.update_regions(message, field)
+            summary = engine.update_regions(message, protobuf_field)
         return summary.count, <bytes> summary.end
 
     def set_store_address(self, uint64_t store_id, str address not None):
@@ -137,7 +137,7 @@ cdef class TikvClientEngine(PhaseEngine):
         return self.require_native().stores_without_address()
 
     def wait_for_pd_queries(self, int64_t wait_ns):
-        cdef CxxTikvClientEngine* engine = self.require_native()
+        cdef CxxTikvLoadGenerator* engine = self.require_native()
         cdef PdQueryBatch wanted
         with nogil:
             wanted = engine.wait_for_pd_queries(wait_ns)
@@ -151,7 +151,7 @@ cdef class TikvClientEngine(PhaseEngine):
         self.require_native().set_pd_leader(address.encode(), cluster_id)
 
     def take_lock_resolver_request(self, int64_t wait_ns):
-        cdef CxxTikvClientEngine* engine = self.require_native()
+        cdef CxxTikvLoadGenerator* engine = self.require_native()
         cdef optional[LockResolveRequest] taken
         with nogil:
             taken = engine.take_lock_resolver_request(wait_ns)
@@ -184,7 +184,7 @@ cdef class TikvClientEngine(PhaseEngine):
         self.require_native().deliver_lock_resolution(response)
 
     def lost_stores(self):
-        cdef CxxTikvClientEngine* engine = self.require_native()
+        cdef CxxTikvLoadGenerator* engine = self.require_native()
         cdef vector[LostStore] stores
         with nogil:
             stores = engine.lost_stores()
@@ -196,21 +196,21 @@ cdef class TikvClientEngine(PhaseEngine):
         return {one.first: one.second.decode(errors="replace") for one in self.require_native().store_addresses()}
 
     def take_store_request_stats(self):
-        cdef CxxTikvClientEngine* engine = self.require_native()
+        cdef CxxTikvLoadGenerator* engine = self.require_native()
         cdef vector[StoreStatsRow] rows
         with nogil:
             rows = engine.take_store_request_stats()
         return [(row.id, <bytes> row.service, row.failed) for row in rows]
 
     def take_latency_breakdown(self):
-        cdef CxxTikvClientEngine* engine = self.require_native()
+        cdef CxxTikvLoadGenerator* engine = self.require_native()
         cdef vector[TimeBreakdownRow] rows
         with nogil:
             rows = engine.take_latency_breakdown()
         return [(row.kind, row.name.decode(), row.sum) for row in rows]
 
     def take_key_sample(self):
-        cdef CxxTikvClientEngine* engine = self.require_native()
+        cdef CxxTikvLoadGenerator* engine = self.require_native()
         cdef vector[SampledRequest] keys
         with nogil:
             keys = engine.take_key_sample()

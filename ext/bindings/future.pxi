@@ -13,7 +13,7 @@ cdef class _Future:
     """A future that resumes its waiting task immediately, without another event loop iteration.
 
     It can also be passed to ``asyncio.create_task`` and ``gather``. Each subclass must register the C function that
-    implements ``await``, with ``set_send_slot(subclass, send_to_future)``.
+    implements ``await``, with ``set_send_slot(subclass, poll_future)``.
     """
 
     cdef public object _asyncio_future_blocking
@@ -55,12 +55,12 @@ cdef class _Future:
         return self.value
 
     def add_done_callback(self, callback, *, context):
-        self._resume_with(callback, context)
+        self._set_native_done_callback(callback, context)
 
-    cpdef _resume_with(self, callback, context):
+    cpdef _set_native_done_callback(self, callback, context):
         """Register the callback to run when this future completes.
 
-        `SchedulerBypassCoroutine` tests for this method to distinguish native futures from other awaitables.
+        `FastCoroutineWrapper` tests for this method to distinguish native futures from other awaitables.
         """
         if self.callback is not None:
             raise RuntimeError("the call is being awaited already")
@@ -102,16 +102,16 @@ cdef class _Future:
             PyContext_Exit(context)
 
 
-cdef PySendResult send_to_future(awaited, _, PyObject** given) except PYGEN_ERROR:
+cdef PySendResult poll_future(awaited, _, PyObject** result_out) except PYGEN_ERROR:
     cdef _Future future = <_Future> awaited
-    given[0] = NULL
+    result_out[0] = NULL
     if future.is_done:
         value = future.result_or_raise()
     else:
         future._asyncio_future_blocking = True
         value = future
     Py_INCREF(value)
-    given[0] = <PyObject*> value
+    result_out[0] = <PyObject*> value
     return PYGEN_RETURN if future.is_done else PYGEN_NEXT
 
 

@@ -10,7 +10,7 @@ from libcpp.memory cimport make_unique, unique_ptr
 from libcpp.string cimport string
 from libcpp.vector cimport vector
 
-from cxx_recording cimport CxxRecorder
+from cxx_recording cimport CxxLatencyRecorder
 
 
 cdef extern from "tikv/nullstore/null_stores.hpp" namespace "ycsbpy::nullstore" nogil:
@@ -30,7 +30,7 @@ cdef extern from "tikv/nullstore/null_stores.hpp" namespace "ycsbpy::nullstore" 
 
     cdef cppclass CxxFakeTikvStores "ycsbpy::nullstore::FakeTikvStores":
         CxxFakeTikvStores(size_t, const string&, uint64_t, const DelayConfig&) except +
-        void merge_latencies_into(CxxRecorder&) except +
+        void merge_latencies_into(CxxLatencyRecorder&) except +
         vector[uint16_t] ports() except +
         void run() except +
         void stop()
@@ -67,7 +67,7 @@ cdef class FakeTikvStores:
         self.require_native().stop()
 
     def merge_latencies_into(self, recorder):
-        cdef CxxRecorder* into = <CxxRecorder*> PyCapsule_GetPointer(recorder._cpp_pointer_capsule(), "ycsbpy.Recorder")
+        cdef CxxLatencyRecorder* into = <CxxLatencyRecorder*> PyCapsule_GetPointer(recorder._cpp_pointer_capsule(), "ycsbpy.Recorder")
         self.require_native().merge_latencies_into(dereference(into))
 
     def traffic_counters(self):

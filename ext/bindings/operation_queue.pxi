@@ -50,26 +50,26 @@ cdef class OperationQueue:
     cdef bint _names_in_values, _text_keys, _text_values, _scans, _has_ttls, _are_statements
     cdef readonly uint64_t operations_added
     cdef readonly str unsupported_reason
-    cdef readonly object rejected_operation
+    cdef readonly object unsupported_operation
 
-    def __cinit__(self, form, limits, *, size_t max_bytes, cbool blind_updates, cbool keeps_key_order, bint has_ttls,
+    def __cinit__(self, record_constraints, limits, *, size_t max_bytes, cbool blind_updates, cbool keeps_key_order, bint has_ttls,
                   due_ns):
         cdef QueueSettings settings
-        settings.fields = [name.encode() for name in form.fields]
+        settings.fields = [name.encode() for name in record_constraints.fields]
         settings.max_bytes = max_bytes
         settings.blind_updates = blind_updates
         settings.keeps_key_order = keeps_key_order
         settings.has_due_times = due_ns is not None
         self._queue.reset(new CxxOperationQueue(settings))
-        self._field_numbers = {name: number for number, name in enumerate(form.fields)}
+        self._field_numbers = {name: number for number, name in enumerate(record_constraints.fields)}
         self._is_plain_name, self._unsupported_batch_reason = (
-            form.is_supported_field_name, form.unsupported_batch_reason
+            record_constraints.is_supported_field_name, record_constraints.unsupported_batch_reason
         )
-        self._names_in_values, self._text_values = form.stores_field_names, form.needs_utf8_values
+        self._names_in_values, self._text_values = record_constraints.stores_field_names, record_constraints.needs_utf8_values
         self._text_keys, self._scans = not limits.any_bytes, limits.scans
         self._record_bytes = limits.record_bytes or 1 << 30
         self._has_ttls, self._due_ns = has_ttls, due_ns
-        self._are_statements = form.operations_are_raw_sql
+        self._are_statements = record_constraints.operations_are_raw_sql
         self.unsupported_reason = ""
 
     def _cpp_pointer_capsule(self):
@@ -84,9 +84,9 @@ cdef class OperationQueue:
             if self._are_statements:
                 self.add_statement(drawn)
             elif (
-                (unsupported_reason := self.add_batch(drawn) if are_batches else self.add_row(drawn, None)) is not None
+                (unsupported_reason := self.add_batch(drawn) if are_batches else self.add_or_get_rejection_reason(drawn, None)) is not None
             ):
-                self.unsupported_reason, self.rejected_operation = unsupported_reason, drawn
+                self.unsupported_reason, self.unsupported_operation = unsupported_reason, drawn
                 return
             head.number = number
             head.rows = len(drawn) if are_batches else 1
@@ -118,11 +118,11 @@ cdef class OperationQueue:
         if kind == <int> OpKind.scan:
             return "is a batch of scans"
         for row in rows:
-            if (unsupported_reason := self.add_row(row, kind)) is not None:
+            if (unsupported_reason := self.add_or_get_rejection_reason(row, kind)) is not None:
                 return unsupported_reason
         return self._unsupported_batch_reason(rows) or None
 
-    cdef str add_row(self, op, kind_of_batch):
+    cdef str add_or_get_rejection_reason(self, op, kind_of_batch):
         """Buffer one operation, or one row of a batch, for the native engine.
 
         Return None on success, or the reason why the engine cannot run the operation.
@@ -179,7 +179,7 @@ cdef class OperationQueue:
             size += PyBytes_GET_SIZE(value)
             if size > self._record_bytes:
                 return f"has more than {self._record_bytes:,} bytes"
-            if self._names_in_values and name not in self._field_numbers and self.is_supported_name(name):
+            if self._names_in_values and name not in self._field_numbers and self.is_valid_field_name(name):
                 self._block.add_named_value(as_string_view((<str> name).encode()), as_string_view(<bytes> value))
             elif (field := self.field_number(name)) != NO_FIELD:
                 self._block.add_value(field, as_string_view(<bytes> value))
@@ -189,13 +189,13 @@ cdef class OperationQueue:
             self._block.sort_last_row_by_field()
         return None
 
-    cdef bint is_supported_name(self, name) except -1:
+    cdef bint is_valid_field_name(self, name) except -1:
         return type(name) is str and name != "" and name.isprintable() and self._is_plain_name(name)
 
     cdef int64_t field_number(self, name) except -2:
         if type(name) is str and (number := self._field_numbers.get(name)) is not None:
             return number
-        if not self.is_supported_name(name):
+        if not self.is_valid_field_name(name):
             return NO_FIELD
         cdef int64_t added = dereference(self._queue).add_field((<str> name).encode())
         if added != NO_FIELD:
@@ -203,7 +203,7 @@ cdef class OperationQueue:
         return added
 
     cdef str unsupported_field_reason(self, name):
-        if self.is_supported_name(name):
+        if self.is_valid_field_name(name):
             return f"has one more field name after {len(self._field_numbers):,} others"
         return f"has the field name {name!a:.40}"
 

@@ -2,8 +2,8 @@
 
 
 @cython.no_gc_clear
-cdef class PhaseEngine:
-    cdef unique_ptr[CxxPhaseEngine] _engine
+cdef class LoadGeneratorBase:
+    cdef unique_ptr[CxxLoadGeneratorBase] _engine
     cdef list _keep_alive  # objects that must outlive the threads that use them
 
     def __cinit__(self):
@@ -49,13 +49,13 @@ cdef class PhaseEngine:
         if given:
             raise TypeError(f"unknown arguments: {', '.join(given)}")
 
-    cdef CxxPhaseEngine* require_engine(self) except NULL:
+    cdef CxxLoadGeneratorBase* require_engine(self) except NULL:
         if self._engine == NULL:
             raise ValueError("the engine was made without its parameters")
         return self._engine.get()
 
     def connect(self, int64_t until_ns):
-        cdef CxxPhaseEngine* engine = self.require_engine()
+        cdef CxxLoadGeneratorBase* engine = self.require_engine()
         with nogil:
             engine.connect(until_ns)
 
@@ -66,7 +66,7 @@ cdef class PhaseEngine:
         self.require_engine().stop(at_once)
 
     def join(self):
-        cdef CxxPhaseEngine* engine = self.require_engine()
+        cdef CxxLoadGeneratorBase* engine = self.require_engine()
         with nogil:
             engine.join()
 
@@ -79,7 +79,7 @@ cdef class PhaseEngine:
         return self.require_engine().thread_error().decode(errors="replace")
 
     def operation_totals(self):
-        cdef CxxPhaseEngine* engine = self.require_engine()
+        cdef CxxLoadGeneratorBase* engine = self.require_engine()
         cdef PhaseTotals totals
         with nogil:
             totals = engine.totals()
@@ -96,14 +96,14 @@ cdef class PhaseEngine:
         }
 
     def thread_cpu_times(self):
-        cdef CxxPhaseEngine* engine = self.require_engine()
+        cdef CxxLoadGeneratorBase* engine = self.require_engine()
         cdef vector[ThreadCpuUsage] thread_cpu_times
         with nogil:
             thread_cpu_times = engine.thread_cpu_times()
         return [(load.lifetime_ns, load.cpu_ns, load.waited_ns) for load in thread_cpu_times]
 
     def errors(self):
-        cdef CxxPhaseEngine* engine = self.require_engine()
+        cdef CxxLoadGeneratorBase* engine = self.require_engine()
         cdef vector[ErrorRow] rows
         with nogil:
             rows = engine.errors()
@@ -113,21 +113,21 @@ cdef class PhaseEngine:
         ]
 
     def failed_attempts_by_error(self):
-        cdef CxxPhaseEngine* engine = self.require_engine()
+        cdef CxxLoadGeneratorBase* engine = self.require_engine()
         cdef cppmap[string, uint64_t] counts
         with nogil:
             counts = engine.attempts()
         return {one.first.decode(): one.second for one in counts}
 
     def merge_latencies_into(self, recorder):
-        cdef CxxRecorder* into = <CxxRecorder*> PyCapsule_GetPointer(recorder._cpp_pointer_capsule(), "ycsbpy.Recorder")
-        cdef CxxPhaseEngine* engine = self.require_engine()
+        cdef CxxLatencyRecorder* into = <CxxLatencyRecorder*> PyCapsule_GetPointer(recorder._cpp_pointer_capsule(), "ycsbpy.Recorder")
+        cdef CxxLoadGeneratorBase* engine = self.require_engine()
         with nogil:  # an engine thread may wait for the writer of samples, which needs the GIL
             engine.merge_into(dereference(into))
 
     def merge_rmw_latencies_into(self, recorder):
-        cdef CxxRecorder* into = <CxxRecorder*> PyCapsule_GetPointer(recorder._cpp_pointer_capsule(), "ycsbpy.Recorder")
-        cdef CxxPhaseEngine* engine = self.require_engine()
+        cdef CxxLatencyRecorder* into = <CxxLatencyRecorder*> PyCapsule_GetPointer(recorder._cpp_pointer_capsule(), "ycsbpy.Recorder")
+        cdef CxxLoadGeneratorBase* engine = self.require_engine()
         with nogil:
             engine.merge_rmw_latencies_into(dereference(into))
 

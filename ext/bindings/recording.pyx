@@ -27,7 +27,7 @@ from libcpp.vector cimport vector
 from cxx_recording cimport (
     CountsSpan,
     CxxCoarseHistogram,
-    CxxRecorder,
+    CxxLatencyRecorder,
     CxxSampleQueue,
     HdrCounts,
     PackedHistogram,
@@ -314,7 +314,7 @@ cdef class SampleQueue:
     def csv_header(self):
         return (<bytes> dereference(self._text).header()).decode()
 
-    def take(self, int64_t wait_ns):
+    def take_csv_lines(self, int64_t wait_ns):
         cdef CxxSampleQueue* queue = self._queue.get()
         cdef vector[vector[Sample]] blocks
         cdef string made
@@ -342,8 +342,8 @@ cdef class SampleQueue:
 
 
 @cython.final
-cdef class Recorder:
-    cdef unique_ptr[CxxRecorder] _recorder
+cdef class LatencyRecorder:
+    cdef unique_ptr[CxxLatencyRecorder] _recorder
     cdef SampleQueue _samples
     cdef int _kinds
     cdef int _outcomes
@@ -357,7 +357,7 @@ cdef class Recorder:
         self._response = response
         self._samples = samples
         cdef CxxSampleQueue* queue = samples._queue.get() if samples is not None else NULL
-        self._recorder = make_unique[CxxRecorder](<size_t> kinds, <size_t> outcomes, response, queue)
+        self._recorder = make_unique[CxxLatencyRecorder](<size_t> kinds, <size_t> outcomes, response, queue)
 
     def record(self, int kind, int outcome, int64_t intended_ns, int64_t start_ns, int64_t end_ns):
         if kind < 0 or kind >= self._kinds or outcome < 0 or outcome >= self._outcomes:

@@ -57,7 +57,7 @@ cdef class RedisRequest(_Future):
     cdef int64_t sent_ns
 
 
-set_send_slot(<PyTypeObject*> RedisRequest, send_to_future)
+set_send_slot(<PyTypeObject*> RedisRequest, poll_future)
 
 
 @cython.final

@@ -102,7 +102,7 @@ cdef class NativeSocket:
 
 @cython.final
 @cython.no_gc_clear
-cdef class DatabaseClientEngine(PhaseEngine):
+cdef class DatabaseLoadGenerator(LoadGeneratorBase):
     def __init__(self, source, str codec not None, reply, *, uint64_t max_message_bytes, **general):
         cdef DatabaseClientPlan plan
         self.fill_phase_settings(&plan, source, general)
@@ -113,13 +113,13 @@ cdef class DatabaseClientEngine(PhaseEngine):
             source._cpp_pointer_capsule(), "ycsbpy.OperationSource"
         )
         self._engine.reset(
-            new CxxDatabaseClientEngine(
+            new CxxDatabaseLoadGenerator(
                 plan, dereference(drawn), make_query_callback(call_python_handler, <void*> reply)
             )
         )
 
-    cdef CxxDatabaseClientEngine* require_native(self) except NULL:
-        return <CxxDatabaseClientEngine*> self.require_engine()
+    cdef CxxDatabaseLoadGenerator* require_native(self) except NULL:
+        return <CxxDatabaseLoadGenerator*> self.require_engine()
 
     def add_connection(self, uint32_t thread, uint32_t pool, uint64_t slot_id, NativeSocket wire not None, login):
         self.require_native().add(thread, pool, slot_id, dereference(wire.require_native()), encode_arguments(login))
@@ -137,17 +137,17 @@ cdef class DatabaseClientEngine(PhaseEngine):
     def set_connect_error(self, uint32_t pool, str problem not None):
         self.require_native().set_connect_error(pool, problem.encode(errors="replace"))
 
-    def broadcast(self, update):
-        self.require_native().broadcast(encode_arguments(update))
+    def send_update_to_all_threads(self, update):
+        self.require_native().send_update_to_all_threads(encode_arguments(update))
 
     def statement_counts(self):
-        cdef CxxDatabaseClientEngine* engine = self.require_native()
+        cdef CxxDatabaseLoadGenerator* engine = self.require_native()
         cdef vector[StatementCounts] counts
         with nogil:
             counts = engine.statement_counts()
         return counts
 
     def disconnect(self):
-        cdef CxxDatabaseClientEngine* engine = self.require_native()
+        cdef CxxDatabaseLoadGenerator* engine = self.require_native()
         with nogil:
             engine.disconnect()

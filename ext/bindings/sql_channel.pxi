@@ -35,7 +35,7 @@ cdef class Rows(list):
 
 
 @cython.final
-cdef class TransactionGuard:
+cdef class TransactionErrorState:
     cdef public object failure
     cdef readonly object failed_statement
 
@@ -150,13 +150,13 @@ cdef class SqlChannel(DatabaseChannel):
         """
         cdef StatementCodec* codec = self.codec.get()
         cdef SqlStatement statement = request.statement
-        if request.guard is not None and request.guard.failure is not None:
-            return request.end(request.guard.failure)
+        if request.txn_error_state is not None and request.txn_error_state.failure is not None:
+            return request.end(request.txn_error_state.failure)
         if not self.is_open:
             return request.fail(self.errors.make_connection_lost_error("connection_lost", self.problem, True))
         if request.is_done:  # it was cancelled
             return request.fail(request.error)
-        if request.guard is not None and not codec.reply.is_in_transaction and statement.effect != CONTROLS_TRANSACTION:
+        if request.txn_error_state is not None and not codec.reply.is_in_transaction and statement.effect != CONTROLS_TRANSACTION:
             return request.fail(self.errors.make_transaction_ended_error())
         self.current = request
         self.was_in_transaction = codec.reply.is_in_transaction
@@ -210,7 +210,7 @@ cdef class SqlChannel(DatabaseChannel):
         codec.is_uncached = statement.is_uncached
         codec.send(statement.id, as_string_view(statement.text))
         if codec.reply.is_complete:  # the codec has rejected the statement, or has nothing to prepare
-            self.loop.call_soon(self._process_locally_made_reply)
+            self.loop.call_soon(self._complete_without_round_trip)
         elif self.outbox.is_deferring_sends:
             self.deadline_ns = 0  # until it is sent
             self.outbox.pending_channels.append(self)
@@ -255,7 +255,7 @@ cdef class SqlChannel(DatabaseChannel):
         self.continue_parameter_type_lookup(code or decode_result_rows(reply))
         return True
 
-    def _process_locally_made_reply(self):
+    def _complete_without_round_trip(self):
         self.complete_answered_requests()
 
     cdef Output* output(self) except NULL:
@@ -330,8 +330,8 @@ cdef class SqlChannel(DatabaseChannel):
         request.statement.counts.record_call(now_ns() - self.sent_ns, error is not None)
         if error is not None:
             self.has_committed |= error.may_have_written
-            if request.guard is not None and request.guard.failure is None:
-                request.guard.failure, request.guard.failed_statement = error, request.origin
+            if request.txn_error_state is not None and request.txn_error_state.failure is None:
+                request.txn_error_state.failure, request.txn_error_state.failed_statement = error, request.origin
 
     cdef fail_pending_requests(self, str error, str detail):
         cdef SqlRequest request = self.current

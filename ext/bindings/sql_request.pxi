@@ -89,7 +89,7 @@ cdef class SqlStatement:
             if self.origins.size() != self.order.size():
                 raise ValueError("each parameter needs an origin")
 
-    cdef SqlRequest request(self, tuple values, int64_t timeout_ns, TransactionGuard guard):
+    cdef SqlRequest request(self, tuple values, int64_t timeout_ns, TransactionErrorState txn_error_state):
         """Bind the values, and return an unsent request. Raises TypeError for wrong values."""
         if len(values) != self.placeholder_count:
             raise TypeError(
@@ -102,7 +102,7 @@ cdef class SqlStatement:
             self.rewriter is not None and any_value_needs_conversion(values)
             and (shaped := self.rewriter.rewrite_for_values(values)) is not None
         ):
-            request = (<SqlStatement?> shaped[0]).request(shaped[1], timeout_ns, guard)
+            request = (<SqlStatement?> shaped[0]).request(shaped[1], timeout_ns, txn_error_state)
             request.origin = self
             if self.rewriter.needs_column_types:
                 request.deferred_values = values
@@ -112,7 +112,7 @@ cdef class SqlStatement:
         request._loop = self.loop
         request.statement = request.origin = self
         request.timeout_ns = timeout_ns
-        request.guard = guard
+        request.txn_error_state = txn_error_state
         request.values = values
         request.size = len(self.text)
         request.parameters.resize(self.order.size())
@@ -132,13 +132,13 @@ cdef class SqlRequest(_Future):
     cdef tuple deferred_values
     cdef size_t size  # bytes of the text and the parameters
     cdef int64_t timeout_ns
-    cdef TransactionGuard guard
+    cdef TransactionErrorState txn_error_state
     cdef bint only_prepares
     cdef object commits  # the transaction that is released when this request succeeds
 
     def fail(self, error):
-        if self.guard is not None and self.guard.failure is None:
-            self.guard.failure = error
+        if self.txn_error_state is not None and self.txn_error_state.failure is None:
+            self.txn_error_state.failure = error
         self.end(error)
 
     cdef int set_parameter(self, Parameter* parameter, value) except -1:
@@ -177,10 +177,10 @@ cdef class SqlRequest(_Future):
             self.set_text_parameter(parameter, self.retain_reference(value.isoformat(" ")))
             parameter.kind = KIND_DATETIME
         elif value is not None:
-            self.set_converted_parameter(parameter, self.retain_reference(self.statement.plain_value(value)))
+            self.set_custom_type_parameter(parameter, self.retain_reference(self.statement.plain_value(value)))
         return 0
 
-    cdef int set_converted_parameter(self, Parameter* parameter, plain) except -1:
+    cdef int set_custom_type_parameter(self, Parameter* parameter, plain) except -1:
         if not isinstance(plain, tuple):
             return self.set_parameter(parameter, plain)
         parameter.kind, text = plain
@@ -194,7 +194,7 @@ cdef class SqlRequest(_Future):
     cdef bint assign_parameter_types(self) except -1:
         """Assign the known PostgreSQL types to the parameters. Return whether every parameter has a type."""
         if self.deferred_values is not None:
-            return self.try_rewrite_for_column_types()
+            return self.try_adapt_sql_to_column_types()
         cdef SqlStatement statement = self.statement
         cdef Parameter* parameter
         cdef size_t position
@@ -211,7 +211,7 @@ cdef class SqlRequest(_Future):
                 self.set_text_parameter(parameter, self.retain_reference(text))
         return is_complete
 
-    cdef bint try_rewrite_for_column_types(self) except -1:
+    cdef bint try_adapt_sql_to_column_types(self) except -1:
         """Rewrite this request's MySQL statement to suit the types of its columns.
 
         For example, a datetime parameter needs a time zone conversion only for some column types. Return False if the
@@ -219,7 +219,7 @@ cdef class SqlRequest(_Future):
         """
         if self.origin.rewriter.needs_column_types:
             return False
-        cdef SqlRequest fitted = self.origin.request(self.deferred_values, self.timeout_ns, self.guard)
+        cdef SqlRequest fitted = self.origin.request(self.deferred_values, self.timeout_ns, self.txn_error_state)
         self.statement, self.values, self.converted = fitted.statement, fitted.values, fitted.converted
         self.parameters.swap(fitted.parameters)
         self.deferred_values = None
@@ -248,4 +248,4 @@ cdef class SqlRequest(_Future):
         return 0
 
 
-set_send_slot(<PyTypeObject*> SqlRequest, send_to_future)
+set_send_slot(<PyTypeObject*> SqlRequest, poll_future)

@@ -32,7 +32,7 @@ cdef class BufferedInsert:
 
 @cython.final
 cdef class InsertBatch:
-    cdef readonly BufferedInsert insert
+    cdef readonly BufferedInsert insert_statement
     cdef readonly list values
     cdef readonly Py_ssize_t rows
     cdef Py_ssize_t position  # position in the list of batches
@@ -44,7 +44,7 @@ cdef class InsertBuffer:
     cdef dict inserts
     cdef Py_ssize_t max_bytes
     cdef Py_ssize_t size
-    cdef list earlier_rows  # the current record's rows, except the last one
+    cdef list pending_rows  # the current record's rows, except the last one
     cdef BufferedInsert last_insert  # most records have one row, which then needs no list
     cdef tuple last_values
     cdef list batches
@@ -54,23 +54,23 @@ cdef class InsertBuffer:
     def __init__(self, dict inserts not None, Py_ssize_t max_bytes):
         self.inserts = inserts
         self.max_bytes = max_bytes
-        self.earlier_rows = []
+        self.pending_rows = []
         self.batches = []
         self.last_batches = {}
 
     @property
     def unbatched_rows(self):
-        self.append_last_row_to_earlier_rows()
-        return self.earlier_rows
+        self.move_last_row_to_pending_list()
+        return self.pending_rows
 
     @property
     def is_full(self):
         return self.size >= self.max_bytes
 
     def try_add(self, text, tuple values not None):
-        cdef BufferedInsert insert = self.inserts.get(text)
+        cdef BufferedInsert insert_statement = self.inserts.get(text)
         cdef Py_ssize_t size = 0
-        if insert is None or not insert.has_table_info or insert.placeholder_count != len(values):
+        if insert_statement is None or not insert_statement.has_table_info or insert_statement.placeholder_count != len(values):
             return None
         for value in values:
             kind = type(value)
@@ -82,33 +82,33 @@ cdef class InsertBuffer:
                 return None
         if self.size + size >= self.max_bytes:
             return None
-        self.add(insert, values, size)
+        self.add(insert_statement, values, size)
         return size
 
-    cpdef add(self, BufferedInsert insert, tuple values, Py_ssize_t size):
-        self.append_last_row_to_earlier_rows()
-        self.last_insert, self.last_values = insert, values
-        self.size += size + insert.row_bytes
+    cpdef add(self, BufferedInsert insert_statement, tuple values, Py_ssize_t size):
+        self.move_last_row_to_pending_list()
+        self.last_insert, self.last_values = insert_statement, values
+        self.size += size + insert_statement.row_bytes
 
-    def end_record(self):
+    def batch_pending_rows(self):
         self.record += 1
-        if self.earlier_rows:
-            for insert, values in self.earlier_rows:
-                self.add_to_batch(insert, values)
-            del self.earlier_rows[:]
+        if self.pending_rows:
+            for insert_statement, values in self.pending_rows:
+                self.add_to_batch(insert_statement, values)
+            del self.pending_rows[:]
         if self.last_insert is not None:
             self.add_to_batch(self.last_insert, self.last_values)
             self.last_insert = self.last_values = None
 
-    cdef append_last_row_to_earlier_rows(self):
+    cdef move_last_row_to_pending_list(self):
         if self.last_insert is not None:
-            self.earlier_rows.append((self.last_insert, self.last_values))
+            self.pending_rows.append((self.last_insert, self.last_values))
             self.last_insert = self.last_values = None
 
-    cdef add_to_batch(self, BufferedInsert insert, tuple values):
-        cdef InsertBatch batch = self.last_batches.get(insert)
+    cdef add_to_batch(self, BufferedInsert insert_statement, tuple values):
+        cdef InsertBatch batch = self.last_batches.get(insert_statement)
         if batch is None or not self.can_append_to_batch(batch):
-            batch = self.new_batch(insert)
+            batch = self.new_batch(insert_statement)
         for value in values:
             batch.values.append(value)
         batch.rows += 1
@@ -134,21 +134,21 @@ cdef class InsertBuffer:
         cdef Py_ssize_t position
         for position in range(batch.position + 1, len(self.batches)):
             later = self.batches[position]
-            if later.insert.table is None:  # a trigger or default may read the last inserted id, even another record's
+            if later.insert_statement.table is None:  # a trigger or default may read the last inserted id, even another record's
                 return False
             if later.record != self.record:
                 continue
-            if batch.insert.table is None or later.insert.table in batch.insert.prerequisite_tables:
+            if batch.insert_statement.table is None or later.insert_statement.table in batch.insert_statement.prerequisite_tables:
                 return False
         return True
 
-    cdef InsertBatch new_batch(self, BufferedInsert insert):
+    cdef InsertBatch new_batch(self, BufferedInsert insert_statement):
         cdef InsertBatch batch = InsertBatch.__new__(InsertBatch)
-        batch.insert = insert
+        batch.insert_statement = insert_statement
         batch.values = []
         batch.position = len(self.batches)
         self.batches.append(batch)
-        self.last_batches[insert] = batch
+        self.last_batches[insert_statement] = batch
         return batch
 
 
@@ -157,7 +157,7 @@ def build_multirow_insert(
 ):
     cdef Output text
     cdef SqlRequest request
-    cdef Py_ssize_t row = first, placeholder_count = batch.insert.placeholder_count
+    cdef Py_ssize_t row = first, placeholder_count = batch.insert_statement.placeholder_count
     cdef size_t end = 0
     text.append_bytes(as_string_view(head))
     while row < batch.rows:
@@ -180,7 +180,7 @@ def encode_copy_data(InsertBatch batch not None, list fields not None):
     for row in range(batch.rows):
         for field in fields:
             placeholder = field[0]
-            value = field[1] if placeholder < 0 else batch.values[row * batch.insert.placeholder_count + placeholder]
+            value = field[1] if placeholder < 0 else batch.values[row * batch.insert_statement.placeholder_count + placeholder]
             if not append_copy_field(data, value, field[2]):
                 return None
             data.push_back(b"\t")

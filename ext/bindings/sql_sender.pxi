@@ -4,11 +4,11 @@
 
 cdef class SqlSender:
     cdef readonly object session_factory
-    cdef public TransactionGuard guard
+    cdef public TransactionErrorState txn_error_state
     cdef public SqlChannel _channel
     cdef public object _connect_task  # the task that makes a connection
     cdef public bint _has_committed
-    cdef readonly bint _is_released
+    cdef readonly bint _is_connection_released
     cdef dict known  # parsed statements by text, shared by all sessions
     cdef int64_t timeout_ns
     cdef list transactions
@@ -27,7 +27,7 @@ cdef class SqlSender:
         return self.send(statement, values)
 
     def begin(self, *, bint pessimistic=False, isolation="", bint is_block=False, is_expected=None):
-        cdef TransactionSender transaction, earlier
+        cdef SqlTransactionBase transaction, earlier
         if is_expected is not None:
             transaction = self.session_factory.recoverable_transaction_class(self, isolation, is_expected)
         else:
@@ -46,11 +46,11 @@ cdef class SqlSender:
             self._refuse_open_transaction()
 
     def release(self):
-        cdef TransactionSender transaction
+        cdef SqlTransactionBase transaction
         transactions, self.transactions = self.transactions, None
         if transactions is not None:
             for transaction in transactions:
-                if not transaction._is_released:
+                if not transaction._is_connection_released:
                     transaction.release()
         self.return_connection_to_pool()
 
@@ -62,7 +62,7 @@ cdef class SqlSender:
 
     @cython.final
     cdef return_connection_to_pool(self):
-        self._is_released = True
+        self._is_connection_released = True
         if self._connect_task is not None:
             self._stop_connecting()
         channel = self.detach_channel()
@@ -89,8 +89,8 @@ cdef class SqlSender:
 
     @cython.final
     cdef SqlRequest send(self, SqlStatement statement, values):
-        cdef SqlRequest request = statement.request(tuple(values), self.timeout_ns, self.guard)
-        if self._channel is None and self._connect_task is None and not self._is_released:
+        cdef SqlRequest request = statement.request(tuple(values), self.timeout_ns, self.txn_error_state)
+        if self._channel is None and self._connect_task is None and not self._is_connection_released:
             self._channel = self.session_factory.pool.take_idle()
         if self._channel is None:
             self._connect_for(request)
@@ -99,7 +99,7 @@ cdef class SqlSender:
         return request
 
 
-cdef class TransactionSender(SqlSender):
+cdef class SqlTransactionBase(SqlSender):
     cdef readonly SqlSender _owning_session
     cdef readonly object isolation
     cdef readonly bint is_pessimistic
@@ -111,7 +111,7 @@ cdef class TransactionSender(SqlSender):
 
     def __init__(self, SqlSender outer not None, isolation):
         self.session_factory, self.known, self.timeout_ns = outer.session_factory, outer.known, outer.timeout_ns
-        self.guard = TransactionGuard.__new__(TransactionGuard)
+        self.txn_error_state = TransactionErrorState.__new__(TransactionErrorState)
         self._owning_session = outer
         self.isolation = isolation
 
@@ -134,7 +134,7 @@ cdef class TransactionSender(SqlSender):
     def release(self):
         cdef SqlSender outer = self._owning_session
         self.has_ended = True
-        if outer._channel is None and outer._connect_task is None and not outer._is_released:
+        if outer._channel is None and outer._connect_task is None and not outer._is_connection_released:
             outer._channel = self.detach_channel()
         self.return_connection_to_pool()
         outer._has_committed |= self._has_committed

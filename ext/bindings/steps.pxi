@@ -14,7 +14,7 @@ cdef class OperationChooser:
 
     def draw(self, int phase, uint64_t number):
         cdef PhaseKind phase_kind = to_phase_enum(phase)
-        cdef CxxOperationRandom draws
+        cdef CxxPerOperationRng draws
         cdef Operation operation = Operation.__new__(Operation)
         assert phase_kind != PhaseKind.load, "only ScenarioDataLoader draws the operations of a load"
         draws.seed_for_operation(self._choices._seed, phase_kind, number)
@@ -71,7 +71,7 @@ cdef class _OperationExecution(_DelegatingCoroutine):
     cdef DbHandleBase db
     cdef ClientContext client
 
-    cdef object first_awaitable(self):
+    cdef object start_execution(self):
         cdef ScenarioFunctionCaller step = self.step
         cdef _RetryingTransaction transaction
         self.db._call_counters = step.call_counters
@@ -108,36 +108,36 @@ cdef class _OperationExecution(_DelegatingCoroutine):
 
 
 @cython.final
-cdef class LoadFunctionLoop(_DelegatingCoroutine):
+cdef class RecordRangeLoader(_DelegatingCoroutine):
     cdef DbHandleBase db
     cdef object function
     cdef OperationRngFactory source
     cdef object end_record
-    cdef object blocks
+    cdef object size_limits
     cdef uint64_t first  # the number of the first record
     cdef uint64_t size
     cdef uint64_t count  # records loaded so far
 
-    def __init__(self, DbHandleBase db not None, function, OperationRngFactory source not None, records, blocks):
-        self.db, self.function, self.source, self.blocks = db, function, source, blocks
+    def __init__(self, DbHandleBase db not None, function, OperationRngFactory source not None, records, size_limits):
+        self.db, self.function, self.source, self.size_limits = db, function, source, size_limits
         self.end_record = db._session.end_record
         db._try_merge, db._merged_result = db._session.try_merge, db._session.result_for_buffered_insert()
         self.first, self.size = records.start, len(records)
 
-    cdef object first_awaitable(self):
+    cdef object start_execution(self):
         return self.function(self.db, Draw.__new__(Draw, self.source, self.first + self.count))
 
     cdef object on_result(self, response):
         self.db.check_unhandled_errors()
         self.end_record()
         self.count += 1
-        if self.count == self.size or self.count >= <uint64_t> self.blocks.max_transaction_records:
+        if self.count == self.size or self.count >= <uint64_t> self.size_limits.max_transaction_records:
             return self.count
-        return self.delegate_to(self.first_awaitable())
+        return self.delegate_to(self.start_execution())
 
     cdef object on_error(self, error):
         raise error
 
 
 set_send_slot(<PyTypeObject*> _OperationExecution, resume_delegating_coroutine)
-set_send_slot(<PyTypeObject*> LoadFunctionLoop, resume_delegating_coroutine)
+set_send_slot(<PyTypeObject*> RecordRangeLoader, resume_delegating_coroutine)

@@ -71,9 +71,9 @@ INTEGRITY_HEADER_BYTES = kIntegrityHeaderBytes
 
 LATE_THRESHOLD_NS = kLateThresholdNs
 NEVER_NS = kNever
-LATE_OPERATIONS_BURST = <int> CatchUp.burst
-LATE_OPERATIONS_DOUBLE_RATE = <int> CatchUp.paced
-LATE_OPERATIONS_DROP = <int> CatchUp.none
+BACKLOG_POLICY_SEND_AT_ONCE = <int> CatchUp.burst
+BACKLOG_POLICY_SPEED_UP = <int> CatchUp.paced
+BACKLOG_POLICY_DROP = <int> CatchUp.none
 
 
 @cython.final
@@ -239,7 +239,7 @@ cdef class OperationSource:
         self.require_native().generate(to_phase_enum(phase_kind), operation_number, self._generated)
         return self._build_operation(operation_number)
 
-    def draw_as(self, int kind, int phase_kind, uint64_t operation_number):
+    def generate_of_type(self, int kind, int phase_kind, uint64_t operation_number):
         if kind < 0 or kind >= <int> kOpKinds or kind == <int> OpKind.scan:
             raise ValueError(f"no row of a batch is of kind {kind}")
         self.require_native().generate_with_kind(<OpKind> <unsigned char> kind, to_phase_enum(phase_kind), operation_number, self._generated)
@@ -298,14 +298,14 @@ cdef class OperationSource:
         return self.require_native().load_progress().loaded_record_count()
 
     @property
-    def first_unfinished_load_insert(self):
+    def finished_load_insert_count(self):
         return self.require_native().load_progress().first_unfinished_insert_number()
 
     def failed_load_inserts(self, uint64_t start, uint64_t stop):
         return _to_ranges(self.require_native().load_progress().failed_insert_ranges(start, stop))
 
     @property
-    def finished_inserts(self):
+    def finished_insert_count(self):
         return self.require_native().existing_records().first_unfinished_insert_number()
 
     def failed_inserts(self, uint64_t start, uint64_t stop):
@@ -315,16 +315,16 @@ cdef class OperationSource:
         return _to_ranges(self.require_native().existing_records().records_written_by_inserts(start, stop))
 
     @property
-    def unwritten_record_accesses(self):
-        return self.require_native().existing_records().unwritten_record_accesses()
+    def missing_record_access_count(self):
+        return self.require_native().existing_records().missing_record_access_count()
 
     @property
     def oldest_live_record(self):
         return self.require_native().existing_records().oldest_live_record()
 
     @property
-    def selectable_record_limit(self):
-        return self.require_native().existing_records().selectable_record_limit()
+    def readable_range_end(self):
+        return self.require_native().existing_records().readable_range_end()
 
     @property
     def issued_insert_count(self):
@@ -351,7 +351,7 @@ cdef class OperationSource:
             as_string_view(value), as_string_view(key), as_string_view(name), buffer_space, as_go_ycsb
         )
 
-    def hash_operations(self, int phase_kind, uint64_t first, uint64_t count, cbool row=False):
+    def compute_workload_checksum(self, int phase_kind, uint64_t first, uint64_t count, cbool row=False):
         cdef PhaseKind which = to_phase_enum(phase_kind)
         cdef unique_ptr[OperationHasher] digester = make_unique[OperationHasher](dereference(self.require_native()))
         cdef uint64_t digest
@@ -360,8 +360,8 @@ cdef class OperationSource:
         return digest
 
 
-cdef list _to_ranges(list runs):
-    return [range(start, stop) for start, stop in runs]
+cdef list _to_ranges(list start_stop_pairs):
+    return [range(start, stop) for start, stop in start_stop_pairs]
 
 
 include "draws.pxi"
@@ -589,8 +589,8 @@ cdef class IntegrityChecker:
     def last_logged_record_plus_one(self):
         return self.require_native().last_logged_record_plus_one()
 
-    def set_first_optional_record(self, uint64_t record):
-        self.require_native().set_first_optional_record(record)
+    def set_loaded_range_end(self, uint64_t record):
+        self.require_native().set_loaded_range_end(record)
 
     def findings(self):
         cdef vector[IntegrityFinding] findings = self.require_native().findings()

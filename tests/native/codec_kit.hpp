@@ -71,7 +71,7 @@ class Rig {
         _client.op = _client.batch->rows[0].op;
         _client.start_operation(_context);
         _is_waiting = true;
-        guarded([&] { _session->begin(_client.call); });
+        guarded([&] { _session->begin_call(_client.call); });
     }
 
     /// What the session has written since this was last called.

@@ -244,7 +244,7 @@ class Harness {
 
     [[nodiscard]] static std::string gather(Peer& peer, std::size_t places, std::size_t limit) {
         std::vector<iovec> out(places);
-        const std::size_t used = peer.connection.gather(out);
+        const std::size_t used = peer.connection.gather_output(out);
         std::string bytes;
         for (std::size_t i = 0; i < used && bytes.size() < limit; ++i) {
             CHECK(out[i].iov_len != 0);

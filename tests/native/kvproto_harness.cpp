@@ -107,7 +107,7 @@ std::string error(const std::string& message) {
 }
 
 void put_command(const std::string& name, std::istream& words, std::string_view context,
-                 const kvproto::RawOptions& options, http2::Buffer& batch) {
+                 const kvproto::RawKvOptions& options, http2::Buffer& batch) {
     const std::size_t count = name.back() == 's' ? number(words) : 1;
     std::vector<std::string> keys;
     std::vector<std::string> rests;
@@ -156,7 +156,7 @@ std::string requests(std::istream& words) {
     spec.api_version = number(words);
     spec.keyspace_id = number(words);
     const std::string cf = bytes(words);
-    kvproto::RawOptions options;
+    kvproto::RawKvOptions options;
     options.cf = cf;
     options.ttl = number(words);
     const std::string context = kvproto::encode_context(spec);

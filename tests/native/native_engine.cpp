@@ -79,9 +79,9 @@ template <class Disturb>
 Outcomes run(const TikvPhasePlan& plan, const std::string& address, Disturb&& disturb,
              const WorkloadSpec& spec = workload()) {
     const OperationSource source = plan.queue == nullptr ? OperationSource(spec) : plan.queue->source();
-    TikvClientEngine engine(plan, source);
+    TikvLoadGenerator engine(plan, source);
     Outcomes outcomes;
-    Recorder all(kOpKinds, kOutcomeCount, plan.paced);
+    LatencyRecorder all(kOpKinds, kOutcomeCount, plan.paced);
     engine.start(loop::now_ns(), -1);
     std::thread guide([&] {
         while (engine.is_running()) {
@@ -116,7 +116,7 @@ void all_operations_are_done_once() {
     nullstore::FakeTikvStores stores(1, row_of_two());
     std::thread server([&] { stores.run(); });
     constexpr std::uint64_t kCount = 20'000;
-    const Outcomes done = run(plan_of(kCount), local(stores.ports()[0]), [](TikvClientEngine&) {});
+    const Outcomes done = run(plan_of(kCount), local(stores.ports()[0]), [](TikvLoadGenerator&) {});
     CHECK(done.totals.begun == kCount && done.totals.errors == 0 && done.totals.violations == 0);
     CHECK(done.moved == kCount);
     CHECK(done.totals.requests >= kCount);
@@ -135,7 +135,7 @@ void given_operations_are_done_once(std::uint64_t rows) {
     TikvPhasePlan plan = plan_of(kCount * rows);
     plan.queue = &queue;
     plan.batch_size = rows;
-    const Outcomes done = run(plan, local(stores.ports()[0]), [&](TikvClientEngine&) {
+    const Outcomes done = run(plan, local(stores.ports()[0]), [&](TikvLoadGenerator&) {
         OperationBlock block;
         for (std::uint64_t number = 0; number < kCount; ++number) {
             for (std::uint64_t row = 0; row < rows; ++row) {
@@ -169,7 +169,7 @@ void all_transactions_are_done_once(bool one_pc, bool async_commit, std::uint64_
     if (rows != 1) {
         spec.proportions = {0.4, 0.3, 0.1, 0, 0.1, 0.1};
     }
-    const Outcomes done = run(plan, local(stores.ports()[0]), [](TikvClientEngine&) {}, spec);
+    const Outcomes done = run(plan, local(stores.ports()[0]), [](TikvLoadGenerator&) {}, spec);
     CHECK(done.totals.begun == kCount / rows && done.totals.errors == 0 && done.totals.violations == 0);
     CHECK(done.moved == kCount / rows);
     stores.stop();
@@ -188,7 +188,7 @@ void a_pass_is_one_message_and_one_write() {
     constexpr std::uint64_t kCount = 20'000;
     constexpr std::uint64_t kGreetings = 8;
     const std::uint64_t before = writes.load();
-    const Outcomes done = run(plan_of(kCount), local(stores.ports()[0]), [](TikvClientEngine&) {});
+    const Outcomes done = run(plan_of(kCount), local(stores.ports()[0]), [](TikvLoadGenerator&) {});
     const std::uint64_t made = writes.load() - before;
     stores.stop();
     server.join();
@@ -205,7 +205,7 @@ void connections_are_made_before_the_start() {
     nullstore::FakeTikvStores stores(1, row_of_two());
     std::thread server([&] { stores.run(); });
     const TikvPhasePlan plan = plan_of(100);
-    TikvClientEngine engine(plan, OperationSource(workload()));
+    TikvLoadGenerator engine(plan, OperationSource(workload()));
     tell(engine.regions(), local(stores.ports()[0]));
     engine.connect(loop::now_ns() + 60'000'000'000);
     wait_until(
@@ -228,7 +228,7 @@ void connections_leave_room_for_other_files() {
     TikvPhasePlan plan = plan_of(100);
     plan.connections = 1000;
     {
-        TikvClientEngine engine(plan, OperationSource(workload()));
+        TikvLoadGenerator engine(plan, OperationSource(workload()));
         tell(engine.regions(), local(stores.ports()[0]));
         engine.connect(0);
         CHECK(loop::open_socket(AF_INET));
@@ -242,7 +242,7 @@ void threads_have_enough_clients_for_all_stores() {
         for (const std::uint64_t stores : {1, 2, 100}) {
             TikvPhasePlan plan = plan_of(100);
             plan.clients_per_store = fewest;
-            TikvClientEngine engine(plan, OperationSource(workload()));
+            TikvLoadGenerator engine(plan, OperationSource(workload()));
             for (std::uint64_t i = 1; i <= stores; ++i) {
                 const kvproto::Peer leader{i, i, kvproto::PeerRole::voter, false};
                 const std::string end = i == stores ? "" : std::to_string(1000 + i);
@@ -283,7 +283,7 @@ void batches_are_done_once(std::uint64_t drop_after) {
     plan.batch_size = 700;  // more than one request carries
     WorkloadSpec spec = workload();
     spec.proportions = {0.4, 0.3, 0.1, 0, 0.1, 0.1};
-    const Outcomes done = run(plan, local(stores.ports()[0]), [](TikvClientEngine&) {}, spec);
+    const Outcomes done = run(plan, local(stores.ports()[0]), [](TikvLoadGenerator&) {}, spec);
     CHECK(done.totals.begun == 15 && done.moved == 15);
     CHECK(done.totals.requests > 15);  // rows of one key share a request, so how many more is a matter of timing
     CHECK(drop_after != 0 || done.totals.errors == 0);
@@ -295,7 +295,7 @@ void connections_that_are_lost_lose_no_operation() {
     nullstore::FakeTikvStores stores(1, row_of_two(), 40);
     std::thread server([&] { stores.run(); });
     constexpr std::uint64_t kCount = 3'000;
-    const Outcomes done = run(plan_of(kCount), local(stores.ports()[0]), [](TikvClientEngine&) {});
+    const Outcomes done = run(plan_of(kCount), local(stores.ports()[0]), [](TikvLoadGenerator&) {});
     CHECK(done.totals.begun == kCount && done.moved == kCount);
     CHECK(stores.traffic_counters().connections > 20);
     stores.stop();
@@ -308,7 +308,7 @@ void a_lost_connection_is_no_question_for_pd() {
     std::thread server([&] { stores.run(); });
     TikvPhasePlan plan = plan_of(3'000);
     plan.connections = plan.threads;  // with more, commands go to another one by the time that one is closed
-    TikvClientEngine engine(plan, OperationSource(workload()));
+    TikvLoadGenerator engine(plan, OperationSource(workload()));
     tell(engine.regions(), local(stores.ports()[0]));
     engine.start(loop::now_ns(), -1);
     engine.join();
@@ -322,7 +322,7 @@ void a_lost_connection_is_no_question_for_pd() {
 std::uint64_t begun_before_a_stop(const TikvPhasePlan& plan, std::uint64_t enough, bool at_once) {
     nullstore::FakeTikvStores stores(1, row_of_two());
     std::thread server([&] { stores.run(); });
-    const Outcomes done = run(plan, local(stores.ports()[0]), [&](TikvClientEngine& engine) {
+    const Outcomes done = run(plan, local(stores.ports()[0]), [&](TikvLoadGenerator& engine) {
         wait_until([&] { return engine.totals().recorded >= enough; });
         engine.stop(at_once);
     });
@@ -348,7 +348,7 @@ std::string by_name(const nullstore::FakeTikvStores& stores) {
 void all_addresses_of_a_name_are_tried() {
     nullstore::FakeTikvStores stores(1, row_of_two(), 400);
     std::thread server([&] { stores.run(); });
-    const Outcomes done = run(plan_of(10'000), by_name(stores), [](TikvClientEngine&) {});
+    const Outcomes done = run(plan_of(10'000), by_name(stores), [](TikvLoadGenerator&) {});
     CHECK(done.totals.begun == 10'000 && done.moved == 10'000);
     CHECK(stores.traffic_counters().connections > 10 && lookups.load() > 2);
     stores.stop();
@@ -361,7 +361,7 @@ void a_slow_resolver_holds_no_thread_up() {
     std::thread server([&] { stores.run(); });
     const int before = lookups.load();
     names_are_slow = true;
-    const Outcomes done = run(plan_of(kNoCount), by_name(stores), [&](TikvClientEngine& engine) {
+    const Outcomes done = run(plan_of(kNoCount), by_name(stores), [&](TikvLoadGenerator& engine) {
         wait_until([&] { return lookups.load() != before; });
         engine.stop(true);
     });
@@ -381,7 +381,7 @@ void a_writer_that_stands_still_does_not_keep_the_run_from_ending() {
     }
     TikvPhasePlan plan = plan_of(kNoCount);
     plan.samples = &samples;
-    const Outcomes done = run(plan, local(stores.ports()[0]), [&](TikvClientEngine& engine) {
+    const Outcomes done = run(plan, local(stores.ports()[0]), [&](TikvLoadGenerator& engine) {
         wait_until([&] { return samples.producer_wait_ns() != 0; });
         CHECK(engine.totals().recorded <= 24);
         engine.stop(false);

@@ -203,11 +203,11 @@ void a_session_ends_after_its_calls() {
 void a_server_must_greet() {
     Rig rig(kit::etcd_setup());
     CHECK(!rig.session().accepts_call());
-    rig.session().tick(5'000'000'000);
-    rig.session().tick(7'000'000'000);
-    CHECK_THROWS(servers::ConnectionLost, rig.session().tick(7'250'000'000));
+    rig.session().on_periodic_timer(5'000'000'000);
+    rig.session().on_periodic_timer(7'000'000'000);
+    CHECK_THROWS(servers::ConnectionLost, rig.session().on_periodic_timer(7'250'000'000));
     rig.feed(kGreeting);
-    rig.session().tick(99'000'000'000);
+    rig.session().on_periodic_timer(99'000'000'000);
     CHECK(rig.session().accepts_call());
 }
 

@@ -84,10 +84,10 @@ void bits_are_counted() {
     std::mt19937_64 random(1);
     for (int i = 0; i < 10'000; ++i) {
         const std::uint64_t x = random() & random();
-        CHECK(count_bits(x) == static_cast<unsigned>(__builtin_popcountll(x)));
-        CHECK(mix_gamma(x) % 2 == 1);
+        CHECK(count_set_bits(x) == static_cast<unsigned>(__builtin_popcountll(x)));
+        CHECK(derive_splitmix_increment(x) % 2 == 1);
     }
-    CHECK(count_bits(~std::uint64_t{0}) == 64 && count_bits(0) == 0);
+    CHECK(count_set_bits(~std::uint64_t{0}) == 64 && count_set_bits(0) == 0);
 }
 
 void remainders_are_exact() {
@@ -125,7 +125,7 @@ void filling_writes_exactly_its_bytes_in_both_ways() {
         const std::uint64_t state = random();
         const std::uint64_t gamma = random() | 1;
         std::vector<char> portable(length);  // exactly as long: a byte more is an error under a sanitizer
-        CHECK(values::fill_random_scalar(state, gamma, portable.data(), length) == portable.data() + length);
+        CHECK(values::fill_random_without_simd(state, gamma, portable.data(), length) == portable.data() + length);
         SplitMix64 rng(state, gamma);
         for (std::size_t i = 0; i < length; i += 8) {
             const std::uint64_t draw = rng.next();
@@ -260,7 +260,7 @@ void copies_share_the_counters() {
     second.generate(PhaseKind::run, 0, op);
     CHECK(op.record == 1001 && first.existing_records().issued_insert_count() == 2);
     second.existing_records().acknowledge(1000, true);
-    CHECK(first.existing_records().selectable_record_limit() == 1001);
+    CHECK(first.existing_records().readable_range_end() == 1001);
 }
 
 void digests_of_parts_add_up() {
@@ -339,7 +339,7 @@ void contradicting_parameters_are_refused() {
     refused([](WorkloadSpec& s) { s.minscanlength = 1001; });
     refused([](WorkloadSpec& s) { s.fieldlengthdistribution = LengthDistribution::histogram; });
     OperationSource accepted(spec_of(RequestDistribution::exponential, {1, 0, 0, 0, 0, 0}));
-    CHECK(accepted.existing_records().selectable_record_limit() == 1000);
+    CHECK(accepted.existing_records().readable_range_end() == 1000);
 }
 
 }  // namespace

@@ -94,7 +94,7 @@ struct Peer {
 /// Pass one write of a side to the other side. Returns the number of bytes.
 std::size_t pass(Peer& from, Peer& to, std::vector<std::byte>& wire) {
     std::array<iovec, 64> places;
-    const std::size_t used = from.connection.gather(places);
+    const std::size_t used = from.connection.gather_output(places);
     std::size_t size = 0;
     for (std::size_t i = 0; i < used; ++i) {
         std::memcpy(wire.data() + size, places[i].iov_base, places[i].iov_len);
@@ -212,7 +212,7 @@ void a_reset_between_two_pieces_of_a_frame() {
     CHECK(pair.server.connection.send_response_headers(id, grpc::encode_response_headers()));
     CHECK(pair.server.connection.send(id, payload, 1));
     std::array<iovec, 16> places;
-    const std::size_t used = pair.server.connection.gather(places);
+    const std::size_t used = pair.server.connection.gather_output(places);
     std::vector<std::byte> out;
     for (std::size_t i = 0; i < used; ++i) {
         const auto* const start = static_cast<const std::byte*>(places[i].iov_base);
@@ -298,7 +298,7 @@ void payloads_are_not_copied() {
     pair.settle_all();
     CHECK(pair.client.connection.send(id, payload, 1));
     std::array<iovec, 64> places;
-    const std::size_t used = pair.client.connection.gather(places);
+    const std::size_t used = pair.client.connection.gather_output(places);
     CHECK(used == 2 && places[1].iov_base == payload.data() && places[1].iov_len == payload.size());  // one large frame
     pair.client.connection.on_bytes_written(0);
     CHECK(pass(pair.client, pair.server, pair.wire) == 50'009);
@@ -318,7 +318,7 @@ void every_state_has_an_answer_to_every_input() {
     int allowed = 0;
     for (std::size_t s = 0; s < kStreamStateCount; ++s) {
         const auto state = static_cast<StreamState>(s);
-        CHECK(violation(state).failure.reason != nullptr);
+        CHECK(unexpected_frame_error(state).failure.reason != nullptr);
         for (std::size_t i = 0; i < kStreamInputCount; ++i) {
             const auto input = static_cast<StreamInput>(i);
             const auto to = next_state(state, input);

@@ -100,7 +100,7 @@ void threads_lose_nothing() {
         CHECK(saved.last(record).write_id() == record / kThreads + 1);
     }
     for (std::uint64_t record = 0; record != 7; ++record) {
-        CHECK(saved.final_value_candidates(record).size() ==
+        CHECK(saved.find_possible_last_writes(record).size() ==
               kThreads - 1);  // each thread has written it last at the same time
     }
 }

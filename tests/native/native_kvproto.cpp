@@ -90,7 +90,7 @@ void test_batch() {
 
 /// Column family, time to live and many rows, as encoded by protobuf's library. The order of fields may differ.
 void test_options() {
-    const kvproto::RawOptions options{"lock", 300};
+    const kvproto::RawKvOptions options{"lock", 300};
     http2::Buffer batch;
     const std::vector<kvproto::KeyWithTablePrefix> keys{{"t:", "a"}, {"t:", "b"}};
     const auto key_at = [&](std::size_t i) { return keys[i]; };

@@ -43,12 +43,12 @@ void index_is_hdr_histograms() {
     for (const std::uint64_t value : values) {
         const std::size_t index = hdr::bucket_index_of(value);
         CHECK(index == index_by_definition(value));
-        CHECK(hdr::lowest_equivalent(index) <= value && value <= hdr::highest_equivalent(index));
-        CHECK(hdr::highest_equivalent(index) - hdr::lowest_equivalent(index) <= value / 1024);
+        CHECK(hdr::lowest_value_in_bucket(index) <= value && value <= hdr::highest_value_in_bucket(index));
+        CHECK(hdr::highest_value_in_bucket(index) - hdr::lowest_value_in_bucket(index) <= value / 1024);
     }
     for (std::size_t index = 0; index < hdr::kBucketCount; ++index) {
-        CHECK(hdr::bucket_index_of(hdr::lowest_equivalent(index)) == index);
-        CHECK(hdr::bucket_index_of(hdr::highest_equivalent(index)) == index);
+        CHECK(hdr::bucket_index_of(hdr::lowest_value_in_bucket(index)) == index);
+        CHECK(hdr::bucket_index_of(hdr::highest_value_in_bucket(index)) == index);
     }
 }
 
@@ -102,11 +102,11 @@ void sums_carry() {
     CHECK(counts.total_count() == 1002 && counts.out_of_range_count() == 1002 && counts.min() == huge &&
           counts.max() == huge);
     CHECK(counts.counts()[hdr::bucket_index_of(hdr::kMaxTrackableNs)] == 1002);
-    CHECK(counts.value_at_percentile(50) == hdr::highest_equivalent(hdr::bucket_index_of(hdr::kMaxTrackableNs)));
+    CHECK(counts.value_at_percentile(50) == hdr::highest_value_in_bucket(hdr::bucket_index_of(hdr::kMaxTrackableNs)));
 }
 
 void recorders_keep_cells_apart() {
-    Recorder recorder(3, 2, true);
+    LatencyRecorder recorder(3, 2, true);
     recorder.record(1, 1, 10, 20, 50);
     recorder.record(1, 1, 10, 20, 60);
     recorder.record(2, 0, 0, 0, 0);
@@ -116,7 +116,7 @@ void recorders_keep_cells_apart() {
     CHECK(service->total_count() == 2 && service->sum().low == 70 && response->sum().low == 90);
     CHECK(recorder.take_histogram(1, 1, false) == nullptr && recorder.take_histogram(0, 0, false) == nullptr);
     CHECK(recorder.take_histogram(2, 0, false)->max() == 0);
-    Recorder unpaced(1, 1, false);
+    LatencyRecorder unpaced(1, 1, false);
     unpaced.record(0, 0, 1, 2, 3);
     CHECK(unpaced.take_histogram(0, 0, true) == nullptr && unpaced.take_histogram(0, 0, false)->total_count() == 1);
 }
@@ -129,7 +129,7 @@ void samples_come_out_once() {
     std::array<std::thread, 2> threads;
     for (std::size_t kind = 0; kind < threads.size(); ++kind) {
         threads[kind] = std::thread([&queue, kind] {
-            Recorder recorder(2, 1, false, &queue);
+            LatencyRecorder recorder(2, 1, false, &queue);
             for (std::int64_t i = 0; i < kEach; ++i) {
                 recorder.record(kind, 0, 0, i, i + 1);
                 while (queue.is_full()) {

@@ -186,13 +186,13 @@ void redirections() {
     Rig rig(setup);
     rig.begin(OpKind::update);
     CHECK(redirect(rig, "-MOVED 1 known:1\r\n") == 7 && rig.call().rows[0].outcome == Outcome::failed);
-    rig.session().begin(rig.call());
+    rig.session().begin_call(rig.call());
     rig.feed(count(1));
     CHECK(redirect(rig, "-ASK 1 known:1\r\n") == 7 && rig.call().rows[0].outcome == Outcome::unknown);
-    rig.session().begin(rig.call());
+    rig.session().begin_call(rig.call());
     CHECK(rig.sent().starts_with(texts({"ASKING"}) + "*3\r\n" + text("HDEL")));
     CHECK(redirect(rig, kOk + "-MOVED 1 known:1\r\n") == 7);
-    rig.session().begin(rig.call());
+    rig.session().begin_call(rig.call());
     CHECK(redirect(rig, "-MOVED 1 known:1\r\n") == servers::kNoPool && rig.call().rows[0].outcome == Outcome::unknown);
 }
 

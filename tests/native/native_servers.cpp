@@ -14,8 +14,8 @@
 
 using namespace kit;
 using servers::Call;
-using servers::DatabaseClientEngine;
 using servers::DatabaseClientPlan;
+using servers::DatabaseLoadGenerator;
 
 namespace {
 
@@ -26,7 +26,7 @@ class ByteSession final : public servers::Session {
     [[nodiscard]] bool accepts_call() const noexcept override {
         return _kind == "shared" || (_kind == "own" && _calls.empty());
     }
-    void begin(Call& call) override {
+    void begin_call(Call& call) override {
         _calls.push_back(&call);
         if (call.is_write()) {
             Call::mark_write_sent(call.rows);
@@ -44,7 +44,7 @@ class ByteSession final : public servers::Session {
                 reply == 'y' ? call.mark_succeeded(row) : call.on_error({&row, 1}, "no", "");
             }
             _calls.pop_front();
-            end(call);
+            end_call(call);
         }
         return bytes.size();
     }
@@ -63,7 +63,7 @@ struct ByteCodec final : servers::Codec {
 /// The server's end of a connection. It gives one reply to each request, and closes after `requests` of them.
 class Peer {
   public:
-    Peer(DatabaseClientEngine& engine, std::uint32_t thread, const char* kind, std::string reply,
+    Peer(DatabaseLoadGenerator& engine, std::uint32_t thread, const char* kind, std::string reply,
          std::uint64_t requests = engine::kNoCount) {
         int ends[2];
         CHECK(socketpair(AF_UNIX, SOCK_STREAM, 0, ends) == 0 && fcntl(ends[0], F_SETFL, O_NONBLOCK) == 0);
@@ -129,7 +129,7 @@ struct Phase {
     }
 
     std::deque<Peer> peers;
-    DatabaseClientEngine engine;
+    DatabaseLoadGenerator engine;
 };
 
 void threads_share_the_operations() {

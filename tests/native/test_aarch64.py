@@ -95,7 +95,7 @@ def digests_here() -> str:
             fieldlengthblocksize=9,
             insertorder=ORDERS[(records + lengths) % 3],
         )
-        digest = drawn.hash_operations(domain, 0, 3000, row=domain != PHASE_WARMUP)
+        digest = drawn.compute_workload_checksum(domain, 0, 3000, row=domain != PHASE_WARMUP)
         lines.append(f"{records} {lengths} {domain} {digest}\n")
     return "".join(lines)
 

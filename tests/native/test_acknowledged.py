@@ -26,7 +26,7 @@ def test_any_order_of_completion(data: st.DataObject, distribution: str) -> None
             limit = LOADED
             while ended.get(limit) is not None:
                 limit += 1
-            assert drawn.selectable_record_limit == limit
+            assert drawn.readable_range_end == limit
             if op.kind == INSERT:
                 assert op.key_number == LOADED + drawn.issued_insert_count - 1
                 outstanding.append(op.key_number)
@@ -48,9 +48,9 @@ def test_an_insert_that_hangs_holds_the_limit_and_loses_nothing() -> None:
         drawn.draw(PHASE_RUN, number)
     for key_number in range(count + 9, 10, -1):
         drawn.acknowledge(key_number, ok=True)
-    assert drawn.selectable_record_limit == 10
+    assert drawn.readable_range_end == 10
     drawn.acknowledge(10, ok=True)
-    assert drawn.selectable_record_limit == count + 10
+    assert drawn.readable_range_end == count + 10
 
 
 def test_failed_inserts_let_the_limit_pass() -> None:
@@ -58,7 +58,7 @@ def test_failed_inserts_let_the_limit_pass() -> None:
     inserts = [op.key_number for op in (drawn.draw(PHASE_WARMUP, i) for i in range(200)) if op.kind == INSERT]
     for key_number in inserts:
         drawn.acknowledge(key_number, ok=key_number % 3 == 0)
-    assert drawn.selectable_record_limit == 10 + len(inserts)
+    assert drawn.readable_range_end == 10 + len(inserts)
     read = {op.key_number for op in (drawn.draw(PHASE_RUN, i) for i in range(3000)) if op.kind == READ}
     assert all(key_number % 3 == 0 or key_number < 10 for key_number in read)
     assert max(read) >= 10
@@ -71,7 +71,7 @@ def test_sequential_skips_records_whose_insert_failed() -> None:
         op = drawn.draw(PHASE_WARMUP, number)
         if op.kind == INSERT:
             drawn.acknowledge(op.key_number, ok=op.key_number % 2 == 0)
-    live = drawn.selectable_record_limit
+    live = drawn.readable_range_end
     for number in range(300):
         op = drawn.draw(PHASE_RUN, number)
         if op.kind == READ:
@@ -86,9 +86,9 @@ def test_words_that_mean_nothing_are_ignored() -> None:
     drawn.acknowledge(9, ok=False)  # loaded
     drawn.acknowledge(10, ok=True)  # not handed out yet
     drawn.acknowledge(2**64 - 1, ok=False)
-    assert drawn.selectable_record_limit == 10
+    assert drawn.readable_range_end == 10
     drawn.draw(PHASE_RUN, 0)
     drawn.acknowledge(10, ok=True)
     drawn.acknowledge(10, ok=False)  # it has ended
-    assert drawn.selectable_record_limit == 11
+    assert drawn.readable_range_end == 11
     assert drawn.issued_insert_count == 1

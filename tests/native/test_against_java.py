@@ -37,7 +37,7 @@ def requests(case: dict[str, Any], **changes: Any) -> list[int]:
     }
     records = case["recordcount"]
     drawn = source(records, **properties)
-    number = grow(drawn, drawn.selectable_record_limit + case["inserted"])
+    number = grow(drawn, drawn.readable_range_end + case["inserted"])
     operations = (drawn.draw(PHASE_RUN, i) for i in range(number, number + REQUESTS))
     asked = (operation.key_number for operation in operations if operation.kind == READ)
     return histogram(asked, len(case["requests"]))

@@ -46,7 +46,7 @@ class Both:
     def compare(self, domain: int, number: int, kind: int | None = None) -> None:
         """``kind`` is set for a row of a batch, because all rows of a batch have the kind of the first one."""
         native, expected = self.natives[number % 3], self.model.draw(domain, number, kind)
-        drawn = native.draw(domain, number) if kind is None else native.draw_as(kind, domain, number)
+        drawn = native.draw(domain, number) if kind is None else native.generate_of_type(kind, domain, number)
         assert seen(drawn) == seen(expected)
         if expected.kind == INSERT and domain != LOAD:
             self.outstanding.append(expected.key_number)
@@ -59,7 +59,7 @@ class Both:
             self.model.acknowledge(key_number, ok)
             self.natives[key_number % 3].acknowledge(key_number, ok)
         for native in self.natives:
-            assert native.selectable_record_limit == self.model.limit
+            assert native.readable_range_end == self.model.limit
             assert native.issued_insert_count == self.model.inserted
 
 
@@ -128,7 +128,7 @@ def test_rows_of_batches_are_of_the_kind_that_they_are_told(kind: int, distribut
 @pytest.mark.parametrize("kind", [-1, SCAN, 6, 255])
 def test_no_row_of_a_batch_is_of_another_kind(kind: int) -> None:
     with pytest.raises(ValueError, match=f"no row of a batch is of kind {kind}"):
-        OperationSource(**parameters()).draw_as(kind, RUN, 0)
+        OperationSource(**parameters()).generate_of_type(kind, RUN, 0)
 
 
 @pytest.mark.parametrize(
@@ -332,11 +332,11 @@ def test_the_model_is_what_it_was() -> None:
 @pytest.mark.release
 def test_a_million_operations_are_the_same_for_any_number_of_workers() -> None:
     source = OperationSource(**parameters(operationcount=A_MILLION, **WORKLOADS["a"]))
-    assert source.hash_operations(RUN, 0, A_MILLION) == DIGEST_OF_A_MILLION
-    assert source.clone().hash_operations(RUN, 0, A_MILLION) == DIGEST_OF_A_MILLION
+    assert source.compute_workload_checksum(RUN, 0, A_MILLION) == DIGEST_OF_A_MILLION
+    assert source.clone().compute_workload_checksum(RUN, 0, A_MILLION) == DIGEST_OF_A_MILLION
 
     def piece(first: int) -> int:
-        return source.clone().hash_operations(RUN, first, A_MILLION // 64)
+        return source.clone().compute_workload_checksum(RUN, first, A_MILLION // 64)
 
     starts = range(0, A_MILLION, A_MILLION // 64)
     alone = [piece(first) for first in starts]

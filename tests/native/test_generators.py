@@ -294,24 +294,25 @@ def test_digest_is_of_the_operations_that_are_drawn(domain: int) -> None:
         expected += digest_of(op, [f"field{i}" for i in range(10)])
         if op.kind == INSERT:
             drawn.acknowledge(op.key_number, ok=True)
-    assert source(**changes).hash_operations(domain, 0, 300) == expected & MASK
+    assert source(**changes).compute_workload_checksum(domain, 0, 300) == expected & MASK
 
 
 def test_digest_of_rows_differs_and_parts_add_up() -> None:
     drawn = source(proportions=UPDATE_ONLY)
-    whole = drawn.hash_operations(PHASE_RUN, 0, 1000, row=True)
-    assert whole != drawn.hash_operations(PHASE_RUN, 0, 1000)
-    parts = [drawn.hash_operations(PHASE_RUN, first, 100, row=True) for first in range(0, 1000, 100)]
+    whole = drawn.compute_workload_checksum(PHASE_RUN, 0, 1000, row=True)
+    assert whole != drawn.compute_workload_checksum(PHASE_RUN, 0, 1000)
+    parts = [drawn.compute_workload_checksum(PHASE_RUN, first, 100, row=True) for first in range(0, 1000, 100)]
     assert sum(parts) & MASK == whole
 
 
 def test_digest_lets_other_threads_run() -> None:
     """Several threads can compute digests and draw from the same source at once."""
     drawn = source(requestdistribution="latest")
-    expected = drawn.hash_operations(PHASE_RUN, 0, 200_000)
+    expected = drawn.compute_workload_checksum(PHASE_RUN, 0, 200_000)
     results: list[int] = []
     threads = [
-        threading.Thread(target=lambda: results.append(drawn.hash_operations(PHASE_RUN, 0, 200_000))) for _ in range(3)
+        threading.Thread(target=lambda: results.append(drawn.compute_workload_checksum(PHASE_RUN, 0, 200_000)))
+        for _ in range(3)
     ]
     for thread in threads:
         thread.start()
@@ -450,14 +451,14 @@ def test_a_domain_that_there_is_not() -> None:
         with pytest.raises(ValueError, match="no domain"):
             source().draw(domain, 0)
         with pytest.raises(ValueError, match="no domain"):
-            source().hash_operations(domain, 0, 1)
+            source().compute_workload_checksum(domain, 0, 1)
 
 
 def test_a_source_that_was_not_initialised_is_refused() -> None:
     empty = OperationSource.__new__(OperationSource)
     for use in (
         lambda: empty.draw(2, 0),
-        lambda: empty.selectable_record_limit,
+        lambda: empty.readable_range_end,
         empty.clone,
         lambda: empty.expected_values(b"", []),
     ):
@@ -501,4 +502,4 @@ def test_inserts_are_numbered_in_order_over_clones() -> None:
     assert numbers == list(range(10, 110))
     assert first.issued_insert_count == second.issued_insert_count == 100
     second.acknowledge(10, ok=True)
-    assert first.selectable_record_limit == 11
+    assert first.readable_range_end == 11

@@ -208,7 +208,7 @@ def test_zipfian_over_growing_records(factor: int, operationcount: int) -> None:
     n = 100
     drawn = source(n, requestdistribution="zipfian", proportions=READ_AND_INSERT, operationcount=operationcount)
     number = grow(drawn, n * factor)
-    live = drawn.selectable_record_limit
+    live = drawn.readable_range_end
     places = places_for(n, operationcount or 10**9, live, spare=1)
     bins = min(live, 1000)
     sample = [record % bins for record in reads_only(drawn, 50_000, number)]
@@ -278,7 +278,7 @@ def test_zipfian_exact_over_growing_records(factor: int) -> None:
     n = 100
     drawn = source(n, requestdistribution="zipfian-exact", proportions=READ_AND_INSERT, operationcount=20_000)
     number = grow(drawn, n * factor)
-    live = drawn.selectable_record_limit
+    live = drawn.readable_range_end
     places = places_for(n, 20_000, live)
     bins = min(live, 500)
     inside = [0.0] * bins
@@ -305,7 +305,7 @@ def test_latest_over_growing_records(factor: int) -> None:
     n = 500
     drawn = source(n, requestdistribution="latest", proportions=READ_AND_INSERT)
     number = grow(drawn, n * factor)
-    live = drawn.selectable_record_limit
+    live = drawn.readable_range_end
     assert live == n * factor
     edges = rank_edges(live)
     sample = [live - record for record in reads_only(drawn, 100_000, number)]
@@ -348,7 +348,7 @@ def test_exponential_over_growing_records(factor: int) -> None:
     n = 700
     drawn = source(n, requestdistribution="exponential", proportions=READ_AND_INSERT, exponential_frac=6 / 7)
     number = grow(drawn, n * factor)
-    live = drawn.selectable_record_limit
+    live = drawn.readable_range_end
     edges = [*range(0, 1200, 100), live]
     sample = [live - 1 - record for record in reads_only(drawn, 50_000, number)]
     of_the_whole = exponential_law(live, 0.95, live * 6 / 7, edges)
@@ -371,7 +371,7 @@ def test_an_empty_table_gives_the_first_record_that_will_be(distribution: str) -
     assert set(reads_only(drawn, 100, 0)) == {0}
     first = next(op for op in (drawn.draw(PHASE_RUN, i) for i in range(100)) if op.kind == INSERT)
     drawn.acknowledge(first.key_number - drawn.issued_insert_count + 1, ok=True)
-    assert drawn.selectable_record_limit == 1
+    assert drawn.readable_range_end == 1
 
 
 def test_the_start_does_not_grow_with_the_table() -> None:

@@ -20,7 +20,7 @@ from ycsbpy._native.recording import (
     SIGNIFICANT_DIGITS,
     CoarseCounts,
     LatencyCounts,
-    Recorder,
+    LatencyRecorder,
 )
 
 PERCENTILES = [0.0, 0.001, 1.0, 10.0, 50.0, 90.0, 95.0, 99.0, 99.9, 99.99, 99.999, 100.0]
@@ -218,7 +218,7 @@ operations = st.lists(
 @given(operations, st.booleans(), st.integers(0, 40))
 def test_recorder(records: list[tuple[int, int, int, int, int]], response: bool, taken_after: int) -> None:
     """Each kind and outcome has its own counts. If they are taken in several parts, the parts add up."""
-    recorder = Recorder(6, 4, response=response)
+    recorder = LatencyRecorder(6, 4, response=response)
     expected: dict[tuple[int, int, bool], list[int]] = {}
     first: dict[tuple[int, int, bool], LatencyCounts] = {}
     for place, (kind, outcome, intended, wait, service) in enumerate(records):
@@ -239,7 +239,7 @@ def test_recorder(records: list[tuple[int, int, int, int, int]], response: bool,
 
 
 def test_what_a_recorder_refuses() -> None:
-    recorder = Recorder(6, 4, response=True)
+    recorder = LatencyRecorder(6, 4, response=True)
     for kind, outcome in ((6, 0), (0, 4), (-1, 0), (0, -1)):
         with pytest.raises(ValueError, match="there is no kind"):
             recorder.record(kind, outcome, 0, 0, 0)
@@ -248,10 +248,10 @@ def test_what_a_recorder_refuses() -> None:
             recorder.record(0, 0, intended, start, 4)
     assert recorder.operation_count == 0
     assert recorder.take_histograms() == {}
-    Recorder(6, 4, response=False).record(0, 0, 5, 0, 4)  # nobody asks when it was meant to start
+    LatencyRecorder(6, 4, response=False).record(0, 0, 5, 0, 4)  # nobody asks when it was meant to start
     for kinds, outcomes in ((0, 1), (1, 0), (-1, 4), (10**6, 4)):
         with pytest.raises(ValueError, match="kinds, outcomes"):
-            Recorder(kinds, outcomes, response=False)
+            LatencyRecorder(kinds, outcomes, response=False)
 
 
 @given(st.lists(values_ns, max_size=50), st.lists(values_ns, max_size=50))

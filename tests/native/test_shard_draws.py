@@ -22,7 +22,9 @@ def run(shard: int = 0, shards: int = 1, *, batch: int = 1, count: int = OPERATI
     for first in range(shard * batch, count, shards * batch):
         kind = drawn.draw(PHASE_RUN, first)
         rows.append(kind)
-        rows += [drawn.draw_as(kind.kind, PHASE_RUN, row) for row in range(first + 1, min(first + batch, count))]
+        rows += [
+            drawn.generate_of_type(kind.kind, PHASE_RUN, row) for row in range(first + 1, min(first + batch, count))
+        ]
         for row in rows[-batch:]:
             if row.kind == INSERT:
                 drawn.acknowledge(row.key_number, ok=True)
@@ -83,9 +85,9 @@ def test_answers_about_records_of_other_shards_change_nothing() -> None:
     first = drawn.draw(PHASE_RUN, 1).key_number
     for record in (1000, first - 1, first + 1, first + 512, first + 10_000):
         drawn.acknowledge(record, ok=True)
-    assert (first, drawn.selectable_record_limit) == (1512, 1000)
+    assert (first, drawn.readable_range_end) == (1512, 1000)
     drawn.acknowledge(first, ok=True)
-    assert drawn.selectable_record_limit == 1001
+    assert drawn.readable_range_end == 1001
 
 
 def test_a_load_is_divided_by_its_numbers_alone() -> None:

@@ -63,18 +63,18 @@ def test_late_operations_start_at_once_or_paced_or_never() -> None:
     now = 10**9
     for number in range(9):
         due = number * 10**8
-        assert burst.allowed_start_ns(number, due, now) == due
-        assert paced.allowed_start_ns(number, due, now) == now - LATE_THRESHOLD_NS + number * 10**8 // 2
-        assert none.allowed_start_ns(number, due, now) is None
+        assert burst.rate_limited_start_ns(number, due, now) == due
+        assert paced.rate_limited_start_ns(number, due, now) == now - LATE_THRESHOLD_NS + number * 10**8 // 2
+        assert none.rate_limited_start_ns(number, due, now) is None
     assert none.late_operations_dropped == 9
     for dispenser in (paced, none):
-        assert dispenser.allowed_start_ns(20, now - LATE_THRESHOLD_NS, now) == now - LATE_THRESHOLD_NS
+        assert dispenser.rate_limited_start_ns(20, now - LATE_THRESHOLD_NS, now) == now - LATE_THRESHOLD_NS
 
 
 def test_given_up_operations_are_dropped() -> None:
     dispenser = OperationDispenser(3, per_second(10), catch_up="none")
     while (number := dispenser.next_operation_number()) is not None:
-        if dispenser.allowed_start_ns(number, number * 10**8, 150_000_000) is not None:
+        if dispenser.rate_limited_start_ns(number, number * 10**8, 150_000_000) is not None:
             assert dispenser.try_begin_operation(200_000_000)
     assert dispenser.count_unstarted() == UnsentOperationCounts(3, 2, 0)
 

@@ -199,7 +199,7 @@ def test_threads_put_down_every_operation() -> None:
     driver = Blocking(lambda number: OK if number % 3 else answer)
     summary = asyncio.run(run_phase(plan, Numbered(), driver, SystemClock(), sinks=MeasurementSinks(samples)))
     samples.close()
-    lines = (samples.take(0) or b"").decode().splitlines()
+    lines = (samples.take_csv_lines(0) or b"").decode().splitlines()
     assert sum(line.startswith("READ/OK,") for line in lines) == summary.accounting.ok == 3333
     assert sum(line.startswith("READ/FAILED,") for line in lines) == summary.accounting.failed == 1667
 

@@ -6,8 +6,8 @@ import time
 from collections import Counter
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ycsbpy._native.engine import TikvClientEngine
-from ycsbpy._native.recording import Recorder
+from ycsbpy._native.engine import TikvLoadGenerator
+from ycsbpy._native.recording import LatencyRecorder
 from ycsbpy._native.workload import PHASE_LOAD, OperationSource
 from ycsbpy.config import TikvSettings, WorkloadSettings, make_config
 from ycsbpy.databases.tikv.keyspace import KeyCodec
@@ -29,7 +29,7 @@ class Ended(NamedTuple):
     counts: Counter[tuple[int, int]]
     errors: list[tuple[int, int, str, int, str]]
     attempts: dict[str, int]
-    engine: TikvClientEngine
+    engine: TikvLoadGenerator
 
 
 def source_of(**properties: Any) -> OperationSource:
@@ -58,11 +58,11 @@ def run_engine(
     defaults |= {"retries_inserts": False, "key_prefix": b"usertable:", "key_end": b"usertable;"}
     if resolver is not None:
         defaults["transactions"] = (True, True, 0)
-    engine = TikvClientEngine(source, **{**defaults, **arguments})
+    engine = TikvLoadGenerator(source, **{**defaults, **arguments})
     directory = PdDirectory(settings, KeyCodec(is_txn=resolver is not None))
     lookups = PdLookupThread(engine, directory, needs_timestamps=resolver is not None)
     locks = None if resolver is None else LockRequestDispatcher(engine, resolver, 5.0)
-    recorder = Recorder(KINDS, 4, response=False)
+    recorder = LatencyRecorder(KINDS, 4, response=False)
     if connects_first:
         lookups.preload_regions(b"usertable:", b"usertable;")
         engine.connect(time.monotonic_ns() + 20_000_000_000)

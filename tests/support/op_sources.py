@@ -48,7 +48,7 @@ def records(drawn: OperationSource, count: int, first: int = 0) -> list[int]:
 def grow(drawn: OperationSource, limit: int, number: int = 0) -> int:
     """Draw operations and acknowledge all inserts until the number of records reaches the limit. Return the number of
     the next operation."""
-    while drawn.selectable_record_limit < limit:
+    while drawn.readable_range_end < limit:
         operation = drawn.draw(PHASE_RUN, number)
         number += 1
         if operation.kind == INSERT:

@@ -51,7 +51,9 @@ def test_what_is_composed_is_what_the_properties_say() -> None:
     counts = {"recordcount": 1000, "operationcount": 1000}
     one, other = (CoreWorkload.from_config(make_config({**each, **counts}), 7) for each in (made, by_name))
     assert one.settings == other.settings
-    assert one.source.hash_operations(Phase.RUN, 0, 1000) == other.source.hash_operations(Phase.RUN, 0, 1000)
+    assert one.source.compute_workload_checksum(Phase.RUN, 0, 1000) == other.source.compute_workload_checksum(
+        Phase.RUN, 0, 1000
+    )
 
 
 def test_what_is_composed_runs_in_the_engine() -> None:

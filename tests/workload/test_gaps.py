@@ -94,17 +94,17 @@ def test_reads_of_the_latest_records_avoid_a_long_outage():
     workload = workload_with(requestdistribution="latest")
     insert(workload, 20_000, ok=False)
     assert set(reads(workload, 200)) == set(range(10))
-    assert workload.source.unwritten_record_accesses == 0
+    assert workload.source.missing_record_access_count == 0
     for _ in range(10):
         workload.draw_as(OpKind.DELETE, Phase.RUN, 0)
     reads(workload, 7)
-    assert workload.source.unwritten_record_accesses == 7
+    assert workload.source.missing_record_access_count == 7
 
 
 def test_the_failed_inserts_of_a_load():
     source = workload_with(recordcount=200).source
     for number in range(150):
         source.acknowledge_load_insert(number, not 60 <= number < 130 and number != 3)
-    assert (source.loaded_record_count, source.first_unfinished_load_insert) == (3, 150)
+    assert (source.loaded_record_count, source.finished_load_insert_count) == (3, 150)
     assert source.failed_load_inserts(0, 150) == [range(3, 4), range(60, 130)]
     assert source.failed_load_inserts(61, 128) == [range(61, 128)]

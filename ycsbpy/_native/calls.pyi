@@ -11,7 +11,7 @@ from typing import Self, final
 
 @final
 class TikvCallSender:
-    """Passes key-value calls from an asyncio event loop to the C++ TiKV client, ``TikvClientEngine``.
+    """Passes key-value calls from an asyncio event loop to the C++ TiKV client, ``TikvLoadGenerator``.
 
     Failed calls raise the exceptions of the module given as ``contract`` (``ycsbpy.drivers.access``). A transaction
     fails if it lasts longer than ``timeout_ns``.
@@ -29,7 +29,7 @@ class TikvCallSender:
         """The number of pending calls, excluding rollbacks and heartbeats."""
 
     @property
-    def result_pickup_delay_ns(self) -> int:
+    def total_event_loop_lag_ns(self) -> int:
         """The total time that completed calls have waited for Python to process their results."""
 
 @final

@@ -50,7 +50,7 @@ class Rows(list[tuple[Any, ...]]):
     _bytes_written: int
 
 @final
-class TransactionGuard:
+class TransactionErrorState:
     """Stops a transaction from sending more statements after one has failed.
 
     The error may have made the server end the transaction. Each later statement would then autocommit.
@@ -73,7 +73,7 @@ class SqlStatement:
 
     Only for PostgreSQL:
 
-    - ``types``: the placeholders' SQL types, which are fetched from the server once.
+    - ``parameter_types``: the placeholders' SQL types, which are fetched from the server once.
     - ``origins``: for each parameter, the index of its type among those types.
     - ``is_uncached``: whether the server should not keep the prepared statement.
     """
@@ -87,7 +87,7 @@ class SqlStatement:
     """Whether result rows are returned as empty tuples, because the caller only counts them."""
 
     @property
-    def types(self) -> Any: ...
+    def parameter_types(self) -> Any: ...
     @property
     def rewriter(self) -> Any: ...
     def __new__(
@@ -165,11 +165,11 @@ class SqlSender:
     """
 
     session_factory: Any
-    guard: TransactionGuard | None
+    txn_error_state: TransactionErrorState | None
     _channel: SqlChannel | None
     _connect_task: Task[None] | None
     _has_committed: bool
-    _is_released: bool
+    _is_connection_released: bool
 
     def __init__(self, session_factory: object) -> None: ...
     def sql(self, text: str, values: Sequence[object] = ()) -> Awaitable[Rows]:
@@ -191,7 +191,7 @@ class SqlSender:
     def _detach_channel(self) -> SqlChannel | None:
         """Detach the connection from this session. Return the connection if it can be reused."""
 
-class TransactionSender(SqlSender):
+class SqlTransactionBase(SqlSender):
     """Sends the SQL statements of one transaction.
 
     The transaction borrows the connection of ``outer``, the session that began it. The Python subclass,
@@ -245,7 +245,7 @@ class BufferedInsert:
 class InsertBatch:
     """Buffered rows of one ``INSERT`` statement, with all their values in one flat list."""
 
-    insert: Any
+    insert_statement: Any
     values: list[object]
     rows: int
 
@@ -276,7 +276,7 @@ class InsertBuffer:
     def close(self) -> None:
         """Discard the buffered batches, and make ``try_add`` reject further rows."""
 
-    def end_record(self) -> None:
+    def batch_pending_rows(self) -> None:
         """Group the newly buffered rows into batches by ``INSERT`` statement.
 
         Call this after adding all rows of one logical record, such as an order and its order lines.

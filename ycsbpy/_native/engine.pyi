@@ -1,6 +1,6 @@
 """The C++ load generators, which run one phase of a workload on threads that do not need the GIL.
 
-``TikvClientEngine`` is for TiKV, and relies on Python to send its routing lookups to PD. ``DatabaseClientEngine`` is
+``TikvLoadGenerator`` is for TiKV, and relies on Python to send its routing lookups to PD. ``DatabaseLoadGenerator`` is
 for all other databases, and relies on Python to open its connections.
 """
 
@@ -8,7 +8,7 @@ from collections.abc import Callable, Sequence
 from typing import Any, final
 
 from ycsbpy._native.calls import TikvCallSender
-from ycsbpy._native.recording import Recorder
+from ycsbpy._native.recording import LatencyRecorder
 from ycsbpy._native.workload import IntegrityChecker, OperationSource
 from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.drivers.engine_adapter import RecordConstraints
@@ -22,7 +22,7 @@ class OperationQueue:
 
     def __init__(
         self,
-        form: RecordConstraints,
+        record_constraints: RecordConstraints,
         limits: DataLimits,
         *,
         max_bytes: int,
@@ -33,7 +33,7 @@ class OperationQueue:
     ) -> None:
         """Create an empty queue for the operations that Python generates for the native engine.
 
-        - ``form``: the table's field names, and the database's restrictions on names and values.
+        - ``record_constraints``: the table's field names, and the database's restrictions on names and values.
         - ``limits``: which keys, record sizes and operations the database supports.
         - ``blind_updates``: whether an update writes its record without reading it first.
         - ``keeps_key_order``: whether operations on the same key must run in the order of the queue.
@@ -54,7 +54,7 @@ class OperationQueue:
         """
 
     @property
-    def rejected_operation(self) -> Any:
+    def unsupported_operation(self) -> Any:
         """The operation that this queue rejected because the C++ load generator does not support it, or ``None``."""
 
     def generate_operations(
@@ -90,7 +90,7 @@ class OperationQueue:
     def same_key_wait_count(self) -> int:
         """Return how many operations were delayed by an earlier operation on the same key."""
 
-class PhaseEngine:
+class LoadGeneratorBase:
     """The base class of the native engines, which run one phase of a workload.
 
     Times are nanoseconds of ``time.monotonic_ns()``. The methods about TiKV stores return empty results for other
@@ -108,7 +108,7 @@ class PhaseEngine:
     Timing and retries:
 
     - ``schedule``: when operations are due. ``None`` means as fast as possible.
-    - ``catch_up``: the policy for operations more than ``LATE_THRESHOLD_NS`` late, such as ``LATE_OPERATIONS_DROP``.
+    - ``catch_up``: the policy for operations more than ``LATE_THRESHOLD_NS`` late, such as ``BACKLOG_POLICY_DROP``.
     - ``timeout_ns``: the timeout of an operation.
     - ``backoff_ns``: the delay before each retry; the last delay repeats. An empty list disables retries.
     - ``transient_from_start``: the errors to retry before a thread's first successful operation.
@@ -116,7 +116,7 @@ class PhaseEngine:
 
     Measurement:
 
-    - ``recorded_as``: for each operation type, the index of its histograms in the ``Recorder``.
+    - ``recorded_as``: for each operation type, the index of its histograms in the ``LatencyRecorder``.
     - ``absent_as``: the histogram index for unbatched reads that deliberately request a nonexistent key.
     - ``samples``: a queue that receives each operation's timing. Threads wait while it is full.
     - ``logs_read_modify_write_steps``: whether ``samples`` also receives the read and the update inside a
@@ -162,13 +162,13 @@ class PhaseEngine:
     def take_store_request_stats(self) -> list[tuple[int, bytes, int]]: ...
     def take_latency_breakdown(self) -> list[tuple[int, str, int]]: ...
     def take_key_sample(self) -> list[tuple[bytes, int, int]]: ...
-    def merge_latencies_into(self, recorder: Recorder) -> None:
+    def merge_latencies_into(self, recorder: LatencyRecorder) -> None:
         """Move the latencies measured since the last call into ``recorder``.
 
         Raises ``ValueError`` if the recorder has too few operation types.
         """
 
-    def merge_rmw_latencies_into(self, recorder: Recorder) -> None:
+    def merge_rmw_latencies_into(self, recorder: LatencyRecorder) -> None:
         """Move the separate latencies of each read-modify-write's read step and write step into ``recorder``."""
 
     @property
@@ -178,7 +178,7 @@ class PhaseEngine:
         """The error that ended a thread unexpectedly; empty if there was none."""
 
 @final
-class TikvClientEngine(PhaseEngine):
+class TikvLoadGenerator(LoadGeneratorBase):
     """The C++ load generator for TiKV. It runs one load, warm-up or run with the operations from ``source``.
 
     Threads and connections:
@@ -234,10 +234,10 @@ class TikvClientEngine(PhaseEngine):
         txn_timestamps: int = 1,
         **general: Any,
     ) -> None: ...
-    def update_regions(self, response: bytes, field: int) -> tuple[int, bytes]:
+    def update_regions(self, response: bytes, protobuf_field: int) -> tuple[int, bytes]:
         """Update the engine's Region cache from a serialised PD response.
 
-        ``field`` is the protobuf field with the Regions: 4 in a ``ScanRegionsResponse``, 2 in a
+        ``protobuf_field`` is the protobuf field with the Regions: 4 in a ``ScanRegionsResponse``, 2 in a
         ``BatchScanRegionsResponse``. Returns the number of Regions, and the last one's end key as PD encodes it. Raises
         ``ValueError`` if the response is invalid.
         """
@@ -261,7 +261,7 @@ class TikvClientEngine(PhaseEngine):
     def complete_pd_queries(self, problem: str = "") -> None:
         """Notify the engine that its last PD queries are complete.
 
-        Pass the results to ``TikvClientEngine.update_regions``, ``set_store_address`` and ``set_pd_leader`` first.
+        Pass the results to ``TikvLoadGenerator.update_regions``, ``set_store_address`` and ``set_pd_leader`` first.
         ``problem`` is the error message if PD did not respond.
         """
 
@@ -360,7 +360,7 @@ class NativeSocket:
     def close(self) -> None: ...
 
 @final
-class DatabaseClientEngine(PhaseEngine):
+class DatabaseLoadGenerator(LoadGeneratorBase):
     """The C++ load generator for databases other than TiKV. It runs one load, warm-up or run.
 
     - ``codec``: the name of the wire protocol's implementation in ``ext/servers/worker/codecs.cpp``.
@@ -398,7 +398,7 @@ class DatabaseClientEngine(PhaseEngine):
     def set_connect_error(self, pool: int, problem: str) -> None:
         """Set the error message for requests that time out because a pool cannot connect. An empty string clears it."""
 
-    def broadcast(self, update: Sequence[bytes | str | int]) -> None:
+    def send_update_to_all_threads(self, update: Sequence[bytes | str | int]) -> None:
         """Pass a database-specific update, such as a change of the cluster's topology, to every engine thread."""
 
     def statement_counts(self) -> list[dict[str, Any]]:

@@ -2,7 +2,7 @@
 
 from typing import final
 
-from ycsbpy._native.recording import Recorder
+from ycsbpy._native.recording import LatencyRecorder
 
 @final
 class FakeTikvStores:
@@ -31,7 +31,7 @@ class FakeTikvStores:
         """Serve in the calling thread until another thread calls ``stop``. Releases the GIL."""
 
     def stop(self) -> None: ...
-    def merge_latencies_into(self, recorder: Recorder) -> None:
+    def merge_latencies_into(self, recorder: LatencyRecorder) -> None:
         """Move the server-side latencies measured since the last call into ``recorder``.
 
         All latencies go into a single histogram, so create the recorder with ``kinds=1, outcomes=1``. Latencies are

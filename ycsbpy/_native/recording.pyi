@@ -133,7 +133,7 @@ class SampleQueue:
     def csv_header(self) -> str:
         """The header line of the CSV file."""
 
-    def take(self, wait_ns: int) -> bytes | None:
+    def take_csv_lines(self, wait_ns: int) -> bytes | None:
         """Remove all queued samples, and return them as CSV lines.
 
         Waits up to ``wait_ns`` for samples to accumulate. Returns ``None`` if the queue is closed and empty.
@@ -147,7 +147,7 @@ class SampleQueue:
         """The total time for which recorders were blocked because the queue was full."""
 
 @final
-class Recorder:
+class LatencyRecorder:
     """Records the latencies of one event loop or thread, by kind of operation and outcome.
 
     It records service times and, with ``response``, also response times. It has no locks: call `take_histograms` from

@@ -118,7 +118,7 @@ class OperationSource:
         ``ValueError`` if `phase_kind` is invalid.
         """
 
-    def draw_as(self, kind: int, phase_kind: int, operation_number: int) -> Operation:
+    def generate_of_type(self, kind: int, phase_kind: int, operation_number: int) -> Operation:
         """Generate operation `operation_number` with a fixed type, such as read or update, instead of a random one.
 
         A batch needs this, because all its rows must have the same type. Raises ``ValueError`` if `kind` is unknown or
@@ -140,7 +140,7 @@ class OperationSource:
         """The number of records that the load has written, up to the first failed or pending insert."""
 
     @property
-    def first_unfinished_load_insert(self) -> int:
+    def finished_load_insert_count(self) -> int:
         """The count of the load's inserts before the first unfinished one. Failed inserts count as finished.
 
         For example, the count is 2 if inserts 0, 1 and 3 have finished.
@@ -153,7 +153,7 @@ class OperationSource:
         """
 
     @property
-    def finished_inserts(self) -> int:
+    def finished_insert_count(self) -> int:
         """The number of inserts that this process has finished without a gap, in the warm-up and the run.
 
         For example, the number is 2 if inserts 0, 1 and 3 have finished.
@@ -172,7 +172,7 @@ class OperationSource:
         """
 
     @property
-    def unwritten_record_accesses(self) -> int:
+    def missing_record_access_count(self) -> int:
         """The number of operations that accessed a record whose insert had failed.
 
         Key selection normally avoids such records, but gives up after a limited number of random tries.
@@ -183,7 +183,7 @@ class OperationSource:
         """The number of the oldest live record, which the next delete removes."""
 
     @property
-    def selectable_record_limit(self) -> int:
+    def readable_range_end(self) -> int:
         """The exclusive upper bound of the record indexes that operations can choose.
 
         It starts at the number of loaded records, and grows as inserts finish. See
@@ -203,7 +203,7 @@ class OperationSource:
     def key(self, record: int) -> bytes:
         """Return the key of a record, without the table's prefix."""
 
-    def hash_operations(self, phase_kind: int, first: int, count: int, row: bool = False) -> int:
+    def compute_workload_checksum(self, phase_kind: int, first: int, count: int, row: bool = False) -> int:
         """Generate `count` operations, and return a 64-bit hash of their bytes to check reproducibility.
 
         The result is the sum of the operations' hashes modulo 2^64, so a range can be hashed in pieces. If `row` is
@@ -309,9 +309,9 @@ LATE_THRESHOLD_NS: Final[int]
 """The delay after its scheduled start beyond which an operation counts as late."""
 NEVER_NS: Final[int]
 """The due time that means "never", for operations beyond the end of the schedule."""
-LATE_OPERATIONS_BURST: Final[int]
-LATE_OPERATIONS_DOUBLE_RATE: Final[int]
-LATE_OPERATIONS_DROP: Final[int]
+BACKLOG_POLICY_SEND_AT_ONCE: Final[int]
+BACKLOG_POLICY_SPEED_UP: Final[int]
+BACKLOG_POLICY_DROP: Final[int]
 
 @final
 class Schedule:
@@ -383,7 +383,7 @@ class IntegrityChecker:
     def last_logged_record_plus_one(self) -> int:
         """One more than the highest record number that earlier runs wrote, according to their log files."""
 
-    def set_first_optional_record(self, record: int) -> None:
+    def set_loaded_range_end(self, record: int) -> None:
         """Set the exclusive end of the record numbers that the initial load wrote.
 
         Verification requires all lower records to exist. Other records must exist only if a write to them was logged.
@@ -414,11 +414,11 @@ class ReadResultDecoder(Generic[_Item]):
 class OperationDispenserBase:
     """Hands out operation numbers to the clients of a phase. The native base class of ``OperationDispenser``."""
 
-    count: Final[int | None]
+    max_operations: Final[int | None]
     shard: Any
     schedule: Any
     deadline_ns: Final[int | None]
-    operations_taken: int
+    assigned_operation_count: int
     operations_begun: int
     late_operations_dropped: int
     """The number of operations that were dropped because they were late."""
@@ -431,7 +431,7 @@ class OperationDispenserBase:
     def next_operation_number(self) -> int | None:
         """Return the next operation number, or ``None`` when the phase has ended."""
 
-    def allowed_start_ns(self, number: int, due_ns: int, now_ns: int) -> int | None:
+    def rate_limited_start_ns(self, number: int, due_ns: int, now_ns: int) -> int | None:
         """Return the time at which an operation may start, or ``None`` if it is dropped for being late."""
 
     def try_begin_operation(self, now_ns: int) -> bool:
@@ -456,7 +456,7 @@ def bind_driver_methods(
     """Wrap each driver method in a function that takes an ``Operation`` and passes on its key, fields and values."""
 
 @final
-class SchedulerBypassCoroutine(Coroutine[Any, Any, None]):
+class FastCoroutineWrapper(Coroutine[Any, Any, None]):
     """Wraps a coroutine so that a database response resumes it directly, bypassing asyncio's task scheduling.
 
     This only saves CPU time; the coroutine behaves as it would without the wrapper.
@@ -495,10 +495,10 @@ class ClientLoop:
         check: Callable[..., object],
         not_started: object,
     ) -> None: ...
-    async def run(self, key_order_slot: object) -> None:
+    async def run(self, same_key_waiter: object) -> None:
         """Run one client, which executes operations one after another until the phase ends.
 
-        ``key_order_slot`` keeps operations on the same key in order: the client waits on it until the earlier ones have
+        ``same_key_waiter`` keeps operations on the same key in order: the client waits on it until the earlier ones have
         finished. Pass ``None`` if the order does not matter.
 
         The client yields after occupying the event loop for a millisecond. This keeps the progress display and Ctrl-C
@@ -519,13 +519,13 @@ class OperationChooser:
 class CallCounters:
     """Counts the database calls, keys, bytes and retries of one scenario function. See ``measure.call_counts``."""
 
-    call_totals: Final[dict[str, int]]
+    db_call_stats: Final[dict[str, int]]
     custom_event_counts: Final[dict[str, int]]
     expected_error_counts: Final[dict[str, int]]
     statements: Mapping[str, Any]
     """The ``StatementCounter`` of each statement or command, by its text."""
     stats_by_kv_method: Final[dict[str, Any]]
-    """The counters of each key-value method: ``count``, ``failed``, ``sum_ns``, ``max_ns`` and ``places`` (call
+    """The counters of each key-value method: ``max_operations``, ``failed``, ``sum_ns``, ``max_ns`` and ``places`` (call
     sites)."""
     def count_retried_statement(self, backoff_ns: int) -> None: ...
 
@@ -562,14 +562,14 @@ class ScenarioFunctionCaller:
     async def execute(self, operation: Operation) -> Any: ...
 
 @final
-class LoadFunctionLoop:
+class RecordRangeLoader:
     """Loads a non-empty range of records in one transaction, by calling the user's function once per record.
 
     Awaiting it returns the number of records loaded. It stops early if the transaction reaches its maximum size.
     """
 
     def __init__(
-        self, db: DbHandleBase, function: object, source: OperationRngFactory, records: range, blocks: object
+        self, db: DbHandleBase, function: object, source: OperationRngFactory, records: range, size_limits: object
     ) -> None: ...
     def __await__(self) -> Generator[Any, None, int]: ...
 

@@ -11,7 +11,7 @@ from ycsbpy.errors import NotSupportedError
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-    from ycsbpy._native.engine import OperationQueue, PhaseEngine
+    from ycsbpy._native.engine import LoadGeneratorBase, OperationQueue
     from ycsbpy._native.workload import OperationSource
     from ycsbpy.measure.call_counts import CallCounts
     from ycsbpy.ops import Operation, Phase, Result
@@ -99,7 +99,7 @@ class SingleStatementOperation:
 class NativeEngine(ABC):
     """A native engine together with its Python background tasks, such as reconnects and topology queries."""
 
-    engine: PhaseEngine
+    engine: LoadGeneratorBase
 
     @abstractmethod
     def connect(self, timeout_s: float) -> None:

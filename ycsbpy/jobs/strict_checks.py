@@ -77,7 +77,7 @@ def workload_from_write_logs(
             if os.path.isfile(log):  # noqa: PTH113  it raises nothing
                 _check_write_log_version(log)
             raise UsageError(f"{log}: {error}") from None
-    data.set_first_optional_record(min((gap.start for gap in gaps), default=loaded_end))
+    data.set_loaded_range_end(min((gap.start for gap in gaps), default=loaded_end))
     if data.last_logged_record_plus_one > loaded_end:  # runs have inserted records
         config = config.with_value(
             "recordcount", str(max(loaded.recordcount, data.last_logged_record_plus_one)), "--log"

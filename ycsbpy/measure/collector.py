@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy._native.recording import LatencyCounts, Recorder
+from ycsbpy._native.recording import LatencyCounts, LatencyRecorder
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.summary import (
@@ -41,13 +41,13 @@ HistogramsByKey = dict[HistogramKey, LatencyCounts]
 
 def new_latency_recorder(
     *, paced: bool, samples: SampleQueue | None = None, names: Sequence[str] = KIND_NAMES
-) -> Recorder:
+) -> LatencyRecorder:
     """Create a latency recorder with a histogram for each operation name and outcome.
 
     Set ``paced`` if the phase has a target rate. Latencies are then also measured from each operation's scheduled
     start.
     """
-    return Recorder(len(names), len(Outcome), response=paced, samples=samples)
+    return LatencyRecorder(len(names), len(Outcome), response=paced, samples=samples)
 
 
 class ErrorLog:
@@ -97,12 +97,12 @@ class LatencyCollector:
 
     def __init__(
         self,
-        recorders: Sequence[Recorder],
+        recorders: Sequence[LatencyRecorder],
         origin_ns: int,
         *,
         paced: bool,
         sinks: Sequence[WindowSink] = (),
-        inner: Recorder | None = None,
+        inner: LatencyRecorder | None = None,
         names: Sequence[str] = KIND_NAMES,
         keeps_all_windows: bool = True,
     ) -> None:

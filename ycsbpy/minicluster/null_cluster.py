@@ -183,9 +183,9 @@ def _answer(stores: FakeTikvStores) -> None:
 
 
 def _times(stores: FakeTikvStores) -> dict[str, int]:
-    from ycsbpy._native.recording import Recorder
+    from ycsbpy._native.recording import LatencyRecorder
 
-    recorder = Recorder(1, 1, response=False)
+    recorder = LatencyRecorder(1, 1, response=False)
     stores.merge_latencies_into(recorder)
     counts = recorder.take_histograms().get((0, 0, False))
     if counts is None:

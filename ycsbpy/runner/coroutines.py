@@ -10,7 +10,7 @@ import asyncio
 from contextlib import nullcontext
 from typing import TYPE_CHECKING
 
-from ycsbpy._native.workload import ClientLoop, ScenarioFunctionCaller, SchedulerBypassCoroutine
+from ycsbpy._native.workload import ClientLoop, FastCoroutineWrapper, ScenarioFunctionCaller
 from ycsbpy.runner.driver_calls import (
     interrupted_result,
     make_dispatch_table,
@@ -107,7 +107,7 @@ class _CoroutineClients(ClientLoop):
         directly on a database response, bypassing asyncio's scheduler."""
         client = self.run_client(number)
         if self._phase.call_counters and all(hasattr(asyncio, name) for name in _ASYNCIO_PRIVATE_FUNCTIONS):
-            return asyncio.create_task(SchedulerBypassCoroutine(client))
+            return asyncio.create_task(FastCoroutineWrapper(client))
         return asyncio.create_task(client)
 
     async def run_client(self, number: int) -> None:

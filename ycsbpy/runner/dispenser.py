@@ -35,7 +35,7 @@ class UnsentOperationCounts(NamedTuple):
 class OperationDispenser(OperationDispenserBase):
     """Hands out operation numbers to the clients of a phase.
 
-    A client calls ``next_operation_number`` for a number, and waits until ``allowed_start_ns``. It then calls
+    A client calls ``next_operation_number`` for a number, and waits until ``rate_limited_start_ns``. It then calls
     ``try_begin_operation``, which fails if the phase has ended.
 
     - ``shard``: this process's share of the phase. Only its operations are handed out and counted.
@@ -66,9 +66,9 @@ class OperationDispenser(OperationDispenserBase):
             due = max(
                 due, self.shard.operations_in_shard(self.schedule.count_operations_due_before(self.stopped_at_ns))
             )
-            if self.count is not None:
-                due = min(due, self.count)
-        planned = due if self.count is None else self.count
+            if self.max_operations is not None:
+                due = min(due, self.max_operations)
+        planned = due if self.max_operations is None else self.max_operations
         return UnsentOperationCounts(planned, due - self.operations_begun, planned - due)
 
     def backlog_wait_histogram(self) -> Iterable[tuple[int, int]]:

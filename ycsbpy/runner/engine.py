@@ -29,8 +29,8 @@ from ycsbpy.runner.phase_state import ClientsResult
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Coroutine, Mapping, Sequence
 
-    from ycsbpy._native.engine import OperationQueue, PhaseEngine
-    from ycsbpy._native.recording import Recorder
+    from ycsbpy._native.engine import LoadGeneratorBase, OperationQueue
+    from ycsbpy._native.recording import LatencyRecorder
     from ycsbpy.clock import Clock
     from ycsbpy.drivers.engine_adapter import NativeEngine, NativeEngineAdapter
     from ycsbpy.measure.sinks import MeasurementSinks
@@ -137,13 +137,15 @@ class EngineCountsReader:
     If the engine serves only as the network layer for Python clients, it counts just the network requests.
     """
 
-    def __init__(self, engine: PhaseEngine) -> None:
+    def __init__(self, engine: LoadGeneratorBase) -> None:
         self._engine = engine
 
     def request_counts(self) -> Attempts:
         return Attempts(int(self._engine.operation_totals()["requests"]), self._engine.failed_attempts_by_error())
 
-    def collect_latencies_and_counters(self, recorder: Recorder, inner_recorder: Recorder) -> EngineCounts:
+    def collect_latencies_and_counters(
+        self, recorder: LatencyRecorder, inner_recorder: LatencyRecorder
+    ) -> EngineCounts:
         """Collect the C++ engine's new latency measurements, and return its operation and error counts.
 
         Whole operations go to ``recorder``. The read and the update inside each read-modify-write go to
@@ -225,7 +227,7 @@ class ConnectedEngine(EngineCountsReader):
         return EngineResult(_collect_client_stats(engine, origin_ns), begun, dropped, stopped_by, stopped_ns)
 
 
-def _collect_client_stats(engine: PhaseEngine, origin_ns: int) -> ClientsResult:
+def _collect_client_stats(engine: LoadGeneratorBase, origin_ns: int) -> ClientsResult:
     return ClientsResult(
         ended_ns=int(engine.operation_totals()["ended_ns"]) or origin_ns,
         request_attempts=EngineCountsReader(engine).request_counts(),

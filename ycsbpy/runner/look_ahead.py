@@ -253,7 +253,7 @@ class OperationPregenerator:
         operations that were generated for the engine but never sent."""
         generated = self._unsent_operations
         if not generated and self.queue.unsupported_reason:
-            generated = [self.queue.rejected_operation]
+            generated = [self.queue.unsupported_operation]
         generated = [*generated, *self._order_dependent_inserts]
         if self._plan.batch_size > 1:
             generated = [operation for batch in generated for operation in batch]

@@ -27,9 +27,9 @@ if TYPE_CHECKING:
 __all__ = ["CATCH_UP_POLICIES", "LATE_THRESHOLD_NS", "Schedule", "make_send_schedule"]
 
 CATCH_UP_POLICIES = {
-    "burst": native.LATE_OPERATIONS_BURST,
-    "paced": native.LATE_OPERATIONS_DOUBLE_RATE,
-    "none": native.LATE_OPERATIONS_DROP,
+    "burst": native.BACKLOG_POLICY_SEND_AT_ONCE,
+    "paced": native.BACKLOG_POLICY_SPEED_UP,
+    "none": native.BACKLOG_POLICY_DROP,
 }
 """Maps each catch-up policy to its native constant. Operations more than ``LATE_THRESHOLD_NS`` behind schedule are sent
 at once (``burst``), sent at twice the target rate (``paced``), or dropped (``none``)."""

@@ -22,7 +22,7 @@ from ycsbpy.runner.retries import InsertRetries
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from ycsbpy._native.recording import Recorder
+    from ycsbpy._native.recording import LatencyRecorder
     from ycsbpy._native.workload import CallCounters, ClientContext
     from ycsbpy.clock import Clock
     from ycsbpy.drivers.base import Driver, SyncDriver
@@ -92,10 +92,10 @@ class PhaseState:
         )
         paced = schedule is not None
         sinks.begin(self.started_wall_ns, self.origin_ns, paced=paced)
-        self.recorder: Recorder = new_latency_recorder(
+        self.recorder: LatencyRecorder = new_latency_recorder(
             paced=paced, samples=sinks.samples, names=self.workload.kind_names
         )
-        self.inner_recorder: Recorder = new_latency_recorder(
+        self.inner_recorder: LatencyRecorder = new_latency_recorder(
             paced=paced, samples=sinks.samples if sinks.logs_read_modify_write_steps else None
         )
         """Records the reads and updates inside of read-modify-writes."""
@@ -121,7 +121,7 @@ class PhaseState:
         return {
             name: _snapshot_call_counts(tally)
             for name, tally in self.call_counters.items()
-            if any(tally.call_totals.values())
+            if any(tally.db_call_stats.values())
         }
 
     def operations_in_flight(self) -> dict[object, str]:
@@ -162,7 +162,7 @@ def _snapshot_call_counts(tally: CallCounters) -> CallCounts:
 def _sum_call_counters(tally: CallCounters) -> dict[str, Any]:
     """Return the total calls, keys and bytes for one operation type, including the keys and bytes of its SQL
     statements."""
-    sums = dict(tally.call_totals)
+    sums = dict(tally.db_call_stats)
     for name in ("keys_found", "keys_absent", "bytes_read", "bytes_written"):
         sums[name] += sum(getattr(counts, name) for counts in tally.statements.values())
     return sums

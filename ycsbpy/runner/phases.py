@@ -223,7 +223,9 @@ class _PhaseRun:
         """Run the rest of the phase in Python, starting after the last operation that the native engine took."""
         self._fetch_engine_counters()
         self._engine, self._counting_engine, self._engine_name = None, None, "mixed"
-        self._dispenser.operations_taken = self._dispenser.operations_begun + self._dispenser.late_operations_dropped
+        self._dispenser.assigned_operation_count = (
+            self._dispenser.operations_begun + self._dispenser.late_operations_dropped
+        )
         await self._connected.connect_python_clients(reason)
         self._counting_engine = await self._connected.start_engine_for_python_clients()
         self._state.set_python_workload(self._connected.workload)

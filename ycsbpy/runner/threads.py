@@ -171,7 +171,7 @@ class _ThreadClient:
             if dispenser.schedule is not None:
                 with shared.lock:
                     intended = dispenser.schedule.due_ns(number)
-                    begins = dispenser.allowed_start_ns(number, intended, now_ns())
+                    begins = dispenser.rate_limited_start_ns(number, intended, now_ns())
                 if begins is None:
                     phase.record_dropped_operation(operation, intended)
                     workload.completed(phase_kind, operation, NOT_STARTED_RESULT)

@@ -15,7 +15,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
-from ycsbpy._native.workload import LoadFunctionLoop, OperationRngFactory
+from ycsbpy._native.workload import OperationRngFactory, RecordRangeLoader
 from ycsbpy.drivers.sessions import StatementError
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.measure.skipped_records import SKIPPED_RECORDS_EVENT
@@ -186,7 +186,7 @@ class BatchLoader:
                     *self.committed_batch_log.sql_to_mark_batch_started(self.record_number_offset + records.start)
                 ).close()
                 transaction.end_record()
-            count = await LoadFunctionLoop(db, function, source, records, self)
+            count = await RecordRangeLoader(db, function, source, records, self)
             await db._measure_db_request(
                 self._flush_and_save_progress(transaction, _shift_range(records[:count], self.record_number_offset))
             )

@@ -158,7 +158,7 @@ class CoreWorkload(Workload):
         return size * count // max(1, rows)
 
     def draw_as(self, kind: OpKind, phase: Phase, number: int) -> Operation:
-        return self._source.draw_as(kind, phase, number)
+        return self._source.generate_of_type(kind, phase, number)
 
     def completed(self, phase: Phase, operation: Operation, result: Result) -> None:
         if phase == _LOAD:

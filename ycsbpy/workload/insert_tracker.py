@@ -78,7 +78,7 @@ class InsertTracker:
     def fetch_insert_results(self) -> None:
         """Update this tracker with the inserts that have succeeded or failed since the last call, by querying the C++
         operation generator."""
-        source, settled = self.source, self.source.finished_inserts
+        source, settled = self.source, self.source.finished_insert_count
         if settled == self.finished_inserts:
             return
         failed = source.failed_inserts(self.finished_inserts, settled)

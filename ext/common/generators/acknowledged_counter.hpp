@@ -66,7 +66,7 @@ class BasicAcknowledgedCounter {
         if (fits_in_completion_bitmap(word)) {
             set_completion_bits(word, completion_bit_mask(offset));
         } else {
-            store_in_overflow_map(offset);
+            defer_completion(offset);
         }
         advance_completed_prefix();
     }
@@ -96,7 +96,7 @@ class BasicAcknowledgedCounter {
     [[nodiscard]] static constexpr std::uint64_t completion_bit_mask(std::uint64_t offset) noexcept {
         return std::uint64_t{1} << (offset % 64);
     }
-    [[nodiscard]] static constexpr bool set_bit_means_completed(std::uint64_t word) noexcept {
+    [[nodiscard]] static constexpr bool completed_bit_value(std::uint64_t word) noexcept {
         return (word / kWords) % 2 == 0;
     }
 
@@ -110,7 +110,7 @@ class BasicAcknowledgedCounter {
 
     void set_completion_bits(std::uint64_t word, std::uint64_t bits) noexcept {
         std::atomic<std::uint64_t>& slot = _ring[word % kWords];
-        if (set_bit_means_completed(word)) {
+        if (completed_bit_value(word)) {
             slot.fetch_or(bits);
         } else {
             slot.fetch_and(~bits);
@@ -122,7 +122,7 @@ class BasicAcknowledgedCounter {
     [[nodiscard]] std::uint64_t count_consecutive_completions(std::uint64_t completed_prefix_length) const noexcept {
         const std::uint64_t word = completed_prefix_length / 64;
         const std::uint64_t bits = _ring[word % kWords].load();
-        const std::uint64_t ended = set_bit_means_completed(word) ? bits : ~bits;
+        const std::uint64_t ended = completed_bit_value(word) ? bits : ~bits;
         return static_cast<std::uint64_t>(
             std::countr_one(ended >> (completed_prefix_length % 64)));  // the shift fills with zeros
     }
@@ -130,7 +130,7 @@ class BasicAcknowledgedCounter {
     void advance_completed_prefix() {
         for (;;) {
             if (_spilled_words.load() != 0) {
-                move_overflow_to_bitmap();
+                apply_deferred_completions();
             }
             std::uint64_t completed_prefix_length = _prefix.load();
             const std::uint64_t ended = count_consecutive_completions(completed_prefix_length);
@@ -142,7 +142,7 @@ class BasicAcknowledgedCounter {
         }
     }
 
-    void store_in_overflow_map(std::uint64_t offset) {
+    void defer_completion(std::uint64_t offset) {
         const std::lock_guard lock(_spill_mutex);
         const std::uint64_t word = offset / 64;
         if (fits_in_completion_bitmap(word)) {
@@ -156,7 +156,7 @@ class BasicAcknowledgedCounter {
         }
     }
 
-    void move_overflow_to_bitmap() {
+    void apply_deferred_completions() {
         const std::lock_guard lock(_spill_mutex);
         while (!_spill.empty() && fits_in_completion_bitmap(_spill.begin()->first)) {
             set_completion_bits(_spill.begin()->first, _spill.begin()->second);

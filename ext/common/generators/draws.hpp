@@ -37,7 +37,7 @@ class ZipfCache {
     std::size_t _replaced = 0;
 };
 
-class OperationRandom {
+class PerOperationRng {
   public:
     void seed_for_operation(std::uint64_t seed, PhaseKind phase_kind, std::uint64_t operation_number) noexcept {
         _rng = RngFactory(seed, phase_kind).stream(operation_number);

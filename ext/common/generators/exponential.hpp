@@ -21,13 +21,13 @@ class TruncatedExponential {
     TruncatedExponential(double fraction, double newest) noexcept : _rate(-portable::log(1 - fraction) / newest) {}
 
     /// Sample an exponentially distributed integer in [0, n) from 64 random bits. Requires n > 0.
-    [[nodiscard]] std::uint64_t sample_offset(std::uint64_t draw, std::uint64_t n) noexcept {
+    [[nodiscard]] std::uint64_t sample_integer(std::uint64_t random_bits, std::uint64_t n) noexcept {
         if (n != _n) {
             _n = n;
             const double length = _rate * static_cast<double>(n);
             _mass = length < kFullMassThreshold ? 1 - portable::exp(-length) : 1;
         }
-        const double x = -portable::log(1 - to_unit_interval(draw) * _mass) / _rate;
+        const double x = -portable::log(1 - to_unit_interval(random_bits) * _mass) / _rate;
         if (x >= 0x1p62) {
             return n - 1;
         }

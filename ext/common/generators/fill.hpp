@@ -1,8 +1,8 @@
 // Generates random printable bytes quickly, because this is most of the work of a load.
 //
-// `fill_random_scalar` is the reference. CPUs with AVX-512 use `fill_avx512`, which computes eight draws at a time and
-// writes the same bytes (a test compares them). The choice is made at run time. There is no AVX2 version: AVX2 has no
-// 64-bit multiplication, which SplitMix64 needs, and emulating it gained too little.
+// `fill_random_without_simd` is the reference. CPUs with AVX-512 use `fill_avx512`, which computes eight draws at a
+// time and writes the same bytes (a test compares them). The choice is made at run time. There is no AVX2 version: AVX2
+// has no 64-bit multiplication, which SplitMix64 needs, and emulating it gained too little.
 #pragma once
 
 #include <cstddef>
@@ -29,7 +29,8 @@ using Fill = char* (*)(std::uint64_t state, std::uint64_t gamma, char* out, std:
     return (draw & 0x3F3F3F3F3F3F3F3F) + 0x2020202020202020;
 }
 
-inline char* fill_random_scalar(std::uint64_t state, std::uint64_t gamma, char* out, std::size_t length) noexcept {
+inline char* fill_random_without_simd(std::uint64_t state, std::uint64_t gamma, char* out,
+                                      std::size_t length) noexcept {
     SplitMix64 rng(state, gamma);
     char* const last = out + length / 8 * 8;
     for (; out != last; out += 8) {
@@ -87,7 +88,7 @@ YCSBPY_AVX512 inline char* fill_avx512(std::uint64_t state, std::uint64_t gamma,
         return fill_avx512;
     }
 #endif
-    return fill_random_scalar;
+    return fill_random_without_simd;
 }
 
 }  // namespace ycsbpy::values

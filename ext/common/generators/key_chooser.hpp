@@ -23,12 +23,12 @@ class KeyChooser {
     explicit KeyChooser(const WorkloadSpec& spec) noexcept
         : _distribution(spec.requestdistribution),
           _slots(spec),
-          _slot_modulo(_slots.count()),
+          _slot_modulo(_slots.key_count()),
           _loaded_count(spec.insertcount),
           _hot_count(hot_record_count(spec)),
           _hot_op_fraction(spec.hotspotopnfraction),
           _exact_zipf(spec.zipfian_exponent),
-          _permutation(shuffled_zipf_rank_count()),
+          _permutation(key_permutation_size()),
           _exponential(make_exponential(spec)) {}
 
     /// Choose the record that operation `number` accesses, and return the record's index in insertion order.
@@ -49,7 +49,7 @@ class KeyChooser {
                 if (live.front < _loaded_count) {
                     return uniform(rng, restrict_to_loaded_records(live));
                 }
-                keys.count_unwritten_record_access();
+                keys.count_missing_record_access();
             }
         }
         return position;
@@ -90,7 +90,7 @@ class KeyChooser {
             case RequestDistribution::hotspot:
                 return sample_hotspot_record(rng, restrict_to_loaded_records(live));
             case RequestDistribution::exponential:
-                return live.limit - 1 - _exponential.sample_offset(rng.next(), live.size());
+                return live.limit - 1 - _exponential.sample_integer(rng.next(), live.size());
             case RequestDistribution::sequential:
                 return live.front + number % restrict_to_loaded_records(live).size();
         }
@@ -119,8 +119,8 @@ class KeyChooser {
     [[nodiscard]] std::uint64_t sample_exact_zipfian(SplitMix64& rng, ExistingRecords::Range live) noexcept {
         resize_key_space(live);
         return sample_existing_record(live, [&] {
-            const std::uint64_t rank = _exact_zipf.rank(rng, _slots.count()) - 1;
-            return rank < shuffled_zipf_rank_count() ? _permutation.permute(rank) : rank;
+            const std::uint64_t rank = _exact_zipf.rank(rng, _slots.key_count()) - 1;
+            return rank < key_permutation_size() ? _permutation.permute(rank) : rank;
         });
     }
 
@@ -128,14 +128,15 @@ class KeyChooser {
     ///
     /// With YCSB's default skew, this includes records that the run has yet to insert. A custom skew uses only
     /// existing, preloaded records, because it may send most requests to a single one.
-    [[nodiscard]] std::uint64_t shuffled_zipf_rank_count() const noexcept {
-        return _exact_zipf.exponent() == kYcsbZipfExponent ? _slots.count() : std::max<std::uint64_t>(1, _loaded_count);
+    [[nodiscard]] std::uint64_t key_permutation_size() const noexcept {
+        return _exact_zipf.exponent() == kYcsbZipfExponent ? _slots.key_count()
+                                                           : std::max<std::uint64_t>(1, _loaded_count);
     }
 
     void resize_key_space(ExistingRecords::Range live) noexcept {
         if (_slots.resize_for_records(live.size())) [[unlikely]] {
-            _slot_modulo = FastModulo(_slots.count());
-            _permutation = Permutation(shuffled_zipf_rank_count());
+            _slot_modulo = FastModulo(_slots.key_count());
+            _permutation = Permutation(key_permutation_size());
         }
     }
 

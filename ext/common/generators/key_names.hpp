@@ -139,7 +139,7 @@ class KeyFormatter {
             std::memcpy(out, _prefix.data(), _prefix.size());
         }
         out += _prefix.size();
-        const decimal::DecimalDigits digits(number_in_key(record));
+        const decimal::DecimalDigits digits(hash_unless_ordered(record));
         if (digits.count() < _padding) [[unlikely]] {
             std::memset(out, '0', _padding - digits.count());
             out += _padding - digits.count();
@@ -148,7 +148,7 @@ class KeyFormatter {
     }
 
   private:
-    [[nodiscard]] std::uint64_t number_in_key(std::uint64_t record) const noexcept {
+    [[nodiscard]] std::uint64_t hash_unless_ordered(std::uint64_t record) const noexcept {
         if (_order == KeyOrder::ordered) {
             return record;
         }

@@ -13,9 +13,9 @@
 
 namespace ycsbpy {
 
-class KeySuffixes {
+class KeyPadder {
   public:
-    explicit KeySuffixes(const WorkloadSpec& spec) noexcept
+    explicit KeyPadder(const WorkloadSpec& spec) noexcept
         : _min(spec.minkeylength), _max(spec.maxkeylength), _is_zipfian(spec.zipfian_key_lengths) {
         _zipf.set_item_count(_max - _min + 1);
     }

@@ -41,23 +41,25 @@ class ExistingRecords {
 
     [[nodiscard]] Range range() const noexcept {
         const std::uint64_t front = _front.load(std::memory_order_acquire);  // read first, so it is at most the limit
-        return {front, selectable_record_limit()};
+        return {front, readable_range_end()};
     }
 
-    [[nodiscard]] std::uint64_t selectable_record_limit() const noexcept {
+    [[nodiscard]] std::uint64_t readable_range_end() const noexcept {
         return _loaded + _inserts.completed_prefix_length();
     }
 
     /// The number of records from the load phase. They precede the records that the run inserts.
     [[nodiscard]] std::uint64_t loaded_record_count() const noexcept { return _loaded; }
 
-    [[nodiscard]] std::uint64_t record_at(std::uint64_t position) {
+    [[nodiscard]] std::uint64_t record_number_at(std::uint64_t position) {
         return position < _loaded ? loaded_record_number_at(position)
                                   : _firstinsert + _insert_numbers.to_global_insert_number(position - _loaded);
     }
 
     /// The oldest live record, which the next delete removes.
-    [[nodiscard]] std::uint64_t oldest_live_record() { return record_at(_front.load(std::memory_order_acquire)); }
+    [[nodiscard]] std::uint64_t oldest_live_record() {
+        return record_number_at(_front.load(std::memory_order_acquire));
+    }
 
     [[nodiscard]] bool has_failed_inserts() const noexcept { return _inserts.any_failed(); }
     [[nodiscard]] bool is_failed_insert(std::uint64_t position) const {
@@ -66,11 +68,11 @@ class ExistingRecords {
 
     /// Count an operation that accesses a record whose insert failed. Key selection normally avoids such records, but
     /// gives up after a limited number of random tries.
-    void count_unwritten_record_access() noexcept {
-        _unwritten_record_accesses.fetch_add(1, std::memory_order_relaxed);
+    void count_missing_record_access() noexcept {
+        _missing_record_access_count.fetch_add(1, std::memory_order_relaxed);
     }
-    [[nodiscard]] std::uint64_t unwritten_record_accesses() const noexcept {
-        return _unwritten_record_accesses.load(std::memory_order_relaxed);
+    [[nodiscard]] std::uint64_t missing_record_access_count() const noexcept {
+        return _missing_record_access_count.load(std::memory_order_relaxed);
     }
 
     /// Allocate the record number for the next insert.
@@ -83,12 +85,12 @@ class ExistingRecords {
     /// If all records are already deleted, nothing is marked, and the result is a record that does not exist yet.
     [[nodiscard]] std::uint64_t take_record_to_delete() {
         std::uint64_t front = _front.load(std::memory_order_acquire);
-        while (front < selectable_record_limit()) {
+        while (front < readable_range_end()) {
             if (_front.compare_exchange_weak(front, front + 1, std::memory_order_acq_rel)) {
                 break;
             }
         }
-        return record_at(front);
+        return record_number_at(front);
     }
 
     /// Report the result of the insert of `record`. Ignores records that this run did not insert.
@@ -150,7 +152,7 @@ class ExistingRecords {
     std::uint64_t _firstinsert;
     std::vector<FirstRecordAfterGap> _after_gaps;
     alignas(64) std::atomic<std::uint64_t> _front{0};
-    std::atomic<std::uint64_t> _unwritten_record_accesses{0};
+    std::atomic<std::uint64_t> _missing_record_access_count{0};
     AcknowledgedCounter _inserts;
     ShardInsertNumbering _insert_numbers;
 };

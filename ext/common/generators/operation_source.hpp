@@ -200,7 +200,7 @@ class OperationSource {
             op.record = _keys->take_record_to_delete();
             return;
         }
-        op.record = _keys->record_at(_chooser.choose_record_index(rng, number, *_keys));
+        op.record = _keys->record_number_at(_chooser.choose_record_index(rng, number, *_keys));
         if (kind == OpKind::scan) {
             op.scan_length = _scan_lengths.sample(rng);
         }
@@ -264,7 +264,7 @@ class OperationSource {
     ScanLengthSampler _scan_lengths;
     FieldLengthSampler _field_lengths;
     KeyFormatter _names;
-    KeySuffixes _suffixes;
+    KeyPadder _suffixes;
     std::uint64_t _value_offset = 0;
     std::shared_ptr<const PythonWorkloadInfo> _external_info;
 };

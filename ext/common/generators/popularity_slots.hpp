@@ -21,7 +21,7 @@ class ZipfianKeySpace {
               1, spec.insertcount + key_count_reserved_for_inserts(spec) + extra_keys_to_match_ycsb(spec))),
           _count(_initial_count) {}
 
-    [[nodiscard]] std::uint64_t count() const noexcept { return _count; }
+    [[nodiscard]] std::uint64_t key_count() const noexcept { return _count; }
 
     /// Resize the range of indexes that the Zipfian distribution samples, so that it covers `live` records. Returns
     /// whether the size has changed.

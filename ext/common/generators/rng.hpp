@@ -23,7 +23,7 @@ __extension__ using Uint128 = unsigned __int128;
 }
 
 /// Number of bits set. Does not use std::popcount, which is a slow library call on baseline x86-64.
-[[nodiscard]] constexpr unsigned count_bits(std::uint64_t x) noexcept {
+[[nodiscard]] constexpr unsigned count_set_bits(std::uint64_t x) noexcept {
     x -= (x >> 1) & 0x5555555555555555;
     x = (x & 0x3333333333333333) + ((x >> 2) & 0x3333333333333333);
     x = (x + (x >> 4)) & 0x0F0F0F0F0F0F0F0F;
@@ -32,11 +32,11 @@ __extension__ using Uint128 = unsigned __int128;
 
 /// Derive the increment ("gamma") of a SplitMix64 generator from `z`. The result is odd, and has enough bit transitions
 /// for a good random sequence.
-[[nodiscard]] constexpr std::uint64_t mix_gamma(std::uint64_t z) noexcept {
+[[nodiscard]] constexpr std::uint64_t derive_splitmix_increment(std::uint64_t z) noexcept {
     z = (z ^ (z >> 33)) * 0xFF51AFD7ED558CCD;
     z = (z ^ (z >> 33)) * 0xC4CEB9FE1A85EC53;
     z = (z ^ (z >> 33)) | 1;
-    return count_bits(z ^ (z >> 1)) < 24 ? z ^ 0xAAAAAAAAAAAAAAAA : z;
+    return count_set_bits(z ^ (z >> 1)) < 24 ? z ^ 0xAAAAAAAAAAAAAAAA : z;
 }
 
 /// Convert the upper 53 bits of a random word to a double in [0, 1).
@@ -100,7 +100,7 @@ class RngFactory {
     /// Return the random generator for operation number `i`. In a load, `i` is the record number.
     [[nodiscard]] constexpr SplitMix64 stream(std::uint64_t i) const noexcept {
         const std::uint64_t first = _root + (2 * i + 1) * kGoldenGamma;
-        return {mix64(first), mix_gamma(first + kGoldenGamma)};
+        return {mix64(first), derive_splitmix_increment(first + kGoldenGamma)};
     }
 
   private:

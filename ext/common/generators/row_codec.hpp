@@ -60,7 +60,7 @@ inline char* write_header(std::int64_t column, std::size_t length, char* out) no
 }
 
 /// One decoded field. `value` points into the row.
-struct Field {
+struct DecodedField {
     std::int64_t column;
     std::span<const unsigned char> value;
 };
@@ -82,7 +82,7 @@ class Reader {
     [[nodiscard]] std::size_t position() const noexcept { return _at; }
 
     /// Decode the next field. Do not call this if `done()`.
-    [[nodiscard, gnu::always_inline]] Field next() {
+    [[nodiscard, gnu::always_inline]] DecodedField next() {
         // Fast path for columns below 64 and lengths below 8192, because decoding rows is the main cost of reads. All
         // other fields, and errors, are handled by `next_field_slow_path`.
         const unsigned char* const at = _row.data() + _at;
@@ -103,7 +103,7 @@ class Reader {
             }
         }
         Reader copy = *this;  // so that this one can stay in registers
-        const Field field = copy.next_field_slow_path();
+        const DecodedField field = copy.next_field_slow_path();
         _at = copy._at;
         return field;
     }
@@ -118,7 +118,7 @@ class Reader {
     static constexpr std::uint32_t kFastPathMask = 0x01FF81FF;
     static constexpr std::uint32_t kFastPathPattern = kVarintFlag | std::uint32_t{kBytesFlag} << 16;
 
-    [[nodiscard, gnu::noinline]] Field next_field_slow_path() {
+    [[nodiscard, gnu::noinline]] DecodedField next_field_slow_path() {
         consume_type_tag(kVarintFlag, "a column's number (0x08)");
         const std::int64_t column = read_varint();
         consume_type_tag(kBytesFlag, "a value (0x02)");

@@ -44,7 +44,8 @@ class ShardInsertNumbering {
         if (local >= _counted.load(std::memory_order_acquire)) {
             assign_insert_numbers_up_to(local);
         }
-        const Block& block = at(find_last_entry_where([local](const Block& each) { return each.local <= local; }));
+        const MappingEntry& block =
+            mapping_entry_at(find_last_entry_where([local](const MappingEntry& each) { return each.local <= local; }));
         return block.global_number + (local - block.local);
     }
 
@@ -57,8 +58,9 @@ class ShardInsertNumbering {
             return ~std::uint64_t{0};
         }
         const std::lock_guard lock(_mutex);
-        const std::size_t next = find_last_entry_where([local](const Block& each) { return each.local <= local; }) + 1;
-        return (next == _blocks.load() ? _counted.load() : at(next).local) - local;
+        const std::size_t next =
+            find_last_entry_where([local](const MappingEntry& each) { return each.local <= local; }) + 1;
+        return (next == _blocks.load() ? _counted.load() : mapping_entry_at(next).local) - local;
     }
 
     /// Convert an insert's number among all processes to its number within this process. Returns `kOtherShard` if that
@@ -68,20 +70,21 @@ class ShardInsertNumbering {
             return global_number;
         }
         const std::uint64_t counted = _counted.load(std::memory_order_acquire);
-        if (counted == 0 || global_number < at(0).global_number) {
+        if (counted == 0 || global_number < mapping_entry_at(0).global_number) {
             return kOtherShard;
         }
-        const std::size_t index =
-            find_last_entry_where([global_number](const Block& each) { return each.global_number <= global_number; });
-        const std::uint64_t local = at(index).local + (global_number - at(index).global_number);
+        const std::size_t index = find_last_entry_where(
+            [global_number](const MappingEntry& each) { return each.global_number <= global_number; });
+        const std::uint64_t local =
+            mapping_entry_at(index).local + (global_number - mapping_entry_at(index).global_number);
         const bool is_last = index + 1 == _blocks.load(std::memory_order_acquire);
-        return local < (is_last ? counted : at(index + 1).local) ? local : kOtherShard;
+        return local < (is_last ? counted : mapping_entry_at(index + 1).local) ? local : kOtherShard;
     }
 
   private:
     /// An entry of the table that maps this process's inserts to their positions among the inserts of all processes.
     /// For example, {10, 40} means that its 10th insert is the 40th overall, its 11th the 41st, and so on.
-    struct Block {
+    struct MappingEntry {
         std::uint64_t local;
         std::uint64_t global_number;
     };
@@ -139,11 +142,11 @@ class ShardInsertNumbering {
 
     // The blocks are in chunks that never move, so that other threads can read them while blocks are added.
 
-    void append(Block block) {
+    void append(MappingEntry block) {
         const std::size_t index = _blocks.load(std::memory_order_relaxed);
         const std::size_t chunk = memory_chunk_containing(index);
         if (_chunks[chunk] == nullptr) {
-            _chunks[chunk] = std::make_unique<Block[]>(kFirstChunkEntries << chunk);
+            _chunks[chunk] = std::make_unique<MappingEntry[]>(kFirstChunkEntries << chunk);
         }
         _chunks[chunk][index - memory_chunk_start_index(chunk)] = block;
         _blocks.store(index + 1, std::memory_order_release);
@@ -157,18 +160,18 @@ class ShardInsertNumbering {
     [[nodiscard]] std::size_t find_last_entry_where(IsBefore&& is_before) const noexcept {
         std::size_t high = _blocks.load(std::memory_order_acquire);
         std::size_t low = high - 1;
-        for (std::size_t step = 1; !is_before(at(low)); step *= 2) {
+        for (std::size_t step = 1; !is_before(mapping_entry_at(low)); step *= 2) {
             high = low;
             low -= std::min(low, step);
         }
         while (high - low > 1) {
             const std::size_t middle = low + (high - low) / 2;
-            (is_before(at(middle)) ? low : high) = middle;
+            (is_before(mapping_entry_at(middle)) ? low : high) = middle;
         }
         return low;
     }
 
-    [[nodiscard]] const Block& at(std::size_t index) const noexcept {
+    [[nodiscard]] const MappingEntry& mapping_entry_at(std::size_t index) const noexcept {
         const std::size_t chunk = memory_chunk_containing(index);
         return _chunks[chunk][index - memory_chunk_start_index(chunk)];
     }
@@ -185,7 +188,7 @@ class ShardInsertNumbering {
     const std::uint64_t _rows;  ///< rows of the whole run; 0: it has no planned end
     const OperationMix::Interval _inserts;
     const RngFactory _run;
-    std::array<std::unique_ptr<Block[]>, 56> _chunks;
+    std::array<std::unique_ptr<MappingEntry[]>, 56> _chunks;
     std::atomic<std::size_t> _blocks{0};
     std::atomic<std::uint64_t> _counted{0};  ///< inserts of this shard in the blocks
     std::mutex _mutex;                       ///< for counting further blocks

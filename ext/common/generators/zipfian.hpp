@@ -29,8 +29,8 @@ class YcsbZipfian {
         : _zeta2(1 + portable::exp(kYcsbZipfExponent * portable::log(0.5))),
           _eta((1 - portable::exp((1 - kYcsbZipfExponent) * portable::log(2 / kItemCount))) / (1 - _zeta2 / kZetaN)) {}
 
-    [[nodiscard]] std::uint64_t rank(std::uint64_t draw) const noexcept {
-        const double u = to_unit_interval(draw);
+    [[nodiscard]] std::uint64_t rank(std::uint64_t random_bits) const noexcept {
+        const double u = to_unit_interval(random_bits);
         const double uz = u * kZetaN;
         if (uz < 1) {
             return 0;
@@ -59,14 +59,14 @@ class ExactZipf {
     explicit ExactZipf(double exponent) noexcept
         : _exponent(exponent),
           _q(std::abs(1 - exponent) < kAlmostZero ? 0 : 1 - exponent),
-          _left(integral(1.5) - 1),
-          _squeeze_threshold(2 - inverse_integral(integral(2.5) - density(2))) {}
+          _left(density_integral(1.5) - 1),
+          _squeeze_threshold(2 - inverse_density_integral(density_integral(2.5) - density(2))) {}
 
     [[nodiscard]] double exponent() const noexcept { return _exponent; }
     [[nodiscard]] std::uint64_t item_count() const noexcept { return _n; }
     void set_item_count(std::uint64_t n) noexcept {
         _n = n;
-        _right = integral(static_cast<double>(n) + 0.5);
+        _right = density_integral(static_cast<double>(n) + 0.5);
     }
 
     /// Sample a Zipf-distributed integer in [1, n], where 1 is the most frequent; n > 0. May advance `rng` several
@@ -82,10 +82,10 @@ class ExactZipf {
     [[nodiscard]] std::uint64_t rank(SplitMix64& rng) const noexcept {
         for (;;) {
             const double y = _right + to_unit_interval(rng.next()) * (_left - _right);
-            const double t = inverse_integral(y);
+            const double t = inverse_density_integral(y);
             const std::uint64_t k = clamp_rank(t + 0.5, _n);
             const auto kd = static_cast<double>(k);
-            if (kd - t <= _squeeze_threshold || y >= integral(kd + 0.5) - density(kd)) {
+            if (kd - t <= _squeeze_threshold || y >= density_integral(kd + 0.5) - density(kd)) {
                 return k;
             }
         }
@@ -94,14 +94,14 @@ class ExactZipf {
   private:
     static constexpr double kAlmostZero = 1e-6;  ///< dividing by less would lose too many digits
 
-    [[nodiscard]] double integral(double x) const noexcept {
+    [[nodiscard]] double density_integral(double x) const noexcept {
         if (_q == 0) {
             return portable::log(x);
         }
         const double rise = portable::exp(_q * portable::log(x)) - 1;
         return _exponent == kYcsbZipfExponent ? rise * 100 : rise / _q;
     }
-    [[nodiscard]] double inverse_integral(double y) const noexcept {
+    [[nodiscard]] double inverse_density_integral(double y) const noexcept {
         if (_exponent == kYcsbZipfExponent) {
             return portable::raise_to_100th_power(1 + y * 0.01);
         }

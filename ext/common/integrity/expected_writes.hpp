@@ -41,14 +41,14 @@ class SavedWriteLog {
         }
         const std::uint64_t rest = size - sizeof _header;
         const std::uint64_t entries = _header.records * sizeof(LastWrite);
-        if (_header.records > rest / sizeof(LastWrite) || _header.candidates > rest / sizeof(FinalValueCandidate) ||
-            entries + _header.candidates * sizeof(FinalValueCandidate) != rest) {
+        if (_header.records > rest / sizeof(LastWrite) || _header.candidates > rest / sizeof(PossibleLastWrite) ||
+            entries + _header.candidates * sizeof(PossibleLastWrite) != rest) {
             throw std::runtime_error("it is not complete");
         }
         _records.resize(_header.records);
         _candidates.resize(_header.candidates);
         if (!read(file, _records.data(), entries) ||
-            !read(file, _candidates.data(), _candidates.size() * sizeof(FinalValueCandidate))) {
+            !read(file, _candidates.data(), _candidates.size() * sizeof(PossibleLastWrite))) {
             throw std::runtime_error("it cannot be read");
         }
     }
@@ -61,8 +61,8 @@ class SavedWriteLog {
         const std::uint64_t index = record - _header.first;  // too large if the record is before the first one
         return index < _records.size() ? _records[index] : LastWrite();
     }
-    [[nodiscard]] std::span<const FinalValueCandidate> final_value_candidates(std::uint64_t record) const {
-        const auto range = std::ranges::equal_range(_candidates, record, {}, &FinalValueCandidate::record);
+    [[nodiscard]] std::span<const PossibleLastWrite> find_possible_last_writes(std::uint64_t record) const {
+        const auto range = std::ranges::equal_range(_candidates, record, {}, &PossibleLastWrite::record);
         return {range.begin(), range.end()};
     }
 
@@ -73,7 +73,7 @@ class SavedWriteLog {
 
     LogHeader _header;
     std::vector<LastWrite> _records;
-    std::vector<FinalValueCandidate> _candidates;
+    std::vector<PossibleLastWrite> _candidates;
 };
 
 class ExpectedWrites {
@@ -93,13 +93,13 @@ class ExpectedWrites {
     }
 
     /// The writes that could have been the last one to a record. Verification accepts the value of any of them.
-    struct FinalValueCandidates {
+    struct PossibleLastWrites {
         std::vector<IntegrityHeader> writes;
         bool is_written = false;  ///< false if no logged run has certainly written the record
     };
 
-    [[nodiscard]] FinalValueCandidates possible_last_writes(std::uint64_t record) const {
-        FinalValueCandidates all;
+    [[nodiscard]] PossibleLastWrites possible_last_writes(std::uint64_t record) const {
+        PossibleLastWrites all;
         std::int64_t last_began = 0;  // the last run that has certainly written the record
         for (const SavedWriteLog& log : _logs) {
             if (log.last(record).write_id() != 0) {
@@ -114,7 +114,7 @@ class ExpectedWrites {
             if (last.write_id() != 0 && !is_replaced) {
                 all.writes.push_back({run.writer, record, last.write_id()});
             }
-            for (const FinalValueCandidate& other : log.final_value_candidates(record)) {
+            for (const PossibleLastWrite& other : log.find_possible_last_writes(record)) {
                 const bool is_last =
                     other.write_id == last.write_id() && !is_replaced;  // sent again, then acknowledged
                 if (!is_last && (other.end == kNeverEnds || !is_replaced)) {

@@ -56,7 +56,7 @@ class IntegrityChecker {
     /// Set the exclusive end of the record numbers that the initial load wrote.
     ///
     /// Verification requires all lower records to exist. Other records must exist only if a write to them was logged.
-    void set_first_optional_record(std::uint64_t record) noexcept { _loaded_end = record; }
+    void set_loaded_range_end(std::uint64_t record) noexcept { _loaded_end = record; }
 
     /// Embed the write's id and a checksum in a fully encoded row.
     void embed_write_id_and_checksum(std::uint64_t record, std::uint64_t number, char* row, std::size_t size) const {
@@ -78,7 +78,7 @@ class IntegrityChecker {
         if (_expected.empty()) {
             return value != nullptr ? RowCheckResult() : RowCheckResult{"a record", "no record", {}, false};
         }
-        const ExpectedWrites::FinalValueCandidates possible_last_writes = _expected.possible_last_writes(record);
+        const ExpectedWrites::PossibleLastWrites possible_last_writes = _expected.possible_last_writes(record);
         const bool is_allowed =
             read ? std::ranges::any_of(possible_last_writes.writes,
                                        [&](const IntegrityHeader& one) { return one == *read; }) ||
@@ -119,7 +119,7 @@ class IntegrityChecker {
     }
 
     [[nodiscard]] std::string describe_expected_writes(std::uint64_t record) const {
-        const ExpectedWrites::FinalValueCandidates possible_last_writes = _expected.possible_last_writes(record);
+        const ExpectedWrites::PossibleLastWrites possible_last_writes = _expected.possible_last_writes(record);
         std::string text;
         for (const IntegrityHeader& one : possible_last_writes.writes) {
             text += (text.empty() ? "" : " or ") + describe_write(one);

@@ -311,9 +311,9 @@ class Schedule {
         std::uint64_t left = 0;
         std::uint64_t bits = part.count;
         for (; bits >= 64; bits -= 64) {
-            left += count_bits(random.next());
+            left += count_set_bits(random.next());
         }
-        left += bits == 0 ? 0 : count_bits(random.next() >> (64 - bits));
+        left += bits == 0 ? 0 : count_set_bits(random.next() >> (64 - bits));
         const double size = part.size / 2;
         return {{part.first, left, 2 * part.id, part.begin, size},
                 {part.first + left, part.count - left, 2 * part.id + 1, part.middle(), size}};
@@ -333,9 +333,9 @@ class Schedule {
     /// Return the time by which a given fraction of the current second's operations should have started.
     ///
     /// For example, 0.5 gives the middle of the second at a constant rate, and a later time if the rate is rising.
-    [[nodiscard]] std::int64_t interpolate_start_time_ns(double position) const noexcept {
+    [[nodiscard]] std::int64_t interpolate_start_time_ns(double fraction_of_second) const noexcept {
         const std::int64_t earliest = _second * kSecond;  // rounding must not move it to another second
-        return std::clamp(ns_to_reach_operation_count(_second_begin + position * _second_size), earliest,
+        return std::clamp(ns_to_reach_operation_count(_second_begin + fraction_of_second * _second_size), earliest,
                           earliest + kSecond - 1);
     }
 

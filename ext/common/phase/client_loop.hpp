@@ -46,7 +46,7 @@ namespace ycsbpy::engine {
 /// - `next_poll_ns`: return the latest time for the next loop iteration.
 /// - `shut_down`: close the connections.
 ///
-/// On the event `kQueueEventId`, the subclass must call `drain_queue_waker`.
+/// On the event `kQueueEventId`, the subclass must call `clear_wakeup_notifications`.
 template <class Worker, class Client, class Shared>
 class ClientLoop : public LoopThread {
   public:
@@ -108,7 +108,7 @@ class ClientLoop : public LoopThread {
         self().process_events_and_timers(events);
     }
 
-    void drain_queue_waker() const noexcept { _queue->waker().clear_notifications(); }
+    void clear_wakeup_notifications() const noexcept { _queue->waker().clear_notifications(); }
 
     void run_timers(std::int64_t now) {
         const bool forced = _shared.stop.load(std::memory_order_relaxed) == static_cast<int>(Stop::at_once);
@@ -138,8 +138,9 @@ class ClientLoop : public LoopThread {
                 self().on_timer(client, timer.client, now);
             }
         }
-        while (_operations.oldest() != kNoClient && _clients[_operations.oldest()].deadline_ns <= now) {
-            self().on_operation_timeout(_operations.oldest(), now);
+        while (_operations.oldest_client_index() != kNoClient &&
+               _clients[_operations.oldest_client_index()].deadline_ns <= now) {
+            self().on_operation_timeout(_operations.oldest_client_index(), now);
         }
     }
 
@@ -225,8 +226,8 @@ class ClientLoop : public LoopThread {
         if (!_timers.empty()) {
             earlier(_timers.top().at);
         }
-        if (_operations.oldest() != kNoClient) {
-            earlier(_clients[_operations.oldest()].deadline_ns);
+        if (_operations.oldest_client_index() != kNoClient) {
+            earlier(_clients[_operations.oldest_client_index()].deadline_ns);
         }
         if (_plan.deadline_ns >= 0 && _clients_waiting_to_start != 0) {
             earlier(_plan.deadline_ns);
@@ -296,7 +297,7 @@ class ClientLoop : public LoopThread {
         if (taken == TakeResult::none_left) {
             end_client(client);
         } else if (taken == TakeResult::none_yet) {
-            wait_for_queue(client);
+            suspend_client(client);
             _idle.push_back(index);
         } else if (client.batch != nullptr) {
             self().on_batch_generated(*client.batch);
@@ -310,7 +311,7 @@ class ClientLoop : public LoopThread {
     }
 
     /// Suspend a client until the operation queue wakes it.
-    void wait_for_queue(Client& client) noexcept {
+    void suspend_client(Client& client) noexcept {
         client.wait = Wait::due;
         ++client.turn;
         ++_clients_waiting_to_start;
@@ -395,7 +396,7 @@ class ClientLoop : public LoopThread {
             return;
         }
         if (_queue != nullptr && _queue->must_wait(index)) {
-            wait_for_queue(client);
+            suspend_client(client);
             return;
         }
         if (client.failed_attempts == nullptr) [[likely]] {
@@ -476,7 +477,7 @@ class ClientLoop : public LoopThread {
         acknowledge_inserts(client, outcome);
     }
 
-    void acknowledge(const Operation& op, bool was_inserted) {
+    void report_insert_to_generator(const Operation& op, bool was_inserted) {
         if (op.kind == OpKind::insert && !op.is_external) {
             _source.report_insert_result(_plan.phase_kind, op, was_inserted);
         }
@@ -486,12 +487,12 @@ class ClientLoop : public LoopThread {
     /// records.
     void acknowledge_inserts(const Client& client, Outcome outcome) {
         if (client.batch == nullptr) {
-            acknowledge(client.op, outcome == Outcome::ok);
+            report_insert_to_generator(client.op, outcome == Outcome::ok);
             return;
         }
         for (std::size_t i = 0; i < client.batch->count; ++i) {
             const BatchRow& row = client.batch->rows[i];
-            acknowledge(row.op, outcome != Outcome::failed && row.outcome == Outcome::ok);
+            report_insert_to_generator(row.op, outcome != Outcome::failed && row.outcome == Outcome::ok);
         }
     }
 

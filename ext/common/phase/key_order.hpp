@@ -44,7 +44,9 @@ class PerKeyOperationQueues {
     }
 
     /// Register a client to be woken when the earlier operations on the same key have finished.
-    static void wait(const QueuePosition& position, const Waiter& waiter) { position.group->waiters.push_back(waiter); }
+    static void add_waiter(const QueuePosition& position, const Waiter& waiter) {
+        position.group->waiters.push_back(waiter);
+    }
 
     /// Remove a finished or skipped operation from the queue of operations on its key. Calls `wake(waiter)` for each
     /// client whose operation can now start.

@@ -30,10 +30,10 @@ class LoopThread {
         const std::lock_guard lock(_counts_mutex);
         function();
     }
-    [[nodiscard]] Recorder& recorder() noexcept { return _recorder; }
-    [[nodiscard]] const Recorder& recorder() const noexcept { return _recorder; }
+    [[nodiscard]] LatencyRecorder& recorder() noexcept { return _recorder; }
+    [[nodiscard]] const LatencyRecorder& recorder() const noexcept { return _recorder; }
     /// Recorder for the reads and updates inside read-modify-writes.
-    [[nodiscard]] Recorder& rmw_step_latency_recorder() noexcept { return _inner; }
+    [[nodiscard]] LatencyRecorder& rmw_step_latency_recorder() noexcept { return _inner; }
     [[nodiscard]] const ErrorCounts& errors() const noexcept { return _errors; }
     [[nodiscard]] const AttemptCounts& attempts() const noexcept { return _attempts; }
     /// The number of database requests that this thread has issued. One operation may need several requests.
@@ -54,8 +54,8 @@ class LoopThread {
 
     std::mutex _counts_mutex;
     Pacer _pacer;
-    Recorder _recorder;
-    Recorder _inner;
+    LatencyRecorder _recorder;
+    LatencyRecorder _inner;
     ErrorCounts _errors;
     AttemptCounts _attempts;
     DataIntegrityViolations _violations;

@@ -172,7 +172,7 @@ class OperationQueue {
             if (Order::can_operation_start(position.in_order)) {
                 return false;
             }
-            Order::wait(position.in_order, {this, index});
+            Order::add_waiter(position.in_order, {this, index});
             ++_queue._key_waits;
             return true;
         }

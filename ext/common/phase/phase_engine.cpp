@@ -11,8 +11,8 @@
 
 namespace ycsbpy::engine {
 
-struct PhaseEngine::Threads {
-    void ensure_workers(PhaseEngine& engine) {
+struct LoadGeneratorBase::Threads {
+    void ensure_workers(LoadGeneratorBase& engine) {
         if (workers.empty()) {
             workers = engine.make_workers();
         }
@@ -39,13 +39,13 @@ struct PhaseEngine::Threads {
     }
 
     template <class RecorderOf>
-    void move_latencies_into(Recorder& recorder, std::size_t operation_kind_count, bool paced,
+    void move_latencies_into(LatencyRecorder& recorder, std::size_t operation_kind_count, bool paced,
                              RecorderOf&& recorder_of) {
         if (recorder.operation_kind_count() < operation_kind_count) {
             throw std::invalid_argument("the recorder has not all kinds of operations that are recorded");
         }
         for (LoopThread* const worker : workers) {
-            Recorder taken(operation_kind_count, kOutcomeCount, paced);
+            LatencyRecorder taken(operation_kind_count, kOutcomeCount, paced);
             worker->with_counts_locked([&] {
                 recorder_of(*worker).swap(taken);
                 recorder_of(*worker).flush_samples();
@@ -60,7 +60,8 @@ struct PhaseEngine::Threads {
     std::string thread_error;
 };
 
-PhaseEngine::PhaseEngine(const PhasePlan& plan, const OperationSource& source) : _threads(std::make_unique<Threads>()) {
+LoadGeneratorBase::LoadGeneratorBase(const PhasePlan& plan, const OperationSource& source)
+    : _threads(std::make_unique<Threads>()) {
     if (plan.batch_size == 0) {
         throw std::invalid_argument("batch_size: an operation has one row at the least");
     }
@@ -69,9 +70,9 @@ PhaseEngine::PhaseEngine(const PhasePlan& plan, const OperationSource& source) :
     }
 }
 
-PhaseEngine::~PhaseEngine() = default;
+LoadGeneratorBase::~LoadGeneratorBase() = default;
 
-void PhaseEngine::connect(std::int64_t until) {
+void LoadGeneratorBase::connect(std::int64_t until) {
     _threads->ensure_workers(*this);
     for (LoopThread* const worker : _threads->workers) {
         _threads->threads.emplace_back([this, worker, until] {
@@ -82,7 +83,7 @@ void PhaseEngine::connect(std::int64_t until) {
     _threads->threads.clear();
 }
 
-void PhaseEngine::start(std::int64_t origin_ns, std::int64_t deadline_ns) {
+void LoadGeneratorBase::start(std::int64_t origin_ns, std::int64_t deadline_ns) {
     _threads->ensure_workers(*this);
     plan().origin_ns = origin_ns;
     plan().deadline_ns = deadline_ns;
@@ -97,15 +98,15 @@ void PhaseEngine::start(std::int64_t origin_ns, std::int64_t deadline_ns) {
     }
 }
 
-bool PhaseEngine::is_running() const noexcept {
+bool LoadGeneratorBase::is_running() const noexcept {
     return shared().running.load() != 0;
 }
 
-void PhaseEngine::stop(bool at_once) noexcept {
+void LoadGeneratorBase::stop(bool at_once) noexcept {
     shared().request_stop(at_once ? Stop::at_once : Stop::graceful);
 }
 
-void PhaseEngine::join() {
+void LoadGeneratorBase::join() {
     for (std::thread& thread : _threads->threads) {
         if (thread.joinable()) {
             thread.join();
@@ -115,7 +116,7 @@ void PhaseEngine::join() {
 
 // ---- results
 
-PhaseTotals PhaseEngine::totals() {
+PhaseTotals LoadGeneratorBase::totals() {
     PhaseTotals all;
     _threads->for_each_worker_locked([&](const LoopThread& one) {
         all.begun += one.started_operation_count();
@@ -133,19 +134,19 @@ PhaseTotals PhaseEngine::totals() {
     return all;
 }
 
-std::vector<ThreadCpuUsage> PhaseEngine::thread_cpu_times() {
+std::vector<ThreadCpuUsage> LoadGeneratorBase::thread_cpu_times() {
     std::vector<ThreadCpuUsage> all;
     _threads->for_each_worker_locked([&](const LoopThread& one) { all.push_back(one.cpu_usage()); });
     return all;
 }
 
-std::vector<ErrorRow> PhaseEngine::errors() {
+std::vector<ErrorRow> LoadGeneratorBase::errors() {
     ErrorCounts all;
     _threads->for_each_worker_locked([&](const LoopThread& one) { all.add(one.errors()); });
     return all.rows();
 }
 
-std::map<std::string, std::uint64_t> PhaseEngine::attempts() {
+std::map<std::string, std::uint64_t> LoadGeneratorBase::attempts() {
     std::map<std::string, std::uint64_t> all;
     _threads->for_each_worker_locked([&](const LoopThread& one) {
         for (const auto& [name, count] : one.attempts().counts()) {
@@ -155,17 +156,18 @@ std::map<std::string, std::uint64_t> PhaseEngine::attempts() {
     return all;
 }
 
-void PhaseEngine::merge_into(Recorder& recorder) {
+void LoadGeneratorBase::merge_into(LatencyRecorder& recorder) {
     _threads->move_latencies_into(recorder, plan().operation_kind_count(), plan().paced,
-                                  [](LoopThread& worker) -> Recorder& { return worker.recorder(); });
+                                  [](LoopThread& worker) -> LatencyRecorder& { return worker.recorder(); });
 }
 
-void PhaseEngine::merge_rmw_latencies_into(Recorder& recorder) {
-    _threads->move_latencies_into(recorder, kReadModifyWriteStepCount, plan().paced,
-                                  [](LoopThread& worker) -> Recorder& { return worker.rmw_step_latency_recorder(); });
+void LoadGeneratorBase::merge_rmw_latencies_into(LatencyRecorder& recorder) {
+    _threads->move_latencies_into(
+        recorder, kReadModifyWriteStepCount, plan().paced,
+        [](LoopThread& worker) -> LatencyRecorder& { return worker.rmw_step_latency_recorder(); });
 }
 
-std::string PhaseEngine::thread_error() {
+std::string LoadGeneratorBase::thread_error() {
     const std::lock_guard lock(_threads->failure_mutex);
     return _threads->thread_error;
 }

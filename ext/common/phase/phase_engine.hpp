@@ -12,7 +12,7 @@
 
 namespace ycsbpy {
 class OperationSource;
-class Recorder;
+class LatencyRecorder;
 }  // namespace ycsbpy
 
 namespace ycsbpy::engine {
@@ -22,11 +22,11 @@ class SharedPhaseState;
 
 /// Base class of the native engines, which run one benchmark phase on several threads. A derived class owns the
 /// threads' event loops, so its destructor must call `stop` and `join`.
-class PhaseEngine {
+class LoadGeneratorBase {
   public:
-    PhaseEngine(const PhaseEngine&) = delete;
-    PhaseEngine& operator=(const PhaseEngine&) = delete;
-    virtual ~PhaseEngine();
+    LoadGeneratorBase(const LoadGeneratorBase&) = delete;
+    LoadGeneratorBase& operator=(const LoadGeneratorBase&) = delete;
+    virtual ~LoadGeneratorBase();
 
     /// Open the connections of all threads. Returns when every connection is established or has failed, when the time
     /// `until` is reached, or after `stop`.
@@ -53,10 +53,10 @@ class PhaseEngine {
 
     /// Move the latencies recorded since the last call into `recorder`, which must cover all of the plan's operation
     /// kinds.
-    void merge_into(Recorder& recorder);
+    void merge_into(LatencyRecorder& recorder);
 
     /// Move the latencies of the reads and updates inside read-modify-writes into `recorder`.
-    void merge_rmw_latencies_into(Recorder& recorder);
+    void merge_rmw_latencies_into(LatencyRecorder& recorder);
 
     /// The message of the exception that ended an engine thread; empty if no thread has failed.
     [[nodiscard]] std::string thread_error();
@@ -64,7 +64,7 @@ class PhaseEngine {
   protected:
     /// Validate the phase's plan. Throws std::invalid_argument if the batch size is 0, or if a batched workload has
     /// scans.
-    PhaseEngine(const PhasePlan& plan, const OperationSource& source);
+    LoadGeneratorBase(const PhasePlan& plan, const OperationSource& source);
 
     /// Return the size of part number `part` when `all` is split evenly into `parts`.
     [[nodiscard]] static std::uint64_t even_split_size(std::uint64_t all, std::uint32_t parts,

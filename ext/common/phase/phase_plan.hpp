@@ -37,7 +37,7 @@ struct PhasePlan {
     bool paced = false;              ///< whether operations are due at the times of `schedule`
     pacing::Schedule schedule;       ///< due times of all shards' operations; a batch is one operation
     pacing::CatchUp catch_up = pacing::CatchUp::burst;
-    std::int64_t origin_ns = 0;     ///< start of the phase; `PhaseEngine::start` sets it and `deadline_ns`
+    std::int64_t origin_ns = 0;     ///< start of the phase; `LoadGeneratorBase::start` sets it and `deadline_ns`
     std::int64_t deadline_ns = -1;  ///< no operation begins after this time; -1: no limit
     std::int64_t timeout_ns = 20'000'000'000;
     std::uint64_t batch_size = 1;                       ///< rows per operation; `count` counts rows

@@ -28,7 +28,7 @@ class RunningOperations {
     }
 
     /// The client whose operation times out first; `kNoClient` if none is running.
-    [[nodiscard]] std::uint32_t oldest() const noexcept { return _oldest; }
+    [[nodiscard]] std::uint32_t oldest_client_index() const noexcept { return _oldest; }
 
   private:
     ClientList<Client>& _clients;

@@ -29,7 +29,7 @@ inline constexpr std::size_t kBucketCount = hdr::kBucketCount >> kMergedBucketBi
     return hdr::bucket_index_of(std::min(value, hdr::kMaxTrackableNs)) >> kMergedBucketBits;
 }
 [[nodiscard]] constexpr std::uint64_t bucket_lower_bound(std::size_t index) noexcept {
-    return hdr::lowest_equivalent(index << kMergedBucketBits);
+    return hdr::lowest_value_in_bucket(index << kMergedBucketBits);
 }
 
 inline void write_varint(std::string& out, std::uint64_t number) {

@@ -34,13 +34,13 @@ inline constexpr std::uint64_t kSubBucketMask = 2 * kSubBucketHalfCount - 1;
     return (static_cast<std::size_t>(bucket) << kSubBucketHalfCountBits) + static_cast<std::size_t>(value >> bucket);
 }
 
-[[nodiscard]] constexpr std::uint64_t lowest_equivalent(std::size_t index) noexcept {
+[[nodiscard]] constexpr std::uint64_t lowest_value_in_bucket(std::size_t index) noexcept {
     const std::size_t bucket = index < 2 * kSubBucketHalfCount ? 0 : (index >> kSubBucketHalfCountBits) - 1;
     return (index - (bucket << kSubBucketHalfCountBits)) << bucket;
 }
 
-[[nodiscard]] constexpr std::uint64_t highest_equivalent(std::size_t index) noexcept {
-    return lowest_equivalent(index + 1) - 1;
+[[nodiscard]] constexpr std::uint64_t highest_value_in_bucket(std::size_t index) noexcept {
+    return lowest_value_in_bucket(index + 1) - 1;
 }
 
 /// Number of counters: all buckets up to and including the one that holds `kMaxTrackableNs`.
@@ -176,7 +176,7 @@ class HdrCounts {
                 break;
             }
         }
-        return percentile > 0 ? hdr::highest_equivalent(i) : hdr::lowest_equivalent(i);
+        return percentile > 0 ? hdr::highest_value_in_bucket(i) : hdr::lowest_value_in_bucket(i);
     }
 
     /// The number of values up to `value`, including those in the same bucket.

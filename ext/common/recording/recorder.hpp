@@ -17,12 +17,12 @@
 
 namespace ycsbpy {
 
-class Recorder {
+class LatencyRecorder {
   public:
     /// Create a latency recorder with a histogram for each operation type and outcome. It measures from each
     /// operation's actual start (service time). If `response` is true, it also measures from the scheduled start
     /// (response time). `samples` must outlive the recorder.
-    Recorder(std::size_t kinds, std::size_t outcomes, bool response, SampleQueue* samples = nullptr)
+    LatencyRecorder(std::size_t kinds, std::size_t outcomes, bool response, SampleQueue* samples = nullptr)
         : _kinds(kinds),
           _outcomes(outcomes),
           _response(response),
@@ -69,11 +69,11 @@ class Recorder {
 
     /// Swap all histograms with another recorder, which must have the same numbers of operation types and outcomes. The
     /// lifetime counter `recorded()` is not swapped.
-    void swap(Recorder& other) noexcept { _histograms.swap(other._histograms); }
+    void swap(LatencyRecorder& other) noexcept { _histograms.swap(other._histograms); }
 
     /// Merge another recorder's histograms into this one. Both must distinguish the same outcomes (success, failure and
     /// so on). Operation types that this recorder lacks are skipped.
-    void add(const Recorder& other) {
+    void add(const LatencyRecorder& other) {
         const std::size_t both = std::min(_histograms.size(), other._histograms.size());
         for (std::size_t index = 0; index < both; ++index) {
             if (other._histograms[index] != nullptr) {

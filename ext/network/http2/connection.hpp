@@ -39,7 +39,7 @@
 //   views passed to the handler are valid until it returns.
 // * The handler may call `open`, `send`, `send_response_headers`, `send_trailers`, `reset`, `ping`, `shutdown` and
 // `disconnect`,
-//   but not `receive`, `gather` or `on_bytes_written`.
+//   but not `receive`, `gather_output` or `on_bytes_written`.
 // * A stream no longer exists when both sides have ended it, or after `reset` or `on_closed`. Functions ignore the ids
 //   of such streams, and 0. If the response ends before the request, the stream stays half open: call `reset`, or send
 //   the rest.
@@ -121,7 +121,8 @@ class Connection : public ConnectionCore {
         return _phase != Phase::closed;
     }
 
-    /// Call this after a socket write, with the number of bytes from `gather` that the socket accepted (possibly 0).
+    /// Call this after a socket write, with the number of bytes from `gather_output` that the socket accepted (possibly
+    /// 0).
     void on_bytes_written(std::size_t count) {
         _sender.on_bytes_written(count, [this](std::uint32_t slot) { on_end_stream_sent(slot); });
         notify_released_buffers();
@@ -193,7 +194,7 @@ class Connection : public ConnectionCore {
 
     /// Handle a frame that is not allowed for a closed or idle stream.
     bool on_state_violation(std::uint32_t id, StreamState state) {
-        const Violation found = violation(state);
+        const Violation found = unexpected_frame_error(state);
         if (found.is_connection_error) {
             return fail(found.failure);
         }
@@ -210,16 +211,16 @@ class Connection : public ConnectionCore {
     }
 
     void notify_released_buffers() {
-        auto& released = _sender.released();
-        if (_delivering || released.empty()) {
+        auto& released_buffers = _sender.released_buffers();
+        if (_delivering || released_buffers.empty()) {
             return;
         }
         _delivering = true;
-        for (std::size_t i = 0; i < released.size(); ++i) {
-            const ReleasedBuffer one = released[i];
+        for (std::size_t i = 0; i < released_buffers.size(); ++i) {
+            const ReleasedBuffer one = released_buffers[i];
             _handler.on_send_buffer_released(one.tag, one.sent);
         }
-        released.clear();
+        released_buffers.clear();
         _delivering = false;
     }
 
@@ -241,7 +242,7 @@ class Connection : public ConnectionCore {
         return true;
     }
 
-    void receive_end(std::uint32_t slot) {
+    void on_end_stream_received(std::uint32_t slot) {
         Stream& stream = _streams.at(slot);
         stream.part = MessageState::ended;
         stream.state = next_state(stream.state, StreamInput::receive_end).value_or(StreamState::closed);
@@ -356,7 +357,7 @@ class Connection : public ConnectionCore {
     [[nodiscard]] Failure account_data_frame(std::uint32_t slot, const FrameHeader& header) {
         Stream& stream = _streams.at(slot);
         if (!next_state(stream.state, StreamInput::receive_data)) {
-            return violation(stream.state).failure;
+            return unexpected_frame_error(stream.state).failure;
         }
         if (!next_state(stream.part, MessageInput::data)) {
             return {ErrorCode::protocol_error, "data came before the head of the message"};
@@ -387,7 +388,7 @@ class Connection : public ConnectionCore {
         }
         const StreamRef ref = stream.ref();
         if (ends) {
-            receive_end(_data_slot);
+            on_end_stream_received(_data_slot);
         } else if (piece.empty()) {
             return true;
         }
@@ -466,7 +467,7 @@ class Connection : public ConnectionCore {
             }
         } else if (const StreamState state = _streams.at(slot).state;
                    !next_state(state, StreamInput::receive_headers)) {
-            return fail_stream(slot, violation(state).failure);
+            return fail_stream(slot, unexpected_frame_error(state).failure);
         }
         if (decoded == hpack::Decoded::too_large) {
             return fail_stream(slot, {ErrorCode::enhance_your_calm, "the fields are more than we said we take"});
@@ -511,7 +512,7 @@ class Connection : public ConnectionCore {
         stream.part = *next_state(stream.part, MessageInput::head);
         const StreamRef ref = stream.ref();
         if (_block_ends) {
-            receive_end(slot);
+            on_end_stream_received(slot);
         }
         _handler.on_headers(ref, _decoder.fields(), _block_ends);
         return is_alive();
@@ -529,7 +530,7 @@ class Connection : public ConnectionCore {
             return reset_malformed_stream(slot, "the data are not as long as content-length says");
         }
         const StreamRef ref = stream.ref();
-        receive_end(slot);
+        on_end_stream_received(slot);
         _handler.on_trailers(ref, _decoder.fields());
         return is_alive();
     }

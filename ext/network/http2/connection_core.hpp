@@ -133,9 +133,11 @@ class ConnectionCore {
 
     /// Fill `iovecs`, which must have at least 5 entries, with the data for the next sendmsg. Returns the number of
     /// entries used; 0 if there is nothing to write. Call `on_bytes_written` before any other function of this object.
-    [[nodiscard]] std::size_t gather(std::span<iovec> iovecs) { return _sender.gather(iovecs, _peer.max_frame_size); }
+    [[nodiscard]] std::size_t gather_output(std::span<iovec> iovecs) {
+        return _sender.gather_output(iovecs, _peer.max_frame_size);
+    }
 
-    /// Whether there is data to write. `gather` may return 0 even if this is true, because of flow control.
+    /// Whether there is data to write. `gather_output` may return 0 even if this is true, because of flow control.
     [[nodiscard]] bool wants_write() const noexcept { return _sender.wants_write(); }
 
   protected:

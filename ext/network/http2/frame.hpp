@@ -1,7 +1,7 @@
 // Frame headers: parsing, writing and validation (RFC 9113, sections 4 and 6).
 //
-// The table `kFrameRules` defines for each frame type which lengths are valid, and whether it belongs to stream 0.
-// Frames of types that are not in the RFC are `unknown`; they are skipped without validation.
+// The table `kFrameConstraints` defines for each frame type which lengths are valid, and whether it belongs to stream
+// 0. Frames of types that are not in the RFC are `unknown`; they are skipped without validation.
 #pragma once
 
 #include <array>
@@ -92,14 +92,14 @@ constexpr std::byte* write_frame_header(std::byte* out, const FrameHeader& heade
 
 enum class StreamIdRule : std::uint8_t { never, always, either };
 
-struct FrameRule {
+struct FrameHeaderConstraints {
     StreamIdRule stream;
     std::uint32_t min_length;
     std::uint32_t max_length;
 };
 
 /// For each frame type, whether it needs a stream id, and its minimum and maximum payload length.
-inline constexpr std::array<FrameRule, kFrameTypeCount> kFrameRules{{
+inline constexpr std::array<FrameHeaderConstraints, kFrameTypeCount> kFrameConstraints{{
     {StreamIdRule::always, 0, kMaxMaxFrameSize},  // DATA
     {StreamIdRule::always, 0, kMaxMaxFrameSize},  // HEADERS
     {StreamIdRule::always, 5, 5},                 // PRIORITY
@@ -117,7 +117,7 @@ inline constexpr std::array<FrameRule, kFrameTypeCount> kFrameRules{{
 /// connection. RFC 9113 requires only a stream error for a PRIORITY frame of the wrong length, but section 5.4.1 allows
 /// the stricter handling.
 [[nodiscard]] constexpr Failure check_frame(const FrameHeader& header, std::uint32_t max_frame_size) noexcept {
-    const FrameRule& rule = kFrameRules[static_cast<std::size_t>(header.type)];
+    const FrameHeaderConstraints& rule = kFrameConstraints[static_cast<std::size_t>(header.type)];
     if (header.length > max_frame_size) {
         return {ErrorCode::frame_size_error, "a frame is longer than SETTINGS_MAX_FRAME_SIZE"};
     }

@@ -1,9 +1,9 @@
 // The send queue of a connection: control frames first, then DATA as far as the flow control windows allow.
 //
-// DATA is divided into frames only when the caller is about to write (`gather`), and the frames are accounted for only
-// when they have been written (`on_bytes_written`). So replies to PING never wait behind data, frames use the current
-// windows and sizes, and unsent data of a reset stream is dropped. If a frame was written partially, its rest is sent
-// before anything else.
+// DATA is divided into frames only when the caller is about to write (`gather_output`), and the frames are accounted
+// for only when they have been written (`on_bytes_written`). So replies to PING never wait behind data, frames use the
+// current windows and sizes, and unsent data of a reset stream is dropped. If a frame was written partially, its rest
+// is sent before anything else.
 //
 // Payloads are not copied. A slice points to the caller's bytes until its tag is released, which happens when all of it
 // has been written or will never be written. Streams with data to send take turns in a ring, so that a large message
@@ -55,7 +55,7 @@ class Sender {
 
     /// The message buffers that the caller may now reuse, because they were sent or dropped. Each entry has the ID
     /// (`tag`) that the caller gave the buffer. The caller clears this list after processing it.
-    [[nodiscard]] std::vector<ReleasedBuffer>& released() noexcept { return _released; }
+    [[nodiscard]] std::vector<ReleasedBuffer>& released_buffers() noexcept { return _released; }
 
     /// The number of control frame bytes written to the socket so far. `control_bytes_total` adds those still queued.
     [[nodiscard]] std::uint64_t control_bytes_written() const noexcept { return _control_written; }
@@ -70,20 +70,20 @@ class Sender {
         (stream.first_slice == kNone ? stream.first_slice : _slices[stream.last_slice].next) = index;
         stream.last_slice = index;
         stream.queued += bytes.size();
-        add_to_send_ring(slot);
+        schedule_stream(slot);
     }
 
     /// Let a stream send again after its flow control window has grown.
     void resume_stream(std::uint32_t slot) noexcept {
         if (_streams.at(slot).first_slice != kNone) {
-            add_to_send_ring(slot);
+            schedule_stream(slot);
         }
     }
 
     /// Drop all unsent data of a stream.
     void discard_unsent_data(std::uint32_t slot) {
         Stream& stream = _streams.at(slot);
-        remove_from_send_ring(slot);
+        unschedule_stream(slot);
         for (std::uint32_t index = stream.first_slice; index != kNone;) {
             const std::uint32_t following = _slices[index].next;
             if (_partial_frame.left() != 0 && _partial_frame.slice == index) {
@@ -101,7 +101,7 @@ class Sender {
     void stop() noexcept { _stopped = true; }
 
     /// Fill `out` with the bytes to write next. Returns the number of entries used.
-    [[nodiscard]] std::size_t gather(std::span<iovec> out, std::uint32_t max_frame) {
+    [[nodiscard]] std::size_t gather_output(std::span<iovec> out, std::uint32_t max_frame) {
         std::size_t used = 0;
         const auto put = [&](const std::byte* data, std::size_t size) {
             if (size != 0 && used < out.size()) {
@@ -226,7 +226,7 @@ class Sender {
 
     // ---- the ring
 
-    void add_to_send_ring(std::uint32_t slot) noexcept {
+    void schedule_stream(std::uint32_t slot) noexcept {
         Stream& stream = _streams.at(slot);
         if (stream.ring_next != kNone) {
             return;
@@ -243,7 +243,7 @@ class Sender {
         first.ring_previous = slot;
     }
 
-    void remove_from_send_ring(std::uint32_t slot) noexcept {
+    void unschedule_stream(std::uint32_t slot) noexcept {
         Stream& stream = _streams.at(slot);
         if (stream.ring_next == kNone) {
             return;
@@ -266,7 +266,7 @@ class Sender {
         for (std::size_t left = _ring_size; left != 0 && _plan.size() < frames; --left) {
             const std::uint32_t following = _streams.at(slot).ring_next;
             if (plan_stream_frames(slot, frames, max_frame, quantum, window)) {
-                remove_from_send_ring(slot);
+                unschedule_stream(slot);
             }
             slot = following;
         }
@@ -356,7 +356,7 @@ class Sender {
         stream.first_slice = slice.next;
         if (stream.first_slice == kNone) {
             stream.last_slice = kNone;
-            remove_from_send_ring(frame.slot);
+            unschedule_stream(frame.slot);
         }
         return true;
     }

@@ -178,7 +178,7 @@ struct Violation {
     bool is_connection_error;  ///< true: close the connection; false: reset only the stream
 };
 
-[[nodiscard]] constexpr Violation violation(StreamState state) noexcept {
+[[nodiscard]] constexpr Violation unexpected_frame_error(StreamState state) noexcept {
     switch (state) {
         case StreamState::idle:
             return {{ErrorCode::protocol_error, "a frame came on a stream that nobody has opened"}, true};

@@ -127,7 +127,7 @@ class Reader {
             _at += 2;
             return low | high << 7;
         }
-        const Varint read = read_long_varint(_at, _end);
+        const Varint read = read_multibyte_varint(_at, _end);
         if (read.end == nullptr) {
             _good = false;
         } else {
@@ -147,7 +147,7 @@ class Reader {
     /// Decode a varint of any length. This is the slow path, kept separate so that the code for short varints is
     /// inlined. It is static because passing `this` would force the reader's fields out of CPU registers and into
     /// memory.
-    [[nodiscard, gnu::noinline]] static Varint read_long_varint(const char* at, const char* end) noexcept {
+    [[nodiscard, gnu::noinline]] static Varint read_multibyte_varint(const char* at, const char* end) noexcept {
         std::uint64_t value = 0;
 #pragma GCC unroll 10
         for (unsigned shift = 0; shift < 64; shift += 7) {

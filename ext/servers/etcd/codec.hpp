@@ -49,14 +49,14 @@ class Session final : public servers::Session {
         return _close_reason == nullptr && _http.has_peer_settings() && _http.can_open_stream();
     }
 
-    void begin(Call& call) override {
+    void begin_call(Call& call) override {
         if (_unused.empty()) {
             _unused.push_back(_streams.size());
             _streams.emplace_back(_table);
         }
         const std::size_t index = _unused.back();
         _unused.pop_back();
-        _streams[index].exchange.begin(call);
+        _streams[index].exchange.begin_call(call);
         send_next_request(index);
     }
 
@@ -71,7 +71,7 @@ class Session final : public servers::Session {
         return bytes.size();
     }
 
-    void tick(std::int64_t now_ns) override {
+    void on_periodic_timer(std::int64_t now_ns) override {
         if (_first_tick_ns < 0) {
             _first_tick_ns = now_ns;
         }
@@ -86,7 +86,7 @@ class Session final : public servers::Session {
     /// the request is cancelled before it is sent.
     void flush_to_output_buffer() override {
         std::array<iovec, 64> places;
-        while (const std::size_t count = _http.gather(places)) {
+        while (const std::size_t count = _http.gather_output(places)) {
             const std::size_t before = out.size();
             for (const iovec& place : std::span(places).first(count)) {
                 out.append({static_cast<const std::byte*>(place.iov_base), place.iov_len});
@@ -144,7 +144,7 @@ class Session final : public servers::Session {
             return retry_call(index);
         }
         stream.request.assign(grpc::kPrefixSize, '\0');
-        stream.exchange.write(stream.request);
+        stream.exchange.encode_grpc_message(stream.request);
         grpc::write_prefix(reinterpret_cast<std::byte*>(stream.request.data()),
                            static_cast<std::uint32_t>(stream.request.size() - grpc::kPrefixSize));
         stream.response.shrink(kMaxRetainedBytes);
@@ -168,7 +168,7 @@ class Session final : public servers::Session {
             throw servers::BadReply(status.message);
         }
         if (status.unprocessed) {
-            exchange.mark_not_applied();
+            exchange.mark_writes_not_applied();
             return retry_call(index);
         }
         if (status.origin != grpc::Origin::server) {
@@ -183,7 +183,7 @@ class Session final : public servers::Session {
         if (std::ranges::find(_expired_token_errors, status.message) != _expired_token_errors.end()) {
             _close_reason = "the login has expired";
             if (exchange.call().redirects < kMaxRestarts) {
-                exchange.mark_not_applied();
+                exchange.mark_writes_not_applied();
                 return retry_call(index);
             }
         }
@@ -192,7 +192,7 @@ class Session final : public servers::Session {
     }
 
     void finish_call(std::size_t index) {
-        end(_streams[index].exchange.call());
+        end_call(_streams[index].exchange.call());
         _unused.push_back(index);
     }
 

@@ -59,7 +59,7 @@ class OperationRequests {
 
     /// Start or retry a database operation by encoding an etcd request for each of its records. Records that an earlier
     /// attempt completed are skipped.
-    void begin(Call& call) {
+    void begin_call(Call& call) {
         _call = &call;
         _first = _end = 0;
         _requests.restart(initial_rpc_method());
@@ -93,7 +93,7 @@ class OperationRequests {
 
     /// Encode the requests chosen by `select_next_requests` as one gRPC message. Each write gets the outcome "unknown"
     /// until its response arrives, in case the connection is lost.
-    void write(std::string& out) {
+    void encode_grpc_message(std::string& out) {
         if (_requests.method != Method::range) {
             for_each_selected_row([](Row& row) { Call::mark_write_sent({&row, 1}); });
         }
@@ -131,7 +131,7 @@ class OperationRequests {
         for_each_selected_row([&](Row& row) { _call->on_error({&row, 1}, error, message); });
     }
 
-    void mark_not_applied() {
+    void mark_writes_not_applied() {
         for_each_selected_row([](Row& row) { Call::mark_not_written({&row, 1}); });
     }
 

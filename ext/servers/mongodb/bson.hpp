@@ -80,7 +80,7 @@ class ElementReader {
 
     /// Consume one BSON document from the front of a message, and return a reader for its elements.
     [[nodiscard]] static ElementReader read_document(servers::Reader& message) {
-        return ElementReader({Type::document, {}, value(Type::document, message)});
+        return ElementReader({Type::document, {}, read_value_bytes(Type::document, message)});
     }
 
     [[nodiscard]] bool empty() const noexcept { return _remaining.empty(); }
@@ -88,11 +88,11 @@ class ElementReader {
     Element next_element() {
         const auto type = static_cast<Type>(_remaining.read_byte());
         const std::string_view name = _remaining.read_c_string();
-        return {type, name, value(type, _remaining)};
+        return {type, name, read_value_bytes(type, _remaining)};
     }
 
   private:
-    static std::string_view value(Type type, servers::Reader& from) {
+    static std::string_view read_value_bytes(Type type, servers::Reader& from) {
         switch (type) {
             case Type::undefined:
             case Type::null:

@@ -25,7 +25,7 @@ class Session final : public servers::Session {
 
     [[nodiscard]] bool accepts_call() const noexcept override { return _call == nullptr; }
 
-    void begin(Call& call) override {
+    void begin_call(Call& call) override {
         _call = &call;
         _records.clear();
         for (std::uint32_t position = 0; position < call.rows.size(); ++position) {
@@ -72,7 +72,7 @@ class Session final : public servers::Session {
     static constexpr std::int64_t kDuplicateKey = 11000;
 
     void finish_call() {
-        end(*_call);
+        end_call(*_call);
         _call = nullptr;
     }
 
@@ -109,9 +109,9 @@ class Session final : public servers::Session {
 
     // ---- queries
 
-    void expect_query_reply(CommandStage step, std::uint64_t limit) {
-        _step = step;
-        _limit = limit;
+    void expect_query_reply(CommandStage stage, std::uint64_t max_documents) {
+        _step = stage;
+        _limit = max_documents;
         _received = 0;
         _has_bad_row = false;
         _found.clear();
@@ -247,8 +247,8 @@ class Session final : public servers::Session {
         }
     }
 
-    void finish_update_batch(bool is_unambiguous) {
-        if (is_unambiguous) {
+    void finish_update_batch(bool are_updated_keys_known) {
+        if (are_updated_keys_known) {
             mark_succeeded(_found);
             mark_not_found(_accepted);
         }

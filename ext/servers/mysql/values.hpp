@@ -133,8 +133,8 @@ class Column {
         return std::string(is_negative ? "-" : "") + format_time_of_day(parts, 24 * days);
     }
 
-    [[nodiscard]] static std::string format_time_of_day(Reader parts, unsigned more_hours) {
-        const unsigned hours = read_time_component(parts, 1) + more_hours, minutes = read_time_component(parts, 1);
+    [[nodiscard]] static std::string format_time_of_day(Reader parts, unsigned hours_to_add) {
+        const unsigned hours = read_time_component(parts, 1) + hours_to_add, minutes = read_time_component(parts, 1);
         const unsigned seconds = read_time_component(parts, 1), microseconds = read_time_component(parts, 4);
         char digits[48];
         std::snprintf(digits, sizeof digits, "%02u:%02u:%02u.%06u", hours, minutes, seconds, microseconds);

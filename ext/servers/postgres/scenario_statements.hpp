@@ -269,32 +269,32 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
             case 'E':
                 return on_error_message(read_error(reader));
             case '3':  // CloseComplete
-                return advance_expected_message(ExpectedMessage::parsed, ExpectedMessage::parsed);
+                return check_message_order(ExpectedMessage::parsed, ExpectedMessage::parsed);
             case '1':
-                advance_expected_message(ExpectedMessage::parsed,
-                                         only_prepares ? ExpectedMessage::ready : ExpectedMessage::bound);
+                check_message_order(ExpectedMessage::parsed,
+                                    only_prepares ? ExpectedMessage::ready : ExpectedMessage::bound);
                 if (!is_uncached) {
                     _prepared.add(_key, {_handle, parameters.size(), _text_bytes});
                 }
                 return;
             case '2':
                 reply.has_run = true;
-                return advance_expected_message(ExpectedMessage::bound, ExpectedMessage::description);
+                return check_message_order(ExpectedMessage::bound, ExpectedMessage::description);
             case 'T':
-                advance_expected_message(ExpectedMessage::description, ExpectedMessage::rows);
+                check_message_order(ExpectedMessage::description, ExpectedMessage::rows);
                 return on_row_description(reader);
             case 'n':  // NoData
-                return advance_expected_message(ExpectedMessage::description, ExpectedMessage::description);
+                return check_message_order(ExpectedMessage::description, ExpectedMessage::description);
             case 'D':
-                advance_expected_message(ExpectedMessage::rows, ExpectedMessage::rows);
+                check_message_order(ExpectedMessage::rows, ExpectedMessage::rows);
                 return on_data_row(reader);
             case 'C':
-                advance_expected_message(
+                check_message_order(
                     _expected_message == ExpectedMessage::rows ? ExpectedMessage::rows : ExpectedMessage::description,
                     ExpectedMessage::ready);
                 return on_command_complete(reader.read_c_string());
             case 'I':  // EmptyQueryResponse
-                return advance_expected_message(ExpectedMessage::description, ExpectedMessage::ready);
+                return check_message_order(ExpectedMessage::description, ExpectedMessage::ready);
             case 't':
                 servers::throw_bad_reply("nobody has asked for the types of the marks");
             case 'G':
@@ -302,7 +302,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
             case 'H':
                 servers::throw_bad_reply("COPY cannot receive data here");
             case 'Z':
-                advance_expected_message(ExpectedMessage::ready, ExpectedMessage::nothing);
+                check_message_order(ExpectedMessage::ready, ExpectedMessage::nothing);
                 return on_ready_for_query(reader.rest());
             default:  // a notice, a changed setting and a notification can come at any time
                 return;
@@ -313,15 +313,15 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     /// is not part of that description.
     [[nodiscard]] bool on_describe_message(std::uint8_t type, Reader reader) {
         if (type == '1') {
-            advance_expected_message(ExpectedMessage::parsed_to_describe, ExpectedMessage::parameter_types);
+            check_message_order(ExpectedMessage::parsed_to_describe, ExpectedMessage::parameter_types);
         } else if (type == 't') {
-            advance_expected_message(ExpectedMessage::parameter_types, ExpectedMessage::column_types);
+            check_message_order(ExpectedMessage::parameter_types, ExpectedMessage::column_types);
             expect(reader.read_big_endian(2) == parameters.size(), "a statement has other marks");
             for (std::size_t placeholder = 0; placeholder < parameters.size(); ++placeholder) {
                 _types.push_back(static_cast<std::uint32_t>(reader.read_big_endian(4)));
             }
         } else if (type == 'T' || type == 'n') {
-            advance_expected_message(ExpectedMessage::column_types, ExpectedMessage::ready);
+            check_message_order(ExpectedMessage::column_types, ExpectedMessage::ready);
             if (type == 'T') {
                 on_row_description(reader);
             }
@@ -336,9 +336,9 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         return true;
     }
 
-    void advance_expected_message(ExpectedMessage expected, ExpectedMessage then) {
+    void check_message_order(ExpectedMessage expected, ExpectedMessage next_expected) {
         expect(_expected_message == expected, "messages are out of order");
-        _expected_message = then;
+        _expected_message = next_expected;
     }
 
     void on_row_description(Reader reader) {

@@ -93,29 +93,29 @@ class Session final : public sql::SqlSession {
             case 'E':
                 return on_error_message(read_error(reader));
             case '3':  // CloseComplete
-                return advance_expected_message(ExpectedMessage::parsed, ExpectedMessage::parsed);
+                return check_message_order(ExpectedMessage::parsed, ExpectedMessage::parsed);
             case '1':
-                advance_expected_message(ExpectedMessage::parsed, ExpectedMessage::bound);
+                check_message_order(ExpectedMessage::parsed, ExpectedMessage::bound);
                 return on_parse_complete();
             case '2':
-                return advance_expected_message(ExpectedMessage::bound, ExpectedMessage::rows);
+                return check_message_order(ExpectedMessage::bound, ExpectedMessage::rows);
             case 'D':
-                advance_expected_message(ExpectedMessage::rows, ExpectedMessage::rows);
+                check_message_order(ExpectedMessage::rows, ExpectedMessage::rows);
                 return on_data_row(reader);
             case 'C':
-                advance_expected_message(ExpectedMessage::rows, ExpectedMessage::ready);
+                check_message_order(ExpectedMessage::rows, ExpectedMessage::ready);
                 return on_command_complete(reader.read_c_string());
             case 'Z':
-                advance_expected_message(ExpectedMessage::ready, ExpectedMessage::nothing);
+                check_message_order(ExpectedMessage::ready, ExpectedMessage::nothing);
                 return reader.rest() == "I" ? on_ready_for_query() : throw_transaction_left_open();
             default:  // a notice, a changed setting and a notification can come at any time
                 return;
         }
     }
 
-    void advance_expected_message(ExpectedMessage expected, ExpectedMessage then) {
+    void check_message_order(ExpectedMessage expected, ExpectedMessage next_expected) {
         expect(_expected_message == expected, "messages are out of order");
-        _expected_message = then;
+        _expected_message = next_expected;
     }
 
     void on_parse_complete() {

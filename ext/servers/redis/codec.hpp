@@ -21,22 +21,20 @@ class Codec final : public servers::Codec {
     [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::CodecArgs& login) override {
         const auto pool = static_cast<std::uint32_t>(servers::parse_uint(login.at(0)));
         if (_common.is_hash) {
-            return std::make_unique<HashSession>(_common, pool, _table);
+            return std::make_unique<HashRecordSession>(_common, pool, _table);
         }
-        return std::make_unique<StringSession>(_common, pool, _json);
+        return std::make_unique<JsonRecordSession>(_common, pool, _json);
     }
 
     [[nodiscard]] std::uint32_t pool_index_for(const Call& call) override {
         return _common.is_cluster ? _common.slots.pool_index_for(_common.prefixed_key(call.rows.front())) : 0;
     }
 
-    void on_routing_update(const servers::CodecArgs& ranges) override {
-        _common.slots.assign_ranges_to_pools(ranges, 0);
-    }
+    void on_routing_update(const servers::CodecArgs& ranges) override { _common.slots.update_slot_routing(ranges, 0); }
 
   private:
     SharedSessionState _common;
-    RecordExistenceHints _table;
+    RecordExistencePrediction _table;
     servers::JsonRecord _json;
 };
 

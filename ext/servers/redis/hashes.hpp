@@ -22,21 +22,21 @@ namespace ycsbpy::redis {
 /// - An insert must replace the whole record, but HSET keeps other fields. If records are expected to exist, the insert
 ///   also sends HKEYS to find the fields to delete.
 /// - If records were recently missing, an update first sends HLEN, to check that its record exists.
-struct RecordExistenceHints {
+struct RecordExistencePrediction {
     bool expects_existing = true;
     bool has_partial_records = false;
     std::uint64_t checked_updates_left = 0;
     std::map<std::uint64_t, std::int64_t> recheck_until;  ///< the records for which an update was undone
 };
 
-class HashSession final : public Session {
+class HashRecordSession final : public Session {
   public:
     static constexpr std::uint64_t kUpdatesToCheckAfterMiss = 1000;
     static constexpr std::int64_t kMaxUndoWaitNs = 200'000'000;
     static constexpr std::uint8_t kMaxUndos = 3;
     static constexpr std::size_t kMaxRecheckRecords = 10'000;
 
-    HashSession(SharedSessionState& common, std::uint32_t pool, RecordExistenceHints& table)
+    HashRecordSession(SharedSessionState& common, std::uint32_t pool, RecordExistencePrediction& table)
         : Session(common, pool),
           _table(table),
           _names(common.context.source().field_names()),
@@ -119,7 +119,7 @@ class HashSession final : public Session {
             case RecordCommand::insert:
                 return on_insert_reply(command, reply.as_bounded_integer(values) < values);
             case RecordCommand::names:
-                return delete_leftover_fields(command, expect_string_array(reply));
+                return delete_old_record_fields(command, expect_string_array(reply));
             case RecordCommand::delete_others:
                 static_cast<void>(reply.as_bounded_integer(kAnyCount));
                 return command.call->mark_succeeded(*command.row);
@@ -173,19 +173,19 @@ class HashSession final : public Session {
         });
     }
 
-    void on_insert_reply(const PendingCommand& command, bool is_old) {
-        _table.expects_existing = is_old || !command.row->op->writes_only_first_fields(_field_count);
+    void on_insert_reply(const PendingCommand& command, bool record_existed) {
+        _table.expects_existing = record_existed || !command.row->op->writes_only_first_fields(_field_count);
         _table.recheck_until.erase(command.row->op->record);
         if (command.has_hkeys) {
-            _record_existed = is_old;
-        } else if (is_old) {
+            _record_existed = record_existed;
+        } else if (record_existed) {
             send_follow_up(command, RecordCommand::names);
         } else {
             command.call->mark_succeeded(*command.row);
         }
     }
 
-    void delete_leftover_fields(PendingCommand command, const std::vector<std::string_view>& names) {
+    void delete_old_record_fields(PendingCommand command, const std::vector<std::string_view>& names) {
         const std::vector<FieldValueSpec>& values = command.row->op->values;
         if (names.size() <= values.size() || has_later_insert_of_key(*command.call, *command.row)) [[likely]] {
             return command.call->mark_succeeded(*command.row);
@@ -291,7 +291,7 @@ class HashSession final : public Session {
 
     static constexpr std::size_t kAnyCount = std::numeric_limits<std::size_t>::max();
 
-    RecordExistenceHints& _table;
+    RecordExistencePrediction& _table;
     const std::vector<std::string>& _names;  ///< field names by index
     std::size_t _field_count;                ///< how many fields a whole record has
     bool _record_existed = false;            ///< whether the HSET before the next HKEYS found existing fields

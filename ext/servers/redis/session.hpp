@@ -31,7 +31,7 @@ struct SharedSessionState {
           is_shared(servers::parse_uint(settings.at(2)) != 0),
           is_cluster(servers::parse_uint(settings.at(3)) != 0),
           max_redirects(servers::parse_uint(settings.at(4))) {
-        slots.assign_ranges_to_pools(settings, 5);
+        slots.update_slot_routing(settings, 5);
     }
 
     /// Return the row's key with the table prefix. The view is valid until the next call.
@@ -80,7 +80,7 @@ class Session : public servers::Session {
 
     [[nodiscard]] bool accepts_call() const noexcept final { return _common.is_shared || _sent.empty(); }
 
-    void begin(Call& call) final {
+    void begin_call(Call& call) final {
         if (call.step != 0) {
             return send({&call, call.rows.data(), static_cast<RecordCommand>(call.step & ~kAsking)});
         }
@@ -207,7 +207,7 @@ class Session : public servers::Session {
 
     void end_call_if_finished(Call& call) {
         if (call.finished_row_count() == call.rows.size()) {
-            end(call);
+            end_call(call);
         }
     }
 

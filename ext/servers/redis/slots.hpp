@@ -33,7 +33,7 @@ class Slots {
 
     /// Assign ranges of hash slots to connection pools. From index `first` on, `args` holds three numbers per range:
     /// first slot, end slot (exclusive) and pool.
-    void assign_ranges_to_pools(const servers::CodecArgs& args, std::size_t first) {
+    void update_slot_routing(const servers::CodecArgs& args, std::size_t first) {
         for (std::size_t at = first; at + 3 <= args.size(); at += 3) {
             for (std::size_t slot = servers::parse_uint(args[at]), end = servers::parse_uint(args[at + 1]); slot < end;
                  ++slot) {

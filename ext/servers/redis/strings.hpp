@@ -14,9 +14,9 @@
 
 namespace ycsbpy::redis {
 
-class StringSession final : public Session {
+class JsonRecordSession final : public Session {
   public:
-    StringSession(SharedSessionState& common, std::uint32_t pool, servers::JsonRecord& json)
+    JsonRecordSession(SharedSessionState& common, std::uint32_t pool, servers::JsonRecord& json)
         : Session(common, pool), _json(json) {}
 
   private:

@@ -90,12 +90,12 @@ class Reply {
         ++rows;
         check_size(0);
     }
-    void add_null() { add(Type::null, 0); }
-    void add_integer(Type type, std::int64_t value) { add(type, 8).integer = value; }
-    void add_real(double value) { add(Type::real, 8).real = value; }
+    void add_null() { add_cell(Type::null, 0); }
+    void add_integer(Type type, std::int64_t value) { add_cell(type, 8).integer = value; }
+    void add_real(double value) { add_cell(Type::real, 8).real = value; }
     void add_data(Type type, std::string_view data) {
         check_size(data.size());
-        add(type, data.size()).start = _data.size();
+        add_cell(type, data.size()).start = _data.size();
         _data.append(data);
     }
 
@@ -121,7 +121,7 @@ class Reply {
         }
     }
 
-    Cell& add(Type type, std::size_t size) {
+    Cell& add_cell(Type type, std::size_t size) {
         _value_bytes += size;
         return cells.emplace_back(Cell{type, static_cast<std::uint32_t>(size), {0}});
     }

@@ -125,7 +125,7 @@ class SingleStatementCodec final : public servers::Codec {
 
         /// Send the SQL statement of one operation. If no response arrives, the operation's outcome is "unknown", even
         /// for a SELECT. This matches how clients that run in Python count a lost response.
-        void begin(servers::Call& call) override {
+        void begin_call(servers::Call& call) override {
             _call = &call;
             _statement = &_codec.find(call.rows.front().key);
             call.step = kSent;
@@ -206,7 +206,7 @@ class SingleStatementCodec final : public servers::Codec {
             } else {
                 _call->on_error(_call->rows, reply.error_code, reply.error_text);
             }
-            end(*std::exchange(_call, nullptr));
+            end_call(*std::exchange(_call, nullptr));
         }
 
         void count_success(CachedStatement& statement, const Reply& reply) const {
@@ -228,7 +228,7 @@ class SingleStatementCodec final : public servers::Codec {
             const Settings& settings = _codec._settings;
             servers::Row& row = _call->rows.front();
             if (reply.is_in_transaction) [[unlikely]] {
-                fail_uncommitted(_call);
+                fail_on_open_transaction(_call);
             }
             if (reply.rows == 0 && reply.changed == 0 && !settings.error_without_rows.empty()) {
                 _call->fail(row, servers::Outcome::failed, settings.error_without_rows, settings.detail_without_rows);

@@ -26,7 +26,7 @@ using Column = std::optional<std::string_view>;
 
 /// Fail the call and close the connection, because the server left a transaction open instead of autocommitting. A
 /// write would never be committed, and a read may be stale.
-[[noreturn]] inline void fail_uncommitted(Call* call) {
+[[noreturn]] inline void fail_on_open_transaction(Call* call) {
     static constexpr char kReason[] = "the server responded inside an open transaction, so nothing is committed";
     if (call != nullptr) {
         call->abort_call("not_committed", kReason);
@@ -38,7 +38,7 @@ class SqlSession : public servers::Session {
   public:
     [[nodiscard]] bool accepts_call() const noexcept final { return _statement == nullptr; }
 
-    void begin(Call& call) final {
+    void begin_call(Call& call) final {
         _call = &call;
         _chunk = {call.rows.data(), 0};
         execute_next_statement();
@@ -189,7 +189,7 @@ class SqlSession : public servers::Session {
         execute_next_statement();
     }
 
-    [[noreturn]] void throw_transaction_left_open() { fail_uncommitted(_call); }
+    [[noreturn]] void throw_transaction_left_open() { fail_on_open_transaction(_call); }
 
     /// Handle a failed statement. `code` is "NUMBER/SQLSTATE", or `fewer_rows` if an insert stored too few rows.
     void on_error(std::string_view code, std::string_view message) {
@@ -214,7 +214,7 @@ class SqlSession : public servers::Session {
         const auto left = static_cast<std::size_t>(_call->rows.data() + _call->rows.size() - first);
         if (left == 0) {
             _statement = nullptr;
-            return end(*std::exchange(_call, nullptr));
+            return end_call(*std::exchange(_call, nullptr));
         }
         std::size_t maximum = settings().max_keys;
         if (_call->verb == Verb::insert || _call->verb == Verb::update) {

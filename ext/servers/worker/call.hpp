@@ -43,7 +43,7 @@ class Call {
     [[nodiscard]] bool is_write() const noexcept { return verb != Verb::read && verb != Verb::scan; }
 
     /// Return the row indexes, stably sorted by key.
-    [[nodiscard]] const std::vector<std::uint32_t>& row_indexes_by_key() {
+    [[nodiscard]] const std::vector<std::uint32_t>& row_indexes_in_key_order() {
         if (_by_key.empty()) {
             _by_key.resize(rows.size());
             std::iota(_by_key.begin(), _by_key.end(), 0U);
@@ -58,8 +58,8 @@ class Call {
     [[nodiscard]] std::span<const std::uint32_t> rows_with_key(std::string_view key) {
         const auto key_at = [this](std::uint32_t index) { return rows[index].key; };
         // Clang 14 cannot compile the result of equal_range.
-        return {std::ranges::lower_bound(row_indexes_by_key(), key, {}, key_at),
-                std::ranges::upper_bound(row_indexes_by_key(), key, {}, key_at)};
+        return {std::ranges::lower_bound(row_indexes_in_key_order(), key, {}, key_at),
+                std::ranges::upper_bound(row_indexes_in_key_order(), key, {}, key_at)};
     }
 
     // ---- sending
@@ -100,7 +100,7 @@ class Call {
     void mark_record_found(Row& row, ValueOf&& value_of) {
         if (verifies_read_values()) [[unlikely]] {
             if (const std::string problem = describe_value_mismatch(row, value_of); !problem.empty()) {
-                return fail_wrong_data(row, problem);
+                return fail_with_integrity_error(row, problem);
             }
         }
         mark_succeeded(row);
@@ -118,7 +118,7 @@ class Call {
             return mark_succeeded(row);
         }
         if (verifies_read_values() && !engine::missing_record_message(_context->spec()).empty()) {
-            return fail_wrong_data(row, engine::missing_record_message(_context->spec()));
+            return fail_with_integrity_error(row, engine::missing_record_message(_context->spec()));
         }
         set_final_outcome(row, Outcome::not_found);
     }
@@ -206,7 +206,7 @@ class Call {
         row.outcome = outcome;
     }
 
-    void fail_wrong_data(Row& row, std::string_view problem) {
+    void fail_with_integrity_error(Row& row, std::string_view problem) {
         fail(row, Outcome::failed, "wrong_data",
              _context->integrity_violations().record_and_describe(row.key, problem));
     }

@@ -39,7 +39,7 @@ class Session {
     /// Start a database operation by writing its first request to the output buffer. Further requests may follow.
     ///
     /// `call` stays valid until the session reports completion with `end(call)`.
-    virtual void begin(Call& call) = 0;
+    virtual void begin_call(Call& call) = 0;
 
     /// Parse the complete messages in `bytes`, and return the bytes consumed. The remainder is passed again with the
     /// next data. The worker closes the connection if the remainder exceeds a limit.
@@ -50,7 +50,7 @@ class Session {
     [[nodiscard]] virtual bool is_preparing_statement() const noexcept { return false; }
 
     /// Check the session's own timeouts. Called four times a second.
-    virtual void tick(std::int64_t /*now_ns*/) {}
+    virtual void on_periodic_timer(std::int64_t /*now_ns*/) {}
 
     /// Called just before `out` is sent, so that a session with its own buffer can copy its requests to `out`.
     virtual void flush_to_output_buffer() {}
@@ -63,7 +63,7 @@ class Session {
 
   protected:
     /// Hand a finished call back to the engine thread. Each of its records must have a final outcome.
-    void end(Call& call) { ended.push_back({&call, kNoPool}); }
+    void end_call(Call& call) { ended.push_back({&call, kNoPool}); }
 
     /// Retry a call that the server has not applied, on a connection of `pool`.
     void retry_in_pool(Call& call, std::uint32_t pool) { ended.push_back({&call, pool}); }

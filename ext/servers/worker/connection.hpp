@@ -58,7 +58,7 @@ class Connection {
             if (count <= 0) {
                 throw ConnectionLost(describe_connection_loss(_socket, count));
             }
-            feed_session(buffer.first(static_cast<std::size_t>(count)), now);
+            parse_received_bytes(buffer.first(static_cast<std::size_t>(count)), now);
             if (_socket.is_plain() || static_cast<std::size_t>(count) < buffer.size()) {
                 return now;  // the reactor reports what is left in the socket, but not what TLS has kept
             }
@@ -98,7 +98,7 @@ class Connection {
     bool is_closed = false;
 
   private:
-    void feed_session(std::span<const std::byte> bytes, std::int64_t now) {
+    void parse_received_bytes(std::span<const std::byte> bytes, std::int64_t now) {
         if (_partial_message.empty()) {
             _partial_message.append(bytes.subspan(_session->receive(http2::as_text(bytes), now)));
             return;

@@ -73,16 +73,16 @@ std::string NonBlockingSocket::peer_certificate() const {
     return _socket->peer_certificate();
 }
 
-struct DatabaseClientEngine::Impl {
+struct DatabaseLoadGenerator::Impl {
     explicit Impl(const DatabaseClientPlan& plan) : shared(plan) {}
 
     ClientEngineSharedState shared;
     std::vector<std::unique_ptr<DatabaseClientThread>> workers;
 };
 
-DatabaseClientEngine::DatabaseClientEngine(const DatabaseClientPlan& plan, const OperationSource& source,
-                                           QueryCallback call_python_driver)
-    : PhaseEngine(plan, source), _impl(std::make_unique<Impl>(plan)) {
+DatabaseLoadGenerator::DatabaseLoadGenerator(const DatabaseClientPlan& plan, const OperationSource& source,
+                                             QueryCallback call_python_driver)
+    : LoadGeneratorBase(plan, source), _impl(std::make_unique<Impl>(plan)) {
     if (plan.threads == 0 || plan.threads > plan.clients) {
         throw std::invalid_argument("threads: must be from 1 to the number of clients");
     }
@@ -93,25 +93,25 @@ DatabaseClientEngine::DatabaseClientEngine(const DatabaseClientPlan& plan, const
     }
 }
 
-DatabaseClientEngine::~DatabaseClientEngine() {
+DatabaseLoadGenerator::~DatabaseLoadGenerator() {
     stop(true);
     join();
 }
 
-void DatabaseClientEngine::add(std::uint32_t thread, std::uint32_t pool, std::uint64_t slot_id,
-                               NonBlockingSocket& socket, const CodecArgs& login) {
+void DatabaseLoadGenerator::add(std::uint32_t thread, std::uint32_t pool, std::uint64_t slot_id,
+                                NonBlockingSocket& socket, const CodecArgs& login) {
     _impl->shared.mailboxes.at(thread).put(NewConnection{std::exchange(*socket._socket, {}), pool, slot_id, login});
 }
 
-int DatabaseClientEngine::lost_connection_event_fd() const noexcept {
+int DatabaseLoadGenerator::lost_connection_event_fd() const noexcept {
     return _impl->shared.lost.fd();
 }
 
-std::vector<std::uint64_t> DatabaseClientEngine::take_lost_connections() {
+std::vector<std::uint64_t> DatabaseLoadGenerator::take_lost_connections() {
     return _impl->shared.lost.take();
 }
 
-std::vector<std::pair<std::uint64_t, int>> DatabaseClientEngine::take_interrupted_connections() {
+std::vector<std::pair<std::uint64_t, int>> DatabaseLoadGenerator::take_interrupted_connections() {
     std::vector<std::pair<std::uint64_t, int>> taken;
     for (const AbandonedConnection& connection : _impl->shared.unanswered.take()) {
         taken.emplace_back(connection.slot_id, duplicate_socket(connection.socket.get()));
@@ -119,17 +119,17 @@ std::vector<std::pair<std::uint64_t, int>> DatabaseClientEngine::take_interrupte
     return taken;
 }
 
-void DatabaseClientEngine::set_connect_error(std::uint32_t pool, const std::string& problem) {
+void DatabaseLoadGenerator::set_connect_error(std::uint32_t pool, const std::string& problem) {
     _impl->shared.set_connect_error(pool, problem);
 }
 
-void DatabaseClientEngine::broadcast(const CodecArgs& update) {
+void DatabaseLoadGenerator::send_update_to_all_threads(const CodecArgs& update) {
     for (auto& mailbox : _impl->shared.mailboxes) {
         mailbox.put(update);
     }
 }
 
-std::vector<StatementCounts> DatabaseClientEngine::statement_counts() {
+std::vector<StatementCounts> DatabaseLoadGenerator::statement_counts() {
     std::vector<StatementCounts> all;
     for (const auto& worker : _impl->workers) {
         worker->with_counts_locked([&] { worker->codec().add_statement_counts(all); });
@@ -137,21 +137,21 @@ std::vector<StatementCounts> DatabaseClientEngine::statement_counts() {
     return all;
 }
 
-void DatabaseClientEngine::disconnect() {
+void DatabaseLoadGenerator::disconnect() {
     for (const auto& worker : _impl->workers) {
         worker->shut_down();
     }
 }
 
-engine::PhasePlan& DatabaseClientEngine::plan() noexcept {
+engine::PhasePlan& DatabaseLoadGenerator::plan() noexcept {
     return _impl->shared.plan;
 }
 
-engine::SharedPhaseState& DatabaseClientEngine::shared() const noexcept {
+engine::SharedPhaseState& DatabaseLoadGenerator::shared() const noexcept {
     return _impl->shared;
 }
 
-std::vector<engine::LoopThread*> DatabaseClientEngine::make_workers() {
+std::vector<engine::LoopThread*> DatabaseLoadGenerator::make_workers() {
     std::vector<engine::LoopThread*> all;
     for (const auto& worker : _impl->workers) {
         all.push_back(worker.get());

@@ -59,20 +59,20 @@ class NonBlockingSocket final : public ByteStream {
     [[nodiscard]] const char* problem() const noexcept override { return _problem.c_str(); }
 
   private:
-    friend class DatabaseClientEngine;
+    friend class DatabaseLoadGenerator;
     [[nodiscard]] std::size_t size_or_throw(std::ptrdiff_t result) const;
 
     std::unique_ptr<loop::TcpOrTlsSocket> _socket;
     std::string _problem;
 };
 
-class DatabaseClientEngine final : public engine::PhaseEngine {
+class DatabaseLoadGenerator final : public engine::LoadGeneratorBase {
   public:
     /// Create the engine for one benchmark phase. Throws std::invalid_argument if the plan is inconsistent or does not
     /// fit the workload.
-    DatabaseClientEngine(const DatabaseClientPlan& plan, const OperationSource& source,
-                         QueryCallback call_python_driver);
-    ~DatabaseClientEngine() override;
+    DatabaseLoadGenerator(const DatabaseClientPlan& plan, const OperationSource& source,
+                          QueryCallback call_python_driver);
+    ~DatabaseLoadGenerator() override;
 
     /// Hand an authenticated connection to an engine thread. If the connection is lost later, `take_lost_connections`
     /// reports its `slot_id`, so that Python can reconnect.
@@ -97,7 +97,7 @@ class DatabaseClientEngine final : public engine::PhaseEngine {
     void set_connect_error(std::uint32_t pool, const std::string& problem);
 
     /// Send new routing information, such as a Redis Cluster slot map, to the codec of each engine thread.
-    void broadcast(const CodecArgs& update);
+    void send_update_to_all_threads(const CodecArgs& update);
 
     /// Return each thread's counters for each scenario statement, since the start of the phase.
     [[nodiscard]] std::vector<StatementCounts> statement_counts();

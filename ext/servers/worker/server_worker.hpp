@@ -48,7 +48,7 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
             const std::lock_guard lock(_counts_mutex);
             process_mailbox();
             handle_events(events);
-            tick(loop::now_ns());
+            check_connection_timeouts(loop::now_ns());
             flush_all(0);
             if (std::ranges::none_of(_connections, is_opening) || _shared.stop.load() != 0 || loop::now_ns() >= until) {
                 return;
@@ -119,7 +119,7 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
         handle_events(events);
         const std::int64_t now = loop::now_ns();
         run_timers(now);
-        tick(now);
+        check_connection_timeouts(now);
         flush_all(now);
     }
 
@@ -128,7 +128,7 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
             if (event.data.u64 == kMailboxEventId) {
                 process_mailbox();
             } else if (event.data.u64 == kQueueEventId) {
-                drain_queue_waker();
+                clear_wakeup_notifications();
             } else if (Connection& connection = *_connections[event.data.u64]; !connection.is_closed) {
                 with_connection(connection, [&] {
                     if ((event.events & (loop::kReadable | loop::kFailed)) != 0) {
@@ -143,7 +143,7 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
         }
     }
 
-    void tick(std::int64_t now) {
+    void check_connection_timeouts(std::int64_t now) {
         if (now < _next_tick_ns) {
             return;
         }
@@ -291,7 +291,7 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
             return;
         }
         if (is_free) {
-            get_and_schedule_pool(connection.pool).free.push_back(&connection);
+            get_pool_and_mark_changed(connection.pool).free.push_back(&connection);
         } else {
             std::erase(_pools[connection.pool].free, &connection);
         }
@@ -367,7 +367,7 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
 
     /// Return the connection pool with this index, and queue it for `assign_connections`, which hands the pool's free
     /// connections to waiting operations.
-    [[nodiscard]] Pool& get_and_schedule_pool(std::uint32_t number) {
+    [[nodiscard]] Pool& get_pool_and_mark_changed(std::uint32_t number) {
         if (number >= _pools.size()) {
             _pools.resize(number + std::size_t{1});
         }
@@ -380,7 +380,7 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
     void wait_for_connection(std::uint32_t pool, std::uint32_t index) {
         _clients[index].wait = Wait::connection;
         _clients[index].pool = pool;
-        get_and_schedule_pool(pool).waiting.push_back(index);
+        get_pool_and_mark_changed(pool).waiting.push_back(index);
     }
 
     void reroute_waiting_calls() {
@@ -410,7 +410,7 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
             ++_requests;
             client.wait = Wait::response;
             client.connection = &connection;
-            with_connection(connection, [&] { connection.session().begin(client.call); });
+            with_connection(connection, [&] { connection.session().begin_call(client.call); });
         }
     }
 

@@ -63,7 +63,7 @@ struct KeyWithTablePrefix {
 };
 
 /// Options for all raw commands of a phase. An empty `cf` selects the default column family.
-struct RawOptions {
+struct RawKvOptions {
     std::string_view cf;
     std::uint64_t ttl = 0;   ///< time to live of written values in seconds; 0: unlimited
     bool is_atomic = false;  ///< only for writes: they wait for a compare-and-swap of the same key
@@ -107,7 +107,7 @@ inline char* encode_single_key_request(char* out, std::string_view context, cons
 
 /// Append a RawGet or RawDelete of one key.
 [[gnu::flatten]] inline void raw_get_or_delete(http2::Buffer& batch, Command command, std::string_view context,
-                                               const KeyWithTablePrefix& key, const RawOptions& options = {}) {
+                                               const KeyWithTablePrefix& key, const RawKvOptions& options = {}) {
     const std::size_t size = single_key_request_size(context, key) + text_field_size(3, options.cf) +
                              number_field_size(4, options.is_atomic);
     char* const out = encode_single_key_request(begin_command(batch, command, size), context, key);
@@ -118,7 +118,7 @@ inline char* encode_single_key_request(char* out, std::string_view context, cons
 /// changes the batch again.
 [[nodiscard, gnu::flatten]] inline char* raw_put(http2::Buffer& batch, std::string_view context,
                                                  const KeyWithTablePrefix& key, std::size_t value_size,
-                                                 const RawOptions& options = {}) {
+                                                 const RawKvOptions& options = {}) {
     const std::size_t size = single_key_request_size(context, key) + text_field_size(4, options.cf) +
                              number_field_size(5, options.ttl) + number_field_size(6, options.is_atomic) +
                              bytes_field_size(3, value_size);
@@ -129,7 +129,8 @@ inline char* encode_single_key_request(char* out, std::string_view context, cons
 
 /// Append a RawScan request for at most `limit` keys from `start` (inclusive) to `end` (exclusive).
 inline void raw_scan(http2::Buffer& batch, std::string_view context, const KeyWithTablePrefix& start,
-                     std::uint64_t limit, std::string_view end, const RawOptions& options = {}, ScanOptions scan = {}) {
+                     std::uint64_t limit, std::string_view end, const RawKvOptions& options = {},
+                     ScanOptions scan = {}) {
     const std::size_t size = single_key_request_size(context, start) + number_field_size(3, limit) +
                              number_field_size(4, scan.is_keys_only) + text_field_size(5, options.cf) +
                              number_field_size(6, scan.is_reverse) + bytes_field_size(7, end.size());
@@ -142,7 +143,7 @@ inline void raw_scan(http2::Buffer& batch, std::string_view context, const KeyWi
 /// Append a RawBatchGet or RawBatchDelete request for `count` keys of one Region. `key_at(i)` returns the i-th key.
 template <class KeyAt>
 void raw_batch_get_or_delete(http2::Buffer& batch, Command command, std::string_view context, std::size_t count,
-                             KeyAt&& key_at, const RawOptions& options = {}) {
+                             KeyAt&& key_at, const RawKvOptions& options = {}) {
     std::size_t size =
         bytes_field_size(1, context.size()) + text_field_size(3, options.cf) + number_field_size(4, options.is_atomic);
     for (std::size_t i = 0; i < count; ++i) {
@@ -160,7 +161,7 @@ void raw_batch_get_or_delete(http2::Buffer& batch, Command command, std::string_
 /// `value_size(i)` bytes, and return a pointer past them.
 template <class KeyAt, class ValueSize, class WriteValue>
 void raw_batch_put(http2::Buffer& batch, std::string_view context, std::size_t count, KeyAt&& key_at,
-                   ValueSize&& value_size, WriteValue&& write_value, const RawOptions& options = {}) {
+                   ValueSize&& value_size, WriteValue&& write_value, const RawKvOptions& options = {}) {
     const auto pair_size = [&](std::size_t i) {
         return bytes_field_size(2, key_at(i).size()) + bytes_field_size(3, value_size(i));
     };

@@ -22,8 +22,8 @@ struct RequestContextFields {
 
 /// Encode a kvrpcpb.Context.
 [[nodiscard]] inline std::string encode_context(const RequestContextFields& spec) {
-    const std::size_t epoch = epoch_size(spec.epoch);
-    const std::size_t peer = peer_size(spec.peer);
+    const std::size_t epoch = encoded_epoch_size(spec.epoch);
+    const std::size_t peer = encoded_peer_size(spec.peer);
     std::string bytes(number_field_size(1, spec.region_id) + bytes_field_size(2, epoch) + bytes_field_size(3, peer) +
                           number_field_size(12, static_cast<std::uint64_t>(spec.is_replica_read)) +
                           number_field_size(14, spec.max_execution_duration_ms) +

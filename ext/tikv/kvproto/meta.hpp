@@ -138,14 +138,14 @@ struct RegionWithLeader {
     return good && reader.good();
 }
 
-[[nodiscard]] inline std::size_t epoch_size(const Epoch& epoch) noexcept {
+[[nodiscard]] inline std::size_t encoded_epoch_size(const Epoch& epoch) noexcept {
     return number_field_size(1, epoch.conf_ver) + number_field_size(2, epoch.version);
 }
 inline char* write_epoch(char* out, const Epoch& epoch) noexcept {
     return write_number_field(write_number_field(out, 1, epoch.conf_ver), 2, epoch.version);
 }
 
-[[nodiscard]] inline std::size_t peer_size(const Peer& peer) noexcept {
+[[nodiscard]] inline std::size_t encoded_peer_size(const Peer& peer) noexcept {
     return number_field_size(1, peer.id) + number_field_size(2, peer.store_id) +
            number_field_size(3, static_cast<std::uint64_t>(peer.role)) +
            number_field_size(4, static_cast<std::uint64_t>(peer.is_witness));

@@ -15,7 +15,7 @@ inline constexpr std::string_view kSwapPath = "/tikvpb.Tikv/RawCompareAndSwap";
 
 /// Append a RawCASRequest. `expected` is null if the key must be absent.
 inline void write_cas_request(http2::Buffer& message, std::string_view context, const KeyWithTablePrefix& key,
-                              const std::string* expected, std::string_view value, const RawOptions& options) {
+                              const std::string* expected, std::string_view value, const RawKvOptions& options) {
     const std::size_t size = commands::single_key_request_size(context, key) + bytes_field_size(3, value.size()) +
                              (expected == nullptr ? number_field_size(4, 1) : bytes_field_size(5, expected->size())) +
                              commands::text_field_size(6, options.cf) + number_field_size(7, options.ttl);

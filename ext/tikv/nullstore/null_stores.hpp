@@ -76,8 +76,8 @@ class FakeTikvStores {
     ///
     /// Latencies are measured only for batched commands with a simulated delay. Each is the time from reading the
     /// request to writing the response.
-    void merge_latencies_into(Recorder& recorder) {
-        Recorder taken(1, 1, false);
+    void merge_latencies_into(LatencyRecorder& recorder) {
+        LatencyRecorder taken(1, 1, false);
         {
             const std::lock_guard lock(_mutex);
             _times.swap(taken);
@@ -171,7 +171,7 @@ class FakeTikvStores {
     CannedResponses _responses;
     std::uint64_t _drop_after;
     DelaySimulator _delays;
-    Recorder _times{1, 1, false};
+    LatencyRecorder _times{1, 1, false};
     std::vector<std::byte> _read_buffer;
     loop::Waker _waker;
     loop::Reactor _reactor;

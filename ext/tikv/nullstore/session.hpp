@@ -39,7 +39,7 @@ class Session {
   public:
     /// Serve an accepted client connection. It is closed after `drop_after` responses (0: never).
     Session(loop::Fd fd, const CannedResponses& responses, TrafficCounters& counts, std::uint64_t drop_after,
-            DelaySimulator& delays, Recorder& times)
+            DelaySimulator& delays, LatencyRecorder& times)
         : _fd(std::move(fd)),
           _responses(responses),
           _counts(counts),
@@ -248,7 +248,7 @@ class Session {
         _wants_write = false;
         std::array<iovec, 64> iovecs;
         for (;;) {
-            const std::size_t count = _http2.gather(iovecs);
+            const std::size_t count = _http2.gather_output(iovecs);
             if (count == 0) {
                 return true;
             }
@@ -276,7 +276,7 @@ class Session {
     std::uint64_t _drop_after;
     std::uint64_t _response_count = 0;
     DelaySimulator& _delays;
-    Recorder& _times;
+    LatencyRecorder& _times;
     std::priority_queue<DelayedResponse, std::vector<DelayedResponse>, std::greater<>> _delayed;
     std::int64_t _arrived_ns = 0;
     bool _wants_write = false;

@@ -303,7 +303,7 @@ class RegionMap {
         bool has_changed = false;
         for (std::span<const RegionWithLeader> rest = reported; !rest.empty();) {
             const std::lock_guard lock(_write_mutex);
-            const auto some = rest.first(choose_merge_batch_size(rest));
+            const auto some = rest.first(cache_update_batch_size(rest));
             has_changed = merge(some) || has_changed;
             rest = rest.subspan(some.size());
         }
@@ -450,7 +450,7 @@ class RegionMap {
     ///
     /// A step holds the write lock while it copies all cached Regions in the affected key range. To keep that short,
     /// both the number of new Regions and the width of the range are limited.
-    [[nodiscard]] std::size_t choose_merge_batch_size(std::span<const RegionWithLeader> reported) const {
+    [[nodiscard]] std::size_t cache_update_batch_size(std::span<const RegionWithLeader> reported) const {
         const auto some = reported.first(std::min(reported.size(), kMaxRegionsPerMerge));
         const std::size_t end_leaf = _latest->leaf_index_for_key(reported.front().region.start) + kMaxLeavesPerMerge;
         if (end_leaf >= _latest->leaves().size()) {

@@ -111,7 +111,7 @@ struct ErrorPattern {
 /// Some errors have only a message and no type. A few known messages prove that the request was never proposed to Raft,
 /// and so was not applied. With any other message, such as a disk error, an engine error or a dropped callback, the
 /// request may have been applied.
-[[nodiscard]] inline ClassifiedError region_error(const kvproto::RegionError& error) noexcept {
+[[nodiscard]] inline ClassifiedError classify_region_error(const kvproto::RegionError& error) noexcept {
     static constexpr RetryVerdict kNotProposed{ApplyCertainty::not_applied, RetryAction::pause};
     static constexpr std::array<detail::ErrorPattern, 3> kMessages{{
         {"raft: proposal dropped", {"proposal_dropped", kNotProposed}},  // usually during a leader transfer

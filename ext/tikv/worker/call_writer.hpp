@@ -30,7 +30,7 @@ inline void write_raw_call(const Client& client, http2::Buffer& out, std::string
     namespace commands = kvproto::commands;
     using kvproto::Command;
     const KeyValueCall& call = *client.call;
-    const kvproto::RawOptions options{cf, call.ttl, call.is_atomic && client.is_write_request()};
+    const kvproto::RawKvOptions options{cf, call.ttl, call.is_atomic && client.is_write_request()};
     const auto row = [&](std::size_t i) -> const KeyValueRow& {
         return call.row_buffer[client.is_sub_batch() ? client.rows[i] : 0];
     };

@@ -99,7 +99,7 @@ struct alignas(64) KeyValueCall : CallOptions {
 };
 
 /// A one-way queue of key-value calls between Python's thread and the engine's thread.
-class CallChannel {
+class CrossThreadCallQueue {
   public:
     /// A file descriptor that is readable while calls are queued.
     [[nodiscard]] int fd() const noexcept { return _waker.fd(); }
@@ -156,8 +156,8 @@ class CallChannel {
 /// pools the call objects; only Python's thread may use the pool.
 class CallQueue {
   public:
-    CallChannel sent;
-    CallChannel ended;
+    CrossThreadCallQueue sent;
+    CrossThreadCallQueue ended;
 
     [[nodiscard]] KeyValueCall* allocate_call(CallKind kind) {
         if (_free.empty()) {

@@ -63,7 +63,7 @@ struct Client : ClientStateBase {
     bool uncertain = false;       ///< an earlier attempt of this write may have been applied
     std::string_view last_error;  ///< name of the last error; must be a string literal
     std::string last_detail;
-    RetryDelayState times;
+    RetryStopwatch times;
 
     /// The row limit for the next request of a scan.
     [[nodiscard]] std::uint64_t scan_request_limit() const noexcept {

@@ -144,7 +144,7 @@ class CommandWriter {
     const TikvPhasePlan& _plan;
     const OperationSource& _source;
     RowLayout& _layout;
-    kvproto::RawOptions _options;
+    kvproto::RawKvOptions _options;
 };
 
 }  // namespace ycsbpy::engine

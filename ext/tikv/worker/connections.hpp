@@ -45,7 +45,7 @@ class ConnectionPools {
         _reactor.add(_dns_waker->fd(), loop::kReadable, _first_id + kDnsEventId);
     }
 
-    [[nodiscard]] Connection& at(std::uint32_t number) noexcept { return *_by_number[number]; }
+    [[nodiscard]] Connection& at(std::uint32_t connection_id) noexcept { return *_by_number[connection_id]; }
 
     /// The connection to use for the next command to a store. Opens one if necessary.
     [[nodiscard, gnu::flatten]] std::uint32_t connection_to(std::uint64_t store_id, const std::string& address) {
@@ -59,19 +59,20 @@ class ConnectionPools {
             return present;
         }
         pool.next = (pool.next + 1) % _pool_size;
-        std::uint32_t& number = pool.numbers[pool.next];
-        if (!is_usable_connection_to(number, store_id, address)) {
-            number = connect(store_id, address);
+        std::uint32_t& connection_id = pool.numbers[pool.next];
+        if (!is_usable_connection_to(connection_id, store_id, address)) {
+            connection_id = connect(store_id, address);
         }
-        return number;
+        return connection_id;
     }
 
     /// Start to reconnect to a store that was unreachable, unless a connection is already open or being opened.
     void try_reconnect(std::uint64_t store_id, const std::string& address) {
         Pool& pool = _pools[store_id];
         pool.numbers.resize(_pool_size, kNoConnection);
-        if (std::ranges::none_of(pool.numbers,
-                                 [&](auto number) { return is_usable_connection_to(number, store_id, address); })) {
+        if (std::ranges::none_of(pool.numbers, [&](auto connection_id) {
+                return is_usable_connection_to(connection_id, store_id, address);
+            })) {
             pool.numbers[pool.next] = connect(store_id, address);
         }
     }
@@ -98,24 +99,24 @@ class ConnectionPools {
         });
     }
 
-    void dispatch_socket_event(std::uint32_t number, std::uint32_t events) {
-        if (number == kDnsEventId) {
+    void dispatch_socket_event(std::uint32_t connection_id, std::uint32_t events) {
+        if (connection_id == kDnsEventId) {
             connect_resolved_hosts();
             return;
         }
-        if (number >= _by_number.size() || _by_number[number] == nullptr) {
+        if (connection_id >= _by_number.size() || _by_number[connection_id] == nullptr) {
             return;
         }
-        _by_number[number]->on_socket_event((events & (loop::kWritable | loop::kFailed)) != 0,
-                                            (events & (loop::kReadable | loop::kFailed)) != 0, _read_buffer,
-                                            loop::now_ns());
-        mark_dirty(number);
+        _by_number[connection_id]->on_socket_event((events & (loop::kWritable | loop::kFailed)) != 0,
+                                                   (events & (loop::kReadable | loop::kFailed)) != 0, _read_buffer,
+                                                   loop::now_ns());
+        mark_for_flush(connection_id);
     }
 
     /// Mark a connection that has data to write or was lost, so that the next `flush` handles it.
-    void mark_dirty(std::uint32_t number) {
-        if (!std::exchange(_states[number].is_dirty, true)) {
-            _dirty.push_back(number);
+    void mark_for_flush(std::uint32_t connection_id) {
+        if (!std::exchange(_states[connection_id].is_dirty, true)) {
+            _dirty.push_back(connection_id);
         }
     }
 
@@ -124,10 +125,10 @@ class ConnectionPools {
     [[nodiscard]] bool flush() {
         _flushing.clear();
         std::swap(_flushing, _dirty);
-        for (const std::uint32_t number : _flushing) {
-            _states[number].is_dirty = false;
-            if (_by_number[number] != nullptr) {
-                flush(number);
+        for (const std::uint32_t connection_id : _flushing) {
+            _states[connection_id].is_dirty = false;
+            if (_by_number[connection_id] != nullptr) {
+                flush(connection_id);
             }
         }
         return !_lost.empty();
@@ -136,18 +137,18 @@ class ConnectionPools {
     /// Remove and return a lost connection; null if there is none.
     [[nodiscard]] std::unique_ptr<Connection> take_lost_connection() {
         while (!_lost.empty()) {
-            const std::uint32_t number = _lost.back();
+            const std::uint32_t connection_id = _lost.back();
             _lost.pop_back();
-            if (_by_number[number] == nullptr || !_by_number[number]->is_lost()) {
+            if (_by_number[connection_id] == nullptr || !_by_number[connection_id]->is_lost()) {
                 continue;
             }
-            if (_by_number[number]->fd() >= 0) {
-                _reactor.remove(_by_number[number]->fd());
+            if (_by_number[connection_id]->fd() >= 0) {
+                _reactor.remove(_by_number[connection_id]->fd());
             }
-            _free.push_back(number);
-            std::ranges::replace(_pools[_by_number[number]->store_id()].numbers, number, kNoConnection);
-            _lookups.erase(number);
-            return std::move(_by_number[number]);
+            _free.push_back(connection_id);
+            std::ranges::replace(_pools[_by_number[connection_id]->store_id()].numbers, connection_id, kNoConnection);
+            _lookups.erase(connection_id);
+            return std::move(_by_number[connection_id]);
         }
         return nullptr;
     }
@@ -155,11 +156,11 @@ class ConnectionPools {
     /// Check for each connection whether its store still responds, then call `visit(connection)`.
     template <class Visit>
     void check_for_stalls(std::int64_t now, Visit&& visit) {
-        for (std::uint32_t number = 0; number < _by_number.size(); ++number) {
-            if (_by_number[number] != nullptr) {
-                _by_number[number]->check_for_stalls(now);
-                visit(*_by_number[number]);
-                mark_dirty(number);
+        for (std::uint32_t connection_id = 0; connection_id < _by_number.size(); ++connection_id) {
+            if (_by_number[connection_id] != nullptr) {
+                _by_number[connection_id]->check_for_stalls(now);
+                visit(*_by_number[connection_id]);
+                mark_for_flush(connection_id);
             }
         }
     }
@@ -198,31 +199,32 @@ class ConnectionPools {
         return static_cast<std::size_t>(std::max(kMinCommandsPerMessage, clients / pool_size));
     }
 
-    [[nodiscard]] bool is_usable_connection_to(std::uint32_t number, std::uint64_t store_id,
+    [[nodiscard]] bool is_usable_connection_to(std::uint32_t connection_id, std::uint64_t store_id,
                                                const std::string& address) const {
-        return number != kNoConnection && _by_number[number] != nullptr && _by_number[number]->is_usable() &&
-               _by_number[number]->store_id() == store_id && _by_number[number]->address() == address;
+        return connection_id != kNoConnection && _by_number[connection_id] != nullptr &&
+               _by_number[connection_id]->is_usable() && _by_number[connection_id]->store_id() == store_id &&
+               _by_number[connection_id]->address() == address;
     }
 
     [[nodiscard, gnu::noinline]] std::uint32_t connect(std::uint64_t store_id, const std::string& address) {
-        std::uint32_t number = 0;
+        std::uint32_t connection_id = 0;
         if (_free.empty()) {
-            number = static_cast<std::uint32_t>(_by_number.size());
+            connection_id = static_cast<std::uint32_t>(_by_number.size());
             _by_number.emplace_back();
             _states.emplace_back();
         } else {
-            number = _free.back();
+            connection_id = _free.back();
             _free.pop_back();
         }
-        _by_number[number] = std::make_unique<Connection>(_owner, store_id, address, _tls);
-        _states[number].registered_socket = 0;
+        _by_number[connection_id] = std::make_unique<Connection>(_owner, store_id, address, _tls);
+        _states[connection_id].registered_socket = 0;
         if (auto endpoints = loop::resolve_endpoints(address, AI_NUMERICHOST); !endpoints.empty()) {
-            _by_number[number]->dial(std::move(endpoints));
+            _by_number[connection_id]->dial(std::move(endpoints));
         } else {
-            _lookups[number] = _resolver.look_up(address, _dns_waker);
+            _lookups[connection_id] = _resolver.look_up(address, _dns_waker);
         }
-        mark_dirty(number);
-        return number;
+        mark_for_flush(connection_id);
+        return connection_id;
     }
 
     /// Connect to the hosts whose DNS lookup has finished.
@@ -233,32 +235,33 @@ class ConnectionPools {
             const bool is_done = one.second->take(endpoints);
             if (is_done) {
                 _by_number[one.first]->dial(std::move(endpoints));
-                mark_dirty(one.first);
+                mark_for_flush(one.first);
             }
             return is_done;
         });
     }
 
-    void flush(std::uint32_t number) {
-        Connection& connection = *_by_number[number];
+    void flush(std::uint32_t connection_id) {
+        Connection& connection = *_by_number[connection_id];
         connection.flush();
         if (connection.is_lost()) {
-            _lost.push_back(number);
+            _lost.push_back(connection_id);
             return;
         }
         if (connection.is_resolving()) {
             return;
         }
         const bool wants = connection.wants_write() || connection.is_connecting();
-        PollState& state = _states[number];
+        PollState& state = _states[connection_id];
         if (state.registered_socket != connection.sockets_opened()) {  // the old socket, if any, is closed
             state.registered_socket = connection.sockets_opened();
             state.watches_write = wants;
-            _reactor.add(connection.fd(), loop::kReadable | (wants ? loop::kWritable : 0U), _first_id + number);
+            _reactor.add(connection.fd(), loop::kReadable | (wants ? loop::kWritable : 0U), _first_id + connection_id);
         }
         if (wants != state.watches_write) {
             state.watches_write = wants;
-            _reactor.change(connection.fd(), loop::kReadable | (wants ? loop::kWritable : 0U), _first_id + number);
+            _reactor.change(connection.fd(), loop::kReadable | (wants ? loop::kWritable : 0U),
+                            _first_id + connection_id);
         }
     }
 

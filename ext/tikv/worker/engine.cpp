@@ -32,7 +32,7 @@ OperationSource make_dummy_operation_source() {
 
 }  // namespace
 
-struct TikvClientEngine::Impl {
+struct TikvLoadGenerator::Impl {
     Impl(TikvPhasePlan plan, const OperationSource& drawn)
         : source(drawn), shared(cap_threads_at_client_count(std::move(plan))) {}
 
@@ -77,24 +77,24 @@ struct TikvClientEngine::Impl {
     std::vector<std::unique_ptr<Worker>> workers;
 };
 
-TikvClientEngine::TikvClientEngine(TikvPhasePlan plan, const OperationSource& source)
-    : PhaseEngine(plan, source), _impl(std::make_unique<Impl>(std::move(plan), source)) {}
+TikvLoadGenerator::TikvLoadGenerator(TikvPhasePlan plan, const OperationSource& source)
+    : LoadGeneratorBase(plan, source), _impl(std::make_unique<Impl>(std::move(plan), source)) {}
 
-TikvClientEngine::TikvClientEngine(TikvPhasePlan plan)
-    : TikvClientEngine(std::move(plan), make_dummy_operation_source()) {}
+TikvLoadGenerator::TikvLoadGenerator(TikvPhasePlan plan)
+    : TikvLoadGenerator(std::move(plan), make_dummy_operation_source()) {}
 
-TikvClientEngine::~TikvClientEngine() {
+TikvLoadGenerator::~TikvLoadGenerator() {
     stop(true);
     join();
 }
 
-bool TikvClientEngine::has_tls() noexcept {
+bool TikvLoadGenerator::has_tls() noexcept {
     return loop::kHasTls;
 }
 
 // ---- the control plane
 
-RegionScanSummary TikvClientEngine::update_regions(std::string_view reply, std::uint32_t field) {
+RegionScanSummary TikvLoadGenerator::update_regions(std::string_view reply, std::uint32_t field) {
     std::vector<tikv::RegionWithLeader> regions;
     if (!kvproto::read_regions_with_leaders(reply, field, regions)) {
         throw std::invalid_argument("PD's response cannot be read");
@@ -104,19 +104,19 @@ RegionScanSummary TikvClientEngine::update_regions(std::string_view reply, std::
     return summary;
 }
 
-void TikvClientEngine::set_pd_leader(const std::string& address, std::uint64_t cluster_id) {
+void TikvLoadGenerator::set_pd_leader(const std::string& address, std::uint64_t cluster_id) {
     _impl->shared.set_pd_leader({address, cluster_id});
 }
 
-void TikvClientEngine::set_store_address(std::uint64_t store_id, const std::string& address) {
+void TikvLoadGenerator::set_store_address(std::uint64_t store_id, const std::string& address) {
     _impl->shared.regions.set_store_address(store_id, address);
 }
 
-tikv::RegionMap& TikvClientEngine::regions() noexcept {
+tikv::RegionMap& TikvLoadGenerator::regions() noexcept {
     return _impl->shared.regions;
 }
 
-std::vector<std::uint64_t> TikvClientEngine::stores_without_address() const {
+std::vector<std::uint64_t> TikvLoadGenerator::stores_without_address() const {
     std::vector<std::uint64_t> missing;
     for (const auto& [store_id, address] : store_addresses()) {
         if (address.empty()) {
@@ -126,33 +126,33 @@ std::vector<std::uint64_t> TikvClientEngine::stores_without_address() const {
     return missing;
 }
 
-PdQueryBatch TikvClientEngine::wait_for_pd_queries(std::int64_t wait_ns) {
+PdQueryBatch TikvLoadGenerator::wait_for_pd_queries(std::int64_t wait_ns) {
     return _impl->pending_queries = _impl->shared.take_due_pd_queries(wait_ns);
 }
 
-void TikvClientEngine::complete_pd_queries(std::string problem) {
+void TikvLoadGenerator::complete_pd_queries(std::string problem) {
     _impl->shared.broadcast_pd_query_result(std::exchange(_impl->pending_queries, {}), std::move(problem));
 }
 
-std::optional<LockResolveRequest> TikvClientEngine::take_lock_resolver_request(std::int64_t wait_ns) {
+std::optional<LockResolveRequest> TikvLoadGenerator::take_lock_resolver_request(std::int64_t wait_ns) {
     return _impl->shared.lock_queries.take(wait_ns);
 }
 
-void TikvClientEngine::deliver_lock_resolution(LockResolution reply) {
+void TikvLoadGenerator::deliver_lock_resolution(LockResolution reply) {
     _impl->shared.inboxes.at(reply.lock_ticket.thread).put(std::move(reply));
 }
 
 // ---- the threads
 
-PhasePlan& TikvClientEngine::plan() noexcept {
+PhasePlan& TikvLoadGenerator::plan() noexcept {
     return _impl->shared.plan;
 }
 
-SharedPhaseState& TikvClientEngine::shared() const noexcept {
+SharedPhaseState& TikvLoadGenerator::shared() const noexcept {
     return _impl->shared;
 }
 
-std::vector<LoopThread*> TikvClientEngine::make_workers() {
+std::vector<LoopThread*> TikvLoadGenerator::make_workers() {
     _impl->make_workers();
     std::vector<LoopThread*> all;
     for (const auto& worker : _impl->workers) {
@@ -161,37 +161,37 @@ std::vector<LoopThread*> TikvClientEngine::make_workers() {
     return all;
 }
 
-void TikvClientEngine::on_all_threads_ended() {
+void TikvLoadGenerator::on_all_threads_ended() {
     _impl->shared.pd_queries.close();
     _impl->shared.lock_queries.close();
 }
 
 // ---- results
 
-std::vector<LostStore> TikvClientEngine::lost_stores() {
+std::vector<LostStore> TikvLoadGenerator::lost_stores() {
     StoreHealthTracker all;
     _impl->for_each_worker([&](const Worker& one) { all.add(one.store_health()); });
     return all.unresponsive_stores(loop::now_ns());
 }
 
-std::map<std::uint64_t, std::string> TikvClientEngine::store_addresses() const {
+std::map<std::uint64_t, std::string> TikvLoadGenerator::store_addresses() const {
     const auto known = _impl->shared.regions.latest_snapshot().first;
     return {known->store_addresses()->begin(), known->store_addresses()->end()};
 }
 
-std::vector<StoreStatsRow> TikvClientEngine::take_store_request_stats() {
+std::vector<StoreStatsRow> TikvLoadGenerator::take_store_request_stats() {
     StoreRequestStats all;
     _impl->for_each_worker([&](Worker& one) { one.store_request_stats().drain_into(all); });
     return all.rows();
 }
 
-std::vector<TimeBreakdownRow> TikvClientEngine::take_latency_breakdown() {
+std::vector<TimeBreakdownRow> TikvLoadGenerator::take_latency_breakdown() {
     std::vector<TimeBreakdownRow> rows;
     _impl->for_each_worker([&](Worker& one) { one.latency_breakdown().drain_into(rows); });
     return rows;
 }
 
-std::vector<SampledRequest> TikvClientEngine::take_key_sample() {
+std::vector<SampledRequest> TikvLoadGenerator::take_key_sample() {
     KeySampler all(static_cast<std::uint64_t>(loop::now_ns()));
     _impl->for_each_worker([&](Worker& one) { one.key_sample().drain_into(all); });
     return all.take();

@@ -22,14 +22,14 @@ class RegionMap;
 
 namespace ycsbpy::engine {
 
-class TikvClientEngine final : public PhaseEngine {
+class TikvLoadGenerator final : public LoadGeneratorBase {
   public:
     /// Create an engine that runs the operations from `source` on TiKV. Throws std::invalid_argument if the settings in
     /// `plan` are inconsistent or do not fit the workload.
-    TikvClientEngine(TikvPhasePlan plan, const OperationSource& source);
+    TikvLoadGenerator(TikvPhasePlan plan, const OperationSource& source);
     /// Create an engine that only serves calls from Python, and generates no operations.
-    explicit TikvClientEngine(TikvPhasePlan plan);
-    ~TikvClientEngine() override;
+    explicit TikvLoadGenerator(TikvPhasePlan plan);
+    ~TikvLoadGenerator() override;
 
     /// Whether the engine was compiled with TLS.
     [[nodiscard]] static bool has_tls() noexcept;

@@ -27,7 +27,7 @@ namespace ycsbpy::engine {
 class PdQueryQueue {
   public:
     /// Queue a query for the Regions that hold a range of keys.
-    void query_range(tikv::KeyRange range) {
+    void request_region_lookup(tikv::KeyRange range) {
         const std::lock_guard lock(_mutex);
         if (!is_query_pending(range.start)) {
             QueryState& query = _ranges[range.start];
@@ -39,7 +39,7 @@ class PdQueryQueue {
 
     /// Poll PD about a store that may be down, for its address and the current leaders of its Regions. PD sees new
     /// leaders with a delay, so polling continues until the store responds or `kMaxStorePollNs` has passed.
-    void query_unresponsive_store(std::uint64_t store_id) {
+    void poll_pd_about_store(std::uint64_t store_id) {
         const std::lock_guard lock(_mutex);
         QueryState& query = _stores[store_id];
         query.repeat_until_ns = loop::now_ns() + kMaxStorePollNs;

@@ -28,13 +28,14 @@ class RegionLookup {
         const tikv::KeyRange table = table_range_of(key);
         gap.start = std::max(gap.start, table.start);
         gap.end = gap.end.empty() ? table.end : std::min(gap.end, table.end);
-        worker()._shared.pd_queries.query_range(std::move(gap));
+        worker()._shared.pd_queries.request_region_lookup(std::move(gap));
     }
 
     /// Query PD again for the Region that holds a key. The cached Region stays in use until PD responds.
     void refresh_region(std::string_view key) {
         if (const tikv::CachedRegion* const region = worker()._regions.find(key); region != nullptr) {
-            worker()._shared.pd_queries.query_range({std::string(region->start()), std::string(region->end())});
+            worker()._shared.pd_queries.request_region_lookup(
+                {std::string(region->start()), std::string(region->end())});
         } else {
             query_regions_around(key);
         }
@@ -72,7 +73,7 @@ class RegionLookup {
             return;
         }
         if (error.kind == kvproto::RegionErrorKind::store_not_match) {  // another store has this address by now
-            worker()._shared.pd_queries.query_unresponsive_store(client.store_id);
+            worker()._shared.pd_queries.poll_pd_about_store(client.store_id);
             worker()._connections.at(client.connection).close_when_idle();
         }
         auto [name, verdict] = tikv::region_error(error);

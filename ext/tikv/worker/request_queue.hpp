@@ -95,7 +95,7 @@ class RequestQueue {
             if (region == nullptr) {
                 worker().query_regions_around(key);
             } else {
-                worker()._shared.pd_queries.query_unresponsive_store(region->store_id);
+                worker()._shared.pd_queries.poll_pd_about_store(region->store_id);
             }
             return;
         }
@@ -126,7 +126,7 @@ class RequestQueue {
         http2::Buffer& commands = client.call != nullptr && client.call->kind == CallKind::swap
                                       ? connection.reserve_cas_request(index, client.slot)
                                       : connection.reserve_command(index, client.slot, worker()._plan.batch_limit);
-        worker()._connections.mark_dirty(client.connection);
+        worker()._connections.mark_for_flush(client.connection);
         if (is_transactional) {
             worker().encode_transactional_request(client, commands, *region);
         } else if (client.call != nullptr) {

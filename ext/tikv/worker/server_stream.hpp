@@ -121,7 +121,7 @@ class ServerStream {
         _wants_write = false;
         std::array<iovec, 64> iovecs;
         for (;;) {
-            const std::size_t count = _http2.wants_write() ? _http2.gather(iovecs) : 0;
+            const std::size_t count = _http2.wants_write() ? _http2.gather_output(iovecs) : 0;
             if (count == 0) {
                 if (_socket.has_unsent() && _socket.write({}) == loop::kConnectionLost) {
                     mark_lost("connection_lost", _socket.problem("the connection was reset"));

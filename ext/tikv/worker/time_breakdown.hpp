@@ -20,7 +20,7 @@
 namespace ycsbpy::engine {
 
 /// Measures how long an operation is delayed by a failed attempt, and whether a lock conflict was the cause.
-struct RetryDelayState {
+struct RetryStopwatch {
     static constexpr std::uint32_t kNone = 0xFFFFFFFF;
 
     std::uint32_t kind = kNone;   ///< the kind of operation; `kNone` for background work
@@ -31,15 +31,15 @@ struct RetryDelayState {
 class TimeBreakdown {
   public:
     /// Record a failed attempt. Its duration and the backoff after it count as retry or lock time.
-    void record_failed_attempt(RetryDelayState& timing, std::int64_t sent_ns, bool is_locked = false) {
+    void record_failed_attempt(RetryStopwatch& timing, std::int64_t sent_ns, bool is_locked = false) {
         record_retry_delay(timing, sent_ns);
         timing.delayed_ns = sent_ns;
         timing.is_locked = is_locked;
     }
 
-    void on_response(RetryDelayState& timing, const kvproto::Response& response, std::int64_t sent_ns,
+    void on_response(RetryStopwatch& timing, const kvproto::Response& response, std::int64_t sent_ns,
                      std::int64_t now) {
-        if (timing.kind == RetryDelayState::kNone) {
+        if (timing.kind == RetryStopwatch::kNone) {
             return;
         }
         const std::size_t type = kTypeByCommand[std::min<std::size_t>(response.command, kTypeByCommand.size() - 1)];
@@ -57,17 +57,17 @@ class TimeBreakdown {
         }
     }
 
-    void record_timestamp_wait(RetryDelayState& timing, std::int64_t requested_ns, std::int64_t now) {
+    void record_timestamp_wait(RetryStopwatch& timing, std::int64_t requested_ns, std::int64_t now) {
         record_retry_delay(timing, requested_ns);
-        if (timing.kind != RetryDelayState::kNone) {
+        if (timing.kind != RetryStopwatch::kNone) {
             latency_sums_for_operation(timing).timestamps_ns += elapsed_ns(requested_ns, now);
         }
     }
 
     /// If the client's last attempt failed, add the time since it was sent to the latency breakdown. The time counts as
     /// lock wait after a lock conflict, and otherwise as retry time.
-    void record_retry_delay(RetryDelayState& timing, std::int64_t now) {
-        if (timing.delayed_ns != 0 && timing.kind != RetryDelayState::kNone) [[unlikely]] {
+    void record_retry_delay(RetryStopwatch& timing, std::int64_t now) {
+        if (timing.delayed_ns != 0 && timing.kind != RetryStopwatch::kNone) [[unlikely]] {
             Sums& sums = latency_sums_for_operation(timing);
             (timing.is_locked ? sums.locks_ns : sums.retries_ns) +=
                 elapsed_ns(std::exchange(timing.delayed_ns, 0), now);
@@ -175,7 +175,7 @@ class TimeBreakdown {
         return static_cast<std::uint64_t>(std::max<std::int64_t>(0, to - from));
     }
 
-    [[nodiscard]] Sums& latency_sums_for_operation(const RetryDelayState& timing) {
+    [[nodiscard]] Sums& latency_sums_for_operation(const RetryStopwatch& timing) {
         if (timing.kind >= _kinds.size()) [[unlikely]] {
             _kinds.resize(timing.kind + std::size_t{1});
         }

@@ -142,7 +142,7 @@ class TimestampFetcher {
         _sent_ns = now;
         const std::uint32_t number = _connections.connection_to(kPdPoolId, pd->address);
         _connections.at(number).request_timestamps(pd->cluster_id, _in_flight.size());
-        _connections.mark_dirty(number);
+        _connections.mark_for_flush(number);
     }
 
     void handle_lost_connections(std::int64_t now) {

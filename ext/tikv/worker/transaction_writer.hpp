@@ -44,9 +44,9 @@ struct Transaction {
     bool is_background = false;               ///< commits or rolls back keys in the background
 };
 
-class TransactionWriter {
+class TxnRequestEncoder {
   public:
-    TransactionWriter(const TikvPhasePlan& plan, const CommandWriter& rows) : _plan(plan), _rows(rows) {}
+    TxnRequestEncoder(const TikvPhasePlan& plan, const CommandWriter& rows) : _plan(plan), _rows(rows) {}
 
     /// Encode the read, scan or prewrite of an operation that is not a batch.
     void write(const Client& client, Transaction& txn, http2::Buffer& out, const tikv::CachedRegion& region) {

@@ -106,15 +106,15 @@ class TransactionRunner {
     void encode_transactional_request(const Client& client, http2::Buffer& out, const tikv::CachedRegion& region) {
         Transaction& txn = transaction_of(client);
         if (client.stage == RequestType::commit) {
-            TransactionWriter::encode_txn_control_request(txn, out, region.context());
+            TxnRequestEncoder::encode_txn_control_request(txn, out, region.context());
         } else if (client.stage == RequestType::lock) {
             worker().write_lock_request(client, out, region);
         } else if (client.is_sub_batch()) {
-            worker()._transaction_writer.write_sub_batch(client, worker().parent_batch_of(client), txn,
-                                                         worker()._clients[client.owner].start_ns, out,
-                                                         region.context());
+            worker()._txn_request_encoder.write_sub_batch(client, worker().parent_batch_of(client), txn,
+                                                          worker()._clients[client.owner].start_ns, out,
+                                                          region.context());
         } else {
-            worker()._transaction_writer.write(client, txn, out, region);
+            worker()._txn_request_encoder.write(client, txn, out, region);
         }
     }
 
@@ -201,7 +201,7 @@ class TransactionRunner {
                                            std::string_view error, std::string_view detail, std::int64_t now) {
         Transaction& txn = *client.transaction;
         if (txn.is_background) {
-            release_background_client(client, index);
+            finish_background_work(client, index);
             return false;
         }
         if (outcome == Outcome::failed && client.stage == RequestType::commit && txn.may_be_committed &&
@@ -452,7 +452,7 @@ class TransactionRunner {
 
     // ---- background clients
 
-    void release_background_client(Client& client, std::uint32_t index) {
+    void finish_background_work(Client& client, std::uint32_t index) {
         worker()._operations.remove(index);
         client.wait = Wait::nothing;
         ++client.turn;

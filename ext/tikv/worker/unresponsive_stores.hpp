@@ -42,9 +42,10 @@ class UnresponsiveStores {
         }
         worker()._timestamps.check_for_stalls(now);
         _stores.reset_waiting_operation_counts();
-        const std::uint32_t oldest = worker()._operations.oldest();
-        bool some_are_late = oldest != kNoClient &&
-                             worker()._clients[oldest].deadline_ns - worker()._plan.timeout_ns <= now - kOverdueNs;
+        const std::uint32_t oldest_client_index = worker()._operations.oldest_client_index();
+        bool some_are_late =
+            oldest_client_index != kNoClient &&
+            worker()._clients[oldest_client_index].deadline_ns - worker()._plan.timeout_ns <= now - kOverdueNs;
         worker()._connections.check_for_stalls(now, [&](const auto& connection) {
             some_are_late = some_are_late || connection.has_stalled(now);
             on_data_received(connection.store_id(), connection.received_ns());
@@ -83,7 +84,7 @@ class UnresponsiveStores {
                                                static_cast<std::uint64_t>(first_attempts));
             }
             if (connection->is_unresponsive()) {  // otherwise, the next connection shows whether the store is reachable
-                worker()._shared.pd_queries.query_unresponsive_store(connection->store_id());
+                worker()._shared.pd_queries.poll_pd_about_store(connection->store_id());
                 _stores.record_connection_failure(connection->store_id(), now, name, connection->disconnect_message());
             }
             for (const auto& [index, unsent] : waiting) {
@@ -106,7 +107,7 @@ class UnresponsiveStores {
         if (_stores.may_reconnect(client.store_id, now)) {
             worker()._connections.try_reconnect(client.store_id, address);
         }
-        worker()._shared.pd_queries.query_unresponsive_store(client.store_id);
+        worker()._shared.pd_queries.poll_pd_about_store(client.store_id);
         ++client.attempts;
         const auto [name, detail] = _stores.last_connection_error(client.store_id);
         worker().on_attempt_failed(client, index, name, detail,
@@ -145,7 +146,7 @@ class UnresponsiveStores {
                 continue;  // a store still responds to the writes that it proposed before it lost the leadership
             }
             if (is_stalled || has_moved) {  // all Regions of the store may have new leaders
-                worker()._shared.pd_queries.query_unresponsive_store(client.store_id);
+                worker()._shared.pd_queries.poll_pd_about_store(client.store_id);
             } else {
                 worker().refresh_region(key);
             }

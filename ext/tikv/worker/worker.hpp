@@ -61,7 +61,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
            std::uint32_t connections)
         : ClientLoop(shared, number, source, shared.plan.calls == nullptr ? clients : 0),
           _writer(_plan, _source, _row_layout),
-          _transaction_writer(_plan, _writer),
+          _txn_request_encoder(_plan, _writer),
           _regions(shared.regions),
           _rng(SplitMix64{mix64(number + 1), kGoldenGamma}),
           _connections(*this, _reactor, shared.resolver, connections, clients, shared.tls.get()),
@@ -228,7 +228,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
             } else if (event.data.u64 == kCallsEventId) {
                 start_incoming_calls();
             } else if (event.data.u64 == kQueueEventId) {
-                drain_queue_waker();
+                clear_wakeup_notifications();
             } else if (event.data.u64 >= TimestampFetcher<Worker>::kFirstEventId) {
                 _timestamps.dispatch_socket_event(event.data.u64, event.events);
             } else {
@@ -449,11 +449,11 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
 
     RowLayout _row_layout;
     CommandWriter _writer;
-    TransactionWriter _transaction_writer;
+    TxnRequestEncoder _txn_request_encoder;
     tikv::RegionCacheReader _regions;
     SplitMix64 _rng;
     ConnectionPools<Worker> _connections;
-    TimestampFetcher<Worker> _timestamps;  ///< only used by transactions, like `_transaction_writer`
+    TimestampFetcher<Worker> _timestamps;  ///< only used by transactions, like `_txn_request_encoder`
     http2::Buffer _full_key;
     StoreRequestStats _store_counts;
     TimeBreakdown _times;

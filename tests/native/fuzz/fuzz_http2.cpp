@@ -74,7 +74,7 @@ class Peer {
     /// One write of at most `limit` bytes.
     void write(std::size_t places, std::size_t limit) {
         std::vector<iovec> out(places);
-        const std::size_t used = connection.gather(out);
+        const std::size_t used = connection.gather_output(out);
         std::size_t size = 0;
         for (std::size_t i = 0; i < used && size < limit; ++i) {
             const std::size_t taken = std::min(out[i].iov_len, limit - size);

@@ -88,10 +88,10 @@ def ceiling(files: tuple[str, ...], properties: tuple[str, ...], seconds: float,
 def _measure_operation_generation(config: Config, seconds: float) -> PeakThroughput:
     """Measure how fast operations and their rows can be generated without being sent."""
     source, domain = CoreWorkload.from_config(config, 1).source, int(Phase.RUN)
-    source.hash_operations(domain, 0, OPERATIONS_PER_BATCH // 10, row=True)
+    source.compute_workload_checksum(domain, 0, OPERATIONS_PER_BATCH // 10, row=True)
     start, generated = thread_time_ns(), 0
     while thread_time_ns() - start < seconds * 1e9:
-        source.hash_operations(domain, generated, OPERATIONS_PER_BATCH, row=True)
+        source.compute_workload_checksum(domain, generated, OPERATIONS_PER_BATCH, row=True)
         generated += OPERATIONS_PER_BATCH
     cpu_ns = (thread_time_ns() - start) / generated
     return PeakThroughput("generating operations", 1, 1e9 / cpu_ns, cpu_ns)

@@ -19,7 +19,7 @@ from ycsbpy.processes.shared_limits import max_concurrent_logins
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-    from ycsbpy._native.engine import DatabaseClientEngine
+    from ycsbpy._native.engine import DatabaseLoadGenerator
     from ycsbpy.databases.common.reconnects import ReconnectTracker
 
     CodecArgs = Sequence[bytes | str | int]
@@ -70,9 +70,9 @@ class EngineConnectionManager(NativeEngine):
     """Opens database connections for the C++ load generator, and replaces lost ones. Create it on the driver's event
     loop, where its tasks run."""
 
-    engine: DatabaseClientEngine
+    engine: DatabaseLoadGenerator
 
-    def __init__(self, engine: DatabaseClientEngine, server: _LoginProvider, clients: int, threads: int) -> None:
+    def __init__(self, engine: DatabaseLoadGenerator, server: _LoginProvider, clients: int, threads: int) -> None:
         self.engine = engine
         self.clients, self.threads = clients, threads
         self._log = connection_log()
@@ -129,7 +129,7 @@ class EngineConnectionManager(NativeEngine):
 
     def broadcast_to_threads(self, update: CodecArgs) -> None:
         """Send an update, such as a new Redis Cluster slot map, to each thread of the native engine."""
-        self.engine.broadcast(update)
+        self.engine.send_update_to_all_threads(update)
 
     def update_pools(self, sizes: Mapping[int, int]) -> None:
         """Adapt the connection pools to a changed set of servers.

@@ -145,7 +145,7 @@ class NativeProtocolAdapter(NativeEngineAdapter):
     def create_phase_engine(
         self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
     ) -> NativeEngine:
-        from ycsbpy._native.engine import DatabaseClientEngine
+        from ycsbpy._native.engine import DatabaseLoadGenerator
         from ycsbpy.databases.common.engine_connections import EngineConnectionManager
 
         self.table, self.is_load, self.batch_size = table, plan["domain"] == Phase.LOAD, plan["batch_size"]
@@ -154,7 +154,7 @@ class NativeProtocolAdapter(NativeEngineAdapter):
         threads = threads or self.default_thread_count(plan["clients"], is_closed_loop_run=is_closed_loop_run)
         threads = min(threads, plan["clients"])
         raise_file_limit()
-        engine = DatabaseClientEngine(
+        engine = DatabaseLoadGenerator(
             source,
             self.codec,
             self._dispatch_engine_request,

@@ -72,8 +72,8 @@ class RecoverableTransaction(SqlTransaction):
         the scenario does not catch the error, because the whole transaction is then rolled back anyway.
         """
         if self._must_recover and not self.has_ended:
-            assert self.guard is not None
-            self._must_recover, self.guard.failure = False, None
+            assert self.txn_error_state is not None
+            self._must_recover, self.txn_error_state.failure = False, None
             await self._send_transaction_control(
                 "ROLLBACK TO SAVEPOINT ycsbpy" if self._needs_savepoints else "SELECT 1"
             )

@@ -52,7 +52,7 @@ class LoadBatchTransaction(SqlTransaction):
     def __init__(self, outer: SqlSession, *arguments: Any) -> None:
         super().__init__(outer, *arguments)
         self._waiting_rows = InsertBuffer(self.session_factory.mergeable_inserts, _MAX_BUFFERED_BYTES)
-        self.end_record = self._waiting_rows.end_record
+        self.end_record = self._waiting_rows.batch_pending_rows
         self.try_merge = self._waiting_rows.try_add  # the native fast path, which db.sql tries first
         self._sent: dict[SqlStatement, MergeableInsert] = {}
         self._last_sent: Awaitable[Rows] | None = None
@@ -70,7 +70,7 @@ class LoadBatchTransaction(SqlTransaction):
     def attach_source_line(self, error: BaseException) -> None:
         """If a buffered INSERT caused ``error``, record in the error which line of the user's script issued that
         INSERT."""
-        guard = self.guard
+        guard = self.txn_error_state
         if isinstance(error, StatementError) and guard is not None and guard.failed_statement in self._sent:
             error.line = self._sent[guard.failed_statement].caller
 
@@ -160,8 +160,8 @@ class LoadBatchTransaction(SqlTransaction):
 
     def _send_merged_inserts(self) -> None:
         for batch in self._waiting_rows.take_batches():
-            for statement, values in batch.insert.statements_for(batch):
-                self._submit_insert(batch.insert, statement, values)
+            for statement, values in batch.insert_statement.statements_for(batch):
+                self._submit_insert(batch.insert_statement, statement, values)
 
     def _submit_insert(self, insert: MergeableInsert, statement: SqlStatement, values: Sequence[object]) -> None:
         """Submit an insert without awaiting it. If it fails, the following statements fail too."""

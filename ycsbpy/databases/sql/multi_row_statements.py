@@ -182,7 +182,7 @@ class MergeableInsert(BufferedInsert):
             id=1,
             is_uncached=True,
             order=range(rows * placeholder_count),
-            types=self.single_row_statement.types,
+            types=self.single_row_statement.parameter_types,
             origins=[*range(placeholder_count)] * rows,
         )
         return (statement, self._parameters_for_rows(batch, first_row, rows)), rows

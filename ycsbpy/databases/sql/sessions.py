@@ -12,7 +12,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Self, cast
 
-from ycsbpy._native.channels import SqlSender, SqlStatement, StatementCounter, TransactionSender
+from ycsbpy._native.channels import SqlSender, SqlStatement, SqlTransactionBase, StatementCounter
 from ycsbpy.databases.common.calls import take_connection
 from ycsbpy.databases.common.connections import Pool
 from ycsbpy.databases.sql.statements.builder import StatementBuilder
@@ -281,7 +281,7 @@ class SqlSession(SqlSender, Session):
 
     def _connect_for(self, request: SqlRequest) -> None:
         """Acquire a connection in the background, and queue ``request`` to be sent on it."""
-        if self._is_released:
+        if self._is_connection_released:
             raise UsageError("this db belongs to an operation that has ended; await all of its calls before it returns")
         if self._connect_task is None:
             self._requests_awaiting_connection = []
@@ -312,7 +312,7 @@ class SqlSession(SqlSender, Session):
 # ruff: noqa: SLF001  a transaction borrows the connection of its operation's session
 
 
-class SqlTransaction(TransactionSender, SqlSession):
+class SqlTransaction(SqlTransactionBase, SqlSession):
     """An SQL transaction, which begins lazily at its first statement.
 
     It accepts either SQL statements or key-value calls such as ``get`` and ``put``, but not both. The first call
@@ -365,7 +365,7 @@ class SqlTransaction(TransactionSender, SqlSession):
 
     async def rollback(self) -> None:
         """Roll back. If a statement is still in flight, close the connection instead, which also rolls back."""
-        self.has_ended, self.guard = True, None
+        self.has_ended, self.txn_error_state = True, None
         channel = self._channel
         try:
             if self._key_value_transaction is not None:

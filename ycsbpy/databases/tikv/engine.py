@@ -15,14 +15,14 @@ from ycsbpy.drivers.rowcodec import table_range
 
 if TYPE_CHECKING:
     from ycsbpy._native.calls import TikvCallSender
-    from ycsbpy._native.engine import TikvClientEngine
+    from ycsbpy._native.engine import TikvLoadGenerator
     from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 
 __all__ = ["BackgroundEngineRunner", "TikvEngine"]
 
 
 class TikvEngine(NativeEngine):
-    def __init__(self, engine: TikvClientEngine, driver: TikvPythonDriver, table: str) -> None:
+    def __init__(self, engine: TikvLoadGenerator, driver: TikvPythonDriver, table: str) -> None:
         is_txn = driver.codec.is_txn
         self.engine = engine
         self._start, self._end = map(driver.codec.add_prefix, table_range(table, b""))

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from concurrent.futures import Future
 
-    from ycsbpy._native.engine import TikvClientEngine
+    from ycsbpy._native.engine import TikvLoadGenerator
     from ycsbpy.databases.tikv.lock_resolver import LockResolution, LockResolver
 
 __all__ = ["LockRequestDispatcher"]
@@ -27,7 +27,7 @@ LockRequestId = tuple[int, int, int, int]
 class LockRequestDispatcher:
     """A thread that serves one engine's lock resolution requests until the phase ends. Owns the resolver."""
 
-    def __init__(self, engine: TikvClientEngine, resolver: LockResolver, seconds: float) -> None:
+    def __init__(self, engine: TikvLoadGenerator, resolver: LockResolver, seconds: float) -> None:
         """Prepare a background thread that resolves transaction locks for ``engine``. Call ``start`` to run it.
 
         ``seconds`` is the timeout for determining whether a transaction was committed.

@@ -1,6 +1,6 @@
 """Queries PD on behalf of the native engine for Regions, their leaders, store addresses and PD's own leader.
 
-The engine lists the lookups that it needs (``TikvClientEngine.wait_for_pd_queries``), and parses PD's Region responses
+The engine lists the lookups that it needs (``TikvLoadGenerator.wait_for_pd_queries``), and parses PD's Region responses
 itself.
 """
 
@@ -14,7 +14,7 @@ from ycsbpy.errors import ClusterError
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from ycsbpy._native.engine import TikvClientEngine
+    from ycsbpy._native.engine import TikvLoadGenerator
     from ycsbpy.databases.tikv.pd_directory import PdDirectory
 
 __all__ = ["PdLookupThread"]
@@ -26,7 +26,7 @@ class PdLookupThread:
     """A thread that looks up Regions and store addresses in PD for one native engine. Closing it also closes its
     ``PdDirectory``."""
 
-    def __init__(self, engine: TikvClientEngine, directory: PdDirectory, *, needs_timestamps: bool = False) -> None:
+    def __init__(self, engine: TikvLoadGenerator, directory: PdDirectory, *, needs_timestamps: bool = False) -> None:
         self._needs_timestamps = needs_timestamps
         self._engine = engine
         self._directory = directory

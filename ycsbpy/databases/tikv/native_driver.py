@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ycsbpy._native.calls import TikvCallSender
-    from ycsbpy._native.engine import OperationQueue, TikvClientEngine
+    from ycsbpy._native.engine import OperationQueue, TikvLoadGenerator
     from ycsbpy._native.workload import OperationSource
     from ycsbpy.config import TikvSettings
 
@@ -76,7 +76,7 @@ class _TikvEngineAdapter(NativeEngineAdapter):
         await self._driver.serve_with(engine)
 
     def total_response_queue_time_ns(self) -> int:
-        return self._driver.caller.result_pickup_delay_ns
+        return self._driver.caller.total_event_loop_lag_ns
 
 
 class TikvNativeDriver(TikvPythonDriver):
@@ -122,13 +122,13 @@ class TikvNativeDriver(TikvPythonDriver):
 
     # -- engines
 
-    def new_engine(self, source: OperationSource | OperationQueue | TikvCallSender, **plan: Any) -> TikvClientEngine:
-        """Create a native engine for this cluster. Extra keyword arguments are passed to ``TikvClientEngine``."""
-        from ycsbpy._native.engine import TikvClientEngine
+    def new_engine(self, source: OperationSource | OperationQueue | TikvCallSender, **plan: Any) -> TikvLoadGenerator:
+        """Create a native engine for this cluster. Extra keyword arguments are passed to ``TikvLoadGenerator``."""
+        from ycsbpy._native.engine import TikvLoadGenerator
 
         settings = self.settings
         try:
-            return TikvClientEngine(
+            return TikvLoadGenerator(
                 source,
                 connections=0 if settings.chooses_connections else settings.conncount,
                 batch_limit=settings.batchsize,

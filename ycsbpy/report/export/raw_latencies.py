@@ -51,7 +51,7 @@ class RawLatencyWriter:
             self._file = Path(path).expanduser().open("wb", buffering=0)
         else:
             sys.stdout.flush()
-        lines = iter(partial(self.queue.take, _QUEUE_POLL_NS), None)
+        lines = iter(partial(self.queue.take_csv_lines, _QUEUE_POLL_NS), None)
         self._thread = WritingThread(chain([self.queue.csv_header.encode()], lines), self._file)
 
     @property

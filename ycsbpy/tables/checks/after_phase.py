@@ -94,7 +94,7 @@ def _count_ops_on_uninserted_records(workload: CoreWorkload) -> int:
     results = insert_tracker(workload)
     results.fetch_insert_results()
     passed_gaps = results.unacked_ranges_of_this_job().clip_to_range(range(next_record_to_delete(workload)))
-    return workload.source.unwritten_record_accesses + sum(gap.max_missing_record_count for gap in passed_gaps)
+    return workload.source.missing_record_access_count + sum(gap.max_missing_record_count for gap in passed_gaps)
 
 
 async def _unexplained_not_found_problem(

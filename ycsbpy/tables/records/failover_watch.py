@@ -91,7 +91,7 @@ class FailoverWatch:
         """Return the number of the first record whose insert has not finished."""
         workload = self._workload
         ended = (
-            workload.source.first_unfinished_load_insert
+            workload.source.finished_load_insert_count
             if _can_list_failed_inserts(workload)
             else workload.loaded_operations()
         )
@@ -102,7 +102,7 @@ class FailoverWatch:
         part, workload = self._part, self._workload
         edges = [0, workload.loaded_operations()]
         if _can_list_failed_inserts(workload):
-            ended = workload.source.first_unfinished_load_insert
+            ended = workload.source.finished_load_insert_count
             failed = workload.source.failed_load_inserts(0, ended)
             edges = [0, *(edge for run in failed for edge in (run.start, run.stop)), ended]
         records = [min(part.end, part.record_at_offset(edge)) for edge in edges]

@@ -76,7 +76,7 @@ class StatementBuilder:
     ) -> SqlStatement:
         return self._build_statement(
             text,
-            self._parameter_types(text) if copy_types_from is None else copy_types_from.types,
+            self._parameter_types(text) if copy_types_from is None else copy_types_from.parameter_types,
             source_parameter_indexes,
             None,
         )
@@ -93,7 +93,7 @@ class StatementBuilder:
             **parsed._asdict(),
             plain_value=self._syntax.encode_parameter,
             counts=self._counts,
-            types=types,
+            parameter_types=types,
             origins=source_parameter_indexes or parsed.order,
             rewriter=rewriter,
         )
