@@ -28,7 +28,7 @@ from ycsbpy.clock import NS_PER_SECOND, SystemClock
 from ycsbpy.config import make_config
 from ycsbpy.fleet.combined_progress import CombinedProgress
 from ycsbpy.fleet.messages import ProgressUpdate, WindowHistograms
-from ycsbpy.fleet.packed_histograms import pack_series, with_total_series
+from ycsbpy.fleet.packed_histograms import pack_series, with_all_operations_total
 from ycsbpy.fleet.worker_pool import WorkerPool, _plan_for_shard
 from ycsbpy.fleet.worker_state import WorkerLink
 from ycsbpy.jobs.finalize import finalize_report, with_report_files
@@ -119,7 +119,7 @@ def _counts_of_worker(seconds: int) -> PhaseCounts:
         accounting=sum(by_kind.values(), Accounting()),
         by_kind=by_kind,
         errors=(ErrorCount("READ", "FAILED", "timeout", OUTAGE_S, ""),),
-        series=with_total_series(_successes(seconds - OUTAGE_S) | _timeouts(OUTAGE_S)),
+        series=with_all_operations_total(_successes(seconds - OUTAGE_S) | _timeouts(OUTAGE_S)),
     )
 
 

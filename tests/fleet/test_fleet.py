@@ -76,7 +76,7 @@ def two_workers(**plan):
 
 def look(live):
     async def for_a_moment():
-        looking = asyncio.create_task(live.publish_each_second())
+        looking = asyncio.create_task(live.publish_metrics_each_second())
         for _ in range(5):
             await asyncio.sleep(0)
         looking.cancel()
@@ -239,7 +239,7 @@ def test_a_worker_that_began_late_does_not_increase_the_rate():
     crew, members, plan = crew_of(2)
     for member in members:
         member.result_report = reportkit.document(10)
-    members[1].metrics.start_lag_ns = 4 * SECOND
+    members[1].metrics.worker_start_delay_ns = 4 * SECOND
     phase = merged(crew, plan).phases[0]
     assert (phase.seconds, phase.windows[-1].end_ns) == (14, 14 * SECOND)
 

@@ -557,7 +557,7 @@ def _build_validated_job(database: str, config: Config, options: SweepOptions) -
     if not config.integer("recordcount"):  # the table's manifest may supply it
         config = config.with_value("recordcount", "1000", "the sweep")
     job = options.make_job(database, config)
-    is_local = not make_launcher(job, options.workers).are_remote
+    is_local = not make_launcher(job, options.workers).uses_remote_workers
     checked = check_job(job, lambda _: None, is_local=is_local)  # each run prints these warnings
     if checked.capabilities.has_catalog and job.settings.pre_split != 1:
         checked.check_job(replace(job, command="load"), lambda _: None)

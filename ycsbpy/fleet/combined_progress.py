@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.fleet.merge import problem_group_key
-from ycsbpy.fleet.packed_histograms import LatencySeriesAccumulator, with_total_series
+from ycsbpy.fleet.packed_histograms import LatencySeriesAccumulator, with_all_operations_total
 from ycsbpy.measure.collector import make_window
 from ycsbpy.measure.load_steps import LoadedRecordCounter, mean_batch_sizes
 from ycsbpy.measure.merge_rules import merge_fields
@@ -92,7 +92,7 @@ class CombinedProgress:
         for sink in self._request.sinks.windows:
             sink.begin(started_wall_ns)
 
-    async def publish_each_second(self) -> None:
+    async def publish_metrics_each_second(self) -> None:
         """Publish each second's measurements until cancelled. Waits up to one second for late workers."""
         waited = 0.0
         while True:
@@ -128,7 +128,7 @@ class CombinedProgress:
         records_by_kind = progress.counts.records_by_kind
         progress = replace(progress, records_in_window=self._window_records.records_since_last_call(records_by_kind))
         self._target_rate = progress.target
-        with_sum = with_total_series(series)
+        with_sum = with_all_operations_total(series)
         for sink in (*self._request.sinks.windows, self.slos):
             sink.add_window_latencies(start_ns, end_ns, with_sum, inner)
         window, verdicts = make_window(start_ns, end_ns, series, stores), self.slos.verdicts

@@ -32,7 +32,7 @@ _DASK_EVENT_TOPIC = "ycsbpy"
 _CONNECT_TIMEOUT_S = 10
 _POLL_INTERVAL_S = 0.25
 _MIN_CLOCK_PROBES = 20
-_FAST_ROUND_TRIP_NS = 5_000_000
+_CLOCK_SYNC_TARGET_RTT_NS = 5_000_000
 _CLOCK_SYNC_TIMEOUT_NS = NS_PER_SECOND // 2
 """How long to keep probing a worker's clock for an accurate offset from the parent's clock.
 
@@ -113,7 +113,7 @@ async def _measure_clock_offset_ns(client: Any, address: str, clock: Callable[[]
     trips: list[tuple[int, int]] = []
     began = clock()
     while len(trips) < _MIN_CLOCK_PROBES or (
-        min(trips)[0] > _FAST_ROUND_TRIP_NS and clock() - began < _CLOCK_SYNC_TIMEOUT_NS
+        min(trips)[0] > _CLOCK_SYNC_TARGET_RTT_NS and clock() - began < _CLOCK_SYNC_TIMEOUT_NS
     ):
         sent = clock()
         remote_ns = await _run_on_worker(client, address, time.monotonic_ns)

@@ -74,7 +74,7 @@ def make_launcher(job: Job, workers_spec: str | None) -> _WorkerLauncher:
     workers."""
     workers = _WorkerLauncher((workers_setting(job.config) or "1") if workers_spec is None else workers_spec)
     workers_spec = workers.worker_count_or_address
-    if workers_spec != AUTO_WORKERS and not workers.are_remote:
+    if workers_spec != AUTO_WORKERS and not workers.uses_remote_workers:
         if not (workers_spec.isascii() and workers_spec.isdecimal()):
             raise UsageError(
                 f"--workers {workers_spec}: write a number, auto, or a scheduler's address like tcp://10.0.0.1:8786"
@@ -88,7 +88,7 @@ def make_launcher(job: Job, workers_spec: str | None) -> _WorkerLauncher:
 
 async def check_dask_workers_usable(workers_spec: str | None) -> None:
     """If ``workers_spec`` is a Dask scheduler's address, raise an error unless its workers are usable."""
-    if workers_spec is not None and _WorkerLauncher(workers_spec).are_remote:
+    if workers_spec is not None and _WorkerLauncher(workers_spec).uses_remote_workers:
         from ycsbpy.fleet.dask_workers import dask_workers
 
         async with dask_workers(workers_spec):
@@ -105,11 +105,11 @@ class _WorkerLauncher:
     pool: WorkerPool | None = None
 
     @property
-    def are_remote(self) -> bool:
+    def uses_remote_workers(self) -> bool:
         return "://" in self.worker_count_or_address
 
     async def start(self, running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack) -> WorkerPool | None:
-        if self.are_remote:
+        if self.uses_remote_workers:
             from ycsbpy.fleet.dask_workers import dask_workers
 
             links = await stack.enter_async_context(dask_workers(self.worker_count_or_address))
@@ -119,7 +119,7 @@ class _WorkerLauncher:
         else:
             count = self._limit_worker_count(running, int(self.worker_count_or_address))
         job = running.job = _adjust_job_for_workers(running.job, count, self.worker_count_or_address)
-        if count == 1 and not self.are_remote:
+        if count == 1 and not self.uses_remote_workers:
             return None
 
         from ycsbpy.fleet.local_workers import local_workers
@@ -132,7 +132,7 @@ class _WorkerLauncher:
         if database.is_fresh and job.command == "run":
             await _load_data_into_new_cluster(job, running)
         packed = _pack_job(job)
-        if not self.are_remote:
+        if not self.uses_remote_workers:
             links = await stack.enter_async_context(local_workers(count))
         pool = self.pool = WorkerPool(links[:count], running, partial(self._notify_once, running))
         stack.push_async_callback(pool.close)

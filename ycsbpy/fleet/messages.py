@@ -96,7 +96,7 @@ class ReleaseBarrier:
 
 
 @dataclass(frozen=True, slots=True)
-class StartAt:
+class PhaseStartTime:
     """Instructs a worker to start the phase at ``start_ns`` on the worker's monotonic clock."""
 
     start_ns: int
@@ -169,7 +169,7 @@ class WindowHistograms:
     series: PackedSeries
     read_modify_write_series: PackedSeries
     end_ns: int
-    start_lag_ns: int
+    worker_start_delay_ns: int
     """How long after the common start the worker began to measure."""
     is_final_window: bool
 
@@ -208,7 +208,7 @@ class WorkerFailed:
 
 
 MessageToWorker: TypeAlias = (
-    AssignShard | ReleaseBarrier | StartAt | RunCapacitySearchStep | Stop | FinishCapacitySearch
+    AssignShard | ReleaseBarrier | PhaseStartTime | RunCapacitySearchStep | Stop | FinishCapacitySearch
 )
 MessageToParent: TypeAlias = (
     WorkerHeartbeat

@@ -17,7 +17,7 @@ from ycsbpy.measure.windows import added
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["LatencySeriesAccumulator", "PackedSeries", "pack_series", "with_total_series"]
+__all__ = ["LatencySeriesAccumulator", "PackedSeries", "pack_series", "with_all_operations_total"]
 
 
 class _PackedHistogram(NamedTuple):
@@ -47,7 +47,7 @@ def pack_series(series: Mapping[str, Series]) -> PackedSeries:
     }
 
 
-def with_total_series(series: Mapping[str, Series]) -> dict[str, Series]:
+def with_all_operations_total(series: Mapping[str, Series]) -> dict[str, Series]:
     """Return the latency series plus a ``TOTAL`` series that sums all successful operations."""
     return {**series, **added({TOTAL: one} for name, one in series.items() if is_successful(name))}
 

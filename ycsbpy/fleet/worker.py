@@ -125,14 +125,14 @@ class Worker:
         job = replace(job, needs_existing_data=spec.needs_existing_data, skipped_records=spec.skipped_records)
         if spec.is_capacity_search:
             self._reporter.sends_statement_counts = True
-            job = replace(job, capacity_search=partial(self._run_search_steps, job))
+            job = replace(job, capacity_search=partial(self._run_capacity_search_steps, job))
         check_job(job, lambda _: None, is_worker=True)  # before the parent drops the table
         await self.stop.unless_requested(self._barrier.all_gather(0))
         return await run_job_async(
             job, observer=self._reporter, notify=self._send_status_line, stop=self.stop, start=self._barrier
         )
 
-    async def _run_search_steps(self, job: Job, run: PhaseRunner, request: PhaseRequest) -> Summary:
+    async def _run_capacity_search_steps(self, job: Job, run: PhaseRunner, request: PhaseRequest) -> Summary:
         """Run this worker's part of a search for the maximum throughput.
 
         The coordinating process requests one trial at a time, each at a rate that it chooses. The driver stays open
@@ -233,7 +233,7 @@ class _CrossWorkerBarrier(PhaseStartBarrier):
         self._send = send
         self._response: asyncio.Future[Any] | None = None
 
-    def handle_response(self, message: messages.ReleaseBarrier | messages.StartAt) -> None:
+    def handle_response(self, message: messages.ReleaseBarrier | messages.PhaseStartTime) -> None:
         """Pass a reply from the coordinating process to the coroutine that awaits it. Ignore the reply if the wait was
         cancelled."""
         if self._response is not None and not self._response.done():
@@ -261,7 +261,7 @@ class _CrossWorkerBarrier(PhaseStartBarrier):
         return None if first is None else messages.unpack(first)
 
     async def wait_for_start_time(self, plan: PhasePlan, clock: Clock) -> int:
-        response: messages.StartAt = await self._send_and_await_parent(messages.ClientsReady(plan.phase))
+        response: messages.PhaseStartTime = await self._send_and_await_parent(messages.ClientsReady(plan.phase))
         self.start_ns = response.start_ns
         await clock.sleep_until_ns(self.start_ns)
         return self.start_ns

@@ -159,7 +159,7 @@ class WorkerPool:
         def is_over() -> bool:
             return have_results() or showing.done()
 
-        showing = asyncio.create_task(progress.publish_each_second())
+        showing = asyncio.create_task(progress.publish_metrics_each_second())
         with ExitStack() as stack:
             stack.callback(showing.cancel)
             stack.enter_context(self._forward_stop_requests(self._running.stop))
@@ -256,7 +256,7 @@ class WorkerPool:
                 progress.notify_phase_start(self._started_wall_ns)
         for worker in workers:
             worker.pending_barrier_request = None
-            _send(worker, messages.StartAt(start_ns + worker.link.clock_offset_ns))
+            _send(worker, messages.PhaseStartTime(start_ns + worker.link.clock_offset_ns))
 
     async def _wait_until(self, condition: Callable[[], bool]) -> None:
         """Wait until the condition holds. Workers that time out meanwhile are marked as lost."""
@@ -343,18 +343,18 @@ class WorkerPool:
         The clocks of different machines can disagree. The start time is therefore the one that the parent scheduled,
         plus the delay that the worker reported.
         """
-        started_wall_ns = self._started_wall_ns + worker.metrics.start_lag_ns
+        started_wall_ns = self._started_wall_ns + worker.metrics.worker_start_delay_ns
         document = worker.result_report
         if document is None:
             return replace(
-                self._running.job.build_report(self._summaries_for_lost_worker(worker, plan)), everything=all_settings
+                self._running.job.build_report(self._recover_lost_worker_results(worker, plan)), everything=all_settings
             )
         phases = document.phases
         if self._started_wall_ns:
             phases = tuple(replace(phase, started_wall_ns=started_wall_ns) for phase in phases)
         return replace(document, phases=phases, everything=all_settings)
 
-    def _summaries_for_lost_worker(self, worker: WorkerState, plan: PhasePlan) -> list[Summary]:
+    def _recover_lost_worker_results(self, worker: WorkerState, plan: PhasePlan) -> list[Summary]:
         if not self._is_measuring:  # the job was stopped before the measured phase
             return []
         phases = (phase for one in self._workers if one.result_report for phase in one.result_report.phases)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError
-from ycsbpy.fleet.packed_histograms import LatencySeriesAccumulator, with_total_series
+from ycsbpy.fleet.packed_histograms import LatencySeriesAccumulator, with_all_operations_total
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.summary import LoadGenerator
@@ -71,7 +71,7 @@ class WorkerMetrics:
     progress: PhaseProgress | None = None
     series: LatencySeriesAccumulator = field(default_factory=LatencySeriesAccumulator)
     read_modify_write_series: LatencySeriesAccumulator = field(default_factory=LatencySeriesAccumulator)
-    start_lag_ns: int = 0
+    worker_start_delay_ns: int = 0
     """The delay between the common start time and the worker's actual start."""
     last_window_end_ns: int = 0
     """The end of the worker's latest measurement window, relative to the common start time."""
@@ -82,7 +82,7 @@ class WorkerMetrics:
         self.series.add(histograms.series)
         self.read_modify_write_series.add(histograms.read_modify_write_series)
         self.progress, self.last_window_end_ns = progress, histograms.end_ns
-        self.start_lag_ns, self.has_final_window = histograms.start_lag_ns, histograms.is_final_window
+        self.worker_start_delay_ns, self.has_final_window = histograms.worker_start_delay_ns, histograms.is_final_window
 
 
 @dataclass(eq=False, slots=True)
@@ -149,7 +149,7 @@ class WorkerState:
             metrics.progress.counts if metrics.progress else PhaseCounts(),
             started_wall_ns=started_wall_ns,
             elapsed_ns=metrics.last_window_end_ns,
-            series=with_total_series(metrics.series.series()),
+            series=with_all_operations_total(metrics.series.series()),
             inner=metrics.read_modify_write_series.series(),
         )
         lost_ns = round((self.lost_at_s - started_s) * NS_PER_SECOND)

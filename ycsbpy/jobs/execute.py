@@ -94,7 +94,7 @@ async def run_job_async(
 
 async def _validate_and_run_job(running: RunningJob, workers: WorkerLauncher | None, stack: AsyncExitStack) -> None:
     job, stop = running.job, running.stop
-    is_remote = workers is not None and workers.are_remote
+    is_remote = workers is not None and workers.uses_remote_workers
     database = check_job(job, running.warn_once, is_local=not is_remote, is_worker=running.is_worker)
     running.observer = await stack.enter_async_context(with_metrics_endpoint(running.observer, job, running.notify))
     needs_database = not (is_remote and database.has_address)

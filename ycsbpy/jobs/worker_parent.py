@@ -38,7 +38,7 @@ class WorkerLauncher(Protocol):
     """The interface for starting a job's worker processes."""
 
     @property
-    def are_remote(self) -> bool:
+    def uses_remote_workers(self) -> bool:
         """Whether the workers are on other machines. If so, the parent may be unable to reach the database."""
 
     async def start(

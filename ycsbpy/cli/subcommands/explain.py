@@ -84,7 +84,7 @@ def dry_run(
     with_report_files(job, arguments.json_file, arguments.html_file, baseline, junit_file)
     if baseline is not None:  # --json writes the explanation here, not a report
         check_no_overwrites(baseline.report_files, list_report_files(arguments.json_file))
-    is_local = not make_launcher(job, workers).are_remote
+    is_local = not make_launcher(job, workers).uses_remote_workers
     database = check_job(job, lambda line: echo.notify(f"warning: {line}"), is_local=is_local, is_dry_run=True)
     print_explanation({command: job}, arguments)
     driver = ", ".join(filter(None, (database.choice.name, database.describe_address())))
