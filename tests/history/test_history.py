@@ -16,7 +16,7 @@ from hypothesis import strategies as st
 
 from ycsbpy.cli.app import app
 from ycsbpy.errors import UsageError
-from ycsbpy.history.calls import HistoryCall, read_history
+from ycsbpy.history.calls import LoggedOperation, read_history
 from ycsbpy.history.linearizable import find_violations
 
 if TYPE_CHECKING:
@@ -26,15 +26,15 @@ if TYPE_CHECKING:
     from click.testing import Result
 
 
-def write(value: str, began: float, ended: float, *, done: bool = True) -> HistoryCall:
-    return HistoryCall("k", is_write=True, value=value, began_ns=began, ended_ns=ended, may_have_applied=done)
+def write(value: str, began: float, ended: float, *, done: bool = True) -> LoggedOperation:
+    return LoggedOperation("k", is_write=True, value=value, began_ns=began, ended_ns=ended, may_have_applied=done)
 
 
-def read(value: str | None, began: float, ended: float) -> HistoryCall:
-    return HistoryCall("k", is_write=False, value=value, began_ns=began, ended_ns=ended)
+def read(value: str | None, began: float, ended: float) -> LoggedOperation:
+    return LoggedOperation("k", is_write=False, value=value, began_ns=began, ended_ns=ended)
 
 
-def reasons(*calls: HistoryCall) -> list[str]:
+def reasons(*calls: LoggedOperation) -> list[str]:
     return [violation.reason for violation in find_violations(calls)[0]]
 
 
@@ -73,7 +73,7 @@ def test_equal_values_cannot_be_checked() -> None:
         reasons(write("a", 0, 1), write("a", 2, 3))
 
 
-def has_an_order(calls: Sequence[HistoryCall]) -> bool:
+def has_an_order(calls: Sequence[LoggedOperation]) -> bool:
     """Try all orders: the definition of linearizability."""
     for order in permutations(calls):
         if any(later.ended_ns < earlier.began_ns for at, earlier in enumerate(order) for later in order[at + 1 :]):
@@ -89,7 +89,7 @@ def has_an_order(calls: Sequence[HistoryCall]) -> bool:
 
 
 @st.composite
-def small_histories(draw: st.DrawFn) -> list[HistoryCall]:
+def small_histories(draw: st.DrawFn) -> list[LoggedOperation]:
     calls = []
     for number in range(draw(st.integers(1, 5))):
         began = draw(st.integers(0, 8))
@@ -103,11 +103,11 @@ def small_histories(draw: st.DrawFn) -> list[HistoryCall]:
 
 
 @given(small_histories())
-def test_the_check_agrees_with_trying_all_orders(calls: list[HistoryCall]) -> None:
+def test_the_check_agrees_with_trying_all_orders(calls: list[LoggedOperation]) -> None:
     assert bool(reasons(*calls)) == (not has_an_order(calls))
 
 
-def correct_history(random_: random.Random, calls: int, records: int) -> list[HistoryCall]:
+def correct_history(random_: random.Random, calls: int, records: int) -> list[LoggedOperation]:
     """Simulate registers: each call takes effect at a random moment between its beginning and its end."""
     moments = sorted((random_.random() * calls, number) for number in range(calls))
     values = ["old"] * records
@@ -118,7 +118,7 @@ def correct_history(random_: random.Random, calls: int, records: int) -> list[Hi
         if writes:
             values[record] = f"w{number}"
         began, ended = moment - random_.random() * 20, moment + random_.random() * 20
-        history.append(HistoryCall(f"k{record}", writes, values[record], began, ended))
+        history.append(LoggedOperation(f"k{record}", writes, values[record], began, ended))
     random_.shuffle(history)
     return history
 

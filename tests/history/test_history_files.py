@@ -9,7 +9,7 @@ from hypothesis import given, seed, settings
 from hypothesis import strategies as st
 
 from ycsbpy.errors import UsageError
-from ycsbpy.history.calls import HistoryCall, read_history, write_call
+from ycsbpy.history.calls import LoggedOperation, read_history, write_call
 from ycsbpy.ops import Outcome
 
 CALL = {"kind": "read", "key": "a", "value": "1", "began_ns": 1, "ended_ns": 2, "outcome": "ok"}
@@ -24,7 +24,7 @@ def file(tmp_path_factory):
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
 def test_the_way_of_saving_changes_nothing(file, end, encoding):
     file.write_bytes(gzip.compress(f"\n{json.dumps(CALL | {'kind': 'Read'})}\r\n\n{end}".encode(encoding)))
-    assert read_history(file) == ([HistoryCall("a", False, "1", 1, 2)], True)
+    assert read_history(file) == ([LoggedOperation("a", False, "1", 1, 2)], True)
 
 
 def test_a_newer_version_is_refused(file):

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
     from pathlib import Path
 
-    from ycsbpy.history.calls import HistoryCall
+    from ycsbpy.history.calls import LoggedOperation
 
 __all__ = ["check_history"]
 
@@ -42,7 +42,7 @@ def check_history(file: Path, show: Callable[[str], None]) -> str:
     return f"one order explains all {calls:,} responses for {format_count(records, 'record')}{rest}"
 
 
-def _format_call_timeline(calls: Sequence[HistoryCall]) -> list[str]:
+def _format_call_timeline(calls: Sequence[LoggedOperation]) -> list[str]:
     """Format recorded reads and writes, one per line, with start and end times relative to the first one."""
     origin = calls[0].began_ns
     lines = []

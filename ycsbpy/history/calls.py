@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.ops import Row
 
-__all__ = ["HistoryCall", "hash_row", "read_history", "write_call", "write_end_marker"]
+__all__ = ["LoggedOperation", "hash_row", "read_history", "write_call", "write_end_marker"]
 
 
 _END_MARKER_LINE = '{"kind": "end"}\n'
@@ -38,7 +38,7 @@ _OUTCOME_BY_NAME = {outcome.name.lower(): outcome for outcome in Outcome}
 _MEMORY_BYTES_PER_HISTORY_CALL = 1000  # a generous estimate of the memory used during the check
 
 
-class HistoryCall(NamedTuple):
+class LoggedOperation(NamedTuple):
     """A logged read or write of one record, as input for the linearizability check.
 
     - ``value``: a hash of the record that was read or written; ``None`` if there was no record.
@@ -85,7 +85,7 @@ def write_end_marker(file: TextIO) -> None:
     file.write(_END_MARKER_LINE)
 
 
-def read_history(path: Path) -> tuple[list[HistoryCall], bool]:
+def read_history(path: Path) -> tuple[list[LoggedOperation], bool]:
     """Read a history file, and return ``(calls, is_complete)``. Raises ``UsageError`` if the file is not a history.
 
     Two kinds of reads cannot be checked, and are skipped:
@@ -97,8 +97,8 @@ def read_history(path: Path) -> tuple[list[HistoryCall], bool]:
         return _parse_calls(lines, file_name(path))
 
 
-def _parse_calls(lines: Iterator[tuple[int, str]], name: str) -> tuple[list[HistoryCall], bool]:
-    calls: list[HistoryCall] = []
+def _parse_calls(lines: Iterator[tuple[int, str]], name: str) -> tuple[list[LoggedOperation], bool]:
+    calls: list[LoggedOperation] = []
     max_calls = memory_limit() // _MEMORY_BYTES_PER_HISTORY_CALL
     for number, line in lines:
         members = None
@@ -128,7 +128,7 @@ def _parse_nanoseconds(line: dict[str, Any], name: str) -> int:
     return int(line[name] if is_quoted else get_field_of_type(line, name, (int, float), "a number of nanoseconds"))
 
 
-def _parse_call(line: dict[str, Any]) -> HistoryCall | None:
+def _parse_call(line: dict[str, Any]) -> LoggedOperation | None:
     writes, outcome = (
         get_enum_field(line, "kind", _IS_WRITE_BY_KIND),
         get_enum_field(line, "outcome", _OUTCOME_BY_NAME),
@@ -143,4 +143,4 @@ def _parse_call(line: dict[str, Any]) -> HistoryCall | None:
         None if line.get("value", "") is None else str(get_field_of_type(line, "value", (str, int), "a string or null"))
     )
     unknown = outcome is Outcome.UNKNOWN
-    return HistoryCall(key, writes, value, began, math.inf if unknown else ended, outcome is not Outcome.FAILED)
+    return LoggedOperation(key, writes, value, began, math.inf if unknown else ended, outcome is not Outcome.FAILED)

@@ -24,7 +24,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.errors import UsageError
-from ycsbpy.history.calls import HistoryCall
+from ycsbpy.history.calls import LoggedOperation
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -37,16 +37,16 @@ class Violation(NamedTuple):
 
     key: str
     reason: str
-    calls: tuple[HistoryCall, ...]
+    calls: tuple[LoggedOperation, ...]
 
 
-def find_violations(history: Iterable[HistoryCall]) -> tuple[list[Violation], int, int]:
+def find_violations(history: Iterable[LoggedOperation]) -> tuple[list[Violation], int, int]:
     """Check a history for linearizability. Return the violations (at most one per record), the call count and the
     record count.
 
     Raises ``UsageError`` if a value was written twice.
     """
-    records: dict[str, list[HistoryCall]] = {}
+    records: dict[str, list[LoggedOperation]] = {}
     calls = 0
     for call in history:
         records.setdefault(call.key, []).append(call)
@@ -55,16 +55,16 @@ def find_violations(history: Iterable[HistoryCall]) -> tuple[list[Violation], in
     return [violation for violation in checked if violation is not None], calls, len(records)
 
 
-class _WriteWithReads(NamedTuple):
+class _OperationsOnSameValue(NamedTuple):
     """The time span of a write and of all reads that returned its value.
 
     The linearizability check needs only the earliest end and the latest start among these calls. So only the write and
     the two calls with those times are kept.
     """
 
-    write: HistoryCall
-    earliest_finishing_call: HistoryCall
-    latest_starting_call: HistoryCall
+    write: LoggedOperation
+    earliest_finishing_call: LoggedOperation
+    latest_starting_call: LoggedOperation
 
     @property
     def earliest_end_ns(self) -> float:
@@ -75,7 +75,7 @@ class _WriteWithReads(NamedTuple):
         return self.latest_starting_call.began_ns
 
     @property
-    def has_non_overlapping_calls(self) -> bool:
+    def has_sequential_calls(self) -> bool:
         """Whether one of the calls that wrote or read this value ended before another began.
 
         If so, the record must have held the value for the whole time in between. For example, if the write ended at
@@ -83,25 +83,25 @@ class _WriteWithReads(NamedTuple):
         """
         return self.earliest_end_ns < self.latest_begin_ns
 
-    def merge_and_sort_calls(self, *others: _WriteWithReads) -> tuple[HistoryCall, ...]:
+    def merge_and_sort_calls(self, *others: _OperationsOnSameValue) -> tuple[LoggedOperation, ...]:
         calls = {call for group in (self, *others) for call in group if call.began_ns > -math.inf}
         return tuple(sorted(calls, key=lambda call: (call.began_ns, call.ended_ns)))
 
 
-def _find_record_violation(key: str, calls: list[HistoryCall]) -> Violation | None:
-    writes: dict[str | None, HistoryCall] = {}
+def _find_record_violation(key: str, calls: list[LoggedOperation]) -> Violation | None:
+    writes: dict[str | None, LoggedOperation] = {}
     for call in calls:
         if call.is_write:
             if call.value in writes:
                 raise UsageError(f"{key}: the value {call.value} was written twice, so this history cannot be checked")
             writes[call.value] = call
-    reads: dict[str | None, list[HistoryCall]] = {}
+    reads: dict[str | None, list[LoggedOperation]] = {}
     for call in calls:
         if not call.is_write:
             reads.setdefault(call.value, []).append(call)
 
     groups = []
-    initial: HistoryCall | None = None
+    initial: LoggedOperation | None = None
     for value in dict.fromkeys((*writes, *reads)):
         seen = reads.get(value, [])
         write = writes.get(value)
@@ -109,12 +109,12 @@ def _find_record_violation(key: str, calls: list[HistoryCall]) -> Violation | No
             if initial is not None:
                 return Violation(key, "a value was read that no call has written", (initial, seen[0]))
             initial = seen[0]
-            write = HistoryCall(key, is_write=True, value=value, began_ns=-math.inf, ended_ns=-math.inf)
+            write = LoggedOperation(key, is_write=True, value=value, began_ns=-math.inf, ended_ns=-math.inf)
         elif not write.may_have_applied:
             if seen:
                 return Violation(key, "a value was read whose write had failed", (write, seen[0]))
             continue
-        group = _WriteWithReads(
+        group = _OperationsOnSameValue(
             write,
             min(write, *seen, key=lambda call: call.ended_ns) if seen else write,
             max(write, *seen, key=lambda call: call.began_ns) if seen else write,
@@ -125,18 +125,18 @@ def _find_record_violation(key: str, calls: list[HistoryCall]) -> Violation | No
     return _find_overlap_violation(key, groups)
 
 
-def _find_overlap_violation(key: str, groups: list[_WriteWithReads]) -> Violation | None:
+def _find_overlap_violation(key: str, groups: list[_OperationsOnSameValue]) -> Violation | None:
     """Return a linearizability violation if the logged reads and writes of ``key`` imply that it had two values at
     once."""
     required = sorted(
-        (group for group in groups if group.has_non_overlapping_calls), key=lambda group: group.earliest_end_ns
+        (group for group in groups if group.has_sequential_calls), key=lambda group: group.earliest_end_ns
     )
     for earlier, later in pairwise(required):
         if later.earliest_end_ns < earlier.latest_begin_ns:  # in sorted order, any overlap shows between neighbours
             reason = "an old value was read after a newer one"
             return Violation(key, reason, earlier.merge_and_sort_calls(later))
     moments = sorted(
-        (group for group in groups if not group.has_non_overlapping_calls), key=lambda group: group.latest_begin_ns
+        (group for group in groups if not group.has_sequential_calls), key=lambda group: group.latest_begin_ns
     )
     index = 0
     for group in moments:
