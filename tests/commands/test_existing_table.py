@@ -43,7 +43,9 @@ def test_a_description_that_cannot_be_read_is_not_taken_for_a_missing_one(monkey
     monkeypatch.setattr(table_queries, "connect_driver", connected)
     with pytest.raises(ClusterError, match="cannot be read: not_leader"):
         table_queries.fetch_table_config("tikv", make_config({"recordcount": "100"}))
-    monkeypatch.setattr("ycsbpy.databases.tikv.database.TikvDatabase.find_or_start", lambda *_, **__: nullcontext())
+    monkeypatch.setattr(
+        "ycsbpy.databases.tikv.database.TikvDatabase.find_or_start_cluster", lambda *_, **__: nullcontext()
+    )
     with pytest.raises(ClusterError, match="cannot be read: not_leader"):
         ycsbpy.run("workloada", driver=Failing())
     with pytest.raises(ClusterError, match="cannot be read: not_leader"):

@@ -15,7 +15,7 @@ from ycsbpy.cli.terminal.streams import tolerate_output_errors
 from ycsbpy.errors import ClusterError
 from ycsbpy.fleet.launcher import make_worker_executor
 from ycsbpy.jobs.build import LoadAlreadyComplete, build_job, build_resume_job
-from ycsbpy.jobs.execute import error_for_exit_code, run_job
+from ycsbpy.jobs.execute import most_severe_error, run_job
 from ycsbpy.jobs.finalize import finalize_report, with_report_files
 from ycsbpy.jobs.running_job import file_write_problem
 from ycsbpy.measure.problems import ProblemKind, has_problem
@@ -208,6 +208,6 @@ def run_and_report(
         raise click.exceptions.Exit(document.exit_code)
     document = replace(document, problems=(*document.problems, *problems))
     printer.print_warnings(document)
-    problem = error_for_exit_code(document)
+    problem = most_severe_error(document)
     if problem is not None:
         raise problem

@@ -24,7 +24,7 @@ from ycsbpy.commands.verify_history import check_history
 from ycsbpy.config import load_config
 from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.errors import ClusterError
-from ycsbpy.jobs.execute import error_for_exit_code, run_job
+from ycsbpy.jobs.execute import most_severe_error, run_job
 from ycsbpy.jobs.job import Job
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.verification import verify_replication
@@ -143,7 +143,7 @@ class ChaosPlan:
 
 
 def _load_table(config: Config) -> None:
-    if (problem := error_for_exit_code(run_job(Job.from_config("load", "tikv", config)))) is not None:
+    if (problem := most_severe_error(run_job(Job.from_config("load", "tikv", config)))) is not None:
         raise problem
 
 

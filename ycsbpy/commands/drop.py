@@ -54,7 +54,7 @@ def drop(
 
 
 async def _check_can_drop(database: DatabaseUnderTest, notify: Notify) -> None:
-    async with database.find_or_start(notify, may_start=False):
+    async with database.find_or_start_cluster(notify, may_start=False):
         await database.check_drop_is_safe(notify)
 
 
@@ -68,7 +68,7 @@ async def _confirmation_prompt(database: DatabaseUnderTest, notify: Notify, *, a
         async with database.open_driver_for_drop(notify) as (driver, config):
             if (table := lifecycle.open_table(driver, config)) is not None:
                 return await lifecycle.drop_prompt(table)
-    return database.drop_confirmation_prompt(all_keys=all_keys)
+    return database.format_drop_table_prompt(all_keys=all_keys)
 
 
 async def _drop_table(database: DatabaseUnderTest, notify: Notify, *, all_keys: bool) -> Dropped:

@@ -34,7 +34,7 @@ from ycsbpy.config.user_folders import state_folder
 from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.errors import ClusterError, Interrupted, YcsbpyError
 from ycsbpy.formats import VersionedFormat
-from ycsbpy.jobs.execute import error_for_exit_code, run_job
+from ycsbpy.jobs.execute import most_severe_error, run_job
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.summary import TOTAL, LatencyStats
 from ycsbpy.observe.pd_http import PdHttp
@@ -375,7 +375,7 @@ class _TutorialRunner:
         job = Job.from_config(command, "tikv", config)
         with self._make_observer() as observer:
             document = run_job(job, observer=observer, notify=self._notify)
-        problem = error_for_exit_code(document)
+        problem = most_severe_error(document)
         if problem is not None:
             raise problem
         return document

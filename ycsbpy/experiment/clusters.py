@@ -46,7 +46,7 @@ class SweepClusters:
         for key, case in case_by_cluster.items():
             database = make_database(case.database, case.config)
             try:
-                await self._stack.enter_async_context(database.find_or_start(self._notify))
+                await self._stack.enter_async_context(database.find_or_start_cluster(self._notify))
                 if case.server_identity and case.can_manage_tables:  # only checks that the server responds
                     await asyncio.to_thread(is_table_empty, case.database, case.config)
             except ClusterError as error:
@@ -57,7 +57,7 @@ class SweepClusters:
             database.check_writes_are_safe(lambda _: None)  # each run prints these warnings
             await database.check_access_mode_matches_data(lambda _: None)
             if case.job.settings.pre_split != 1:
-                await database.check_pre_split(lambda _: None)
+                await database.check_pre_split_supported(lambda _: None)
             database.check_compatible_with(self._databases.values())
             self._databases[key] = database
         if len(errors) == len(case_by_cluster) and not may_be_down:

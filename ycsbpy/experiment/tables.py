@@ -13,7 +13,7 @@ from ycsbpy.errors import UsageError
 from ycsbpy.experiment.data_plan import SweepDatasetPlanner, config_for_load, config_with_writes_enabled
 from ycsbpy.experiment.existing_data import check_table_names_unused, has_table_metadata
 from ycsbpy.jobs.build import LoadAlreadyComplete, build_resume_job
-from ycsbpy.jobs.execute import error_for_exit_code
+from ycsbpy.jobs.execute import most_severe_error
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.table_queries import fetch_manifest, is_table_empty
@@ -230,7 +230,7 @@ class SweepTableManager:
         document = await self._run_job(job)
         if script_errors := keep_only_script_errors(document.headlines):
             raise ScriptError(script_errors, job.config.files)
-        if (error := error_for_exit_code(document)) is not None:
+        if (error := most_severe_error(document)) is not None:
             raise type(error)(f"its table was not loaded: {error}")
 
     def _save_table_state(self, key: str, state: str) -> SweepOwnedTable:

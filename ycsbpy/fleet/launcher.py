@@ -11,7 +11,7 @@ from ycsbpy.config.origins import Origin
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.shard import MAX_SHARDS
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.jobs.execute import error_for_exit_code, run_job_async
+from ycsbpy.jobs.execute import most_severe_error, run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.worker_limits import workers_unsupported_error
@@ -255,5 +255,5 @@ async def _load_data_into_new_cluster(job: Job, running: RunningJob) -> None:
         "load", job.database, config, workload=job.workload if job.is_workload_user_supplied else None
     )
     load = replace(load, settings=replace(load.settings, interval_seconds=0.0))
-    if (error := error_for_exit_code(await run_job_async(load, observer=running.observer))) is not None:
+    if (error := most_severe_error(await run_job_async(load, observer=running.observer))) is not None:
         raise ClusterError(f"the load has failed: {error}")

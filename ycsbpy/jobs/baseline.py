@@ -42,7 +42,7 @@ class Baseline:
 
     runs: tuple[NamedReport, ...]
     fail_conditions: tuple[RegressionThreshold, ...] = ()
-    fail_inconclusive: bool = False
+    fail_if_inconclusive: bool = False
     report_files: tuple[LabelledFile, ...] = ()
     """All report files that were read, including those excluded from the comparison."""
     report_folders: tuple[str, ...] = ()
@@ -68,7 +68,7 @@ class Baseline:
         new = [NamedReport("this run", document)]
         try:
             comparison = compare_documents(
-                self.runs, new, self.fail_conditions, fail_inconclusive=self.fail_inconclusive
+                self.runs, new, self.fail_conditions, fail_inconclusive=self.fail_if_inconclusive
             )
         except UsageError as error:
             # A condition that cannot be evaluated counts as violated.

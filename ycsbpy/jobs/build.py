@@ -30,8 +30,8 @@ if TYPE_CHECKING:
 
 __all__ = ["LoadAlreadyComplete", "build_job", "build_resume_job", "build_run_job"]
 
-_DUMMY_SETTINGS_TO_VALIDATE_RUN = {"recordcount": "1000"}
-_DUMMY_SETTINGS_TO_VALIDATE_LOAD = {**_DUMMY_SETTINGS_TO_VALIDATE_RUN, "seed": "0"}
+_PLACEHOLDER_RUN_SETTINGS = {"recordcount": "1000"}
+_PLACEHOLDER_LOAD_SETTINGS = {**_PLACEHOLDER_RUN_SETTINGS, "seed": "0"}
 """Dummy values for required properties, so that a resumed load can be validated before it has read the real values from
 the database."""
 
@@ -61,7 +61,7 @@ def build_run_job(make_job: Callable[[Config], Job], database: str, config: Conf
         return make_job(config)
     return _build_provisional_job(
         ConfigAwaitingTableMetadata(config, fill_config_from_table_metadata, make_job),
-        _DUMMY_SETTINGS_TO_VALIDATE_RUN,
+        _PLACEHOLDER_RUN_SETTINGS,
         database,
         driver,
     )
@@ -89,7 +89,7 @@ def build_resume_job(database: str, config: Config, *, driver: DriverBase | None
 
     return _build_provisional_job(
         ConfigAwaitingTableMetadata(config.without("dropdata"), _read_resume_config, make),
-        _DUMMY_SETTINGS_TO_VALIDATE_LOAD,
+        _PLACEHOLDER_LOAD_SETTINGS,
         database,
         driver,
     )

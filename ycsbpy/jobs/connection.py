@@ -39,9 +39,9 @@ async def connect_driver(
     - ``on_open``: called with the database after connecting. A caller that will write must run
       ``check_writes_are_safe`` on that database.
     """
-    database = make_database(name, config, existing_driver).for_other_event_loop()
+    database = make_database(name, config, existing_driver).adapt_to_other_event_loop()
     database.driver_for_validation()
-    async with database.find_or_start(notify, may_start=may_start):
+    async with database.find_or_start_cluster(notify, may_start=may_start):
         driver = database.driver()
         async with open_driver(driver, notify) if database.user_driver is None else nullcontext():
             if check_access:

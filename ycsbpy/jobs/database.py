@@ -124,14 +124,14 @@ class DatabaseUnderTest:
         """Return ``config`` with the address at which the database was discovered."""
         return config
 
-    def for_other_event_loop(self) -> DatabaseUnderTest:
+    def adapt_to_other_event_loop(self) -> DatabaseUnderTest:
         """Return an equivalent ``DatabaseUnderTest`` that can be used outside the job's event loop."""
         return self
 
     # -- reading
 
     @asynccontextmanager
-    async def find_or_start(self, notify: Notify, *, may_start: bool = True) -> AsyncIterator[None]:
+    async def find_or_start_cluster(self, notify: Notify, *, may_start: bool = True) -> AsyncIterator[None]:
         """Discover the database, or start one for the duration of the context.
 
         Raises ``NoClusterError`` if there is none and ``may_start`` is false.
@@ -155,7 +155,7 @@ class DatabaseUnderTest:
     def check_writes_are_safe(self, notify: Notify, table: str = "") -> None:
         """Raise ``UsageError`` if writes would harm the database. ``table`` overrides the configured table."""
 
-    async def check_pre_split(self, notify: Notify) -> None:
+    async def check_pre_split_supported(self, notify: Notify) -> None:
         """Query the server, and raise ``UsageError`` if it does not support ``--pre-split``."""
 
     def check_compatible_with(self, others: Iterable[DatabaseUnderTest]) -> None:
@@ -166,7 +166,7 @@ class DatabaseUnderTest:
         """Raise ``UsageError`` if it is unsafe to delete the table, for example because a disk has too little space to
         log the deletions."""
 
-    def drop_confirmation_prompt(self, *, all_keys: bool) -> str:
+    def format_drop_table_prompt(self, *, all_keys: bool) -> str:
         """Return the confirmation prompt for dropping the table."""
         question = f"Delete the table {printable(self.config.text('table'))} from {self.choice.name}"
         return f"{question}, even if no benchmark wrote it?" if all_keys else f"{question}?"

@@ -21,7 +21,7 @@ from ycsbpy.jobs.memory_check import check_records_fit_in_memory
 from ycsbpy.jobs.offline_checks import check_job
 from ycsbpy.jobs.prepare_table import table_setup_context
 from ycsbpy.jobs.running_job import RunningJob
-from ycsbpy.jobs.server_checks import ConnectedJobContext, check_server, connect, find_or_start_database
+from ycsbpy.jobs.server_checks import JobResources, check_server, connect, find_or_start_database
 from ycsbpy.jobs.watchers import with_metrics_endpoint, with_server_monitoring
 from ycsbpy.jobs.worker_parent import WorkerLauncher, connect_if_possible, prepare_for_workers, run_on_workers
 from ycsbpy.measure.progress import NullObserver, Observer, ObserverGroup
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job, JobExecutor, Notify
     from ycsbpy.report.document import Document
 
-__all__ = ["error_for_exit_code", "run_job", "run_job_async"]
+__all__ = ["most_severe_error", "run_job", "run_job_async"]
 
 
 def run_job(
@@ -83,7 +83,12 @@ async def run_job_async(
     """
     observers = ObserverGroup(observer or NullObserver(), job.recovery_journal)
     running = RunningJob(
-        job, observers, notify, stop or StopSignal(), start or _scheduled_start(job), is_worker=start is not None
+        job,
+        observers,
+        notify,
+        stop or StopSignal(),
+        start or _make_start_time_barrier(job),
+        is_worker=start is not None,
     )
     reads = force_leader_reads() if job.needs_existing_data else nullcontext()  # a verification must see every write
     with translate_memory_errors(), use_connection_log(ConnectionLog()), reads:
@@ -126,7 +131,7 @@ async def _validate_and_run_job(running: RunningJob, workers: WorkerLauncher | N
         await _prepare_and_run(running, database, resources)
 
 
-async def _prepare_and_run(running: RunningJob, database: DatabaseUnderTest, resources: ConnectedJobContext) -> None:
+async def _prepare_and_run(running: RunningJob, database: DatabaseUnderTest, resources: JobResources) -> None:
     """Prepare the table and run the benchmark. Nothing is written to the database before this call."""
     running.job = with_server_monitoring(running.job, database, resources.driver)
     with _open_output_files(running, database) as files:
@@ -149,10 +154,10 @@ def _open_output_files(running: RunningJob, database: DatabaseUnderTest) -> Iter
         yield files
 
 
-def _scheduled_start(job: Job) -> PhaseStartBarrier | None:
+def _make_start_time_barrier(job: Job) -> PhaseStartBarrier | None:
     return None if job.settings.start_at_ns is None else PhaseStartBarrier.at_wall_time(job.settings.start_at_ns)
 
 
-def error_for_exit_code(document: Document) -> YcsbpyError | None:
+def most_severe_error(document: Document) -> YcsbpyError | None:
     """Return the error that determines the exit code of a finished job, or ``None`` if the job succeeded."""
     return document.headlines[0].error() if document.headlines else None

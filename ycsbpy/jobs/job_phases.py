@@ -72,8 +72,8 @@ async def run_phases(
                 await _preload_records(running, plan, workload, driver, clock)
         if job.command == "run" and not stop.reason:
             broadcast = (
-                running.synchronized_start.broadcast_from_first_worker
-                if running.is_worker and running.synchronized_start is not None
+                running.start_barrier.broadcast_from_first_worker
+                if running.is_worker and running.start_barrier is not None
                 else None
             )
             await stop.unless_requested(
@@ -104,7 +104,7 @@ async def run_phases(
                         stop,
                         observer,
                         sinks,
-                        running.synchronized_start,
+                        running.start_barrier,
                         running.notify,
                     )
                 )
@@ -152,7 +152,7 @@ async def _run_unmeasured_phase(
     """Run a preload or a warm-up. Failed operations raise ``ClusterError`` in a preload, and only cause a warning in a
     warm-up."""
     is_load = plan.phase == Phase.LOAD
-    start = None if is_load else running.synchronized_start
+    start = None if is_load else running.start_barrier
     summary = await run_phase(
         plan, workload, driver, clock, stop=running.stop, observer=running.observer, start=start, notify=running.notify
     )

@@ -28,14 +28,14 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.database import DatabaseUnderTest
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
-    from ycsbpy.jobs.server_checks import ConnectedJobContext
+    from ycsbpy.jobs.server_checks import JobResources
 
 __all__ = ["drop_data", "table_setup_context"]
 
 
 @asynccontextmanager
 async def table_setup_context(
-    running: RunningJob, database: DatabaseUnderTest, resources: ConnectedJobContext
+    running: RunningJob, database: DatabaseUnderTest, resources: JobResources
 ) -> AsyncIterator[None]:
     """Create the job's table on entry, and check it for lost records on exit.
 
@@ -52,7 +52,7 @@ async def table_setup_context(
 
 
 async def _prepare_table(
-    running: RunningJob, database: DatabaseUnderTest, resources: ConnectedJobContext, stack: AsyncExitStack
+    running: RunningJob, database: DatabaseUnderTest, resources: JobResources, stack: AsyncExitStack
 ) -> Heartbeat | None:
     job, driver, table, heartbeat = running.job, resources.driver, resources.table, None
     lifecycle = lifecycle_for(job.workload)
@@ -83,7 +83,7 @@ async def drop_data(job: Job, table: Table, notify: Notify) -> None:
 
 
 async def _check_data_and_finish_load(
-    running: RunningJob, resources: ConnectedJobContext, heartbeat: Heartbeat | None
+    running: RunningJob, resources: JobResources, heartbeat: Heartbeat | None
 ) -> None:
     """Check for lost records after the last phase. After a load, also run the ``after_load`` hooks and update the table
     statistics."""

@@ -38,7 +38,7 @@ def file_write_problem(reason: str) -> Problem:
 class RunningJob:
     """The mutable state that the steps of a job share.
 
-    ``synchronized_start`` synchronises the start with other load generators. ``cluster_info`` and ``driver_info`` hold
+    ``start_barrier`` synchronises the start with other load generators. ``cluster_info`` and ``driver_info`` hold
     details for the report.
     """
 
@@ -46,7 +46,7 @@ class RunningJob:
     observer: Observer
     notify: Notify
     stop: StopSignal
-    synchronized_start: PhaseStartBarrier | None = None
+    start_barrier: PhaseStartBarrier | None = None
     is_worker: bool = False
     """Whether this process is a worker. If so, the parent process shows the progress."""
     phase_summaries: list[Summary] = field(default_factory=list)
@@ -73,9 +73,9 @@ class RunningJob:
 
         Return False if a worker has exited or the job was stopped. Without workers, return ``is_ok`` at once.
         """
-        if not self.is_worker or self.synchronized_start is None:
+        if not self.is_worker or self.start_barrier is None:
             return is_ok
-        return bool(await self.stop.unless_requested(self.synchronized_start.all_workers_ok(is_ok)))
+        return bool(await self.stop.unless_requested(self.start_barrier.all_workers_ok(is_ok)))
 
     def warn(self, line: str) -> None:
         """Show a warning now, and keep it for the report."""

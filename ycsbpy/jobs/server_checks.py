@@ -40,12 +40,12 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["ConnectedJobContext", "check_server", "connect", "find_or_start_database", "make_heartbeat_info"]
+__all__ = ["JobResources", "check_server", "connect", "find_or_start_database", "make_heartbeat_info"]
 
 _TABLE_READ_TIMEOUT_S = 5.0
 
 
-class ConnectedJobContext(NamedTuple):
+class JobResources(NamedTuple):
     """The open driver, table and workload of a connected job.
 
     - ``table``: ``None`` if the database is temporary, or the driver cannot manage tables.
@@ -68,13 +68,13 @@ async def find_or_start_database(job: Job, database: DatabaseUnderTest, notify: 
     may_start = job.settings.shard.is_unsharded and not job.needs_existing_data and deferred_error is None
     async with AsyncExitStack() as stack:
         try:
-            await stack.enter_async_context(database.find_or_start(notify, may_start=may_start))
+            await stack.enter_async_context(database.find_or_start_cluster(notify, may_start=may_start))
         except NoClusterError as error:
             raise deferred_error or error from None
         yield
 
 
-async def connect(running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack) -> ConnectedJobContext:
+async def connect(running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack) -> JobResources:
     """Open the driver, read the table's metadata, and fill in the job's properties from it.
 
     Call ``find_or_start_database`` first, so that the server's address is known. The driver stays open until ``stack``
@@ -121,18 +121,20 @@ async def _open_job_driver(running: RunningJob, database: DatabaseUnderTest, sta
     running.driver_info = {"name": driver.name} | {name: str(fact) for name, fact in driver.describe().items()}
 
 
-async def _open_job_resources(job: Job, database: DatabaseUnderTest) -> ConnectedJobContext:
+async def _open_job_resources(job: Job, database: DatabaseUnderTest) -> JobResources:
     driver = database.driver()
     is_new = database.user_driver is None and (database.is_fresh or not driver.keeps_data)
     table = None if is_new else open_table(driver, job.config, job.workload.table)
     if table is not None:
-        await _read_metadata(table, is_needed=job.command == "load" or job.config_awaiting_metadata is not None)
-    return ConnectedJobContext(driver, table, job.workload, is_new)
+        await _refresh_table_metadata(
+            table, is_needed=job.command == "load" or job.config_awaiting_metadata is not None
+        )
+    return JobResources(driver, table, job.workload, is_new)
 
 
 async def check_server(
-    running: RunningJob, database: DatabaseUnderTest, resources: ConnectedJobContext, stack: AsyncExitStack
-) -> ConnectedJobContext:
+    running: RunningJob, database: DatabaseUnderTest, resources: JobResources, stack: AsyncExitStack
+) -> JobResources:
     """Validate the job against the live server, and start the safety monitoring.
 
     The monitoring stops the job if it endangers the server, for example by filling a disk. It lasts until ``stack``
@@ -176,7 +178,7 @@ async def _check_clients_can_connect(running: RunningJob, driver: Driver | SyncD
         )
 
 
-async def _read_metadata(table: Table, *, is_needed: bool) -> None:
+async def _refresh_table_metadata(table: Table, *, is_needed: bool) -> None:
     """Read the table's metadata from the database.
 
     If the read fails and ``is_needed`` is false, continue without metadata instead of raising. A real outage is still

@@ -36,7 +36,7 @@ __all__ = [
 ]
 
 T = TypeVar("T")
-Default = TypeVar("Default")
+DefaultT = TypeVar("DefaultT")
 
 
 def fetch_table_config(
@@ -134,14 +134,14 @@ def query_table(
     config: Config,
     driver: DriverBase | None,
     query: Callable[[Driver | SyncDriver, Table], Awaitable[T]],
-    default: Default,
-) -> T | Default:
+    default: DefaultT,
+) -> T | DefaultT:
     """Open the table on a separate connection, and return the result of ``query(driver, table)``.
 
     Return ``default`` if there is no cluster, or if the driver cannot manage tables.
     """
 
-    async def connect_and_query() -> T | Default:
+    async def connect_and_query() -> T | DefaultT:
         async with AsyncExitStack() as stack:
             try:
                 connection = connect_driver(

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 __all__ = ["with_metrics_endpoint", "with_server_monitoring"]
 
-_MONITORING_HEAD_START_S = 3.0
+_MONITORING_TIME_BEFORE_RUN_S = 3.0
 
 
 @asynccontextmanager
@@ -81,7 +81,7 @@ async def _start_watcher_and_run(watcher: ServerStatsWatcher, job: Job, request:
     """Start the server monitoring and run the phase. If ``--start-at`` delays the phase, monitoring starts shortly
     before that time."""
     begin = partial(watcher.read_baseline_stats, reads=job.config.boolean("diagnosis"))
-    pause_s = ((job.settings.start_at_ns or 0) - time.time_ns()) / NS_PER_SECOND - _MONITORING_HEAD_START_S
+    pause_s = ((job.settings.start_at_ns or 0) - time.time_ns()) / NS_PER_SECOND - _MONITORING_TIME_BEFORE_RUN_S
     if pause_s <= 0:
         await begin()
         return await job.phase_runner(request)

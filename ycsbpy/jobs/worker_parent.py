@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.jobs.database import DatabaseUnderTest
     from ycsbpy.jobs.running_job import RunningJob
-    from ycsbpy.jobs.server_checks import ConnectedJobContext
+    from ycsbpy.jobs.server_checks import JobResources
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
     from ycsbpy.report.export.measurement_writers import MeasurementWriters
@@ -62,7 +62,7 @@ class WorkerPoolProtocol(Protocol):
 
 async def connect_if_possible(
     running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack
-) -> ConnectedJobContext | None:
+) -> JobResources | None:
     """Connect the coordinator of a distributed benchmark to the database, to read table metadata or drop the table.
 
     Return ``None`` without connecting if the job needs neither.
@@ -76,7 +76,7 @@ async def connect_if_possible(
     if job.config_awaiting_metadata is None and not job.drops_table:
         return None
     try:
-        await stack.enter_async_context(database.find_or_start(running.notify, may_start=False))
+        await stack.enter_async_context(database.find_or_start_cluster(running.notify, may_start=False))
         return await connect(running, database, stack)
     except (ClusterError, DriverError) as error:
         if job.command == "load" or job.config_awaiting_metadata is None:
@@ -88,7 +88,7 @@ async def connect_if_possible(
 
 
 async def prepare_for_workers(
-    running: RunningJob, database: DatabaseUnderTest, resources: ConnectedJobContext, stack: AsyncExitStack
+    running: RunningJob, database: DatabaseUnderTest, resources: JobResources, stack: AsyncExitStack
 ) -> None:
     """Do the setup that must happen in the parent process, before the workers load any records.
 

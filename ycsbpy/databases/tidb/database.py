@@ -51,7 +51,7 @@ class TidbDatabase(DatabaseUnderTest):
                 )
         yield
 
-    async def check_pre_split(self, notify: Notify) -> None:
+    async def check_pre_split_supported(self, notify: Notify) -> None:
         driver = self.create_unshared_driver()
         async with open_driver(driver, notify):
             check_server_can_split(_as_mysql_driver(driver))

@@ -107,7 +107,7 @@ class TikvDatabase(DatabaseUnderTest):
     def with_discovered_address(self, config: Config) -> Config:
         return config if self._discovered_pd is None else config.with_value("tikv.pd", *self._discovered_pd)
 
-    def for_other_event_loop(self) -> DatabaseUnderTest:
+    def adapt_to_other_event_loop(self) -> DatabaseUnderTest:
         return (
             self if self._explicit_settings is None else TikvDatabase(_PYTHON_DRIVER, self.config, settings=self.tikv)
         )
@@ -115,7 +115,7 @@ class TikvDatabase(DatabaseUnderTest):
     # -- reading
 
     @asynccontextmanager
-    async def find_or_start(self, notify: Notify, *, may_start: bool = True) -> AsyncIterator[None]:
+    async def find_or_start_cluster(self, notify: Notify, *, may_start: bool = True) -> AsyncIterator[None]:
         async with find_or_start_cluster(self.config, self.tikv, notify, may_start=may_start) as cluster:
             self.cluster_info, self.is_fresh = cluster.discovery_details, cluster.is_newly_started
             self._discovered_pd = cluster.discovery_details["pd"], cluster.discovery_details["kind"]
@@ -176,7 +176,7 @@ class TikvDatabase(DatabaseUnderTest):
             self._new_safety_checker(notify), replace(self.tikv, type="raw")
         )  # deletions count as raw writes
 
-    def drop_confirmation_prompt(self, *, all_keys: bool) -> str:
+    def format_drop_table_prompt(self, *, all_keys: bool) -> str:
         table, cluster = printable(self.config.text("table")), f"the cluster at {self.cluster_info['pd']}"
         if all_keys:
             return f'Delete all keys that begin with "{table}:" from {cluster}?'
