@@ -40,7 +40,7 @@ from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.progress import NullObserver, PhaseProgress
 from ycsbpy.measure.sinks import MeasurementSinks
 from ycsbpy.measure.summary import Accounting, ErrorCount, Series
-from ycsbpy.measure.window_index import index_windows
+from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.measure.windows import StoreWindow, Window
 from ycsbpy.ops import Phase
 from ycsbpy.report.terminal.result_view import ResultView, as_text
@@ -143,7 +143,7 @@ def _simulate(folder: str, workers: int, seconds: int, stores: int) -> Cost:
         window = failing if 0 <= second - seconds * 0.9 < OUTAGE_S else usual
         window = replace(window, start_ns=second * NS_PER_SECOND, end_ns=(second + 1) * NS_PER_SECOND)
         live.windows.append(window)
-        index_windows(live.windows)
+        get_time_series_cache(live.windows)
         job.recovery_journal.progress(PhaseProgress(Phase.RUN, elapsed_ns=window.end_ns, window=window))
         if second % 1000 == 0 and job.recovery_journal._pending_save is not None:  # in a real run, its thread has time
             job.recovery_journal._pending_save.result()

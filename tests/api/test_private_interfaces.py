@@ -29,15 +29,15 @@ def test_hdrhistogram(name, monkeypatch):
     counts = LatencyCounts()
     for value in (0, 7, 7, 123_456_789):
         counts.record(value)
-    encoded = histogram.encode(counts)
+    encoded = histogram.encode_histogram_base64(counts)
 
     def changed_class(*layout):
         return Without(HdrHistogram(*layout), name)
 
     changed_class.decode = lambda text: Without(HdrHistogram.decode(text), name)
     monkeypatch.setattr(histogram, "HdrHistogram", changed_class)
-    assert histogram.encode(counts) == encoded
-    assert bytes(memoryview(histogram.decode(encoded))) == bytes(memoryview(counts))
+    assert histogram.encode_histogram_base64(counts) == encoded
+    assert bytes(memoryview(histogram.decode_histogram_base64(encoded))) == bytes(memoryview(counts))
 
 
 def test_dask(caplog):

@@ -20,7 +20,7 @@ from ycsbpy.commands.find_capacity import (
 from ycsbpy.config import make_config
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.job import Job
-from ycsbpy.measure.capacity import Capacity, CapacityLimitReason, CapacityPoint
+from ycsbpy.measure.capacity import CapacityLimitReason, CapacityPoint, CapacitySearchResult
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.summary import ClientLoad
 from ycsbpy.ops import Outcome, Phase, Result
@@ -110,7 +110,7 @@ def test_finds_the_highest_rate_of_a_database() -> None:
     assert capacity.rate == pytest.approx(HIGHEST, rel=0.03)
     assert summary.target == capacity.rate
     assert [point.met for point in capacity.points] == sorted((point.met for point in capacity.points), reverse=True)
-    assert Capacity.from_json(json.loads(json.dumps(capacity.to_json()))) == capacity
+    assert CapacitySearchResult.from_json(json.loads(json.dumps(capacity.to_json()))) == capacity
     lines = format_capacity_result(capacity)
     assert max(map(len, lines)) <= 80
     assert "operations per second meet READ.p99 < 100ms" in lines[0]
@@ -127,7 +127,7 @@ def test_finds_the_highest_rate_of_a_database() -> None:
 def test_says_why_a_higher_rate_that_was_met_is_not_the_answer(missed: int, reason: str) -> None:
     rates = ((77, True), (88, True), (missed, False))
     points = tuple(CapacityPoint(rate, 10, met, 0.0, {50.0: 1000, 99.0: 2000}) for rate, met in rates)
-    capacity = Capacity(
+    capacity = CapacitySearchResult(
         77, 70, 90, CapacityLimitReason.CLUSTER, ("p99 < 5ms",), "p99 < 5ms", "TOTAL", points, held=True
     )
     assert reason in " ".join(line.strip() for line in format_capacity_result(capacity))

@@ -12,7 +12,7 @@ from ycsbpy.cli.terminal.printers import MachineReadablePrinter
 from ycsbpy.config import make_config
 from ycsbpy.jobs.baseline import Baseline
 from ycsbpy.jobs.job import Job
-from ycsbpy.measure.capacity import Capacity, CapacityLimitReason
+from ycsbpy.measure.capacity import CapacityLimitReason, CapacitySearchResult
 from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.problems import Problem, ProblemCause
 from ycsbpy.measure.summary import Accounting
@@ -109,7 +109,7 @@ def test_the_result_neither_repeats_nor_contradicts_the_early_warning(cause, rea
 def test_searches_and_comparisons_of_embedded_stores_are_no_benchmarks():
     real = recorded("light")
     embedded = replace(real, cluster={"kind": "embedded"})
-    capacity = Capacity(77, 70, 90, CapacityLimitReason.CLUSTER, ("p99 < 5ms",), "p99 < 5ms", TOTAL, ())
+    capacity = CapacitySearchResult(77, 70, 90, CapacityLimitReason.CLUSTER, ("p99 < 5ms",), "p99 < 5ms", TOTAL, ())
     for document in (real, embedded):
         comparison = compare_documents([NamedReport("a", real)], [NamedReport("b", document)])
         assert ("not a benchmark" in " ".join(comparison.warnings)) == (document is embedded)

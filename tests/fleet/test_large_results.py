@@ -11,7 +11,7 @@ from ycsbpy.fleet.merge import merge_shards
 from ycsbpy.measure.collector import LatencyCollector
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.summary import ClientLoad, LoadGenerator
-from ycsbpy.measure.window_index import index_windows
+from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.measure.windows import Window, WindowLog
 from ycsbpy.observe.events import with_recovery_stats
 from ycsbpy.report.formatting.details import phase_details
@@ -55,7 +55,7 @@ def test_a_worker_keeps_a_constant_number_of_windows():
 def test_a_result_reads_only_a_few_windows_of_an_indexed_log(monkeypatch):
     summary = reportkit.summary(120)
     summary, read, from_json = replace(summary, windows=WindowLog(summary.windows)), [], Window.from_json
-    index_windows(summary.windows)
+    get_time_series_cache(summary.windows)
     monkeypatch.setattr(Window, "from_json", lambda data: read.append(data) or from_json(data))
     assert "Recovery" in as_text(ResultView(with_recovery_stats(replace(summary, diagnosis=diagnose(summary)), ())))
     assert len(read) < 30

@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 from strategies import counted, latencies
 
 from ycsbpy._native.recording import MAX_TRACKABLE_NS, LatencyCounts
-from ycsbpy.measure.histogram import decode, encode, percentiles, to_hdr
+from ycsbpy.measure.histogram import decode_histogram_base64, encode_histogram_base64, percentiles, to_hdr
 
 RANKS = (0.0, 50.0, 90.0, 99.0, 99.99, 100.0)
 
@@ -26,7 +26,9 @@ def test_the_package_recording_the_same_values_is_the_same(values: list[int]) ->
 
 @given(counted())
 def test_encoding_and_back(counts: LatencyCounts) -> None:
-    back = decode(encode(counts), sum_ns=counts.sum_ns, min_ns=counts.min_ns, max_ns=counts.max_ns)
+    back = decode_histogram_base64(
+        encode_histogram_base64(counts), sum_ns=counts.sum_ns, min_ns=counts.min_ns, max_ns=counts.max_ns
+    )
     assert bytes(memoryview(back)) == bytes(memoryview(counts))
     assert (back.total, back.sum_ns, back.min_ns, back.max_ns) == (
         counts.total,
@@ -40,7 +42,7 @@ def test_without_the_exact_figures_they_are_as_good_as_a_bucket() -> None:
     counts = LatencyCounts()
     for value in (123_456, 7_654_321):
         counts.record(value)
-    back = decode(encode(counts))
+    back = decode_histogram_base64(encode_histogram_base64(counts))
     assert back.sum_ns == pytest.approx(counts.sum_ns, rel=1e-3)
     assert back.min_ns == pytest.approx(counts.min_ns, rel=1e-3)
     assert back.max_ns == pytest.approx(counts.max_ns, rel=1e-3)
@@ -49,11 +51,11 @@ def test_without_the_exact_figures_they_are_as_good_as_a_bucket() -> None:
 @pytest.mark.parametrize("text", ["", "nonsense", "HISTFAAAAB542pNpmSzMwMDAxQABzFCaEUzOm97MYP8BIgIAT3QHDQ"])
 def test_invalid_encodings_are_refused(text: str) -> None:
     with pytest.raises(ValueError, match="HdrHistogram"):
-        decode(text)
+        decode_histogram_base64(text)
 
 
 def test_another_layout_is_refused() -> None:
     other = HdrHistogram(1, 1000, 2)
     other.record_value(5)
     with pytest.raises(ValueError, match="layout"):
-        decode(other.encode().decode())
+        decode_histogram_base64(other.encode().decode())

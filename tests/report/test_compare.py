@@ -17,7 +17,7 @@ from ycsbpy.cli.app import app
 from ycsbpy.commands import compare_reports
 from ycsbpy.errors import ObjectiveMissed
 from ycsbpy.jobs.baseline import Baseline
-from ycsbpy.measure.capacity import Capacity, CapacityLimitReason
+from ycsbpy.measure.capacity import CapacityLimitReason, CapacitySearchResult
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.problems import Problem
 from ycsbpy.ops import Outcome, Phase, Result
@@ -233,7 +233,7 @@ def test_only_differences_that_matter_are_told() -> None:
 
 
 def test_a_search_for_the_capacity_is_no_run(folder: Path, tmp_path: Path) -> None:
-    capacity = Capacity(
+    capacity = CapacitySearchResult(
         50, 40, 60, CapacityLimitReason.CLUSTER, ("p99 < 5ms",), "p99 < 5ms", "READ", (), held=True, clients=2
     )
     write_document(replace(run(5, 1.0, 1), capacity=capacity), str(tmp_path / "capacity.json"))
@@ -248,7 +248,7 @@ def test_a_search_for_the_capacity_is_no_run(folder: Path, tmp_path: Path) -> No
 def test_searches_are_compared_by_their_rates(rate: float, high: float | None, result: str) -> None:
     old = replace(
         run(2, 1.0, 1),
-        capacity=Capacity(50, 49, 51, CapacityLimitReason.CLUSTER, ("p99 < 5ms",), "p99 < 5ms", "READ", ()),
+        capacity=CapacitySearchResult(50, 49, 51, CapacityLimitReason.CLUSTER, ("p99 < 5ms",), "p99 < 5ms", "READ", ()),
     )
     new = replace(old, capacity=replace(old.capacity, rate=rate, low=0.98 * rate, high=high))
     found = compare_reports.compare(old, new, fail_on="capacity -20%")

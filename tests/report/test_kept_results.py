@@ -54,7 +54,7 @@ def test_the_files_of_a_phase_replace_earlier_ones_at_its_end(tmp_path, monkeypa
     config = make_config({**FILES, "measurementtype": "hdrhistogram+raw", "hdrhistogram.fileoutput": True})
     summary = reportkit.summary(1)
     with open_measurement_writers(OutputSettings.from_config(config), Latency.OP) as files:
-        for sink in files.sinks.windows:
+        for sink in files.sinks.histogram_sinks:
             sink.add_window_latencies(0, 10**9, {"READ": Series(summary.series["READ"].service)}, {})
         assert contents(tmp_path).items() >= earlier.items()
         if ends:

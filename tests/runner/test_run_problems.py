@@ -13,7 +13,7 @@ from ycsbpy.config.stages import parse_stages
 from ycsbpy.config.values import AllowedErrors
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.problems import ProblemKind, has_problem
-from ycsbpy.measure.skipped_records import SKIPPED_RECORDS_EVENT
+from ycsbpy.measure.skipped_records import SKIPPED_RECORDS_COUNTER_NAME
 from ycsbpy.measure.summary import Accounting, ErrorCount, LostStore, counts_from_summary, summary_from_counts
 from ycsbpy.ops import OpKind, Outcome, Phase, Result
 from ycsbpy.runner.client_estimate import _format_max_rate, has_stall_or_slowdown
@@ -201,7 +201,7 @@ def test_records_that_were_there_already_do_not_make_a_load_late(count, block_us
     """100 blocks of 10 records are due in a second. An earlier load has committed 7 records of each."""
     clock, plan = VirtualClock(), PhasePlan(Phase.RUN, count, target_rate=100, time_limit_s=11)
     blocks = go(clock, plan, taking(clock, block_us * 1000))
-    calls = {"READ": CallCounts(events={SKIPPED_RECORDS_EVENT: 7 * blocks.records})}
+    calls = {"READ": CallCounts(events={SKIPPED_RECORDS_COUNTER_NAME: 7 * blocks.records})}
     continued = replace(blocks, target=1000, batch=10, problems=(), calls=calls)
     loaded = with_loaded_records(continued, {"READ": 3 * blocks.records})
     assert loaded.throughput == pytest.approx(300 * share, rel=0.01)

@@ -14,7 +14,7 @@ from statistics import NormalDist
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy._native.recording import LatencyCounts
-from ycsbpy.measure.capacity import Capacity, CapacityLimitReason, CapacityPoint
+from ycsbpy.measure.capacity import CapacityLimitReason, CapacityPoint, CapacitySearchResult
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.problems import Problem, worst_first
@@ -168,13 +168,13 @@ def document(seconds: int = 120) -> Document:
     )
 
 
-def capacity() -> Capacity:
+def capacity() -> CapacitySearchResult:
     """The result of a search for the highest rate."""
     points = [
         CapacityPoint(rate, 10, met=rate < 16_000, late=0.001, percentiles_ns={50.0: 10**6, 99.0: round(rate * 300)})
         for rate in (1_000.0, 2_000.0, 4_000.0, 8_000.0, 15_000.0, 16_500.0, 20_000.0)
     ]
-    return Capacity(15_400, 15_100, 15_800, CapacityLimitReason.CLUSTER, ("READ.p99 < 5ms",), "READ.p99 < 5ms", "READ",
+    return CapacitySearchResult(15_400, 15_100, 15_800, CapacityLimitReason.CLUSTER, ("READ.p99 < 5ms",), "READ.p99 < 5ms", "READ",
                     tuple(points), held=True, clients=64)  # fmt: skip
 
 

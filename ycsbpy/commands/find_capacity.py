@@ -23,7 +23,7 @@ from ycsbpy.errors import ClusterError, Interrupted, ObjectiveMissed, RunError, 
 from ycsbpy.jobs.build import build_run_job
 from ycsbpy.jobs.execute import run_job_async
 from ycsbpy.jobs.job import Job
-from ycsbpy.measure.capacity import Capacity, CapacityLimitReason, CapacityPoint
+from ycsbpy.measure.capacity import CapacityLimitReason, CapacityPoint, CapacitySearchResult
 from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.histogram import percentiles
 from ycsbpy.measure.objectives import SloMissCount
@@ -57,7 +57,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import JobExecutor, Notify
     from ycsbpy.measure.diagnosis import Diagnosis
     from ycsbpy.measure.objectives import Objective
-    from ycsbpy.measure.progress import Observer, PhaseProgress
+    from ycsbpy.measure.progress import PhaseProgress, ProgressObserver
     from ycsbpy.measure.summary import Series, Summary
     from ycsbpy.report.document import Document
     from ycsbpy.runner.phase_runner import PhaseRequest, PhaseRunner
@@ -150,7 +150,11 @@ def make_capacity_search_executor(
         raise UsageError(f"--max-rate: a rate is from 1 to {MAX_RATE:,.0f} operations per second")
 
     async def search(
-        job: Job, *, observer: Observer | None = None, notify: Notify = lambda _: None, stop: StopSignal | None = None
+        job: Job,
+        *,
+        observer: ProgressObserver | None = None,
+        notify: Notify = lambda _: None,
+        stop: StopSignal | None = None,
     ) -> Document:
         measurement = RateSearch(validate_slos(job.slos), minutes * 60, notify, max_rate)
         job = replace(job, slos=(), capacity_search=measurement)
@@ -326,7 +330,7 @@ class _ProgressOnlyObserver(NullObserver):
     """An observer that forwards progress but drops warnings, because a capacity search overloads the database on
     purpose."""
 
-    def __init__(self, observer: Observer) -> None:
+    def __init__(self, observer: ProgressObserver) -> None:
         self._observer = observer
 
     def progress(self, progress: PhaseProgress) -> None:
@@ -392,7 +396,11 @@ class _RateTrialRunner:
         workload = await self._reseeded_workload()
         with self.stop.listening(lambda: counter.stop.request(self.stop.reason)):
             order = replace(
-                self._order, plan=plan, workload=workload, stop=counter.stop, sinks=MeasurementSinks(windows=(counter,))
+                self._order,
+                plan=plan,
+                workload=workload,
+                stop=counter.stop,
+                sinks=MeasurementSinks(histogram_sinks=(counter,)),
             )
             summary = await self._run_phase(order.with_observer(counter))
         return summary if self.stop.reason else replace(summary, stopped_by="")  # stopping early is normal
@@ -456,7 +464,7 @@ class RateSearch:
     def __init__(
         self, slos: Sequence[Objective], seconds: float, notify: Notify, max_rate: float | None = None
     ) -> None:
-        self.capacity: Capacity | None = None
+        self.capacity: CapacitySearchResult | None = None
         self.problems: tuple[Problem, ...] = ()
         self._slos = slos
         self._seconds = seconds
@@ -553,13 +561,13 @@ class RateSearch:
         client_rate: float,
         clients: int,
         nearest: _RateTrialMeasurements,
-    ) -> Capacity:
+    ) -> CapacitySearchResult:
         if estimate.end_reason is SearchEndReason.SLO_VIOLATED_AT_LOWEST_RATE:
             limit = CapacityLimitReason.TOO_STRICT
         elif estimate.end_reason is SearchEndReason.MAX_RATE_REACHED:
             limit = CapacityLimitReason.MAX_RATE
         slo = self._slos[estimate.limiting_slo_index]
-        return Capacity(
+        return CapacitySearchResult(
             rate=estimate.rate,
             low=estimate.rate_lower_bound,
             high=None if math.isinf(estimate.rate_upper_bound) else estimate.rate_upper_bound,
@@ -635,7 +643,7 @@ def _choose_slo_to_display(slos: Sequence[Objective], limiting_index: int = 0) -
     """Choose the latency SLO whose percentile, such as p99, is shown in the output of a capacity search.
 
     This is normally the SLO that limits the capacity, ``slos[limiting_index]``. If that SLO is about errors rather than
-    latency, the first latency SLO is chosen. Keep this rule in sync with ``Capacity.charted_latency_slo``.
+    latency, the first latency SLO is chosen. Keep this rule in sync with ``CapacitySearchResult.charted_latency_slo``.
     """
     return next(each for each in (slos[limiting_index], *slos) if each.figure != "errors")
 
@@ -679,7 +687,7 @@ def _client_bottleneck_problem(step: Summary) -> Problem:
 
 
 def _search_result_problems(
-    capacity: Capacity, estimate: SearchResult, minutes: float, last: Summary
+    capacity: CapacitySearchResult, estimate: SearchResult, minutes: float, last: Summary
 ) -> Iterator[Problem]:
     """Yield warnings and errors about a capacity estimate, such as a wide confidence interval.
 

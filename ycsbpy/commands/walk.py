@@ -50,7 +50,7 @@ if TYPE_CHECKING:
     from contextlib import AbstractContextManager
 
     from ycsbpy.config import Command
-    from ycsbpy.measure.progress import Observer
+    from ycsbpy.measure.progress import ProgressObserver
     from ycsbpy.measure.summary import Summary
     from ycsbpy.observe.health import Verdict
     from ycsbpy.observe.snapshot import Snapshot
@@ -162,7 +162,7 @@ def walk(
     notify: Callable[[str], None] = lambda _line: None,
     begins: Callable[[Step], None] = lambda _step: None,
     done: Callable[[Step], None] = lambda _step: None,
-    loading: Callable[[], AbstractContextManager[Observer | None]] = nullcontext,
+    loading: Callable[[], AbstractContextManager[ProgressObserver | None]] = nullcontext,
     progress: Callable[[Timeline, Verdict], None] = lambda _timeline, _verdict: None,
 ) -> Proof:
     """Run TiKV's "Replication and Rebalancing" tutorial on a new cluster, and verify each step.
@@ -192,7 +192,7 @@ class _TutorialRunner:
         notify: Callable[[str], None],
         on_step_start: Callable[[Step], None],
         on_step_end: Callable[[Step], None],
-        make_observer: Callable[[], AbstractContextManager[Observer | None]],
+        make_observer: Callable[[], AbstractContextManager[ProgressObserver | None]],
         progress: Callable[[Timeline, Verdict], None],
     ) -> None:
         self.plan = plan

@@ -15,7 +15,7 @@ from ycsbpy.diagnosis.call_profiles import build_statement_profiles
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, THREAD_POOLS, WRITE_REQUEST_TYPES
 from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.store_info import host_of
-from ycsbpy.measure.window_index import index_windows
+from ycsbpy.measure.window_index import get_time_series_cache
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Sequence
@@ -187,7 +187,7 @@ class PhaseMetrics:
     @cached_property
     def requests_by_store(self) -> dict[int, StoreRequestStats]:
         """The request statistics of each store, as measured by the driver, or else by the store itself."""
-        totals = index_windows(self.summary.windows).stores
+        totals = get_time_series_cache(self.summary.windows).stores
         medians = (
             one.service.value_at_percentile(50) for name, one in self.summary.series.items() if is_successful(name)
         )
@@ -288,7 +288,7 @@ class PhaseMetrics:
         if not self.covers_all_shards or self.summary.attempts is None or not stores:
             return 0.0, 0.0
         windows, sent = self.summary.windows, 0.0
-        index = index_windows(windows)
+        index = get_time_series_cache(windows)
         timed = sum(map(_request_count, index.stores.values()))
         for store in stores:
             uncertainty_s = store.figures.get("doubt_s", 0.0)  # a busy store takes long for a scrape

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.server_info import PoorlyCachedStatement
+from ycsbpy.measure.server_info import StatementPlanCacheStats
 from ycsbpy.measure.statement_groups import group_statements
 from ycsbpy.measure.statement_names import normalize_statement
 
@@ -27,7 +27,7 @@ plan.
 """
 
 
-def find_poorly_cached_statements(summary: Summary, counters: ServerCounters) -> tuple[PoorlyCachedStatement, ...]:
+def find_poorly_cached_statements(summary: Summary, counters: ServerCounters) -> tuple[StatementPlanCacheStats, ...]:
     """Return the statements with many avoidable misses in TiDB's plan cache, sorted by descending misses."""
     if summary.phase == "load" or not counters.is_tidb:
         return ()
@@ -48,6 +48,6 @@ def find_poorly_cached_statements(summary: Summary, counters: ServerCounters) ->
         if needless >= max(_MIN_MISSES_TO_REPORT, _MIN_MISS_RATIO_TO_REPORT * executions):
             reasons = [counters.why_uncacheable.get(words, "") for words in subjects if uncacheable >= needless / 2]
             found.append(
-                PoorlyCachedStatement(name, round(executions), round(1 - misses / executions, 4), max(["", *reasons]))
+                StatementPlanCacheStats(name, round(executions), round(1 - misses / executions, 4), max(["", *reasons]))
             )
     return tuple(sorted(found, key=lambda low: (low.hit_rate - 1) * low.executions))

@@ -134,12 +134,12 @@ def detect_old_mvcc_versions(server: ServerMetrics, operation: Breakdown) -> Bot
     """Detect reads that skip many deleted or old MVCC versions which garbage collection has not yet removed."""
     call = max(
         server.statement_profiles_of(operation),
-        key=lambda call: server.activity_time_ns(call, SessionActivity.STORE_READ),
+        key=lambda call: server.activity_time_ns(call, SessionActivity.TIKV_READ_WAIT),
     )
     skipped = rows_per_call(server, call, "skipped_rows")
     if (
         skipped < _MIN_OLD_MVCC_VERSIONS_TO_REPORT
-        or server.activity_time_ns(call, SessionActivity.STORE_READ)
+        or server.activity_time_ns(call, SessionActivity.TIKV_READ_WAIT)
         < MIN_BOTTLENECK_TIME_FRACTION * call.total_operation_ns
     ):
         return None
@@ -194,7 +194,7 @@ def _detect_slow_commits(server: ServerMetrics, operation: Breakdown) -> Finding
 
 
 def _detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
-    busy = (SessionActivity.RUNNING, SessionActivity.STORE_READ)
+    busy = (SessionActivity.RUNNING, SessionActivity.TIKV_READ_WAIT)
     call = max(server.statement_profiles_of(operation), key=lambda call: server.activity_time_ns(call, *busy))
     ns = server.activity_time_ns(call, *busy)
     if ns < MIN_BOTTLENECK_TIME_FRACTION * call.total_operation_ns or not is_slow_statement(

@@ -50,7 +50,7 @@ def _time_lost_to_wait_type(server: ServerMetrics, operation: Breakdown, part: s
     """
     parts = (
         (part, "lock_waits")
-        if server.sampled_waits.fraction_of_lock_holders_in(part) >= _MAJORITY_FRACTION
+        if server.sampled_waits.fraction_of_lock_holders_waiting(part) >= _MAJORITY_FRACTION
         else (part,)
     )
     return server.phase_metrics.summarize_latency_component(lambda each: each.of(*parts) if each is operation else 0.0)

@@ -24,7 +24,7 @@ from ycsbpy.diagnosis.server_time import (
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.measure.diagnosis import UNEXPLAINED_LATENCY_COMPONENTS, UNEXPLAINED_TIME_RULE, Finding
 from ycsbpy.measure.stalls import has_outage, total_stall_ns
-from ycsbpy.measure.statement_groups import wildcard_table_name
+from ycsbpy.measure.statement_groups import to_wildcard_table_name
 from ycsbpy.measure.statement_names import TRUNCATION_SUFFIX, normalize_statement
 from ycsbpy.measure.waits import SessionActivity
 from ycsbpy.ops import READING_KINDS
@@ -53,7 +53,7 @@ _QUERY_EXECUTION_ACTIVITIES = (
         SessionActivity.TEMPORARY_FILE,
         SessionActivity.OTHER,
     ),
-    SessionActivity.STORE_READ,
+    SessionActivity.TIKV_READ_WAIT,
 )
 _MIN_FRACTION_TO_BLAME_STATEMENT, _MIN_STALL_FRACTION = 0.5, 0.4
 _MIN_ROWS_FOR_WASTEFUL_SCAN = 3000
@@ -139,7 +139,7 @@ def _counter_by_table(server: ServerMetrics, counter: str) -> dict[str, float]:
     for table, value in server.counters.deltas_by_table_or_command(counter).items():
         names = (
             name
-            for name in (table, wildcard_table_name(table))
+            for name in (table, to_wildcard_table_name(table))
             for call in server.phase_metrics.statement_profiles
             if _mentions_table(call, name)
         )

@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.experiment.plan import SweepCase, SweepPlan, SweepRun
     from ycsbpy.jobs.job import Job, JobExecutor, Notify
-    from ycsbpy.measure.progress import Observer
+    from ycsbpy.measure.progress import ProgressObserver
     from ycsbpy.report.document import Document
 
 __all__ = ["run_sweep"]
@@ -48,7 +48,7 @@ async def run_sweep(
     *,
     stop: StopSignal,
     notify: Notify,
-    observer: Observer | None = None,
+    observer: ProgressObserver | None = None,
     is_temporary: bool = False,
 ) -> SweepResult:
     """Benchmark every combination of settings in ``plan``, and write an HTML report and a CSV file to the folder
@@ -86,7 +86,7 @@ class _SweepRunner:
         stack: AsyncExitStack,
         stop: StopSignal,
         notify: Notify,
-        observer: Observer | None,
+        observer: ProgressObserver | None,
     ) -> None:
         self._plan, self._options, self._folder = plan, plan.options, folder
         self._stop, self._notify, self._observer = stop, notify, observer

@@ -15,7 +15,7 @@ from ycsbpy.measure.load_steps import LoadedRecordCounter, mean_batch_sizes
 from ycsbpy.measure.merge_rules import merge_fields
 from ycsbpy.measure.stage_metrics import mean_target_rate
 from ycsbpy.measure.summary import Interval
-from ycsbpy.measure.window_index import index_windows
+from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.measure.windows import Window, WindowLog, added
 from ycsbpy.runner.slo_monitor import SloMonitor
 
@@ -89,7 +89,7 @@ class CombinedProgress:
     def notify_phase_start(self, started_wall_ns: int) -> None:
         """Pass the start time of the measurement to all consumers of per-second results, such as latency log
         writers."""
-        for sink in self._request.sinks.windows:
+        for sink in self._request.sinks.histogram_sinks:
             sink.begin(started_wall_ns)
 
     async def publish_metrics_each_second(self) -> None:
@@ -129,11 +129,11 @@ class CombinedProgress:
         progress = replace(progress, records_in_window=self._window_records.records_since_last_call(records_by_kind))
         self._target_rate = progress.target
         with_sum = with_all_operations_total(series)
-        for sink in (*self._request.sinks.windows, self.slos):
+        for sink in (*self._request.sinks.histogram_sinks, self.slos):
             sink.add_window_latencies(start_ns, end_ns, with_sum, inner)
         window, verdicts = make_window(start_ns, end_ns, series, stores), self.slos.verdicts
         self.windows.append(window)
-        index_windows(self.windows)
+        get_time_series_cache(self.windows)
         self._request.observer.progress(
             replace(
                 progress, elapsed_ns=end_ns, window=window, objectives=verdicts, batch=self._request.plan.batch_size

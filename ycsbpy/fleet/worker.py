@@ -282,7 +282,7 @@ class _ProgressSender(NullObserver):
     async def run_phase(self, request: PhaseRequest) -> Summary:
         """Run a measured phase, then send the measurements of its final, partial second."""
         plan = request.plan
-        sinks = replace(request.sinks, windows=(*request.sinks.windows, self), stores_all_windows=True)
+        sinks = replace(request.sinks, histogram_sinks=(*request.sinks.histogram_sinks, self), stores_all_windows=True)
         summary = await run_in_process(replace(request, sinks=sinks))
         assert self._histograms is not None
         self._histograms = replace(self._histograms, is_final_window=True)

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.capabilities import PlannedJob, ServerStatsWatcher
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
-    from ycsbpy.measure.progress import Observer
+    from ycsbpy.measure.progress import ProgressObserver
 
 __all__ = ["DatabaseUnderTest", "make_database"]
 
@@ -204,7 +204,7 @@ class DatabaseUnderTest:
         return watcher
 
     @contextmanager
-    def attach_dashboard_observer(self, observer: Observer) -> Iterator[Observer]:
+    def attach_dashboard_observer(self, observer: ProgressObserver) -> Iterator[ProgressObserver]:
         """Yield an observer that also sends live metrics to the database's dashboard, if it has one."""
         yield observer
 

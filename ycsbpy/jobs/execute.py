@@ -24,7 +24,7 @@ from ycsbpy.jobs.running_job import RunningJob
 from ycsbpy.jobs.server_checks import JobResources, check_server, connect, find_or_start_database
 from ycsbpy.jobs.watchers import with_metrics_endpoint, with_server_monitoring
 from ycsbpy.jobs.worker_parent import WorkerLauncher, connect_if_possible, prepare_for_workers, run_on_workers
-from ycsbpy.measure.progress import NullObserver, Observer, ObserverGroup
+from ycsbpy.measure.progress import NullObserver, ObserverGroup, ProgressObserver
 from ycsbpy.processes.memory_limit import translate_memory_errors
 from ycsbpy.report.export.measurement_writers import MeasurementWriters, open_measurement_writers
 from ycsbpy.runner.common_start import PhaseStartBarrier, format_start_time
@@ -46,7 +46,7 @@ __all__ = ["most_severe_error", "run_job", "run_job_async"]
 def run_job(
     job: Job,
     *,
-    observer: Observer | None = None,
+    observer: ProgressObserver | None = None,
     notify: Notify = lambda _: None,
     stop: StopSignal | None = None,
     executor: JobExecutor | None = None,
@@ -69,7 +69,7 @@ def run_job(
 async def run_job_async(
     job: Job,
     *,
-    observer: Observer | None = None,
+    observer: ProgressObserver | None = None,
     notify: Notify = lambda _: None,
     stop: StopSignal | None = None,
     start: PhaseStartBarrier | None = None,

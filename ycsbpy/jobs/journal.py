@@ -77,7 +77,7 @@ class RecoveryJournal(NullObserver):
         if not self._candidate_paths:
             return sinks
         self._plan, self._document, self._notify = plan, document, notify
-        return replace(sinks, windows=(*sinks.windows, self))
+        return replace(sinks, histogram_sinks=(*sinks.histogram_sinks, self))
 
     def begin(self, started_wall_ns: int) -> None:
         """Start the writer thread when the phase begins."""

@@ -19,7 +19,7 @@ from ycsbpy.version import __version__
 if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.measure.events import ClusterEvent
-    from ycsbpy.measure.progress import Observer
+    from ycsbpy.measure.progress import ProgressObserver
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
     from ycsbpy.runner.common_start import PhaseStartBarrier
@@ -43,7 +43,7 @@ class RunningJob:
     """
 
     job: Job
-    observer: Observer
+    observer: ProgressObserver
     notify: Notify
     stop: StopSignal
     start_barrier: PhaseStartBarrier | None = None

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.jobs.probes import LivenessProber
 from ycsbpy.measure.diagnosis import get_server_counters
-from ycsbpy.measure.progress import NullObserver, Observer, ObserverGroup
+from ycsbpy.measure.progress import NullObserver, ObserverGroup, ProgressObserver
 from ycsbpy.runner.run_problems import with_diagnosis
 from ycsbpy.workload.base import Workload
 
@@ -34,7 +34,9 @@ _MONITORING_TIME_BEFORE_RUN_S = 3.0
 
 
 @asynccontextmanager
-async def with_metrics_endpoint(observer: Observer, job: Job, notify: Notify) -> AsyncIterator[Observer]:
+async def with_metrics_endpoint(
+    observer: ProgressObserver, job: Job, notify: Notify
+) -> AsyncIterator[ProgressObserver]:
     """Serve live metrics over HTTP within the context, if the job is configured to."""
     if job.outputs.metrics is None:
         yield observer

@@ -32,7 +32,7 @@ OTHER_STATEMENTS = "(all others)"
 BEGINNINGS = ("BEGIN", "START TRANSACTION", "SET TRANSACTION")
 _MISSING_ROWS_EVENT = "missing rows"
 """The name of the counter that a scenario script increments when an expected row is missing."""
-_MAX_MISSING_ROWS_FRACTION = 0.01
+_ROW_NOT_FOUND_WARNING_FRACTION = 0.01
 _REDIS_COMMAND_PATTERN = re.compile(r"[A-Z_.]+( [A-Z_…-]+)?")
 
 
@@ -166,7 +166,7 @@ def rows_not_found(calls: Mapping[str, CallCounts]) -> Problem | None:
 
     A statement that finds nothing is cheaper for the server, so the results then look too good.
     """
-    if (share := missing_share(calls)) <= _MAX_MISSING_ROWS_FRACTION:
+    if (share := missing_share(calls)) <= _ROW_NOT_FOUND_WARNING_FRACTION:
         return None
     return make_problem(
         ProblemKind.ROWS_NOT_FOUND,

@@ -12,7 +12,7 @@ from ycsbpy.measure.objectives import Objective
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["Capacity", "CapacityLimitReason", "CapacityPoint"]
+__all__ = ["CapacityLimitReason", "CapacityPoint", "CapacitySearchResult"]
 
 
 class CapacityLimitReason(Enum):
@@ -50,7 +50,7 @@ class CapacityPoint:
 
 
 @dataclass(frozen=True, slots=True)
-class Capacity:
+class CapacitySearchResult:
     """The result of a search for the highest throughput that meets the SLOs.
 
     - ``rate``: that throughput, in operations per second; 0 if no rate meets the SLOs.
@@ -96,7 +96,7 @@ class Capacity:
         return {**asdict(self), "limit": self.limit.value, "objectives": list(self.objectives), "points": points}
 
     @classmethod
-    def from_json(cls, data: Mapping[str, Any]) -> Capacity:
+    def from_json(cls, data: Mapping[str, Any]) -> CapacitySearchResult:
         """Parse the output of ``to_json``. Raises ``TypeError``, ``KeyError`` or ``ValueError`` for invalid data."""
         points = tuple(
             dataclass_from_json(

@@ -19,7 +19,7 @@ from ycsbpy.measure.summary import (
     Series,
     series_name,
 )
-from ycsbpy.measure.window_index import index_windows
+from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.measure.windows import Window, WindowLog, WindowSeries
 from ycsbpy.ops import KIND_NAMES, OpKind, Outcome
 
@@ -27,12 +27,12 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
     from ycsbpy._native.recording import SampleQueue
-    from ycsbpy.measure.sinks import WindowSink
+    from ycsbpy.measure.sinks import HistogramSink
     from ycsbpy.measure.windows import StoreWindow
 
 __all__ = ["ErrorLog", "LatencyCollector", "make_window", "new_latency_recorder", "truncated_time_series_warnings"]
 
-_EARLIEST_TIME_WINDOWS_KEPT = 60
+_INITIAL_TIME_WINDOWS_TO_KEEP = 60
 
 HistogramKey = tuple[int, int, bool]
 """Identifies a latency histogram: (operation type, outcome, whether it includes the wait before sending)."""
@@ -101,7 +101,7 @@ class LatencyCollector:
         origin_ns: int,
         *,
         paced: bool,
-        sinks: Sequence[WindowSink] = (),
+        sinks: Sequence[HistogramSink] = (),
         inner: LatencyRecorder | None = None,
         names: Sequence[str] = KIND_NAMES,
         keeps_all_windows: bool = True,
@@ -148,15 +148,15 @@ class LatencyCollector:
         self._last_window_end_ns = end
         self.windows.append(window)
         if isinstance(self.windows, list):
-            del self.windows[_EARLIEST_TIME_WINDOWS_KEPT:-2]
+            del self.windows[_INITIAL_TIME_WINDOWS_TO_KEEP:-2]
         else:
-            index_windows(self.windows)
+            get_time_series_cache(self.windows)
         return window
 
-    def _drain_read_modify_write_recorder(self, waited: HistogramsByKey) -> HistogramsByKey:
+    def _drain_read_modify_write_recorder(self, dropped_operation_waits: HistogramsByKey) -> HistogramsByKey:
         """Collect the newly recorded latencies of the read step and the update step of read-modify-writes.
 
-        ``waited`` has the waiting times of operations that were still queued when the run ended. A queued
+        ``dropped_operation_waits`` has the waiting times of operations that were still queued when the run ended. A queued
         read-modify-write delays both of its steps, so its wait is recorded for both.
         """
         fresh: HistogramsByKey = {}
@@ -164,7 +164,7 @@ class LatencyCollector:
             return fresh
         _merge_histograms(fresh, self._inner.take_histograms())
         self._inner.flush_samples()
-        whole = waited.get((OpKind.READ_MODIFY_WRITE, Outcome.OK, True))
+        whole = dropped_operation_waits.get((OpKind.READ_MODIFY_WRITE, Outcome.OK, True))
         if whole is not None and (fresh or self._inner_totals):
             _merge_histograms(
                 fresh, {(int(kind), int(Outcome.OK), True): whole for kind in (OpKind.READ, OpKind.UPDATE)}

@@ -66,7 +66,7 @@ class Attempts:
         return Attempts(self.requests + other.requests, dict(sorted(failed.items())))
 
 
-CLIENT_BOUND_UTILIZATION = 0.9
+CLIENT_CPU_SATURATION_THRESHOLD = 0.9
 """If a client thread is busy for at least this fraction of the time, the client is considered the bottleneck."""
 HIGH_CPU_WAIT_FRACTION = 0.2
 """If a client thread waits for a CPU core for this fraction of the time or more, its machine is considered busy."""
@@ -101,7 +101,7 @@ class ClientLoad:
     def is_limit(self) -> bool:
         """Whether the client was the bottleneck: its busiest thread used or waited for a CPU at least 90 % of the
         time."""
-        return self.cpu + self.waiting >= CLIENT_BOUND_UTILIZATION
+        return self.cpu + self.waiting >= CLIENT_CPU_SATURATION_THRESHOLD
 
     def merged(self, other: ClientLoad) -> ClientLoad:
         busier = max(self, other, key=lambda load: load.cpu + load.waiting)

@@ -23,7 +23,7 @@ from ycsbpy._native.recording import BUCKET_COUNT, MAX_TRACKABLE_NS, MIN_TRACKAB
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-__all__ = ["decode", "encode", "encode_histogram_in_us", "percentiles", "to_hdr"]
+__all__ = ["decode_histogram_base64", "encode_histogram_base64", "encode_histogram_in_us", "percentiles", "to_hdr"]
 
 
 def to_hdr(counts: LatencyCounts) -> HdrHistogram:
@@ -65,7 +65,7 @@ def percentiles(counts: LatencyCounts, wanted: Iterable[float]) -> dict[float, i
     return {rank: min(counts.value_at_percentile(rank), counts.max_ns) for rank in wanted}
 
 
-def encode(counts: LatencyCounts) -> str:
+def encode_histogram_base64(counts: LatencyCounts) -> str:
     """Encode counts in HdrHistogram's compressed V2 format as base64, which the Java, Go, C and Python tools read."""
     return _to_base64(to_hdr(counts))
 
@@ -84,10 +84,10 @@ def _to_base64(histogram: HdrHistogram) -> str:
     return encoded.decode("ascii") if isinstance(encoded, bytes) else str(encoded)
 
 
-def decode(
+def decode_histogram_base64(
     encoded: str, *, sum_ns: int | None = None, min_ns: int | None = None, max_ns: int | None = None
 ) -> LatencyCounts:
-    """Decode a base64 HdrHistogram that ``encode`` wrote.
+    """Decode a base64 HdrHistogram that ``encode_histogram_base64`` wrote.
 
     The encoding has only bucket counts, so the sum, minimum and maximum are approximate unless they are passed in.
     Raises ``ValueError`` for invalid text or a different bucket layout.
@@ -120,7 +120,7 @@ def decode(
 
 def _reduce_for_pickle(counts: LatencyCounts) -> tuple[partial[LatencyCounts], tuple[()]]:
     exact = {"sum_ns": counts.sum_ns, "min_ns": counts.min_ns, "max_ns": counts.max_ns}
-    return partial(decode, encode(counts), **exact), ()
+    return partial(decode_histogram_base64, encode_histogram_base64(counts), **exact), ()
 
 
 copyreg.pickle(LatencyCounts, _reduce_for_pickle)  # so that summaries can be pickled and copied

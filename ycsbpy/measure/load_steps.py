@@ -10,19 +10,19 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ycsbpy.measure.objectives import LatencySeries
+    from ycsbpy.measure.objectives import OperationLatencies
 
 __all__ = [
-    "LoadStepSize",
+    "DataLoadStepSize",
     "LoadedRecordCounter",
-    "count_batches_for_records",
-    "count_records_in_batches",
+    "batch_count_to_record_count",
     "mean_batch_sizes",
     "mean_planned_batch_size",
+    "record_count_to_batch_count",
 ]
 
 
-class LoadStepSize(NamedTuple):
+class DataLoadStepSize(NamedTuple):
     """The number of records that a load step writes, and its batch size."""
 
     name: str
@@ -34,7 +34,7 @@ class LoadStepSize(NamedTuple):
         return -(-self.records // self.batch_size)
 
 
-def count_records_in_batches(steps: Sequence[LoadStepSize], operations: int) -> int:
+def batch_count_to_record_count(steps: Sequence[DataLoadStepSize], operations: int) -> int:
     """Return the number of records in the first ``operations`` batches of a data load."""
     records = 0
     for step in steps:
@@ -43,7 +43,7 @@ def count_records_in_batches(steps: Sequence[LoadStepSize], operations: int) -> 
     return records
 
 
-def count_batches_for_records(steps: Sequence[LoadStepSize], records: int) -> int:
+def record_count_to_batch_count(steps: Sequence[DataLoadStepSize], records: int) -> int:
     """Return the number of batches needed to write the first ``records`` records of a data load."""
     operations = 0
     for step in steps:
@@ -52,7 +52,7 @@ def count_batches_for_records(steps: Sequence[LoadStepSize], records: int) -> in
     return operations
 
 
-def mean_batch_sizes(records_by_kind: Mapping[str, int], series: Mapping[str, LatencySeries]) -> dict[str, float]:
+def mean_batch_sizes(records_by_kind: Mapping[str, int], series: Mapping[str, OperationLatencies]) -> dict[str, float]:
     """Return the mean number of records per successful batch, for each function that loads data.
 
     The record counts come from ``records_by_kind``, and the batch counts from the latency histograms in ``series``.
@@ -81,7 +81,9 @@ class LoadedRecordCounter:
         return {name: records - earlier.get(name, 0) for name, records in records_by_kind.items()}
 
 
-def mean_planned_batch_size(series: Mapping[str, LatencySeries], steps: Sequence[LoadStepSize], batch: int) -> float:
+def mean_planned_batch_size(
+    series: Mapping[str, OperationLatencies], steps: Sequence[DataLoadStepSize], batch: int
+) -> float:
     """Return the average configured size of the batches that a data load has written.
 
     For example, three batches of size 100 and one of size 500 give 200. ``steps`` has the sizes, and ``series`` the

@@ -14,18 +14,18 @@ if TYPE_CHECKING:
 
 __all__ = [
     "counter_delta",
-    "merge_by_sum",
-    "merge_by_sum_per_key",
+    "dict_field_merged_by_sum",
+    "field_keeping_first_value",
+    "field_merged_by",
+    "field_merged_by_sum",
     "merge_fields",
-    "merge_keeping_first",
-    "mergeable_field",
-    "optional_mergeable_field",
+    "optional_field_merged_by",
 ]
 
 _DataclassT = TypeVar("_DataclassT")
 
 
-def mergeable_field(rule: Callable[[Any, Any], Any], **options: Any) -> Any:
+def field_merged_by(rule: Callable[[Any, Any], Any], **options: Any) -> Any:
     """Declare a dataclass field that ``merge_fields`` combines by calling ``rule(left, right)``.
 
     ``options`` are passed to ``dataclasses.field``.
@@ -33,33 +33,33 @@ def mergeable_field(rule: Callable[[Any, Any], Any], **options: Any) -> Any:
     return field(metadata={"rule": rule}, **options)
 
 
-def merge_by_sum(**options: Any) -> Any:
+def field_merged_by_sum(**options: Any) -> Any:
     """Declare a dataclass field whose values are added when two workers' results are merged."""
-    return mergeable_field(operator.add, **options)
+    return field_merged_by(operator.add, **options)
 
 
-def merge_by_sum_per_key() -> Any:
+def dict_field_merged_by_sum() -> Any:
     """Declare a mapping field whose values are added key by key when two workers' results are merged."""
-    return mergeable_field(lambda left, right: added((left, right)), default_factory=dict)
+    return field_merged_by(lambda left, right: added((left, right)), default_factory=dict)
 
 
-def merge_keeping_first(default: object) -> Any:
+def field_keeping_first_value(default: object) -> Any:
     """Declare a dataclass field that keeps the first non-empty value when two workers' results are merged."""
-    return mergeable_field(lambda left, right: left or right, default=default)
+    return field_merged_by(lambda left, right: left or right, default=default)
 
 
-def optional_mergeable_field(rule: Callable[[Any, Any], Any]) -> Any:
+def optional_field_merged_by(rule: Callable[[Any, Any], Any]) -> Any:
     """Declare an optional dataclass field that becomes ``rule(left, right)`` when two workers' results are merged.
 
     If either worker's value is ``None``, so is the merged value.
     """
-    return mergeable_field(
+    return field_merged_by(
         lambda left, right: None if left is None or right is None else rule(left, right), default=None
     )
 
 
 def merge_fields(left: _DataclassT, right: _DataclassT) -> _DataclassT:
-    """Merge two instances of a dataclass, using the merge function that each field declares with ``mergeable_field``.
+    """Merge two instances of a dataclass, using the merge function that each field declares with ``field_merged_by``.
 
     Other fields keep the value of ``left``.
     """

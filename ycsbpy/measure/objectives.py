@@ -24,10 +24,10 @@ if TYPE_CHECKING:
 
 __all__ = [
     "LatencyHistogram",
-    "LatencySeries",
     "Objective",
+    "OperationLatencies",
     "PeriodMetrics",
-    "SloMetrics",
+    "SloMetricsSource",
     "SloMissCount",
     "Verdict",
     "count_responses",
@@ -62,7 +62,7 @@ class LatencyHistogram(Protocol):
     def value_at_percentile(self, percentile: float, /) -> int: ...
 
 
-class LatencySeries(Protocol):
+class OperationLatencies(Protocol):
     """The latency histograms of one operation type with one outcome, such as failed reads.
 
     ``service`` is timed from sending, and ``response`` from the scheduled start.
@@ -75,11 +75,11 @@ class LatencySeries(Protocol):
     def response(self) -> LatencyHistogram | None: ...
 
 
-class SloMetrics(Protocol):
+class SloMetricsSource(Protocol):
     """The metrics against which an SLO is evaluated. ``Summary`` implements this protocol."""
 
     @property
-    def series(self) -> Mapping[str, LatencySeries]: ...
+    def series(self) -> Mapping[str, OperationLatencies]: ...
 
     @property
     def throughput(self) -> float: ...
@@ -95,7 +95,7 @@ class PeriodMetrics(NamedTuple):
     ``target_share`` is the achieved throughput as a fraction of the target rate.
     """
 
-    series: Mapping[str, LatencySeries]
+    series: Mapping[str, OperationLatencies]
     throughput: float
     target_share: float | None
 
@@ -173,7 +173,7 @@ class Objective:
             return 0.0
         return round(1 - float(self.figure[1:]) / 100, 12) if self.figure.startswith("p") else None
 
-    def count_violations(self, series: Mapping[str, LatencySeries], *, with_failed: bool = True) -> SloMissCount:
+    def count_violations(self, series: Mapping[str, OperationLatencies], *, with_failed: bool = True) -> SloMissCount:
         """Return the number of operations that violated the SLO, and the total number of operations.
 
         An operation violates an error SLO if it failed or has an unknown outcome.
@@ -196,7 +196,7 @@ class Objective:
                 late += latencies.total - latencies.at_or_below(int(self.limit))
         return SloMissCount(late, total)
 
-    def judge(self, figures: SloMetrics) -> Verdict:
+    def judge(self, figures: SloMetricsSource) -> Verdict:
         """Evaluate the SLO against the metrics of a phase, or of a part of it."""
         value = self._metric_value(figures)
         if value is None:
@@ -208,7 +208,7 @@ class Objective:
         met = met or (self.inclusive and value == self.limit)
         return Verdict(self, value, met=met, text=self._format_verdict(value, met=met))
 
-    def _metric_value(self, metrics: SloMetrics) -> float | None:
+    def _metric_value(self, metrics: SloMetricsSource) -> float | None:
         if self.of_target:
             return None if metrics.target_share is None else 100 * metrics.target_share
         if self.figure == "rate":
@@ -228,14 +228,14 @@ class Objective:
         rank = 100.0 if self.figure == "max" else float(self.figure[1:])
         return min(latencies.value_at_percentile(rank), latencies.max_ns)
 
-    def _matching_series(self, series: Mapping[str, LatencySeries]) -> Iterator[tuple[str, LatencySeries]]:
+    def _matching_series(self, series: Mapping[str, OperationLatencies]) -> Iterator[tuple[str, OperationLatencies]]:
         """Yield the name and latencies of each series that the SLO applies to, such as ``READ`` and ``READ-FAILED``."""
         kind = _match_ignoring_case(self.kind, (operation_name_of(name) for name in series))
         for name, part in series.items():
             if name != TOTAL and kind in (TOTAL, operation_name_of(name)):
                 yield name, part
 
-    def _count_failures(self, series: Mapping[str, LatencySeries]) -> tuple[int, int]:
+    def _count_failures(self, series: Mapping[str, OperationLatencies]) -> tuple[int, int]:
         """Return the number of failed or unknown operations, and the number of all completed operations."""
         counts = {name: part.service.total for name, part in self._matching_series(series)}
         return sum(n for name, n in counts.items() if name.endswith(("-FAILED", "-UNKNOWN"))), sum(counts.values())
@@ -328,7 +328,7 @@ def resolve_slo_operations(slos: Sequence[Objective], names: Sequence[str] | Non
     return resolved
 
 
-def count_responses(series: Mapping[str, LatencySeries]) -> int:
+def count_responses(series: Mapping[str, OperationLatencies]) -> int:
     """Return the number of operations that succeeded or found no record. Throughput SLOs use this number."""
     return sum(part.service.total for name, part in series.items() if name == TOTAL or name.endswith("-NOT_FOUND"))
 
@@ -339,7 +339,7 @@ def _match_ignoring_case(kind: str, names: Iterable[str]) -> str:
     return kind if kind in alike or not alike else alike[0]
 
 
-def _response_or_service_times(part: LatencySeries) -> LatencyHistogram:
+def _response_or_service_times(part: OperationLatencies) -> LatencyHistogram:
     """Return the latencies that SLOs apply to: measured from the scheduled start if available, or else from sending."""
     return part.service if part.response is None else part.response
 

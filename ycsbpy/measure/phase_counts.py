@@ -15,12 +15,12 @@ from typing import TYPE_CHECKING
 from ycsbpy.measure.count_types import Accounting, ClientLoad, merge_errors
 from ycsbpy.measure.merge_rules import (
     counter_delta,
-    merge_by_sum,
-    merge_by_sum_per_key,
+    dict_field_merged_by_sum,
+    field_keeping_first_value,
+    field_merged_by,
+    field_merged_by_sum,
     merge_fields,
-    merge_keeping_first,
-    mergeable_field,
-    optional_mergeable_field,
+    optional_field_merged_by,
 )
 from ycsbpy.measure.problems import worst_first
 from ycsbpy.measure.series_names import operation_name_of
@@ -74,44 +74,44 @@ class PhaseCounts:
     """
 
     # From the plan: see ``PhasePlan.build_summary``.
-    phase: str = merge_keeping_first("")
-    clients: int = merge_by_sum(default=0)
-    target: float | None = optional_mergeable_field(operator.add)
-    targets: _RatePoints = mergeable_field(_add_rate_schedules, default=())
-    batch: int = mergeable_field(max, default=1)
+    phase: str = field_keeping_first_value("")
+    clients: int = field_merged_by_sum(default=0)
+    target: float | None = optional_field_merged_by(operator.add)
+    targets: _RatePoints = field_merged_by(_add_rate_schedules, default=())
+    batch: int = field_merged_by(max, default=1)
     # Counted while the phase runs.
-    begun: int = merge_by_sum(default=0)
+    begun: int = field_merged_by_sum(default=0)
     """The number of operations started so far, including those in flight."""
-    started_wall_ns: int = mergeable_field(min, default=0)
-    elapsed_ns: int = mergeable_field(max, default=0)
-    cpu_ns: int = merge_by_sum(default=0)
-    accounting: Accounting = merge_by_sum(default=Accounting())
-    by_kind: Mapping[str, Accounting] = mergeable_field(
+    started_wall_ns: int = field_merged_by(min, default=0)
+    elapsed_ns: int = field_merged_by(max, default=0)
+    cpu_ns: int = field_merged_by_sum(default=0)
+    accounting: Accounting = field_merged_by_sum(default=Accounting())
+    by_kind: Mapping[str, Accounting] = field_merged_by(
         lambda *both: dict(sorted(added(both).items())), default_factory=dict
     )
-    errors: tuple[ErrorCount, ...] = mergeable_field(merge_errors, default=())
-    integrity_violations: int = merge_by_sum(default=0)
-    integrity_example: str = merge_keeping_first("")
-    attempts: Attempts | None = optional_mergeable_field(operator.add)
-    times: _TimesByKind = mergeable_field(_sum_request_stage_times, default_factory=dict)
-    calls: Mapping[str, CallCounts] = merge_by_sum_per_key()
-    records_by_kind: Mapping[str, int] = merge_by_sum_per_key()
-    engine: str = mergeable_field(_merge_engine_names, default="")
-    why_python: str = merge_keeping_first("")
-    sql_scenario: str = merge_keeping_first("")
-    tpmc_operation: str = merge_keeping_first("")
-    # Too large for ``Progress``. A ``WindowSink`` receives them once a second.
-    series: Mapping[str, Series] = merge_by_sum_per_key()
-    inner: Mapping[str, Series] = merge_by_sum_per_key()
-    windows: Sequence[Window] = mergeable_field(merged_windows, default=())
+    errors: tuple[ErrorCount, ...] = field_merged_by(merge_errors, default=())
+    integrity_violations: int = field_merged_by_sum(default=0)
+    integrity_example: str = field_keeping_first_value("")
+    attempts: Attempts | None = optional_field_merged_by(operator.add)
+    times: _TimesByKind = field_merged_by(_sum_request_stage_times, default_factory=dict)
+    calls: Mapping[str, CallCounts] = dict_field_merged_by_sum()
+    records_by_kind: Mapping[str, int] = dict_field_merged_by_sum()
+    engine: str = field_merged_by(_merge_engine_names, default="")
+    why_python: str = field_keeping_first_value("")
+    sql_scenario: str = field_keeping_first_value("")
+    tpmc_operation: str = field_keeping_first_value("")
+    # Too large for ``Progress``. A ``HistogramSink`` receives them once a second.
+    series: Mapping[str, Series] = dict_field_merged_by_sum()
+    inner: Mapping[str, Series] = dict_field_merged_by_sum()
+    windows: Sequence[Window] = field_merged_by(merged_windows, default=())
     # Known when the phase has ended.
-    stopped_by: str = merge_keeping_first("")
-    scheduled_ns: int = mergeable_field(max, default=0)
-    short_batch: int = merge_by_sum(default=0)
-    client_load: ClientLoad | None = optional_mergeable_field(ClientLoad.merged)
-    stores: Mapping[int, str] = mergeable_field(operator.or_, default_factory=dict)
-    load_generators: tuple[LoadGenerator, ...] = merge_by_sum(default=())
-    problems: tuple[Problem, ...] = mergeable_field(lambda left, right: worst_first((*left, *right)), default=())
+    stopped_by: str = field_keeping_first_value("")
+    scheduled_ns: int = field_merged_by(max, default=0)
+    short_batch: int = field_merged_by_sum(default=0)
+    client_load: ClientLoad | None = optional_field_merged_by(ClientLoad.merged)
+    stores: Mapping[int, str] = field_merged_by(operator.or_, default_factory=dict)
+    load_generators: tuple[LoadGenerator, ...] = field_merged_by_sum(default=())
+    problems: tuple[Problem, ...] = field_merged_by(lambda left, right: worst_first((*left, *right)), default=())
 
     def __add__(self, other: PhaseCounts) -> PhaseCounts:
         """Merge the counts of two load generators that ran at the same time."""

@@ -9,21 +9,26 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Protocol
 
 from ycsbpy.measure.load_steps import mean_batch_sizes
-from ycsbpy.measure.merge_rules import merge_by_sum, merge_by_sum_per_key, mergeable_field, optional_mergeable_field
+from ycsbpy.measure.merge_rules import (
+    dict_field_merged_by_sum,
+    field_merged_by,
+    field_merged_by_sum,
+    optional_field_merged_by,
+)
 from ycsbpy.measure.phase_counts import PhaseCounts
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ycsbpy.measure.events import ClusterEvent
-    from ycsbpy.measure.load_steps import LoadStepSize
+    from ycsbpy.measure.load_steps import DataLoadStepSize
     from ycsbpy.measure.objectives import Verdict
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import ErrorCount, Interval, LostStore
     from ycsbpy.measure.windows import Window
     from ycsbpy.ops import Phase
 
-__all__ = ["NullObserver", "Observer", "ObserverGroup", "PhaseProgress"]
+__all__ = ["NullObserver", "ObserverGroup", "PhaseProgress", "ProgressObserver"]
 
 
 def _merge_lost_stores(left: tuple[LostStore, ...], right: tuple[LostStore, ...]) -> tuple[LostStore, ...]:
@@ -45,17 +50,17 @@ class PhaseProgress:
     """
 
     phase: Phase
-    ended: int = merge_by_sum(default=0)
-    planned: int | None = optional_mergeable_field(operator.add)
+    ended: int = field_merged_by_sum(default=0)
+    planned: int | None = optional_field_merged_by(operator.add)
     elapsed_ns: int = 0
     seconds: float | None = None
-    errors: int = merge_by_sum(default=0)
+    errors: int = field_merged_by_sum(default=0)
     window: Window | None = None
-    counts: PhaseCounts = merge_by_sum(default_factory=PhaseCounts)
+    counts: PhaseCounts = field_merged_by_sum(default_factory=PhaseCounts)
     """The counters since the phase began, without histograms."""
-    target: float | None = optional_mergeable_field(operator.add)
+    target: float | None = optional_field_merged_by(operator.add)
     objectives: tuple[Verdict, ...] = ()
-    lost_stores: tuple[LostStore, ...] = mergeable_field(_merge_lost_stores, default=())
+    lost_stores: tuple[LostStore, ...] = field_merged_by(_merge_lost_stores, default=())
     """The stores that are currently not responding."""
     events: tuple[ClusterEvent, ...] = ()
     """The latest events in the cluster, the newest last."""
@@ -65,9 +70,9 @@ class PhaseProgress:
 
     A request for several keys is listed under its first key.
     """
-    steps: tuple[LoadStepSize, ...] = ()
+    steps: tuple[DataLoadStepSize, ...] = ()
     """The record count and batch size of each data-loading function in the user's script. Counts cover all workers."""
-    records_in_window: Mapping[str, int] = merge_by_sum_per_key()
+    records_in_window: Mapping[str, int] = dict_field_merged_by_sum()
     """The number of records that each data-loading function wrote in the latest measurement interval."""
 
     @property
@@ -85,7 +90,7 @@ class PhaseProgress:
         return mean_batch_sizes(self.records_in_window, self.window.series if self.window else {})
 
 
-class Observer(Protocol):
+class ProgressObserver(Protocol):
     """Receives the progress of a phase. It is called on the event loop, so its methods must return quickly."""
 
     def progress(self, progress: PhaseProgress) -> None:
@@ -111,7 +116,7 @@ class NullObserver:
 class ObserverGroup:
     """Passes all events on to several observers."""
 
-    def __init__(self, *observers: Observer) -> None:
+    def __init__(self, *observers: ProgressObserver) -> None:
         self._observers = observers
 
     def progress(self, progress: PhaseProgress) -> None:

@@ -9,7 +9,7 @@ from statistics import median
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.window_index import TimeSeriesCache, index_windows
+from ycsbpy.measure.window_index import TimeSeriesCache, get_time_series_cache
 from ycsbpy.wording import format_count, format_elapsed_hms, format_seconds
 
 if TYPE_CHECKING:
@@ -30,7 +30,7 @@ RECOVERED_RATE_FRACTION = 0.95
 """The throughput has recovered when it reaches this fraction of its value before the fault."""
 _PRE_FAULT_WINDOW_COUNT = 30
 """The normal throughput is the median over this many time windows before a fault."""
-_MIN_WINDOW_S = 0.5
+_MIN_THROUGHPUT_INTERVAL_S = 0.5
 """Windows up to this length, such as the last one of a phase, are too short for a reliable rate."""
 _MAX_NS_FROM_FAULT_TO_SLOWDOWN = 5 * NS_PER_SECOND
 """A drop in throughput is attributed to a fault only if it begins within this time after the first error."""
@@ -112,12 +112,12 @@ def measure_recovery(
     timed = sorted((event.wall_ns - started_wall_ns, event.kind, event.text) for event in events)
     timed = [event for event in timed if event[0] <= windows[-1].end_ns]
     lost = [at_ns for at_ns, kind, _ in timed if kind == "lost" and at_ns >= 0]
-    index = index_windows(windows)
+    index = get_time_series_cache(windows)
     faults = lost[:1] if conflicts else [*lost[:1], *islice(compress(index.starts_ns, index.has_failures), 1)]
     if not faults:
         return None
     fault_ns = _start_of_fault(windows, index, min(faults))
-    too_short_s = min(_MIN_WINDOW_S, windows[0].seconds / 2)
+    too_short_s = min(_MIN_THROUGHPUT_INTERVAL_S, windows[0].seconds / 2)
     first = bisect_right(index.ends_ns, fault_ns)
     rate = median(
         [rate for rate, _ in _throughput_per_window(index, range(max(0, first - _PRE_FAULT_WINDOW_COUNT), first), 0)]

@@ -13,9 +13,9 @@ __all__ = [
     "DatabaseSetup",
     "DdlJob",
     "LivenessProbe",
-    "PoorlyCachedStatement",
     "RegionCounts",
     "ServerCounters",
+    "StatementPlanCacheStats",
 ]
 
 TIDB_STORAGE_ENGINE_SETTING = "store"
@@ -88,7 +88,7 @@ class DdlJob:
 
 
 @dataclass(frozen=True, slots=True)
-class PoorlyCachedStatement:
+class StatementPlanCacheStats:
     """A statement that often misses TiDB's plan cache. ``reason`` is TiDB's explanation for not caching its plan."""
 
     statement: str
@@ -137,7 +137,7 @@ class ServerCounters:
     regions: tuple[RegionCounts, ...] = ()
     ddl_jobs: tuple[DdlJob, ...] = ()
     why_uncacheable: Mapping[str, str] = field(default_factory=dict)
-    low_plan_cache: tuple[PoorlyCachedStatement, ...] = ()
+    low_plan_cache: tuple[StatementPlanCacheStats, ...] = ()
 
     def counter_delta(self, name: str) -> float:
         """Return how much a server counter increased during the phase, or 0 if the database has no such counter."""

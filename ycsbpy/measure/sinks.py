@@ -14,10 +14,10 @@ if TYPE_CHECKING:
     from ycsbpy._native.recording import SampleQueue
     from ycsbpy.measure.summary import Series
 
-__all__ = ["MeasurementSinks", "WindowSink"]
+__all__ = ["HistogramSink", "MeasurementSinks"]
 
 
-class WindowSink(Protocol):
+class HistogramSink(Protocol):
     """Receives new latency histograms during a run, usually once a second.
 
     Its methods run on the event loop, so they must return quickly.
@@ -45,7 +45,7 @@ class MeasurementSinks:
     """
 
     samples: SampleQueue | None = None
-    windows: tuple[WindowSink, ...] = ()
+    histogram_sinks: tuple[HistogramSink, ...] = ()
     logs_read_modify_write_steps: bool = False
     stores_all_windows: bool = False
     """Whether the receivers of the per-second histograms already store all of them.
@@ -62,5 +62,5 @@ class MeasurementSinks:
         """
         if self.samples is not None:
             self.samples.configure_timestamps(started_wall_ns - origin_ns, paced=paced)
-        for sink in self.windows:
+        for sink in self.histogram_sinks:
             sink.begin(started_wall_ns)

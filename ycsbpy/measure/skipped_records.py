@@ -12,9 +12,9 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.call_counts import CallCounts
 
-__all__ = ["SKIPPED_RECORDS_EVENT", "skipped_records"]
+__all__ = ["SKIPPED_RECORDS_COUNTER_NAME", "skipped_records"]
 
-SKIPPED_RECORDS_EVENT = "records that were there already"
+SKIPPED_RECORDS_COUNTER_NAME = "records that were there already"
 """The name of the counter for records that a resumed data load skips because they already exist."""
 
 
@@ -23,4 +23,4 @@ def skipped_records(calls: Mapping[str, CallCounts], steps: Iterable[str]) -> in
 
     ``steps`` names the scenario's load functions to include.
     """
-    return sum(calls[step].events.get(SKIPPED_RECORDS_EVENT, 0) for step in steps if step in calls)
+    return sum(calls[step].events.get(SKIPPED_RECORDS_COUNTER_NAME, 0) for step in steps if step in calls)

@@ -12,7 +12,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.series_names import operation_name_of
-from ycsbpy.measure.window_index import FAILED_SERIES_SUFFIXES, index_windows
+from ycsbpy.measure.window_index import FAILED_SERIES_SUFFIXES, get_time_series_cache
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import format_count, format_seconds
 
@@ -40,7 +40,7 @@ This keeps slow operations from being mistaken for stalls. For example, if every
 must last 20 s.
 """
 _NO_RESPONSE_ERRORS = ("timeout", "no_connection")
-_PROBE_TIMEOUT_NS = 0.9 * NS_PER_SECOND
+_LIVENESS_PROBE_TIMEOUT_NS = 0.9 * NS_PER_SECOND
 """How long a liveness probe must have gone without a response for the server to count as unresponsive."""
 
 
@@ -136,7 +136,7 @@ def _state_of_server(summary: Summary, stall: _Stall) -> _ServerState:
         is_within = probe.ended_wall_ns <= end_ns
         if probe.is_answered and is_within:
             state = _ServerState.ALIVE
-        elif is_within or end_ns - probe.asked_wall_ns >= _PROBE_TIMEOUT_NS:
+        elif is_within or end_ns - probe.asked_wall_ns >= _LIVENESS_PROBE_TIMEOUT_NS:
             return _ServerState.STOPPED
     return state
 
@@ -204,7 +204,7 @@ def _find_periods_without_responses(windows: Sequence[Window]) -> Iterator[tuple
     server stalled. Low ones mean that the clients were idle, or failed immediately.
     """
     start_ns, end_ns, waited_ns, max_wait_ns = None, 0, 0, 0
-    index = index_windows(windows)
+    index = get_time_series_cache(windows)
     for number, has_responses in enumerate(index.has_responses):
         is_stalled = not has_responses and index.ends_ns[number] - index.starts_ns[number] < _CLIENT_PAUSE_THRESHOLD_NS
         if start_ns is None and not is_stalled:

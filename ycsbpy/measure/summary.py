@@ -31,7 +31,7 @@ from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.skipped_records import skipped_records
 from ycsbpy.measure.sql_throughput import count_queries
 from ycsbpy.measure.stage_metrics import RateStageMetrics, compute_stage_metrics
-from ycsbpy.measure.window_index import index_windows
+from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.measure.windows import WindowSeries, added, without_short_end
 from ycsbpy.ops import KIND_NAMES, TOTAL, OpKind, Outcome
 
@@ -335,7 +335,7 @@ class Summary:
         return 0.0 if self.targets else self.target
 
     @property
-    def _unused_batch_capacity(self) -> int:
+    def _unused_batch_slots(self) -> int:
         """The number of additional records that would have fitted into partly filled batches.
 
         For example, 250 records in batches of 100 leave room for 50 more. Records that a resumed load skips are counted
@@ -352,7 +352,7 @@ class Summary:
         """
         if self.target is None or not self.scheduled_ns:
             return self.target
-        due = (self.accounting.done + self.accounting.dropped) * self.batch - self._unused_batch_capacity
+        due = (self.accounting.done + self.accounting.dropped) * self.batch - self._unused_batch_slots
         return due * NS_PER_SECOND / self.scheduled_ns
 
     @property
@@ -364,8 +364,8 @@ class Summary:
         """
         if not self.due_rate or not self.elapsed_ns:
             return None
-        due: float = (self.accounting.done + self.accounting.dropped) * self.batch - self._unused_batch_capacity
-        responses = max(0, (self.accounting.ok + self.accounting.not_found) * self.batch - self._unused_batch_capacity)
+        due: float = (self.accounting.done + self.accounting.dropped) * self.batch - self._unused_batch_slots
+        responses = max(0, (self.accounting.ok + self.accounting.not_found) * self.batch - self._unused_batch_slots)
         if self.records_by_kind:  # the batches that were not loaded may be smaller than ``batch``
             due = min(due, max(responses, self.due_rate * self.seconds))
         last = [part.service for window in self.windows[-2:] for part in window.series.values()]
@@ -465,7 +465,7 @@ class Summary:
         return notebook.render_summary_html(self)
 
     def _p99_time_series_ns(self, names: Collection[str], *, service: bool) -> dict[str, tuple[int | None, ...]]:
-        index, last = index_windows(self.windows), self.windows[-2:]
+        index, last = get_time_series_cache(self.windows), self.windows[-2:]
         values = {name: index.p99_ns(name, service=service) for name in names}
         if last and last[-1].seconds < last[0].seconds / 2:  # the last window is too short
             for each in values.values():

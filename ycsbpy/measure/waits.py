@@ -38,8 +38,8 @@ class SessionActivity(StrEnum):
     SENDING_RESULTS = "sending"
     OTHER = "other"
     TIMESTAMP_WAIT = "timestamp"
-    STORE_READ = "store_read"
-    STORE_WRITE = "store_write"
+    TIKV_READ_WAIT = "store_read"
+    TIKV_WRITE_WAIT = "store_write"
     BACKOFF = "backoff"
     QUOTA_WAIT = "quota"
     IN_TRANSACTION = "in_transaction"
@@ -85,8 +85,8 @@ LATENCY_COMPONENT_BY_ACTIVITY: Mapping[str, str] = {
     SessionActivity.SLEEP: "sleep",
     **dict.fromkeys((SessionActivity.SENDING_RESULTS, SessionActivity.OTHER), "other_waits"),
     SessionActivity.TIMESTAMP_WAIT: "timestamps",
-    SessionActivity.STORE_READ: "store_reads",
-    SessionActivity.STORE_WRITE: "store_writes",
+    SessionActivity.TIKV_READ_WAIT: "store_reads",
+    SessionActivity.TIKV_WRITE_WAIT: "store_writes",
     SessionActivity.BACKOFF: "retries",
     SessionActivity.QUOTA_WAIT: "quota",
 }
@@ -136,7 +136,7 @@ class SessionWaitStats:
     def seconds_in_activities(self, *activities: str) -> float:
         return sum(wait.seconds for wait in self.waits if wait.activity in activities)
 
-    def fraction_of_lock_holders_in(self, wait_category: str) -> float:
+    def fraction_of_lock_holders_waiting(self, wait_category: str) -> float:
         """Return the fraction of sampled lock-holding sessions that were themselves in the given kind of wait.
 
         For example, ``"log"`` gives the fraction that held a lock while they waited for the transaction log.

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.windows import StoreWindow, Window
 
-__all__ = ["FAILED_SERIES_SUFFIXES", "TimeSeriesCache", "has_non_error_responses", "index_windows"]
+__all__ = ["FAILED_SERIES_SUFFIXES", "TimeSeriesCache", "get_time_series_cache", "has_non_error_responses"]
 
 FAILED_SERIES_SUFFIXES = ("-FAILED", "-UNKNOWN")
 _NO_LATENCY_SENTINEL = -1
@@ -56,9 +56,7 @@ class TimeSeriesCache:
                 successes += part.count
                 for service in (False, True):
                     if (latencies := part.latencies(service=service)).total:
-                        self._p99_array_padded_to_window_count(name, service=service).append(
-                            latencies.value_at_percentile(99)
-                        )
+                        self._get_padded_p99_array(name, service=service).append(latencies.value_at_percentile(99))
         self.starts_ns.append(window.start_ns)
         self.ends_ns.append(window.end_ns)
         self.successes.append(successes)
@@ -70,16 +68,16 @@ class TimeSeriesCache:
         """Return the p99 of the operation ``name`` in each time window; ``None`` where it has no latencies."""
         return [
             None if value == _NO_LATENCY_SENTINEL else value
-            for value in self._p99_array_padded_to_window_count(name, service=service)
+            for value in self._get_padded_p99_array(name, service=service)
         ]
 
-    def _p99_array_padded_to_window_count(self, name: str, *, service: bool) -> array[int]:
+    def _get_padded_p99_array(self, name: str, *, service: bool) -> array[int]:
         values = self._p99_ns.setdefault((name, service), array("q"))
         values.extend(repeat(_NO_LATENCY_SENTINEL, len(self.ends_ns) - len(values)))
         return values
 
 
-def index_windows(windows: Sequence[Window]) -> TimeSeriesCache:
+def get_time_series_cache(windows: Sequence[Window]) -> TimeSeriesCache:
     """Return an in-memory summary of a run's per-second metrics, such as the success counts and p99 latencies.
 
     If ``windows`` is backed by a file, the summary is cached, and later calls read only the newly added entries.

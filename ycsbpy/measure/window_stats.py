@@ -62,11 +62,11 @@ class WindowStats(Window):
 
     def _series(self, name: str) -> WindowSeries:
         stored = (self.stats[key] for key in (name, INTENDED + name) if key in self.stats)
-        return WindowSeries(*(cast("CoarseCounts", _StatsAsHistogram(stats)) for stats in stored))
+        return WindowSeries(*(cast("CoarseCounts", _LegacyHistogramAdapter(stats)) for stats in stored))
 
 
 @dataclass(frozen=True, slots=True)
-class _StatsAsHistogram:
+class _LegacyHistogramAdapter:
     """Gives the latency statistics of an old report the interface of a histogram.
 
     Methods that need bucket counts raise ``UsageError``.
@@ -94,8 +94,8 @@ class _StatsAsHistogram:
     def at_or_below(self, value_ns: int) -> int:
         raise _no_histogram_error("the share of slow operations")
 
-    def __add__(self, other: _StatsAsHistogram) -> _StatsAsHistogram:
-        return _StatsAsHistogram(_merge_stats(self.stats, other.stats))
+    def __add__(self, other: _LegacyHistogramAdapter) -> _LegacyHistogramAdapter:
+        return _LegacyHistogramAdapter(_merge_stats(self.stats, other.stats))
 
 
 def _merge_stats(one: LatencyStats, other: LatencyStats) -> LatencyStats:

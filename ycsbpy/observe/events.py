@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
 
     from ycsbpy.config.tls import TlsFiles
-    from ycsbpy.measure.progress import Observer, PhaseProgress
+    from ycsbpy.measure.progress import PhaseProgress, ProgressObserver
     from ycsbpy.measure.summary import Summary
     from ycsbpy.observe.snapshot import RegionFacts, StoreFacts
 
@@ -84,7 +84,7 @@ def with_ddl_job_events(events: Iterable[ClusterEvent], phases: Iterable[Summary
 class EventLog(ObserverGroup):
     """Collects the cluster events of a job. It wraps an observer, and adds the latest events to progress updates."""
 
-    def __init__(self, observer: Observer, wall_ns: Callable[[], int] = time.time_ns) -> None:
+    def __init__(self, observer: ProgressObserver, wall_ns: Callable[[], int] = time.time_ns) -> None:
         super().__init__(observer)
         self._wall_ns = wall_ns
         self._events: list[ClusterEvent] = []
@@ -120,7 +120,7 @@ class EventLog(ObserverGroup):
 
 @contextmanager
 def record_cluster_events(
-    observer: Observer, endpoints: Sequence[str] = (), tls: TlsFiles | None = None
+    observer: ProgressObserver, endpoints: Sequence[str] = (), tls: TlsFiles | None = None
 ) -> Iterator[EventLog]:
     """Record cluster events within the context. Without PD endpoints, only store outages seen by clients are
     recorded."""

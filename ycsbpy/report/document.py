@@ -29,7 +29,7 @@ from ycsbpy.config.masking import (
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.formats import VersionedFormat
-from ycsbpy.measure.capacity import Capacity
+from ycsbpy.measure.capacity import CapacitySearchResult
 from ycsbpy.measure.dataclass_json import (
     InvalidFieldError,
     dataclass_from_json,
@@ -73,7 +73,7 @@ _ENVIRONMENT_FIELD_TYPES = {
 }
 """The expected types of the ``environment`` entries that HTML reports and comparisons read."""
 
-register_field_types(Capacity, ClusterEvent, Summary)
+register_field_types(CapacitySearchResult, ClusterEvent, Summary)
 
 _TIME_SERIES_JSON_PREFIX = '\n   "windows": ['
 """The text that opens the array of per-second metrics in a JSON report."""
@@ -116,7 +116,7 @@ class Document:
     proofs: tuple[str, ...] = ()
     environment: Mapping[str, Any] = field(default_factory=dict)
     written_at: str = ""
-    capacity: Capacity | None = None
+    capacity: CapacitySearchResult | None = None
     unchecked: str = field(default="", kw_only=True)
     private: bool = field(default=False, compare=False, kw_only=True)
 
@@ -270,7 +270,7 @@ def read_document(path: str) -> Document:
     return replace(document, private=True) if has_restricted_read_access(path) else document
 
 
-def _validate_capacity_result(capacity: Capacity) -> None:
+def _validate_capacity_result(capacity: CapacitySearchResult) -> None:
     metrics = {Objective.parse(text).figure for text in (capacity.objective, *capacity.objectives)}
     if metrics == {"errors"} or min(capacity.rate, capacity.low, capacity.high or 0, capacity.client_rate) < 0:
         raise InvalidFieldError("has an impossible value")

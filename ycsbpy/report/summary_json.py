@@ -14,7 +14,7 @@ from ycsbpy.measure.dataclass_json import (
     register_field_types,
     to_json_value,
 )
-from ycsbpy.measure.histogram import decode, encode
+from ycsbpy.measure.histogram import decode_histogram_base64, encode_histogram_base64
 from ycsbpy.measure.objectives import Objective, Verdict
 from ycsbpy.measure.recovery import Recovery
 from ycsbpy.measure.summary import TOTAL, LatencyStats, Series, Summary
@@ -121,7 +121,11 @@ def _parse_time_windows(data: list[Any]) -> Sequence[Window]:
 
 def _series_to_json(series: Series) -> dict[str, Any]:
     return {
-        name: {**to_json_value(LatencyStats.of(counts)), "sum_ns": counts.sum_ns, "histogram": encode(counts)}
+        name: {
+            **to_json_value(LatencyStats.of(counts)),
+            "sum_ns": counts.sum_ns,
+            "histogram": encode_histogram_base64(counts),
+        }
         for name, counts in (("service", series.service), ("response", series.response))
         if counts is not None
     }
@@ -143,4 +147,4 @@ def _parse_latency_series(data: Mapping[str, Any]) -> Series:
 
 def _parse_histogram(data: Mapping[str, Any]) -> LatencyCounts:
     exact = {name: from_json_value(int, data[name], name) for name in ("sum_ns", "min_ns", "max_ns")}
-    return decode(from_json_value(str, data["histogram"], "histogram"), **exact)
+    return decode_histogram_base64(from_json_value(str, data["histogram"], "histogram"), **exact)

@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ycsbpy._native.recording import LatencyCounts
-    from ycsbpy.measure.progress import Observer
+    from ycsbpy.measure.progress import ProgressObserver
     from ycsbpy.measure.summary import Summary
     from ycsbpy.measure.windows import Window
     from ycsbpy.runner.plan import PhasePlan
@@ -185,7 +185,7 @@ def has_stall_or_slowdown(summary: Summary) -> bool:
 class TooFewClientsDetector:
     """Warns once, early in a phase, if there are too few clients to reach the peak target rate."""
 
-    def __init__(self, plan: PhasePlan, observer: Observer, current_summary: Callable[[], Summary]) -> None:
+    def __init__(self, plan: PhasePlan, observer: ProgressObserver, current_summary: Callable[[], Summary]) -> None:
         """Prepare to check whether a phase has enough clients for its target rate. The callback ``current_summary``
         returns the phase's results so far."""
         self._plan = plan

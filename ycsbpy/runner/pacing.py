@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 from ycsbpy._native import workload as native
 from ycsbpy._native.workload import LATE_THRESHOLD_NS
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.load_steps import count_batches_for_records, count_records_in_batches
+from ycsbpy.measure.load_steps import batch_count_to_record_count, record_count_to_batch_count
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -70,10 +70,10 @@ class _VariableBatchSchedule:
         self.end_ns = record_schedule.end_ns
 
     def due_ns(self, number: int) -> int:
-        return self._record_schedule.due_ns(count_records_in_batches(self._plan.load_step_sizes, number))
+        return self._record_schedule.due_ns(batch_count_to_record_count(self._plan.load_step_sizes, number))
 
     def count_operations_due_before(self, offset_ns: int) -> int:
-        return count_batches_for_records(
+        return record_count_to_batch_count(
             self._plan.load_step_sizes, self._record_schedule.count_operations_due_before(offset_ns)
         )
 

@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.progress import NullObserver, Observer, ObserverGroup
+from ycsbpy.measure.progress import NullObserver, ObserverGroup, ProgressObserver
 from ycsbpy.measure.sinks import MeasurementSinks
 from ycsbpy.measure.summary import Summary
 from ycsbpy.runner.phases import run_phase
@@ -36,12 +36,12 @@ class PhaseRequest:
     """The open driver, or ``None`` if workers run the phase with their own drivers."""
     clock: Clock
     stop: StopSignal = field(default_factory=StopSignal)
-    observer: Observer = field(default_factory=NullObserver)
+    observer: ProgressObserver = field(default_factory=NullObserver)
     sinks: MeasurementSinks = field(default_factory=MeasurementSinks)
     start_barrier: PhaseStartBarrier | None = None
     notify: Callable[[str], None] = lambda _: None
 
-    def with_observer(self, observer: Observer) -> PhaseRequest:
+    def with_observer(self, observer: ProgressObserver) -> PhaseRequest:
         """Return a copy with an additional observer."""
         return replace(self, observer=ObserverGroup(self.observer, observer))
 

@@ -22,7 +22,7 @@ from ycsbpy.measure.collector import LatencyCollector
 from ycsbpy.measure.load_steps import LoadedRecordCounter, mean_batch_sizes
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import worst_first
-from ycsbpy.measure.progress import NullObserver, Observer, PhaseProgress
+from ycsbpy.measure.progress import NullObserver, PhaseProgress, ProgressObserver
 from ycsbpy.measure.sinks import MeasurementSinks
 from ycsbpy.measure.stage_metrics import mean_target_rate
 from ycsbpy.measure.summary import Accounting, Attempts
@@ -43,7 +43,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.clock import Clock
     from ycsbpy.measure.call_counts import CallCounts
-    from ycsbpy.measure.sinks import WindowSink
+    from ycsbpy.measure.sinks import HistogramSink
     from ycsbpy.measure.summary import Interval, LostStore, Summary
     from ycsbpy.measure.windows import StoreWindow
     from ycsbpy.runner.common_start import PhaseStartBarrier
@@ -66,7 +66,7 @@ async def run_phase(
     clock: Clock,
     *,
     stop: StopSignal | None = None,
-    observer: Observer | None = None,
+    observer: ProgressObserver | None = None,
     sinks: MeasurementSinks | None = None,
     start: PhaseStartBarrier | None = None,
     notify: Callable[[str], None] = lambda _: None,
@@ -147,7 +147,7 @@ class _PhaseRun:
     def __init__(
         self,
         state: PhaseState,
-        observer: Observer,
+        observer: ProgressObserver,
         sinks: MeasurementSinks,
         clients: ConnectedClients,
         counting_engine: EngineCountsReader | None,
@@ -171,7 +171,7 @@ class _PhaseRun:
         self._client_count_check = TooFewClientsDetector(
             state.plan, observer, lambda: self._plan.build_summary(self._snapshot_with_histograms())
         )
-        followers: list[WindowSink] = [self._slo_monitor] if state.plan.slos else []
+        followers: list[HistogramSink] = [self._slo_monitor] if state.plan.slos else []
         self._lost_stores: Sequence[LostStore] = ()
         """Stores that the engine cannot reach."""
         self._stores: Mapping[int, StoreWindow] = {}
@@ -185,7 +185,7 @@ class _PhaseRun:
             [state.recorder],
             state.origin_ns,
             paced=state.dispenser.schedule is not None,
-            sinks=(*sinks.windows, *followers),
+            sinks=(*sinks.histogram_sinks, *followers),
             inner=state.inner_recorder,
             names=state.workload.kind_names,
             keeps_all_windows=not sinks.stores_all_windows,

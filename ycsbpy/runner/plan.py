@@ -12,7 +12,7 @@ from ycsbpy.measure.summary import summary_from_counts
 
 if TYPE_CHECKING:
     from ycsbpy.config.stages import RateRamp
-    from ycsbpy.measure.load_steps import LoadStepSize
+    from ycsbpy.measure.load_steps import DataLoadStepSize
     from ycsbpy.measure.objectives import Objective
     from ycsbpy.measure.phase_counts import PhaseCounts
     from ycsbpy.measure.summary import Summary
@@ -86,7 +86,7 @@ class PhasePlan:
     bottleneck."""
     total_client_count: int = 0
     """The total client count of all shards; 0 if the phase is not sharded."""
-    load_step_sizes: tuple[LoadStepSize, ...] = ()
+    load_step_sizes: tuple[DataLoadStepSize, ...] = ()
     """The record count and batch size of each data-loading function in a workload script. Empty unless this phase loads
     a script's data.
 

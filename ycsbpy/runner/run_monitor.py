@@ -27,7 +27,7 @@ from ycsbpy.wording import format_count
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-    from ycsbpy.measure.progress import Observer
+    from ycsbpy.measure.progress import ProgressObserver
     from ycsbpy.measure.summary import Attempts, ErrorCount
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.script_error_watch import InFlightOperationsGetter
@@ -63,7 +63,7 @@ class PhaseMonitor:
         self,
         plan: PhasePlan,
         stop: StopSignal,
-        observer: Observer,
+        observer: ProgressObserver,
         now_ns: int,
         unreachable: UnreachableStoresFinder | None = None,
         in_flight: InFlightOperationsGetter = dict,
@@ -214,7 +214,7 @@ class _ReachabilityProbe:
 class _StoreOutages:
     """Tracks the current and past outages of TiKV stores during a phase, and reports each new outage."""
 
-    def __init__(self, observer: Observer) -> None:
+    def __init__(self, observer: ProgressObserver) -> None:
         self._observer = observer
         self._lost: dict[int, LostStore] = {}
         self._recovered: list[Problem] = []

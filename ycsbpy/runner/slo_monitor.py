@@ -41,7 +41,7 @@ class SloMonitor:
         self._last_met_ns = 0
 
     def begin(self, started_wall_ns: int) -> None:
-        """Do nothing. ``WindowSink`` requires this method."""
+        """Do nothing. ``HistogramSink`` requires this method."""
 
     def add_window_latencies(
         self, start_ns: int, end_ns: int, series: Mapping[str, Series], read_modify_write_steps: Mapping[str, Series]

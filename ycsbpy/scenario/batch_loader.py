@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 from ycsbpy._native.workload import OperationRngFactory, RecordRangeLoader
 from ycsbpy.drivers.sessions import StatementError
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.measure.skipped_records import SKIPPED_RECORDS_EVENT
+from ycsbpy.measure.skipped_records import SKIPPED_RECORDS_COUNTER_NAME
 from ycsbpy.ops import Outcome, Phase
 from ycsbpy.scenario.db import raise_unhandled_errors
 from ycsbpy.scenario.expected import match_expected_error
@@ -144,7 +144,7 @@ class BatchLoader:
                     rest = rest[await db._wrap_with_error_tracking(db._run_transaction(attempt, (), mode), 1) :]
             del self._attempts_by_batch[draw.number]
             if skipped := len(batch) - sum(map(len, self._uncommitted_ranges(batch, self.committed_batch_log))):
-                db.count(SKIPPED_RECORDS_EVENT, skipped)
+                db.count(SKIPPED_RECORDS_COUNTER_NAME, skipped)
 
         async def one_by_one(db: Db, draw: Draw) -> None:
             is_transaction = bool(step.transaction) and not table.is_raw_kv_mode

@@ -15,7 +15,7 @@ from ycsbpy.config.shard import UNSHARDED, Shard
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.transient_errors import NOT_IDEMPOTENT_ERROR, READ_MODIFY_WRITE_ERROR
 from ycsbpy.errors import ClusterError
-from ycsbpy.measure.load_steps import LoadStepSize, count_records_in_batches
+from ycsbpy.measure.load_steps import DataLoadStepSize, batch_count_to_record_count
 from ycsbpy.ops import Operation, Outcome, Phase
 from ycsbpy.scenario.batch_loader import BatchLoader
 from ycsbpy.scenario.batch_order import RoundRobinBatchOrder
@@ -105,7 +105,7 @@ class ScenarioDataLoader(ScenarioWorkload):
         self._first_operations = [task.operation_numbers.start for task in self._tasks]
         self._by_kind = {task.operation_kind: task for task in self._tasks}
         self.sizes = self._ycsbpy_load_steps = tuple(
-            LoadStepSize(task.step.name, len(task.records_to_load), task.batch_size) for task in self._tasks
+            DataLoadStepSize(task.step.name, len(task.records_to_load), task.batch_size) for task in self._tasks
         )
         self._shard = shard = Shard.parse(config.text("shard")) if config.value("shard") else UNSHARDED
         self._in_flight: dict[tuple[int, int], int] = {}
@@ -222,7 +222,7 @@ class ScenarioDataLoader(ScenarioWorkload):
     def first_unloaded_record(self) -> int:
         """Return the record number from which this process's load could be resumed: it has written all of its records
         below that number. Records are numbered consecutively across all load steps."""
-        return self.records.start + count_records_in_batches(
+        return self.records.start + batch_count_to_record_count(
             self.sizes, self._ops_to_skip_on_resume(self._first_unfinished_operation() - self._shard.index)
         )
 

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from ycsbpy.measure.problems import Problem
-    from ycsbpy.measure.progress import Observer, PhaseProgress
+    from ycsbpy.measure.progress import PhaseProgress, ProgressObserver
     from ycsbpy.observe.health import Verdict
     from ycsbpy.report.terminal.live_progress import LiveProgress
 
@@ -76,7 +76,7 @@ class ProgressLine:
 
 
 @contextmanager
-def progress_observer() -> Iterator[Observer]:
+def progress_observer() -> Iterator[ProgressObserver]:
     """Yield an observer that shows the progress of a load or run."""
     live = make_live_progress()
     if live is None:

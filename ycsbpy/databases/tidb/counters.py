@@ -166,7 +166,7 @@ def _create_lock_wait_sampler(connection: SamplerConnection) -> ActivitySampler:
             [(number, command, b"", text) for number, command, _, text in sessions], locks, ours
         )
         holder = (
-            SessionActivity.STORE_WRITE
+            SessionActivity.TIKV_WRITE_WAIT
             if found.blocker_activity is SessionActivity.LOG_WRITE_WAIT
             else found.blocker_activity
         )

@@ -306,9 +306,12 @@ def _latency_by_activity(row: SummaryRow, commit_ns: float | None) -> Mapping[Se
         (SessionActivity.ROW_LOCK, sums["retry_ns"] + repeated * sums["ns"] + sums["resolving_ns"]),
         (SessionActivity.ROW_LOCK if met_locks else SessionActivity.BACKOFF, sums["commit_backoff_ns"]),
         (SessionActivity.TIMESTAMP_WAIT, sums["ns"] if row.first_keyword in _BEGIN_KEYWORDS else sums["timestamp_ns"]),
-        (SessionActivity.STORE_WRITE, max(0.0, sums["writing_ns"] - sums["commit_backoff_ns"] - sums["resolving_ns"])),
+        (
+            SessionActivity.TIKV_WRITE_WAIT,
+            max(0.0, sums["writing_ns"] - sums["commit_backoff_ns"] - sums["resolving_ns"]),
+        ),
         (SessionActivity.BACKOFF, sums["backoff_ns"]),
-        (SessionActivity.STORE_READ, sums["reading_ns"]),
+        (SessionActivity.TIKV_READ_WAIT, sums["reading_ns"]),
         *(
             (activity, sums["ns"])
             for call, activity in _ACTIVITY_BY_FUNCTION.items()

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.capabilities import PlannedJob
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
-    from ycsbpy.measure.progress import Observer
+    from ycsbpy.measure.progress import ProgressObserver
 
 __all__ = ["TikvDatabase"]
 
@@ -219,7 +219,7 @@ class TikvDatabase(DatabaseUnderTest):
         return self.tikv
 
     @contextmanager
-    def attach_dashboard_observer(self, observer: Observer) -> Iterator[Observer]:
+    def attach_dashboard_observer(self, observer: ProgressObserver) -> Iterator[ProgressObserver]:
         """Yield an observer that also sends live results to the cluster's web dashboard.
 
         Only local clusters that this user started with ``ycsbpy playground`` have a dashboard. For other clusters,

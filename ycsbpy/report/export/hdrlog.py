@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, TextIO
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError, UsageError
-from ycsbpy.measure.histogram import encode, encode_histogram_in_us
+from ycsbpy.measure.histogram import encode_histogram_base64, encode_histogram_in_us
 from ycsbpy.measure.summary import INTENDED, TOTAL, with_inner
 from ycsbpy.report.export.go_ycsb_styles import to_java_ycsb_series_name
 from ycsbpy.report.files import check_output_folder_exists, open_for_writing
@@ -173,5 +173,5 @@ def _format_interval(start_ns: int, end_ns: int, counts: LatencyCounts, unit: st
     if unit == "us":
         largest, encoded = counts.max_ns // 1000, encode_histogram_in_us(counts)
     else:
-        largest, encoded = counts.max_ns, encode(counts)
+        largest, encoded = counts.max_ns, encode_histogram_base64(counts)
     return f"{start:.3f},{length:.3f},{largest / _MAX_LATENCY_COLUMN_DIVISOR:.3f},{encoded}"

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
     from ycsbpy.config import Latency, OutputSettings
-    from ycsbpy.measure.sinks import WindowSink
+    from ycsbpy.measure.sinks import HistogramSink
     from ycsbpy.measure.summary import Series, Summary
 
 __all__ = [
@@ -75,7 +75,7 @@ class MeasurementWriters:
         self._open_writers: list[tuple[Callable[[], None], StreamedOutputFiles]] = []
         self._raw: RawLatencyWriter | None = None
         self.history: HistoryFile | None = None
-        sinks: list[WindowSink] = []
+        sinks: list[HistogramSink] = []
         try:
             if settings.hlog:
                 sinks.append(

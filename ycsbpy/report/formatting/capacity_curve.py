@@ -14,7 +14,7 @@ from ycsbpy.wording import format_count, format_latency
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.measure.capacity import Capacity, CapacityPoint
+    from ycsbpy.measure.capacity import CapacityPoint, CapacitySearchResult
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
 
@@ -36,7 +36,7 @@ def capacity_report_lines(document: Document) -> list[str]:
     return ["The stores were embedded ones: this is not a benchmark.", *lines] if document.is_embedded else lines
 
 
-def format_capacity_result(capacity: Capacity, phases: Sequence[Summary] = ()) -> list[str]:
+def format_capacity_result(capacity: CapacitySearchResult, phases: Sequence[Summary] = ()) -> list[str]:
     """Format the result of a capacity search in lines of at most 80 characters.
 
     The lines show the highest sustainable rate with its confidence interval, a bar chart of latency by rate, and the
@@ -62,7 +62,7 @@ def format_rounded_rate(rate: float) -> str:
     return f"{round(rate, digits):,.{max(0, digits)}f}"
 
 
-def describe_capacity(capacity: Capacity) -> list[str]:
+def describe_capacity(capacity: CapacitySearchResult) -> list[str]:
     """Return sentences that state the capacity, its SLOs and its uncertainty."""
     objectives = " and ".join(capacity.objectives)
     if not capacity.rate:
@@ -84,7 +84,7 @@ def describe_capacity(capacity: Capacity) -> list[str]:
     return [sentence, f"The limit is {between}{certainty}; {clients}."]
 
 
-def explain_rejected_higher_rate(capacity: Capacity) -> list[str]:
+def explain_rejected_higher_rate(capacity: CapacitySearchResult) -> list[str]:
     """Explain why the reported capacity is lower than a tested rate that met the SLOs; empty if it is not lower."""
     met = max((point for point in capacity.points if point.met), key=lambda point: point.rate, default=None)
     if met is None or met.rate <= capacity.rate or format_rounded_rate(met.rate) == format_rounded_rate(capacity.rate):
@@ -98,7 +98,7 @@ def explain_rejected_higher_rate(capacity: Capacity) -> list[str]:
     return [f"{text}, but is not reliable: the lower rate {format_rounded_rate(min(missed))} missed them."]
 
 
-def _draw_latency_curve(capacity: Capacity) -> list[str]:
+def _draw_latency_curve(capacity: CapacitySearchResult) -> list[str]:
     """Draw a bar chart of the latency at each rate, on a logarithmic scale with a marker at the SLO's limit."""
     objective = capacity.charted_latency_slo
     percentile = float(objective.figure[1:])

@@ -15,12 +15,12 @@ from ycsbpy.report.formatting.capacity_curve import (
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.measure.capacity import Capacity
+    from ycsbpy.measure.capacity import CapacitySearchResult
 
 __all__ = ["render_capacity_curves", "render_capacity_section"]
 
 
-def render_capacity_section(capacity: Capacity) -> str:
+def render_capacity_section(capacity: CapacitySearchResult) -> str:
     """Render the HTML section of a capacity result, with its uncertainty and its latency chart."""
     reasons = [
         f"{format_rounded_rate(each.rate)} ops/s missed: {each.reason}." for each in capacity.points if each.reason
@@ -32,7 +32,7 @@ def render_capacity_section(capacity: Capacity) -> str:
     return f"<h2>Latency at each rate</h2>\n{notes}\n{_render_capacity_chart(capacity)}\n<h2>The run at this rate</h2>"
 
 
-def render_capacity_curves(searches: Sequence[tuple[str, int, Capacity]]) -> str:
+def render_capacity_curves(searches: Sequence[tuple[str, int, CapacitySearchResult]]) -> str:
     """Chart the latency curves of several (name, colour, capacity) results. Empty if no operation succeeded."""
     lines, objectives = [], dict.fromkeys(capacity.charted_latency_slo for _, _, capacity in searches)
     for name, colour, capacity in searches:
@@ -49,7 +49,7 @@ def render_capacity_curves(searches: Sequence[tuple[str, int, Capacity]]) -> str
     return render_chart("curves", "Latency at each rate", [panel], begin=0, end=end, axis="rate")
 
 
-def _render_capacity_chart(capacity: Capacity) -> str:
+def _render_capacity_chart(capacity: CapacitySearchResult) -> str:
     """Chart the latency at each tested rate. Empty if no operation succeeded.
 
     Rates that missed an SLO are hollow dots. The SLO's limit is a line, and the capacity's interval is a band.

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.overview import result_columns
 from ycsbpy.measure.problems import ProblemKind, has_problem
-from ycsbpy.measure.window_index import index_windows
+from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.report.document import deduplicated_warnings, write_whole
 from ycsbpy.report.formatting.call_counts import (
     call_statistics_table,
@@ -240,7 +240,7 @@ _STORES_CAPTION = '<p class="soft">A failed request is retried if possible, so i
 
 def _render_stores_section(summary: Summary) -> str:
     """Render the table of requests per store, highlighting stores that are much slower than the others."""
-    totals = index_windows(summary.windows).stores
+    totals = get_time_series_cache(summary.windows).stores
     if not totals:
         return ""
     p99 = {store: total.service.value_at_percentile(99.0) for store, total in totals.items()}

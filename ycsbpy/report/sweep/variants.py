@@ -25,7 +25,7 @@ from ycsbpy.wording import format_latency, format_rate
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ycsbpy.measure.capacity import Capacity
+    from ycsbpy.measure.capacity import CapacitySearchResult
     from ycsbpy.report.document import Document
     from ycsbpy.report.named_document import NamedReport
     from ycsbpy.statistics.comparison import Estimate, IntervalEstimate
@@ -77,7 +77,7 @@ class SweepRunResult:
     """The run's bottleneck in a few words. ``why`` has the evidence."""
     why: str = ""
     warnings: tuple[Problem, ...] = ()
-    capacity: Capacity | None = None
+    capacity: CapacitySearchResult | None = None
     is_embedded: bool = False
     is_private: bool = False
     subject: ReportTitle | None = field(default=None, repr=False)

@@ -12,7 +12,7 @@ from datetime import datetime
 from typing import TYPE_CHECKING, TextIO
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.load_steps import count_records_in_batches
+from ycsbpy.measure.load_steps import batch_count_to_record_count
 from ycsbpy.wording import format_count, format_elapsed_hms, format_latency
 
 if TYPE_CHECKING:
@@ -161,7 +161,7 @@ def _fraction_done(progress: PhaseProgress) -> float | None:
     shares = []
     if len(progress.steps) > 1:
         shares.append(
-            count_records_in_batches(progress.steps, progress.ended) / sum(step.records for step in progress.steps)
+            batch_count_to_record_count(progress.steps, progress.ended) / sum(step.records for step in progress.steps)
         )
     elif progress.planned:
         shares.append(progress.ended / progress.planned)
