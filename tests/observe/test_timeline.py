@@ -15,7 +15,7 @@ from ycsbpy.observe.timeline import (
     REBALANCE_DONE_AFTER_IDLE_S,
     Sample,
     Timeline,
-    fetch_cluster_counts,
+    fetch_region_counts,
 )
 
 
@@ -161,13 +161,13 @@ class Pd:
 
 def test_a_look_takes_pds_counts() -> None:
     shape = {"store": {"id": 4, "address": "a:1", "state_name": "Up"}, "status": {"region_count": 7, "leader_count": 2}}
-    sample = fetch_cluster_counts(Pd(stores={"stores": [shape]}, operators=["one", "two"]))  # type: ignore[arg-type]
+    sample = fetch_region_counts(Pd(stores={"stores": [shape]}, operators=["one", "two"]))  # type: ignore[arg-type]
     assert (sample.regions, sample.operators) == (3, 2)
     assert (sample.stores[0].regions, sample.stores[0].leaders) == (7, 2)
-    assert fetch_cluster_counts(Pd(operators=None)).operators == 0  # type: ignore[arg-type]
+    assert fetch_region_counts(Pd(operators=None)).operators == 0  # type: ignore[arg-type]
 
 
 @pytest.mark.parametrize("answers", [{"region": "no"}, {"stores": "no"}, {"stores": {"stores": [{}]}}])
 def test_a_shape_that_is_not_known_is_an_error(answers: dict[str, Any]) -> None:
     with pytest.raises(ClusterError, match="unexpected response"):
-        fetch_cluster_counts(Pd(**answers))  # type: ignore[arg-type]
+        fetch_region_counts(Pd(**answers))  # type: ignore[arg-type]

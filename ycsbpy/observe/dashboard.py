@@ -25,14 +25,16 @@ if TYPE_CHECKING:
     from ycsbpy.observe.benchmarks import BenchmarkMetrics
     from ycsbpy.webserver import Handler
 
-__all__ = ["dashboard"]
+__all__ = ["open_dashboard_routes"]
 
 POLL_INTERVAL_S = 2.0
 CONTENT_SECURITY_POLICY = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src data:"
 
 
 @contextmanager
-def dashboard(endpoints: Sequence[str], name: str, benchmarks: BenchmarkMetrics) -> Iterator[dict[str, Handler]]:
+def open_dashboard_routes(
+    endpoints: Sequence[str], name: str, benchmarks: BenchmarkMetrics
+) -> Iterator[dict[str, Handler]]:
     """Yield the dashboard's HTTP handlers by path, and sample PD in the background within the context."""
     timeline = Timeline()
 

@@ -44,9 +44,9 @@ if TYPE_CHECKING:
 __all__ = ["probe_region_leaders"]
 
 READ_TIMEOUT_S = 20.0
-"""The timeout for one round of the health check, which reads one key from each of up to ``REGIONS_PER_PROBE_GROUP``
+"""The timeout for one round of the health check, which reads one key from each of up to ``MAX_REGIONS_PROBED_AT_ONCE``
 Regions."""
-REGIONS_PER_PROBE_GROUP = 20_000
+MAX_REGIONS_PROBED_AT_ONCE = 20_000
 """The maximum number of Regions whose leaders are tested with a read in one round.
 
 A larger cluster takes several rounds. This limits memory use, and the number of Regions that a retry must fetch from PD
@@ -56,7 +56,7 @@ RETRY_TIMEOUT_S = 5.0
 """How long the health check retries a read that TiKV rejects, for example after a Region split or a leader change."""
 RETRY_PAUSE_S = 0.3
 READS_PER_BATCH = 256
-KEY_SPACE_STARTS = (b"r\0\0\0", b"x\0\0\0", b"m", b"t")
+API_V2_KEYSPACE_START_KEYS = (b"r\0\0\0", b"x\0\0\0", b"m", b"t")
 """The first key of each key space with API V2: raw data, transactional data, and TiDB's metadata and tables."""
 API_MISMATCH_PATTERN = re.compile(r"api version in request does not match|ApiVersionNotMatched", re.IGNORECASE)
 
@@ -79,7 +79,7 @@ def probe_region_leaders(
     """
     reader, regions = _RegionLeaderProber(tls), iter(snapshot.regions)
     read, without_key, seconds, refused = 0, 0, 0.0, dict[int, str]()
-    while not reader.store_errors and (group := tuple(islice(regions, REGIONS_PER_PROBE_GROUP))):
+    while not reader.store_errors and (group := tuple(islice(regions, MAX_REGIONS_PROBED_AT_ONCE))):
         if read:
             notify(f"read a key from {read:,} of {len(snapshot.regions):,} Regions")
         refetch = partial(fetch_snapshot, group[0].start, group[-1].end)
@@ -125,7 +125,7 @@ class _RegionLeaderProber:
         in parallel."""
         region_keys, api = self._group_by_leader(snapshot), self._api_version
         calls = [
-            _StoreReadStream(store_id, some or [(snapshot.regions[0], b"\0")], self._api_version)
+            _SingleStoreProber(store_id, some or [(snapshot.regions[0], b"\0")], self._api_version)
             for store_id, some in region_keys.items()
         ]
         with ExitStack() as stack:
@@ -180,14 +180,14 @@ class _RegionLeaderProber:
             start = from_memcomparable(region.start) if region.start else b""
         except ValueError:
             return None
-        for first in KEY_SPACE_STARTS:
+        for first in API_V2_KEYSPACE_START_KEYS:
             key = max(start, first)
             if key[:1] == first[:1] and (not region.end or memcomparable(key) < region.end):
                 return key
         return None
 
 
-class _StoreReadStream:
+class _SingleStoreProber:
     """Sends all reads for one store on one stream. ``outcomes`` maps each Region to its error, or an empty string."""
 
     def __init__(

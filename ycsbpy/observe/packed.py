@@ -12,12 +12,12 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Any, NamedTuple, TypeVar
 
-__all__ = ["CompressedSequence", "CompressedSequencePage"]
+__all__ = ["CompressedRows", "CompressedSequence"]
 
-Item = TypeVar("Item")
+ItemT = TypeVar("ItemT")
 
 
-class CompressedSequencePage(NamedTuple):
+class CompressedRows(NamedTuple):
     """A chunk of consecutive items of a ``CompressedSequence``, marshalled and compressed with zlib.
 
     ``marshal`` requires each item to consist only of built-in types.
@@ -27,26 +27,26 @@ class CompressedSequencePage(NamedTuple):
     data: bytes
 
     @classmethod
-    def from_rows(cls, rows: list[Any]) -> CompressedSequencePage:
+    def from_rows(cls, rows: list[Any]) -> CompressedRows:
         return cls(len(rows), zlib.compress(marshal.dumps(rows, 2), 1))  # in version 2, equal rows give equal bytes
 
 
 @lru_cache(maxsize=1)
-def _decompress(page: CompressedSequencePage) -> Any:
+def _decompress(page: CompressedRows) -> Any:
     return marshal.loads(zlib.decompress(page.data))  # noqa: S302  this process wrote them
 
 
 @dataclass(frozen=True)
-class CompressedSequence(Sequence[Item]):
+class CompressedSequence(Sequence[ItemT]):
     """A read-only sequence that is stored as compressed pages, and builds each item on access."""
 
-    pages: tuple[CompressedSequencePage, ...] = field(repr=False)
-    build_item: Callable[[Any], Item]
+    pages: tuple[CompressedRows, ...] = field(repr=False)
+    build_item: Callable[[Any], ItemT]
 
     def __len__(self) -> int:
         return sum(page.row_count for page in self.pages)
 
-    def __iter__(self) -> Iterator[Item]:
+    def __iter__(self) -> Iterator[ItemT]:
         for page in self.pages:
             yield from map(self.build_item, _decompress(page))
 

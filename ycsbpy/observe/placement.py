@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.observe.pd_http import PdHttp
 
-__all__ = ["PlacementRule", "read_rules", "rules_by_range", "uniform_voter_count"]
+__all__ = ["PlacementRule", "read_rules", "required_voters_per_region", "rules_by_range"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,7 +93,7 @@ def read_rules(pd: PdHttp) -> tuple[PlacementRule, ...]:
     return tuple(rule for rule in rules if not rule.is_for_tiflash)
 
 
-def uniform_voter_count(rules: Sequence[PlacementRule]) -> int:
+def required_voters_per_region(rules: Sequence[PlacementRule]) -> int:
     """Return the number of voting replicas that the placement rules require of every Region.
 
     Return 0 if one number cannot describe the rules, because they use key ranges, overrides, learners or several

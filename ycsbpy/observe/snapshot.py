@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import urlencode
 
 from ycsbpy.errors import ClusterError
-from ycsbpy.observe.packed import CompressedSequence, CompressedSequencePage
-from ycsbpy.observe.placement import PlacementRule, read_rules, uniform_voter_count
+from ycsbpy.observe.packed import CompressedRows, CompressedSequence
+from ycsbpy.observe.placement import PlacementRule, read_rules, required_voters_per_region
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -37,7 +37,7 @@ __all__ = [
 REGIONS_PER_PAGE = 5000
 """The number of Regions to request at a time. PD allows 10,240."""
 REGION_LIST_COMPRESSION_THRESHOLD = 50_000
-MAX_PAGE_REREADS = 20
+MAX_REGION_SCAN_RETRIES = 20
 
 
 @dataclass(frozen=True, slots=True)
@@ -180,7 +180,7 @@ def take_snapshot(pd: PdHttp, *, notify: Callable[[str], None] = lambda _line: N
     Raises ``ClusterError`` if PD does not respond, or its response is malformed.
     """
     rules = read_rules(pd)
-    voters = uniform_voter_count(rules)
+    voters = required_voters_per_region(rules)
     is_plain = voters and all(rule.role == "voter" and not rule.constraints for rule in rules)
     schedulers = {*(pd.get("/schedulers") or ())} - {*(pd.get("/schedulers?status=paused") or ())}
     snapshot = Snapshot(
@@ -204,18 +204,20 @@ def snapshot_of_range(pd: PdHttp, start: bytes, end: bytes) -> Snapshot:
 
 def _scan_regions(pd: PdHttp, start: bytes, end: bytes, notify: Callable[[str], None]) -> Sequence[RegionFacts]:
     """Read the Regions of a key range in pages, in the order of their keys. An empty ``end`` is the end of all keys."""
-    pages: dict[bytes, CompressedSequencePage] = {}
+    pages: dict[bytes, CompressedRows] = {}
     rereads = 0
     while raw_regions := pd.get(
         f"/regions/key?{urlencode({'key': start, 'end_key': end, 'limit': REGIONS_PER_PAGE})}"
     ).get("regions"):
         rows = list(map(_region_json_to_tuple, raw_regions))
         first, last = _region_from_tuple(rows[0]), _region_from_tuple(rows[-1])
-        if pages and first.start < start and rereads < MAX_PAGE_REREADS:  # a merge has outdated the previous page
+        if (
+            pages and first.start < start and rereads < MAX_REGION_SCAN_RETRIES
+        ):  # a merge has outdated the previous page
             start, _ = pages.popitem()
             rereads += 1
             continue
-        pages[start] = CompressedSequencePage.from_rows(rows)
+        pages[start] = CompressedRows.from_rows(rows)
         if last.end <= start or b"" < end <= last.end:
             break
         start = last.end
@@ -238,7 +240,7 @@ def wanted_voters(pd: PdHttp) -> int:
     If placement rules are enabled, PD uses their counts and ignores max-replicas. Raises ``ClusterError`` if PD does
     not respond, or its response is malformed.
     """
-    return uniform_voter_count(read_rules(pd))
+    return required_voters_per_region(read_rules(pd))
 
 
 @_wrap_parse_errors()

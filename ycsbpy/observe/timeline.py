@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ycsbpy.observe.pd_http import PdHttp
     from ycsbpy.observe.snapshot import Snapshot
 
-__all__ = ["Event", "PdSampler", "Sample", "Timeline", "fetch_cluster_counts"]
+__all__ = ["Event", "PdSampler", "Sample", "Timeline", "fetch_region_counts"]
 
 MAX_SAMPLES = 1_800
 MAX_EVENTS = 200
@@ -78,7 +78,7 @@ class Event:
     text: str
 
 
-def fetch_cluster_counts(pd: PdHttp) -> Sample:
+def fetch_region_counts(pd: PdHttp) -> Sample:
     """Fetch from PD the number of Regions, in total and per store, and the number of running scheduling operators.
 
     The Regions are not listed, so this is cheap even on a large cluster. Raises ``ClusterError`` if PD fails.
@@ -245,7 +245,7 @@ class PdSampler:
     def _run(self) -> None:
         while not self._ended.is_set():
             with suppress(ClusterError):
-                self._timeline.add(fetch_cluster_counts(self._pd))
+                self._timeline.add(fetch_region_counts(self._pd))
             self._ended.wait(self._interval_s)
 
 

@@ -93,7 +93,7 @@ def wait_for(
     good_since: float | None = None
     last_fingerprint: object = None
     last: VerificationResult | None = None
-    poller = _SnapshotPoller(look, glance, now)
+    poller = _ClusterStatePoller(look, glance, now)
     while True:
         problem: ClusterError | None = None
         ends_at = min(begun + timeout_s, moved_at + rest_s if good_since is None else good_since + stable_s)
@@ -130,7 +130,7 @@ def wait_for(
 
 
 @dataclass(slots=True)
-class _SnapshotPoller:
+class _ClusterStatePoller:
     """Polls PD, choosing between a full snapshot and a cheap refresh of the stores and operators."""
 
     fetch_full_snapshot: Callable[[], Snapshot]

@@ -50,7 +50,7 @@ def before_each_range(monkeypatch, hook):
 def test_pages_continue_at_binary_keys(pd, monkeypatch):
     monkeypatch.setattr(snapshot, "REGIONS_PER_PAGE", 1)
     monkeypatch.setattr(snapshot, "REGION_LIST_COMPRESSION_THRESHOLD", 1)
-    monkeypatch.setattr(leader_reads, "REGIONS_PER_PROBE_GROUP", 4)
+    monkeypatch.setattr(leader_reads, "MAX_REGIONS_PROBED_AT_ONCE", 4)
     result, http = verify_replication([pd], timeout_s=60), PdHttp([pd])
     starts = sorted(region.start for region in snapshot.regions_of(http.get("/regions")))
     assert result.good, result.why

@@ -59,7 +59,7 @@ def test_regions_that_have_moved_or_split_are_read_again() -> None:
 
 
 def test_only_the_group_of_a_moved_region_is_looked_up_again(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(leader_reads, "REGIONS_PER_PROBE_GROUP", 2)
+    monkeypatch.setattr(leader_reads, "MAX_REGIONS_PROBED_AT_ONCE", 2)
 
     async def test() -> None:
         async with ScriptedCluster(stores=2, splits=(b"b", b"c", b"d", b"e")) as cluster:

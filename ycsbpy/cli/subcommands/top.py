@@ -14,7 +14,7 @@ from ycsbpy.cli.flags.tls import tls_options
 from ycsbpy.cli.terminal.cluster_view import format_store_table, live_cluster_view
 from ycsbpy.cli.terminal.keyboard import listen_for_quit_key
 from ycsbpy.errors import ClusterError
-from ycsbpy.observe.timeline import Timeline, fetch_cluster_counts
+from ycsbpy.observe.timeline import Timeline, fetch_region_counts
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -41,7 +41,7 @@ def top(pd: str | None, interval: float, once: bool, as_json: bool, tls: TlsFile
     """
     http = connect_to_pd(pd, tls)
     timeline = Timeline()
-    timeline.add(fetch_cluster_counts(http))  # fails early if PD does not respond
+    timeline.add(fetch_region_counts(http))  # fails early if PD does not respond
     if as_json:
         click.echo(json.dumps(timeline.samples[-1].to_json(), indent=2))
     elif once or not sys.stdout.isatty():
@@ -68,7 +68,7 @@ def watch_cluster(http: PdHttp, timeline: Timeline, wait_for_quit: Callable[[], 
         try:
             while not wait_for_quit():
                 try:
-                    timeline.add(fetch_cluster_counts(http))
+                    timeline.add(fetch_region_counts(http))
                     notice = ""
                 except ClusterError as error:
                     notice = str(error)
