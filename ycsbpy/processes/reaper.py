@@ -40,7 +40,7 @@ from typing import Any
 
 __all__ = [
     "SUPERVISOR_ID_ENV_VAR",
-    "Reaper",
+    "OrphanProcessReaper",
     "find_marked_processes",
     "kill_marked_processes",
     "main",
@@ -109,7 +109,7 @@ def find_marked_processes(marker: str) -> list[tuple[int, str]]:
     return processes
 
 
-def signal_process(pid: int, start: str, signum: int = signal.SIGKILL, *, group: bool = False) -> None:
+def signal_process(pid: int, expected_start_time: str, signum: int = signal.SIGKILL, *, group: bool = False) -> None:
     """Send a signal to the process with this pid and start time, or to its group. Does nothing if it has ended."""
     handle = None
     if hasattr(os, "pidfd_open"):
@@ -120,7 +120,7 @@ def signal_process(pid: int, start: str, signum: int = signal.SIGKILL, *, group:
         except OSError:  # an old kernel, or a container that forbids it
             pass
     try:
-        if start_time(pid) != start:
+        if start_time(pid) != expected_start_time:
             return
         if group:
             os.killpg(pid, signum)
@@ -167,7 +167,7 @@ def remove_if_same_inode(path: str, identity: list[int]) -> None:
         pass
 
 
-class Reaper:
+class OrphanProcessReaper:
     """Tracks the processes to kill and the folders to remove when their owner dies."""
 
     def __init__(self, marker: str = "") -> None:
@@ -233,7 +233,7 @@ class Reaper:
         return [(pid, start) for pid, start in self.children.items() if start_time(pid) == start]
 
 
-def wait_for_owner(reaper: Reaper, owner: int, owner_start: str) -> None:
+def wait_for_owner(reaper: OrphanProcessReaper, owner: int, owner_start: str) -> None:
     """Handle messages from the monitored process, whose pid is ``owner``, until it sends "done" or exits.
 
     Messages that are still in the pipe when it exits are handled too.
@@ -267,7 +267,7 @@ def main() -> int:
     arguments = parser.parse_args()
     for signum in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(signum, signal.SIG_IGN)  # such signals are meant for the owner
-    reaper = Reaper(arguments.mark)
+    reaper = OrphanProcessReaper(arguments.mark)
     wait_for_owner(reaper, arguments.owner, arguments.owner_start)
     if not reaper.is_owner_done:
         reaper.clean_up(arguments.grace)

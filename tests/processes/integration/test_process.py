@@ -223,7 +223,7 @@ def test_the_reaper_outlives_signals_meant_for_its_owner(number: int) -> None:
 
 def test_a_pid_that_now_means_another_process_is_left_alone() -> None:
     lives_on = Script("print(1, flush=True); import sys; sys.stdin.read()")
-    made = reaper.Reaper()
+    made = reaper.OrphanProcessReaper()
     made.handle_message(b'{"child": %d, "start": "long ago"}' % lives_on.process.pid)
     made.clean_up(0.0)
     reaper.signal_process(lives_on.process.pid, "long ago")
@@ -234,7 +234,7 @@ def test_a_pid_that_now_means_another_process_is_left_alone() -> None:
 
 @pytest.mark.skipif(not Path("/proc/self/environ").exists(), reason="needs /proc, which is Linux's")
 def test_a_child_that_the_owner_could_not_report_is_killed() -> None:
-    made = reaper.Reaper(marker="a-test")
+    made = reaper.OrphanProcessReaper(marker="a-test")
     made.handle_message(b'{"starting": true}')
     ending = threading.Thread(target=made.clean_up, args=(20.0,))
     ending.start()
@@ -260,7 +260,7 @@ os.write(int(sys.argv[2]), b'{"ready": {"left": %d}}\\n' % left.pid)
 
 
 def test_a_folder_that_is_now_another_is_left_alone(tmp_path: Path) -> None:
-    made = reaper.Reaper()
+    made = reaper.OrphanProcessReaper()
     found = tmp_path.lstat()
     inside = tmp_path / "inside"
     inside.mkdir()
@@ -277,7 +277,7 @@ def test_a_folder_that_is_now_another_is_left_alone(tmp_path: Path) -> None:
 
 
 def test_children_that_ended_are_forgotten() -> None:
-    made = reaper.Reaper()
+    made = reaper.OrphanProcessReaper()
     made.handle_message(b'{"child": 7, "start": "x"}')
     made.handle_message(b'{"gone": 7}')
     assert made.children == {}
