@@ -64,7 +64,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.baseline import Baseline
     from ycsbpy.jobs.job import Job, JobExecutor
     from ycsbpy.report.document import Document
-    from ycsbpy.report.storage.report_sources import Sources
+    from ycsbpy.report.storage.report_sources import ReportSources
 
 __all__ = ["capacity", "compare", "drop", "load", "load_async", "replay", "run", "run_async", "table", "verify_data"]
 
@@ -119,7 +119,7 @@ def run(
     properties: Mapping[str, object] | None = None,
     workers: str | int | None = None,
     save: str | Path | None = None,
-    baseline: Sources | None = None,
+    baseline: ReportSources | None = None,
     fail_on: str | Sequence[str] = (),
     fail_inconclusive: bool = False,
     junit: str | Path | None = None,
@@ -179,7 +179,7 @@ async def run_async(
     workers: str | int | None = None,
     save: str | Path | None = None,
     stop: StopSignal | None = None,
-    baseline: Sources | None = None,
+    baseline: ReportSources | None = None,
     fail_on: str | Sequence[str] = (),
     fail_inconclusive: bool = False,
     junit: str | Path | None = None,
@@ -209,7 +209,7 @@ def capacity(
     save: str | Path | None = None,
     minutes: float = 3.0,
     max_rate: float | None = None,
-    baseline: Sources | None = None,
+    baseline: ReportSources | None = None,
     fail_on: str | Sequence[str] = (),
     fail_inconclusive: bool = False,
     junit: str | Path | None = None,

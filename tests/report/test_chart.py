@@ -4,7 +4,15 @@ from __future__ import annotations
 
 from reportkit import data_of
 
-from ycsbpy.report.chart import ChartLine, EventMarker, HighlightedXRange, Panel, ReferenceLine, render_chart, sparkline
+from ycsbpy.report.chart import (
+    ChartLine,
+    ChartPanel,
+    EventMarker,
+    HighlightedXRange,
+    ReferenceLine,
+    render_chart,
+    sparkline,
+)
 
 
 def test_lines_with_the_same_times_store_them_once() -> None:
@@ -14,7 +22,7 @@ def test_lines_with_the_same_times_store_them_once() -> None:
         ChartLine("c", [(1, 2)], "p99"),
         ChartLine("d", []),
     ]
-    data = data_of(render_chart("f", "F", [Panel("P", lines, stepped=True)], begin=0, end=10))
+    data = data_of(render_chart("f", "F", [ChartPanel("P", lines, stepped=True)], begin=0, end=10))
     assert data["axes"] == [[0, 1], [1]]
     assert [(line["x"], line["y"], line["colour"]) for line in data["panels"][0]["lines"]] == [
         (0, [1, 2], "c0"), (0, [5, None], "c1"), (1, [2], "p99"),
@@ -25,8 +33,8 @@ def test_lines_with_the_same_times_store_them_once() -> None:
 def test_latencies_have_three_digits_and_counts_all() -> None:
     points = [(0.123, 123_456.7)]
     panels = [
-        Panel("P", [ChartLine("a", points)]),
-        Panel("Q", [ChartLine("a", points, legend_value=9.87654)], unit="us"),
+        ChartPanel("P", [ChartLine("a", points)]),
+        ChartPanel("Q", [ChartLine("a", points, legend_value=9.87654)], unit="us"),
     ]
     counts, latencies = data_of(render_chart("f", "F", panels, begin=0, end=10))["panels"]
     assert counts["lines"][0]["y"] == [123_456.7]
@@ -36,7 +44,7 @@ def test_latencies_have_three_digits_and_counts_all() -> None:
 
 def test_percentiles_near_100_differ() -> None:
     line = ChartLine("a", [(99.9, 1), (99.99, 2), (99.999, 3)])
-    assert data_of(render_chart("f", "F", [Panel("P", [line])], begin=0, end=100, axis="percentile"))["axes"] == [
+    assert data_of(render_chart("f", "F", [ChartPanel("P", [line])], begin=0, end=100, axis="percentile"))["axes"] == [
         [99.9, 99.99, 99.999]
     ]
 
@@ -51,7 +59,7 @@ def test_marks_are_in_order_and_within_the_chart() -> None:
 
 def test_intervals_limits_and_estimates() -> None:
     line = ChartLine("a", [(1, 2), (2, 3)], error_bars=[(1, 3), (2, 4)], is_point_hollow=[False, True])
-    panel = Panel("P", [line], dots=True, reference_lines=[ReferenceLine(5, "limit")])
+    panel = ChartPanel("P", [line], show_point_markers=True, reference_lines=[ReferenceLine(5, "limit")])
     data = data_of(
         render_chart("f", "F", [panel], begin=0, end=3, axis="rate", bands=[HighlightedXRange(1, 2, "answer")])
     )
@@ -62,15 +70,15 @@ def test_intervals_limits_and_estimates() -> None:
 
 
 def test_names_cannot_end_the_data() -> None:
-    html = render_chart('"f', "F & G", [Panel("</script><b>", [ChartLine("<!--", [(0, 1)])])], begin=0, end=1)
+    html = render_chart('"f', "F & G", [ChartPanel("</script><b>", [ChartLine("<!--", [(0, 1)])])], begin=0, end=1)
     assert html.count("</script>") == 1
     assert "<b>" not in html
     assert data_of(html)["panels"][0]["title"] == "</script><b>"
 
 
 def test_a_constant_line_says_nothing() -> None:
-    assert not Panel("", [ChartLine("a", [(0, 1), (9, 1)]), ChartLine("b", [])]).has_changing_values
-    assert Panel("", [ChartLine("a", [(0, 1), (9, 2)])]).has_changing_values
+    assert not ChartPanel("", [ChartLine("a", [(0, 1), (9, 1)]), ChartLine("b", [])]).has_changing_values
+    assert ChartPanel("", [ChartLine("a", [(0, 1), (9, 2)])]).has_changing_values
 
 
 def test_bars_are_as_high_as_their_values() -> None:

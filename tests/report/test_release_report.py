@@ -21,8 +21,8 @@ from ycsbpy.report.export.comparison_formats import comparison_json, format_comp
 from ycsbpy.report.named_document import NamedReport
 from ycsbpy.report.page.sweep_report import sweep_report
 from ycsbpy.report.sweep.server_comparison import compare_servers, server_comparison_table
-from ycsbpy.report.sweep.variants import SweepRunResult, Variant
-from ycsbpy.report.sweep_result import SweepResult, with_server_names
+from ycsbpy.report.sweep.variants import SweepRunResult, SweepVariant
+from ycsbpy.report.sweep_result import SweepResult, replace_urls_with_server_names
 from ycsbpy.scenario.builtin_identity import BUILTIN_SCENARIO_VERSIONS, CHECKSUM_PROPERTY
 from ycsbpy.statistics.comparison import Estimate
 from ycsbpy.wording import format_rate
@@ -40,7 +40,7 @@ def report(speed=1, settings=None, **changes):
 
 
 def variant(named, **values):
-    return Variant(values, (SweepRunResult.from_report(named),) * 3)
+    return SweepVariant(values, (SweepRunResult.from_report(named),) * 3)
 
 
 def records(result):
@@ -115,7 +115,7 @@ def scaled(point, **factors):
 
 
 def one_row(old, new):
-    return SweepResult((Variant({"database": OLD}, (old,) * 3), Variant({"database": NEW}, (new,) * 3)))
+    return SweepResult((SweepVariant({"database": OLD}, (old,) * 3), SweepVariant({"database": NEW}, (new,) * 3)))
 
 
 @pytest.mark.parametrize(("figure", "verdicts"), [("rate", ["slower", "faster"]), ("p95", ["faster", "slower"])])
@@ -127,7 +127,7 @@ def test_more_throughput_is_faster_and_more_latency_is_slower(figure, verdicts):
 def test_a_sweep_of_one_row_and_a_comparison_have_the_same_interval():
     old, new = ([report(speed) for speed in speeds] for speeds in ((1, 1.02, 0.99), (0.95, 0.96, 0.93)))
     variants = [
-        Variant({"database": url}, tuple(map(SweepRunResult.from_report, runs)))
+        SweepVariant({"database": url}, tuple(map(SweepRunResult.from_report, runs)))
         for url, runs in ((OLD, old), (NEW, new))
     ]
     assert compare_servers(variants)[0].metric_change == compare_documents(old, new).rows[0].change
@@ -199,7 +199,7 @@ def test_runs_that_miss_more_rows_do_different_work(old, new, is_fair):
 )
 def test_servers_of_one_version_are_named_by_their_urls(urls, names):
     result = SweepResult(tuple(variant(report(), database=f"tidb://{url}") for url in urls))
-    assert [each.name for each in with_server_names(result).variants] == names
+    assert [each.name for each in replace_urls_with_server_names(result).variants] == names
 
 
 @pytest.mark.parametrize("name", ["threadcount", "recordcount", "fieldlength", "workload", "weight.buy"])
@@ -266,7 +266,7 @@ def test_runs_with_the_earlier_statements_of_a_model_are_not_ranked():
         report(1, {CHECKSUM_PROPERTY: tpcc.legacy_checksum_0_6}, sql_scenario=""),
         report(2, {CHECKSUM_PROPERTY: tpcc.checksum}),
     )
-    mixed = Variant({"database": OLD}, (SweepRunResult.from_report(old), SweepRunResult.from_report(new)))
+    mixed = SweepVariant({"database": OLD}, (SweepRunResult.from_report(old), SweepRunResult.from_report(new)))
     result = SweepResult((mixed, variant(new, database=NEW)))
     first, second = records(result)
     assert (result.best, first["qps"], second["rate_verdict"]) == ([], "", "different work")
@@ -287,7 +287,7 @@ def two_servers(*tests):
     for number, sides in enumerate(tests):
         for database, logarithms in zip((OLD, NEW), sides, strict=True):
             points = (replace(point, figures={**point.figures, "rate": Estimate(each, 0.01)}) for each in logarithms)
-            variants.append(Variant({"database": database, "workload": str(number)}, tuple(points)))
+            variants.append(SweepVariant({"database": database, "workload": str(number)}, tuple(points)))
     return SweepResult(tuple(variants))
 
 

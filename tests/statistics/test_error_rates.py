@@ -10,7 +10,7 @@ from typing import NamedTuple
 import pytest
 
 from ycsbpy.report.sweep.server_comparison import compare_servers
-from ycsbpy.report.sweep.variants import SweepRunResult, Variant
+from ycsbpy.report.sweep.variants import SweepRunResult, SweepVariant
 from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, TIME_SEGMENTS_PER_RUN, IntervalEstimate, estimate_mean
 
 
@@ -54,7 +54,9 @@ def report(rng, rows, noise=STEADY, drop=0.0, repeat=3):
         points[row, server].append(
             SweepRunResult("", figures={THROUGHPUT_METRIC_KEY: run(rng, spreads[row], level + planted), "p95": p95})
         )
-    return compare_servers([Variant({"database": db, "test": str(row)}, tuple(points[row, db])) for row, db in points])
+    return compare_servers(
+        [SweepVariant({"database": db, "test": str(row)}, tuple(points[row, db])) for row, db in points]
+    )
 
 
 def share_found(reports, rows, **settings):

@@ -20,7 +20,7 @@ from ycsbpy.report.storage.report_sources import read_reports
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.report.storage.report_sources import Sources
+    from ycsbpy.report.storage.report_sources import ReportSources
 
 __all__ = ["ComparisonResult", "compare"]
 
@@ -43,8 +43,8 @@ class ComparisonResult(Comparison):
 
 
 def compare(
-    old: Sources,
-    new: Sources,
+    old: ReportSources,
+    new: ReportSources,
     *,
     fail_on: str | Sequence[str] = (),
     fail_inconclusive: bool = False,

@@ -16,7 +16,7 @@ from ycsbpy.observe.region_panel import (
     render_region_charts,
     replicas_per_store_chart,
 )
-from ycsbpy.report.chart import ChartLine, Panel, render_chart
+from ycsbpy.report.chart import ChartLine, ChartPanel, render_chart
 from ycsbpy.report.document import environment
 from ycsbpy.report.page.template import render_standalone_page
 from ycsbpy.wording import format_count, format_latency
@@ -115,8 +115,8 @@ def _render_metrics_during_scale_out(metrics: dict[str, Any], timeline: Timeline
         ]
         rate = [ChartLine("successful", [(second["at_s"], second["per_second"]) for second in seconds], "rate")]
         panels = [
-            Panel("Operations per second", rate, filled=True),
-            Panel("Latency", latency, unit="us", log=True),
+            ChartPanel("Operations per second", rate, fill_below_line=True),
+            ChartPanel("Latency", latency, unit="us", log_scale=True),
             replicas_per_store_chart(timeline),
             leaders_per_store_chart(timeline),
         ]

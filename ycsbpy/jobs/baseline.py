@@ -11,8 +11,8 @@ from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.report.compare_documents import (
     NamedReport,
     RegressionThreshold,
+    check_regression_thresholds,
     compare_documents,
-    evaluate_fail_on_conditions,
 )
 from ycsbpy.report.comparison.run_selection import (
     parse_fail_on_conditions,
@@ -21,7 +21,7 @@ from ycsbpy.report.comparison.run_selection import (
 )
 from ycsbpy.report.document import replace_document_fields
 from ycsbpy.report.export.comparison_formats import format_comparison_text
-from ycsbpy.report.storage.overwrite_checks import LabelledFile, is_same_file, label_files
+from ycsbpy.report.storage.overwrite_checks import PathWithDescription, is_same_file, label_files
 from ycsbpy.report.storage.report_sources import keep_only_folders, read_reports
 from ycsbpy.runner.run_problems import without_client_count_advice
 from ycsbpy.statistics.comparison import PerformanceVerdict
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.report.compare_documents import Comparison
     from ycsbpy.report.document import Document
-    from ycsbpy.report.storage.report_sources import Sources
+    from ycsbpy.report.storage.report_sources import ReportSources
 
 __all__ = ["Baseline"]
 
@@ -43,12 +43,12 @@ class Baseline:
     runs: tuple[NamedReport, ...]
     fail_conditions: tuple[RegressionThreshold, ...] = ()
     fail_if_inconclusive: bool = False
-    report_files: tuple[LabelledFile, ...] = ()
+    report_files: tuple[PathWithDescription, ...] = ()
     """All report files that were read, including those excluded from the comparison."""
     report_folders: tuple[str, ...] = ()
 
     @classmethod
-    def read(cls, paths: Sources, fail_on: str | Sequence[str], *, fail_inconclusive: bool = False) -> Baseline:
+    def read(cls, paths: ReportSources, fail_on: str | Sequence[str], *, fail_inconclusive: bool = False) -> Baseline:
         """Read the earlier reports. Raises ``UsageError`` if they have no results to compare with, or if a condition in
         ``fail_on`` is invalid."""
         reports = list(read_reports(paths, "baseline"))
@@ -76,7 +76,7 @@ class Baseline:
             problems, lines = [make_problem(ProblemKind.NOT_COMPARED, str(error), exit_code)], []
         else:
             problems, lines = (
-                evaluate_fail_on_conditions(comparison, self.fail_conditions),
+                check_regression_thresholds(comparison, self.fail_conditions),
                 format_comparison_text(comparison),
             )
             document = self._remove_advice_to_add_clients(document, comparison)

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.baseline import Baseline
     from ycsbpy.jobs.job import Job
     from ycsbpy.report.document import Document
-    from ycsbpy.report.storage.report_sources import Sources
+    from ycsbpy.report.storage.report_sources import ReportSources
 
 __all__ = ["check_output_paths", "finalize_report", "read_baseline", "with_report_files", "with_resume_advice"]
 
@@ -37,7 +37,9 @@ _SCRIPT_ERROR_ADVICE = (
 )
 
 
-def read_baseline(reports: Sources | None, fail_on: str | Sequence[str], *, fail_inconclusive: bool) -> Baseline | None:
+def read_baseline(
+    reports: ReportSources | None, fail_on: str | Sequence[str], *, fail_inconclusive: bool
+) -> Baseline | None:
     """Read the baseline reports, or return ``None`` if none are given. Raises ``UsageError`` for invalid options."""
     if reports is not None:
         from ycsbpy.jobs.baseline import Baseline

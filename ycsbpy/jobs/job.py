@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.report.storage.overwrite_checks import LabelledFile
+    from ycsbpy.report.storage.overwrite_checks import PathWithDescription
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
@@ -121,7 +121,7 @@ class Job:
 
     ``None`` selects the default: load all records if the database was started for this job, and none otherwise.
     """
-    extra_input_files: tuple[LabelledFile, ...] = ()
+    extra_input_files: tuple[PathWithDescription, ...] = ()
     """Input files that the configuration does not name, such as a trace."""
     config_awaiting_metadata: ConfigAwaitingTableMetadata | None = None
     skipped_records: RecordGaps = field(default_factory=RecordGaps)

@@ -13,7 +13,7 @@ from ycsbpy.drivers.registry import credential_files
 from ycsbpy.measure.summary import INTENDED
 from ycsbpy.ops import TOTAL, Outcome
 from ycsbpy.report.export.go_ycsb_styles import go_ycsb_name, to_java_ycsb_series_name
-from ycsbpy.report.storage.overwrite_checks import LabelledFile, label_files
+from ycsbpy.report.storage.overwrite_checks import PathWithDescription, label_files
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -34,7 +34,7 @@ _CREDENTIAL_FILE_VARIABLES = (
 """Environment variables that name files which drivers or client libraries read to authenticate."""
 
 
-def input_files(config: Config) -> list[LabelledFile]:
+def input_files(config: Config) -> list[PathWithDescription]:
     """Return a job's input files: its property files, and the files named by properties or environment variables."""
     files = label_files("the file of the settings", *config.files)
     for role, path in credential_files():
@@ -55,7 +55,7 @@ def input_files(config: Config) -> list[LabelledFile]:
     return files
 
 
-def _guess_file_paths_in_setting(name: str, text: str) -> list[LabelledFile]:
+def _guess_file_paths_in_setting(name: str, text: str) -> list[PathWithDescription]:
     """Return the possible file paths in a free-text property, including those in the options of a URL."""
     values = [(name, text), *((option, unquote(value)) for option, value in _URL_OPTION_PATTERN.findall(text))]
     paths = [value for key, value in values if _FILE_OPTION_PATTERN.search(key) or "." in value or "/" in value]
@@ -68,7 +68,7 @@ def _is_path_property_in_use(config: Config, name: str) -> bool:
     return bool(config.value(name))
 
 
-def playground_files(spec: Spec) -> list[LabelledFile]:
+def playground_files(spec: Spec) -> list[PathWithDescription]:
     """Return the files that a local TiKV test cluster uses: its executables, configuration files and state file."""
     from ycsbpy.cluster.marker_file import TOPOLOGY_FILE_NAME
 
@@ -79,7 +79,7 @@ def playground_files(spec: Spec) -> list[LabelledFile]:
     return [*label_files("a server's configuration", spec.pd_config, spec.kv_config), *programs, *state]
 
 
-def measurement_output_files(job: Job) -> list[LabelledFile]:
+def measurement_output_files(job: Job) -> list[PathWithDescription]:
     """Return the files to which a job may write measurements, such as latency logs. If an option gives only a file name
     prefix, list every file that could be created with that prefix."""
     outputs = job.outputs

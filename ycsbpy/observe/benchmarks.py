@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.errors import UsageError
 from ycsbpy.observe.downsampled import DownsampledList
-from ycsbpy.report.chart import COLOUR_COUNT, ChartLine, Panel
+from ycsbpy.report.chart import COLOUR_COUNT, ChartLine, ChartPanel
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -80,7 +80,7 @@ class BenchmarkMetrics:
                 return line
             number += 1
 
-    def chart_panels(self, started_at: float, now_s: float) -> list[Panel]:
+    def chart_panels(self, started_at: float, now_s: float) -> list[ChartPanel]:
         """Return the throughput and latency charts, whose time axis begins at ``started_at``. The list is empty until a
         benchmark has reported metrics."""
         with self._lock:
@@ -97,7 +97,7 @@ class BenchmarkMetrics:
             latencies.append(ChartLine(f"{name} p50", values[1], f"c{colour % COLOUR_COUNT} dashed", p50))
         if not lines:
             return []
-        return [Panel("Operations per second", rates), Panel("Latency", latencies, unit="us", log=True)]
+        return [ChartPanel("Operations per second", rates), ChartPanel("Latency", latencies, unit="us", log_scale=True)]
 
 
 def _with_gaps_between_benchmarks(samples: Sequence[tuple[str, _MetricSample]]) -> list[_MetricSample | None]:

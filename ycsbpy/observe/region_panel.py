@@ -9,7 +9,7 @@ import re
 from html import escape
 from typing import TYPE_CHECKING
 
-from ycsbpy.report.chart import ChartLine, EventMarker, Panel, render_chart
+from ycsbpy.report.chart import ChartLine, ChartPanel, EventMarker, render_chart
 from ycsbpy.wording import format_elapsed_hms
 
 if TYPE_CHECKING:
@@ -33,7 +33,7 @@ STORE_JOIN_GROUPING_WINDOW_S = 15.0
 """Stores that join within this time are shown as one event."""
 
 
-def render_region_overview(timeline: Timeline, top_panels: Sequence[Panel] = ()) -> str:
+def render_region_overview(timeline: Timeline, top_panels: Sequence[ChartPanel] = ()) -> str:
     """Render the Region panel as HTML: totals, charts, stores and events. The charts in ``top_panels`` come first."""
     samples = timeline.samples
     if not samples:
@@ -57,7 +57,7 @@ def render_region_overview(timeline: Timeline, top_panels: Sequence[Panel] = ())
     return "\n".join(parts)
 
 
-def render_region_charts(timeline: Timeline, top_panels: Sequence[Panel] = ()) -> str:
+def render_region_charts(timeline: Timeline, top_panels: Sequence[ChartPanel] = ()) -> str:
     """Render HTML charts of each store's Region and leader counts over time. A chart whose counts are constant is
     omitted."""
     samples = timeline.samples
@@ -84,17 +84,17 @@ def render_region_charts(timeline: Timeline, top_panels: Sequence[Panel] = ()) -
     )
 
 
-def replicas_per_store_chart(timeline: Timeline) -> Panel:
+def replicas_per_store_chart(timeline: Timeline) -> ChartPanel:
     """Return a chart of the Region replicas on each store over time."""
     return _per_store_panel(timeline, "Region replicas per store", lambda store: store.regions)
 
 
-def leaders_per_store_chart(timeline: Timeline) -> Panel:
+def leaders_per_store_chart(timeline: Timeline) -> ChartPanel:
     """Return a chart of the Region leaders on each store over time."""
     return _per_store_panel(timeline, "Leaders per store", lambda store: store.leaders)
 
 
-def _per_store_panel(timeline: Timeline, title: str, value: Callable[[StoreFacts], int]) -> Panel:
+def _per_store_panel(timeline: Timeline, title: str, value: Callable[[StoreFacts], int]) -> ChartPanel:
     colours = _colours_by_store_id(timeline)
     samples = timeline.samples
     points: dict[int, list[tuple[float, float]]] = {store: [] for store in colours}
@@ -107,7 +107,7 @@ def _per_store_panel(timeline: Timeline, title: str, value: Callable[[StoreFacts
         if past and past[-1][0] == samples[-1].at_s < end_s:  # the last known value still applies
             past.append((end_s, past[-1][1]))
     lines = [ChartLine(f"store {store}", points[store], colour) for store, colour in colours.items()]
-    return Panel(title, lines, stepped=True)
+    return ChartPanel(title, lines, stepped=True)
 
 
 def event_markers(timeline: Timeline) -> list[EventMarker]:

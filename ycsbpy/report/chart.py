@@ -19,9 +19,9 @@ __all__ = [
     "BARS_WIDTH",
     "COLOUR_COUNT",
     "ChartLine",
+    "ChartPanel",
     "EventMarker",
     "HighlightedXRange",
-    "Panel",
     "ReferenceLine",
     "render_chart",
     "sparkline",
@@ -76,15 +76,15 @@ class ReferenceLine:
 
 
 @dataclass(frozen=True, slots=True)
-class Panel:
+class ChartPanel:
     """One plot within a chart, whose lines share a y axis.
 
     - ``unit``: ``count``, ``us`` (microseconds), ``change`` (percent) or ``factor``.
     - ``stepped``: hold each value until the next one, as for counts.
-    - ``log``: use a logarithmic y axis.
-    - ``dots``, ``bars``: draw each point as a dot or as a bar. The bars at one x value share ``BARS_WIDTH``.
-    - ``filled``: fill the area below the first line.
-    - ``unordered``: allow lines whose points are not sorted by x.
+    - ``log_scale``: use a logarithmic y axis.
+    - ``show_point_markers``, ``bars``: draw each point as a dot or as a bar. The bars at one x value share ``BARS_WIDTH``.
+    - ``fill_below_line``: fill the area below the first line.
+    - ``allow_unsorted_points``: allow lines whose points are not sorted by x.
     - ``stacked``: draw the lines as stacked areas. All must have the same x values.
     """
 
@@ -92,12 +92,12 @@ class Panel:
     lines: Sequence[ChartLine]
     unit: Literal["count", "us", "change", "factor"] = "count"
     stepped: bool = False
-    log: bool = False
-    dots: bool = False
-    filled: bool = False
+    log_scale: bool = False
+    show_point_markers: bool = False
+    fill_below_line: bool = False
     reference_lines: Sequence[ReferenceLine] = ()
     bars: bool = False
-    unordered: bool = False
+    allow_unsorted_points: bool = False
     stacked: bool = False
 
     @property
@@ -140,7 +140,7 @@ class _SharedXCoordinates:
 def render_chart(
     name: str,
     title: str,
-    panels: Sequence[Panel],
+    panels: Sequence[ChartPanel],
     markers: Sequence[EventMarker] = (),
     *,
     begin: float,
@@ -182,7 +182,7 @@ def render_chart(
     )
 
 
-def _panel_to_json(panel: Panel, axes: _SharedXCoordinates) -> dict[str, Any]:
+def _panel_to_json(panel: ChartPanel, axes: _SharedXCoordinates) -> dict[str, Any]:
     data: dict[str, Any] = {"title": panel.title, "unit": panel.unit}
     flags = ("stepped", "log", "dots", "filled", "bars", "unordered", "stacked")
     data |= {name: True for name in flags if getattr(panel, name)}
@@ -192,7 +192,7 @@ def _panel_to_json(panel: Panel, axes: _SharedXCoordinates) -> dict[str, Any]:
     return data
 
 
-def _line_to_json(line: ChartLine, panel: Panel, axes: _SharedXCoordinates) -> dict[str, Any]:
+def _line_to_json(line: ChartLine, panel: ChartPanel, axes: _SharedXCoordinates) -> dict[str, Any]:
     exact = panel.unit == "count"
     data: dict[str, Any] = {
         "name": line.name,

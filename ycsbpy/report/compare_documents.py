@@ -26,7 +26,7 @@ from ycsbpy.report.comparison.unused_settings import unused_settings
 from ycsbpy.report.formatting.caveats import (
     ClientEngineInfo,
     HitRatio,
-    describe_detectable_change,
+    describe_min_detectable_regression,
     engine_mismatch_warning,
     format_truncated_list,
     hit_ratio_mismatch_warning,
@@ -59,8 +59,8 @@ __all__ = [
     "ComparisonRow",
     "NamedReport",
     "RegressionThreshold",
+    "check_regression_thresholds",
     "compare_documents",
-    "evaluate_fail_on_conditions",
 ]
 
 COMPARED_PERCENTILES = (50.0, 99.0, 99.9)
@@ -117,7 +117,7 @@ class Comparison:
         """The regressions and failures that ``--fail-on`` found, worst first. Empty without ``--fail-on``
         conditions."""
         return (
-            worst_first([*self.failed, *evaluate_fail_on_conditions(self, self.conditions)]) if self.conditions else ()
+            worst_first([*self.failed, *check_regression_thresholds(self, self.conditions)]) if self.conditions else ()
         )
 
     @property
@@ -165,12 +165,12 @@ def compare_documents(
     warnings += legacy_redis_warnings({each.name: each.document.driver for each in runs})
     old_label, new_label = _label_shared_by_runs(old), _label_shared_by_runs(new)
     repetitions = min(len(old), len(new))
-    notes = [_describe_most_changed_statement(old, new, rows)]
+    notes = [_describe_largest_query_time_change(old, new, rows)]
     if is_search or is_service:
-        notes.append(describe_detectable_change([row.change for row in rows[:1]], repetitions))
+        notes.append(describe_min_detectable_regression([row.change for row in rows[:1]], repetitions))
     else:  # the throughput is just the target
         notes.append(
-            describe_detectable_change([row.change for row in overall if row.name == "p95"], repetitions, "p95")
+            describe_min_detectable_regression([row.change for row in overall if row.name == "p95"], repetitions, "p95")
         )
     notes += [*_advice_for_inconclusive(old, new, rows, conditions), too_few_runs_warning(repetitions)]
     return Comparison(
@@ -189,7 +189,7 @@ def compare_documents(
     )
 
 
-def evaluate_fail_on_conditions(comparison: Comparison, conditions: Sequence[RegressionThreshold]) -> list[Problem]:
+def check_regression_thresholds(comparison: Comparison, conditions: Sequence[RegressionThreshold]) -> list[Problem]:
     """Return a problem for each ``--fail-on`` condition that the new runs violate, or that is inconclusive.
 
     Using ``--fail-on`` also implies one more check: the new runs must reach their target rate if the old runs did.
@@ -430,7 +430,7 @@ def _cluster_differences(old: NamedReport, new: NamedReport) -> Iterator[str]:
         yield f"the clusters also differ in {', '.join(name for name, _, _ in found[_MAX_DIFFERENCES_SHOWN:])}"
 
 
-def _describe_most_changed_statement(
+def _describe_largest_query_time_change(
     old: Sequence[NamedReport], new: Sequence[NamedReport], rows: Sequence[ComparisonRow]
 ) -> str:
     """Return a sentence that names the statement whose time changed most between the old and the new runs.

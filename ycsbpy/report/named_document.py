@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 
 __all__ = ["NamedReport", "differing_settings", "fill_default_session_variables"]
 
-_MIN_FULL_WINDOW_S = 0.9
+_MIN_MEASUREMENT_INTERVAL_S = 0.9
 """Measurement intervals shorter than this many seconds are incomplete. Only a run's last interval can be."""
 _RATE_LIMITED_THROUGHPUT_STDDEV = 0.002
 """The assumed run-to-run variation in the throughput of rate-limited runs, as a relative standard deviation."""
@@ -155,7 +155,7 @@ class NamedReport:
                 window = windows[index]
                 window = Window(window.start_ns, window.end_ns, window.series)  # skips the costly store metrics
                 segment = window if segment is None else segment.until(window)
-            if segment is not None and segment.seconds >= _MIN_FULL_WINDOW_S:
+            if segment is not None and segment.seconds >= _MIN_MEASUREMENT_INTERVAL_S:
                 segments.append(segment)
         return segments
 

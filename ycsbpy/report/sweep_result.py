@@ -31,7 +31,7 @@ from ycsbpy.report.comparison.statement_changes import DatabaseCallTotals, descr
 from ycsbpy.report.document import read_document
 from ycsbpy.report.formatting.call_counts import compute_hit_ratio_and_data_rates, format_hit_ratio_and_data_rates
 from ycsbpy.report.formatting.caveats import (
-    describe_detectable_change,
+    describe_min_detectable_regression,
     engine_mismatch_warning,
     format_truncated_list,
     too_few_runs_warning,
@@ -52,9 +52,9 @@ from ycsbpy.report.sweep.server_comparison import (
     summarize_server_comparisons,
 )
 from ycsbpy.report.sweep.variants import (
-    SERVER_SETTING_NAME,
+    SERVER_COLUMN_NAME,
     SweepRunResult,
-    Variant,
+    SweepVariant,
     format_metric,
     get_run_environment,
 )
@@ -67,7 +67,12 @@ if TYPE_CHECKING:
 
     from ycsbpy.report.sweep.state import SweepState
 
-__all__ = ["SweepResult", "build_overall_metrics_table", "list_hit_ratios_and_data_rates", "with_server_names"]
+__all__ = [
+    "SweepResult",
+    "build_overall_metrics_table",
+    "list_hit_ratios_and_data_rates",
+    "replace_urls_with_server_names",
+]
 
 _NUMBER_PATTERN = re.compile(r"(0|[1-9][0-9]{0,14})(\.[0-9]{0,8}[1-9])?")
 _SPREADSHEET_UNSAFE_PATTERN = re.compile(r"\s*[=+\-@].*|(?!(\d+\.){3})[\d.][\d\s.,:/eE%+-]*")
@@ -84,7 +89,7 @@ class SweepResult:
     ``print(result)`` shows them as a table. Check ``problems`` before you use the metrics.
     """
 
-    variants: tuple[Variant, ...]
+    variants: tuple[SweepVariant, ...]
     is_sweep: bool = True
     """Whether one ``ycsbpy sweep`` command made all the runs. False for a collection of independent reports."""
 
@@ -96,7 +101,7 @@ class SweepResult:
             points = [
                 point for file in planned.files if (point := _read_run_report(folder / file, state.failures.get(file)))
             ]
-            variants.append(Variant(planned.values, tuple(points), len(planned.files) - len(points)))
+            variants.append(SweepVariant(planned.values, tuple(points), len(planned.files) - len(points)))
         return cls(tuple(variants))
 
     @property
@@ -105,9 +110,9 @@ class SweepResult:
         return [point for variant in self.variants for point in variant.points]
 
     @property
-    def best(self) -> list[Variant]:
+    def best(self) -> list[SweepVariant]:
         """The fastest configuration for each workload and data size, if its lead is statistically significant."""
-        return [each.best for each in self._winner_decisions if each.best is not None]
+        return [each.best for each in self._winners_per_workload if each.best is not None]
 
     @property
     def is_trend(self) -> bool:
@@ -132,15 +137,17 @@ class SweepResult:
         earlier runs.
         """
         if self.is_trend:
-            return list(self._describe_trend())
+            return list(self._compare_last_run_with_earlier())
         counts = list(summarize_server_comparisons(self._server_comparisons))
-        is_in_table = bool(counts) and len(self._winner_decisions) > 1  # the table already shows tests without a winner
-        return [*counts, *(each.text for each in self._winner_decisions if each.best or not is_in_table)]
+        is_in_table = (
+            bool(counts) and len(self._winners_per_workload) > 1
+        )  # the table already shows tests without a winner
+        return [*counts, *(each.text for each in self._winners_per_workload if each.best or not is_in_table)]
 
     @cached_property
     def notes(self) -> list[str]:
         """Caveats and advice for reading the result, such as the smallest change that the runs could detect."""
-        notes = list(dict.fromkeys(note for each in self._winner_decisions for note in each.notes))
+        notes = list(dict.fromkeys(note for each in self._winners_per_workload for note in each.notes))
         if len(
             group_by_workload_and_size([row for row in self.rows if row.figures])
         ) == 1 and not find_equivalent_variants(self.rows):
@@ -148,14 +155,14 @@ class SweepResult:
                 None, [describe_largest_change([_sum_database_calls(row) for row in self.rows], min_factor=1.5)]
             )
         runs = [count for row in self.rows if (count := len(row.metric_estimates_per_run(THROUGHPUT_METRIC_KEY)))]
-        if runs and (detectable := self._describe_detectable_change(min(runs))):
+        if runs and (detectable := self._describe_min_detectable_regression(min(runs))):
             notes.append(detectable)
         if runs and (assumed := too_few_runs_warning(min(runs))):
             notes.append(f"{assumed}; --repeat 3 measures that" if self.is_sweep else assumed)
         return notes
 
     @cached_property
-    def rows(self) -> tuple[Variant, ...]:
+    def rows(self) -> tuple[SweepVariant, ...]:
         """The rows of the result table: one per tested configuration.
 
         For independent reports that all have the same settings, such as nightly runs, there is a row per run.
@@ -163,7 +170,9 @@ class SweepResult:
         if not self.is_trend:
             return self.variants
         return tuple(
-            Variant({"run": f"{_run_start_time(each):%Y-%m-%d %H:%M} {each.label or Path(each.file).stem}"}, (each,))
+            SweepVariant(
+                {"run": f"{_run_start_time(each):%Y-%m-%d %H:%M} {each.label or Path(each.file).stem}"}, (each,)
+            )
             for each in self.points
         )
 
@@ -172,7 +181,7 @@ class SweepResult:
         return compare_servers(self.variants)
 
     @cached_property
-    def _winner_decisions(self) -> list[WinnerDecision]:
+    def _winners_per_workload(self) -> list[WinnerDecision]:
         return list(pick_winners(self.variants))
 
     def table(self) -> list[list[str]]:
@@ -202,7 +211,7 @@ class SweepResult:
         return text if text.isascii() else "\N{BYTE ORDER MARK}" + text
 
     def __repr__(self) -> str:
-        return with_server_names(self)._format_as_text()  # noqa: SLF001  of this class
+        return replace_urls_with_server_names(self)._format_as_text()  # noqa: SLF001  of this class
 
     def _format_as_text(self) -> str:
         texts = [*(f"{'✗' if each.exit_code else '!'} {each}" for each in self.problems), *self.verdicts]
@@ -228,15 +237,15 @@ class SweepResult:
         )
         return "\n\n".join("\n".join(part) for part in parts if part)
 
-    def _describe_detectable_change(self, runs: int) -> str:
+    def _describe_min_detectable_regression(self, runs: int) -> str:
         is_paced = ranking_metric(self.rows) != THROUGHPUT_METRIC_KEY  # then the throughput is just the target
         if not self._server_comparisons:
-            changes = [change for each in self._winner_decisions for change in each.inconclusive_comparisons]
-            return describe_detectable_change(changes, runs, "p99" if is_paced else "")
+            changes = [change for each in self._winners_per_workload for change in each.inconclusive_comparisons]
+            return describe_min_detectable_regression(changes, runs, "p99" if is_paced else "")
         rows = [
             each for each in self._server_comparisons if each.is_shown_in_table and (each.metric == "p95") == is_paced
         ]
-        return describe_detectable_change(
+        return describe_min_detectable_regression(
             [each.metric_change for each in rows if each.metric_change], runs, "p95" if is_paced else ""
         )
 
@@ -286,7 +295,7 @@ class SweepResult:
         differing_names = differing_settings([point.settings for point in self.points]) if self.is_sweep else []
         for setting, variables in (
             ("recordcount", ["recordcount"]),
-            ("cluster", ["tikv.pd", "database", SERVER_SETTING_NAME]),
+            ("cluster", ["tikv.pd", "database", SERVER_COLUMN_NAME]),
         ):
             if setting in differing_names and {*variables, "file"}.isdisjoint(self.variants[0].values):
                 yield make_problem(ProblemKind.UNEQUAL_RUNS, f"they differ in {setting}, which was not to vary")
@@ -311,7 +320,7 @@ class SweepResult:
             settings, varied=self.variants[0].values
         )
 
-    def _describe_trend(self) -> Iterator[str]:
+    def _compare_last_run_with_earlier(self) -> Iterator[str]:
         points = [point for point in self.points if point.figures][-_TREND_BASELINE_RUNS - 1 :]
         if len(points) < 2 or not self.points[-1].figures:
             return
@@ -326,7 +335,7 @@ class SweepResult:
     def _export_rows(self, *, runs: bool) -> list[dict[str, object]]:
         rows = self.variants
         if runs:
-            rows = tuple(Variant(variant.values, (point,)) for variant in rows for point in variant.points)
+            rows = tuple(SweepVariant(variant.values, (point,)) for variant in rows for point in variant.points)
         texts = {name for row in rows for name, value in row.values.items() if not _NUMBER_PATTERN.fullmatch(value)}
         records = []
         for row in rows:
@@ -340,13 +349,13 @@ class SweepResult:
                     "label": point.label,
                     "started": _run_start_time(point).isoformat("T", "seconds"),
                 }
-            records.append(record | _variant_columns(row))
+            records.append(record | _variant_to_export_row(row))
         changes = [] if runs else [each for each in self._server_comparisons if each.metric != "tpmc"]
         reasons, scenario_changes = find_equivalent_variants(self.variants), self._scenario_change_warnings()
         empty = dict.fromkeys(name for record in records for name in record)  # keeps the released column order
         for index, row in enumerate(rows):
             added = _metric_columns(row, OVERALL_METRICS) | _server_comparison_columns(
-                [each for each in changes if each.new is row]
+                [each for each in changes if each.new_server_results is row]
             )
             if reasons or scenario_changes:
                 added["warning"] = "; ".join(filter(None, [reasons.get(row.name), *scenario_changes]))
@@ -365,7 +374,7 @@ def build_overall_metrics_table(result: SweepResult, metrics: Sequence[str] = OV
     return table if names else []
 
 
-def with_server_names(result: SweepResult) -> SweepResult:
+def replace_urls_with_server_names(result: SweepResult) -> SweepResult:
     """Return a copy of ``result`` for display, with server names such as ``MariaDB 10.11`` instead of drivers and URLs.
 
     This needs a known, unique name for every server. If a name is missing or duplicated, all servers are labelled with
@@ -385,7 +394,7 @@ def with_server_names(result: SweepResult) -> SweepResult:
         return result
 
     def renamed(name: str, value: str) -> tuple[str, str]:
-        return (SERVER_SETTING_NAME, servers.get(value, value)) if name == "database" else (name, value)
+        return (SERVER_COLUMN_NAME, servers.get(value, value)) if name == "database" else (name, value)
 
     variants = (replace(each, values=dict(starmap(renamed, each.values.items()))) for each in result.variants)
     return replace(result, variants=tuple(variants))
@@ -404,7 +413,7 @@ def _short_server_names(urls: Collection[str]) -> dict[str, str]:
     return {}
 
 
-def list_hit_ratios_and_data_rates(rows: Sequence[Variant]) -> list[tuple[str, str]]:
+def list_hit_ratios_and_data_rates(rows: Sequence[SweepVariant]) -> list[tuple[str, str]]:
     """Return (configuration name, text) pairs, with text such as ``hit ratio 93.1%, 12.5 MB/s read``.
 
     Only scripted workloads (scenarios) record these metrics.
@@ -414,24 +423,26 @@ def list_hit_ratios_and_data_rates(rows: Sequence[Variant]) -> list[tuple[str, s
     ]
 
 
-def _summarize_bottlenecks(rows: Sequence[Variant]) -> str:
+def _summarize_bottlenecks(rows: Sequence[SweepVariant]) -> str:
     """Format a line that lists each bottleneck and how many configurations it limited; empty without measurements."""
     counts = Counter(row.limit for row in rows if row.limit)
     text = "; ".join(f"{limit} ({format_count(count, 'variant')})" for limit, count in counts.most_common())
     return text and f"Limited by: {text}"
 
 
-def _sum_database_calls(row: Variant) -> DatabaseCallTotals:
+def _sum_database_calls(row: SweepVariant) -> DatabaseCallTotals:
     runs = [get_run_environment(point) for point in row.points if point.figures]
     calls, _ = _sum_calls_and_duration(row)
     blocking = max((run.blocking_command for run in runs), default="")
     return DatabaseCallTotals(f"with {row.name}", calls, sum(run.operation_count for run in runs), blocking)
 
 
-def _sum_calls_and_duration(row: Variant) -> tuple[CallCounts, float]:
+def _sum_calls_and_duration(row: SweepVariant) -> tuple[CallCounts, float]:
     """Sum the database call statistics and the durations of all measured runs of one configuration."""
     runs = [get_run_environment(point) for point in row.points if point.figures]
-    return sum((run.calls for run in runs if run.calls), CallCounts()), sum(run.duration_s for run in runs)
+    return sum((run.database_call_counts for run in runs if run.database_call_counts), CallCounts()), sum(
+        run.duration_s for run in runs
+    )
 
 
 def _read_run_report(path: Path, failure: Problem | None) -> SweepRunResult | None:
@@ -454,7 +465,7 @@ def _run_start_time(point: SweepRunResult) -> datetime:
     return datetime.fromtimestamp(point.started_s, UTC)
 
 
-def _variant_table_row(row: Variant) -> list[str]:
+def _variant_table_row(row: SweepVariant) -> list[str]:
     name = ", ".join(row.values.values()) or row.name
     planned = len(row.points) + row.missing
     runs = f"{len(row.points)}/{planned}" if row.missing else str(planned)
@@ -472,7 +483,7 @@ def _variant_table_row(row: Variant) -> list[str]:
     return [name, runs, format_rate(rate.value), width, *latencies, state]
 
 
-def _variant_columns(row: Variant) -> dict[str, object]:
+def _variant_to_export_row(row: SweepVariant) -> dict[str, object]:
     record: dict[str, object] = {"runs": len(row.points), "failed": len(row.failures)}
     record["errors"] = sum(point.errors for point in row.points)
     record |= _metric_columns(row, [name for name in row.figures if name not in OVERALL_METRICS])
@@ -489,7 +500,7 @@ def _variant_columns(row: Variant) -> dict[str, object]:
     }
 
 
-def _metric_columns(row: Variant, names: Collection[str]) -> dict[str, object]:
+def _metric_columns(row: SweepVariant, names: Collection[str]) -> dict[str, object]:
     record: dict[str, object] = {}
     for name in (name for name in names if name in row.figures):
         metric = row.figures[name]
@@ -505,7 +516,7 @@ def _metric_columns(row: Variant, names: Collection[str]) -> dict[str, object]:
 def _server_comparison_columns(changes: Sequence[ServerComparison]) -> dict[str, object]:
     record: dict[str, object] = {}
     for each in changes:
-        record["baseline"] = each.old.values[each.varied_setting]
+        record["baseline"] = each.old_server_results.values[each.varied_setting]
         if change := each.metric_change:
             for end, value in (("", change.change), ("_low", change.low), ("_high", change.high)):
                 record[f"{each.metric}_change{end}"] = round(value, 4) if -1 < value < math.inf else None

@@ -22,14 +22,14 @@ __all__ = [
     "RegressionThreshold",
     "format_change_verdict",
     "format_confidence_interval",
-    "format_largest_plausible_change",
+    "format_largest_confidence_bound",
     "format_percent_change",
 ]
 
 CAPACITY_METRIC_NAME = "capacity"
 OVERALL_METRICS = ("tps", "qps", "tpmc", "mean", "p95")
 """The names of the metrics for all operations together, as returned by ``NamedReport.estimate_overall_metrics``."""
-_FAIL_ON_PATTERN = re.compile(
+_REGRESSION_THRESHOLD_PATTERN = re.compile(
     r"(?P<name>rate|capacity|([^\W\d]\w*\.)?p[1-9][0-9]?(\.[0-9]{1,4})?)"
     r"\s*(?P<sign>[+-])\s*(?P<share>[0-9]{1,6}(\.[0-9]+)?)\s*%"
 )
@@ -86,7 +86,7 @@ class RegressionThreshold:
     @classmethod
     def parse(cls, text: str) -> RegressionThreshold:
         """Parse a ``--fail-on`` argument, such as ``READ.p99 +5%``. Raises ``UsageError`` if it is invalid."""
-        match = _FAIL_ON_PATTERN.fullmatch(text.strip())
+        match = _REGRESSION_THRESHOLD_PATTERN.fullmatch(text.strip())
         if match is None or (match["sign"] == "-") != (match["name"] in (THROUGHPUT_METRIC_KEY, CAPACITY_METRIC_NAME)):
             examples = '"p99 +5%", "READ.p99 +5%" or "rate -5%"'
             raise UsageError(f'"{printable(text)}" is not a condition for --fail-on; write for example {examples}')
@@ -152,7 +152,7 @@ def format_confidence_interval(change: MetricChange) -> str:
     )
 
 
-def format_largest_plausible_change(*changes: MetricChange) -> str:
+def format_largest_confidence_bound(*changes: MetricChange) -> str:
     """Format the largest change, up or down, that any of the confidence intervals allows.
 
     For example, an interval from -4 % to +2 % gives ``4%``.
@@ -167,7 +167,7 @@ def format_change_verdict(change: MetricChange) -> str:
     may still exist.
     """
     return (
-        f"within ±{format_largest_plausible_change(change)}"
+        f"within ±{format_largest_confidence_bound(change)}"
         if change.speed is PerformanceVerdict.SAME
         else change.speed.value
     )

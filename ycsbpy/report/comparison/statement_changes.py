@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.call_counts import StatementCounts
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["DatabaseCallTotals", "describe_largest_change", "find_bottleneck_command"]
+__all__ = ["DatabaseCallTotals", "describe_largest_change", "find_most_expensive_command"]
 
 _MIN_REPORTED_CHANGE_FRACTION = 0.1
 """A change in a statement's time is reported only if it is at least this fraction of the total time in database
@@ -44,7 +44,7 @@ class DatabaseCallTotals(NamedTuple):
         for run in runs:
             calls = sum(run.calls.values(), calls)
             operations += run.accounting.done
-            blocking = blocking or find_bottleneck_command(run)
+            blocking = blocking or find_most_expensive_command(run)
         return cls(name, calls, operations, blocking)
 
     @property
@@ -64,7 +64,7 @@ class DatabaseCallTotals(NamedTuple):
         }
 
 
-def find_bottleneck_command(run: Summary) -> str:
+def find_most_expensive_command(run: Summary) -> str:
     """Return the command that server-side timing identified as the bottleneck; empty if there is none."""
     subject = get_most_time_consuming_call(run.diagnosis) if run.diagnosis else None
     return subject.text if subject and subject.server_share else ""

@@ -79,15 +79,25 @@ class MeasurementWriters:
         try:
             if settings.hlog:
                 sinks.append(
-                    self._open_writer(lambda files: CombinedHdrLog(files.add(settings.hlog), settings.log_unit))
+                    self._open_writer(
+                        lambda files: CombinedHdrLog(files.add_and_get_write_path(settings.hlog), settings.log_unit)
+                    )
                 )
             if (prefix := settings.logs) is not None:
-                sinks.append(self._open_writer(lambda files: PerSeriesHdrLogs(prefix, files.add, settings.log_unit)))
+                sinks.append(
+                    self._open_writer(
+                        lambda files: PerSeriesHdrLogs(prefix, files.add_and_get_write_path, settings.log_unit)
+                    )
+                )
             if path := settings.history:
-                self.history = self._open_writer(lambda files: HistoryFile(path, open_for_writing(files.add(path))))
+                self.history = self._open_writer(
+                    lambda files: HistoryFile(path, open_for_writing(files.add_and_get_write_path(path)))
+                )
             if settings.raw:
                 lines = partial(RawLatencyWriter, as_go_ycsb=settings.as_go_ycsb, names=names)
-                self._raw = self._open_writer(lambda files: lines(settings.raw_file and files.add(settings.raw_file)))
+                self._raw = self._open_writer(
+                    lambda files: lines(settings.raw_file and files.add_and_get_write_path(settings.raw_file))
+                )
         except BaseException:
             self.close()
             raise

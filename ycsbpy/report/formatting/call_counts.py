@@ -8,7 +8,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS, first_attempts, reads_rows
 from ycsbpy.measure.series_names import operation_name_of
 from ycsbpy.measure.statement_groups import sum_statement_groups
-from ycsbpy.report.formatting.detail_titles import DetailTitle
+from ycsbpy.report.formatting.detail_titles import ReportLineTitle
 from ycsbpy.report.formatting.diagnosis import select_breakdowns_to_show
 from ycsbpy.wording import format_count, format_latency, format_rate
 
@@ -48,17 +48,17 @@ def describe_notable_calls(summary: Summary) -> list[tuple[str, str]]:
     lines: list[tuple[str, str]] = []
     for name, counts in sorted(summary.calls.items()):
         if remarks := "; ".join(_describe_call_anomalies(summary, name, counts)):
-            lines.append((DetailTitle.CALLS, f"{name}: {remarks}"))
+            lines.append((ReportLineTitle.DATABASE_CALLS, f"{name}: {remarks}"))
     for name, counts in sorted(summary.calls.items()):
         if outcomes := ", ".join(f"{count:,} x {outcome}" for outcome, count in sorted(counts.expected.items())):
             operations = format_count(summary.by_kind[name].done if name in summary.by_kind else 0, "operation")
-            lines.append((DetailTitle.EXPECTED_ERRORS, f"{name}: {outcomes} in {operations}"))
+            lines.append((ReportLineTitle.EXPECTED_ERRORS, f"{name}: {outcomes} in {operations}"))
     for name, counts in sorted(summary.calls.items()):
-        events = [f"{count:,} x {event}" for event, count in _events_sorted_by_count(counts)]
+        events = [f"{count:,} x {event}" for event, count in _custom_counters_largest_first(counts)]
         if len(events) > _MAX_EVENTS_SHOWN:
             events[_MAX_EVENTS_SHOWN:] = [f"and {len(events) - _MAX_EVENTS_SHOWN} more"]
         if events:
-            lines.append((DetailTitle.EVENTS, f"{name}: {', '.join(events)}"))
+            lines.append((ReportLineTitle.EVENTS, f"{name}: {', '.join(events)}"))
     return lines
 
 
@@ -96,7 +96,7 @@ def format_scenario_event_table(summary: Summary) -> list[list[str]]:
     return [
         [name, event, f"{count:,}"]
         for name, counts in sorted(summary.calls.items())
-        for event, count in _events_sorted_by_count(counts)
+        for event, count in _custom_counters_largest_first(counts)
     ]
 
 
@@ -126,7 +126,7 @@ def describe_hit_ratios_and_data_rates(summary: Summary) -> list[tuple[str, str]
         if not counts.keys_absent:
             cells.pop(_HIT_RATIO_TITLE, None)
         if cells:
-            lines.append((DetailTitle.DATA, f"{name}: {_join_labelled_values(cells)}"))
+            lines.append((ReportLineTitle.DATA, f"{name}: {_join_labelled_values(cells)}"))
     return lines
 
 
@@ -191,6 +191,6 @@ def _mean_ns_outside_database_calls(summary: Summary, name: str) -> float:
     return summary.calls[name].own_ns / ended.done if ended and ended.done else 0.0
 
 
-def _events_sorted_by_count(counts: CallCounts) -> list[tuple[str, int]]:
+def _custom_counters_largest_first(counts: CallCounts) -> list[tuple[str, int]]:
     names = sorted(counts.events, key=lambda name: (-counts.events[name], name))
     return [(name, counts.events[name]) for name in names]

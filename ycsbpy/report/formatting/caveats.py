@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 __all__ = [
     "ClientEngineInfo",
     "HitRatio",
-    "describe_detectable_change",
+    "describe_min_detectable_regression",
     "engine_mismatch_warning",
     "format_truncated_list",
     "hit_ratio_mismatch_warning",
@@ -92,7 +92,7 @@ class HitRatio(NamedTuple):
     """The fraction of a run's requests that found their row. A miss is far less work for the server."""
 
     fraction: float = 1.0
-    operations: int = 1
+    operation_count: int = 1
 
     @classmethod
     def from_summary(cls, run: Summary) -> HitRatio:
@@ -107,7 +107,7 @@ def hit_ratio_mismatch_warning(compared_run_groups: Iterable[Sequence[HitRatio]]
     empty string if the sets agree.
     """
     totals = [
-        HitRatio(fmean(run.fraction for run in runs), sum(run.operations for run in runs))
+        HitRatio(fmean(run.fraction for run in runs), sum(run.operation_count for run in runs))
         for runs in compared_run_groups
         if runs
     ]
@@ -137,7 +137,7 @@ def too_few_runs_warning(runs: int) -> str:
     return f"with {basis} on an assumption about how much runs differ"
 
 
-def describe_detectable_change(changes: Iterable[MetricChange], runs: int, latency: str = "") -> str:
+def describe_min_detectable_regression(changes: Iterable[MetricChange], runs: int, latency: str = "") -> str:
     """Return a sentence on how large a regression must be for these runs to detect it.
 
     The sentence also estimates the repetitions needed to detect a regression of 5 %.

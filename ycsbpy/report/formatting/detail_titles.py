@@ -7,11 +7,11 @@ from __future__ import annotations
 
 from enum import StrEnum
 
-__all__ = ["DetailTitle"]
+__all__ = ["ReportLineTitle"]
 
 
-class DetailTitle(StrEnum):
-    CALLS = "Calls"
+class ReportLineTitle(StrEnum):
+    DATABASE_CALLS = "Calls"
     EXPECTED_ERRORS = "Expected"
     EVENTS = "Events"
     DATA = "Data"

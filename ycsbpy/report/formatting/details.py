@@ -13,7 +13,7 @@ from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.measure.summary import TOTAL, LatencyStats, compute_tps_qps_tpmc, error_text
 from ycsbpy.report.formatting.call_counts import describe_hit_ratios_and_data_rates, describe_notable_calls
-from ycsbpy.report.formatting.detail_titles import DetailTitle
+from ycsbpy.report.formatting.detail_titles import ReportLineTitle
 from ycsbpy.report.formatting.diagnosis import is_too_short_to_diagnose
 from ycsbpy.report.formatting.durability import (
     describe_durability,
@@ -53,14 +53,14 @@ def phase_details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[
         completed = reads.ok + reads.not_found
         found = f"{reads.ok:,} of {format_count(completed, 'read')} found a record"
         lines.append(("Hit ratio", f"{reads.ok / completed:.1%}: {found}"))
-    lines += [(DetailTitle.ERRORS, error_text(error)) for error in summary.errors]
+    lines += [(ReportLineTitle.ERRORS, error_text(error)) for error in summary.errors]
     if summary.integrity_violations:
         wrong = format_count(summary.integrity_violations, "read")
         lines.append(("Wrong data", f"{wrong} returned wrong data, first: {summary.integrity_example}"))
     lines += describe_hit_ratios_and_data_rates(summary)
     lines += describe_notable_calls(summary)
     lines.append(("Latency", _describe_latency_definition(summary, show)))
-    lines += [(DetailTitle.SLOS, f"{'✓' if verdict.met else '✗'} {verdict.text}") for verdict in summary.objectives]
+    lines += [(ReportLineTitle.SLOS, f"{'✓' if verdict.met else '✗'} {verdict.text}") for verdict in summary.objectives]
     if summary.attempts is not None and summary.attempts.failed:
         failed = summary.attempts.failed
         most_first = sorted(failed, key=lambda name: (-failed[name], name))
@@ -131,15 +131,15 @@ def describe_measured_server(document: Document) -> list[tuple[str, str]]:
     cluster = document.cluster
     if cluster.get("kind") == "embedded":
         stores = cluster.get("stores", "some")
-        return [(DetailTitle.CLUSTER, f"{stores} embedded stores, started for this command: not a benchmark")]
+        return [(ReportLineTitle.CLUSTER, f"{stores} embedded stores, started for this command: not a benchmark")]
     if "pd" in cluster:
         playground = f"playground {cluster['playground']}, " if "playground" in cluster else ""
         version = f", {cluster['version']}" if cluster.get("version") else ""
         what = ", embedded stores: not a benchmark" if document.is_embedded else version
-        return [(DetailTitle.CLUSTER, f"{playground}PD {cluster['pd']}{what}")]
+        return [(ReportLineTitle.CLUSTER, f"{playground}PD {cluster['pd']}{what}")]
     if server := document.driver.get("server"):
         address = document.driver.get("address")
-        return [(DetailTitle.SERVER, f"{server} at {address}" if address else server)]
+        return [(ReportLineTitle.SERVER, f"{server} at {address}" if address else server)]
     return []
 
 

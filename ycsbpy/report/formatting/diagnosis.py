@@ -87,9 +87,9 @@ class DiagnosisIntro(NamedTuple):
     that the query can be shown on its own line.
     """
 
-    text_before_query: str
+    opening_text: str
     slowest_query: str = ""
-    text_after_query: str = ""
+    closing_text: str = ""
 
 
 def format_diagnosis(summary: Summary) -> list[tuple[str, str]]:

@@ -53,7 +53,7 @@ def describe_durability(setup: DatabaseSetup | None) -> str:
 def describe_write_acknowledgement(setup: DatabaseSetup) -> str:
     """Describe when the server acknowledges a write, such as ``after a sync, on 2 of 3 replicas``."""
     when = "before or after a sync" if setup.syncs is None else _DISK_SYNC_DESCRIPTIONS[setup.syncs]
-    if _only_leader_syncs(setup):
+    if _only_leader_syncs_to_disk(setup):
         when = "after a sync of only the leader"
     if not setup.copies:
         return f"{when}, on an unknown number of replicas"
@@ -62,7 +62,7 @@ def describe_write_acknowledgement(setup: DatabaseSetup) -> str:
     return f"{when}, on one server" if setup.copies == 1 else f"{when}, on {setup.copies} replicas"
 
 
-def _only_leader_syncs(setup: DatabaseSetup) -> bool:
+def _only_leader_syncs_to_disk(setup: DatabaseSetup) -> bool:
     return bool(setup.syncs) and setup.only_leader_syncs and setup.copies != 1
 
 
@@ -87,7 +87,7 @@ def durability_mismatch_warning(runs: Iterable[tuple[str, DatabaseSetup | None]]
         else:
             unknown.append(name)
     syncs, copies = {each.syncs for each in known} - {None}, {each.copies for each in known} - {0}
-    leaders = {_only_leader_syncs(each) for each in known if each.syncs and each.copies > 1}
+    leaders = {_only_leader_syncs_to_disk(each) for each in known if each.syncs and each.copies > 1}
     if len(syncs) < 2 and len(copies) < 2 and len(leaders) < 2:
         return ""
     parts = [f"{text} ({format_truncated_list(names[text])})" for text in sorted(names)]

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.measure.diagnosis import get_server_counters
-from ycsbpy.report.formatting.detail_titles import DetailTitle
+from ycsbpy.report.formatting.detail_titles import ReportLineTitle
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -27,4 +27,4 @@ def describe_plan_cache_misses(summary: Summary) -> list[tuple[str, str]]:
     hint = "If the cache is too small for all statements, raise it: -p mysql.session.tidb_session_plan_cache_size=1000"
     if worst.reason:
         hint = f"TiDB does not cache its plan: {worst.reason}"
-    return [(DetailTitle.PLAN_CACHE, f"{text}. {hint}")]
+    return [(ReportLineTitle.PLAN_CACHE, f"{text}. {hint}")]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from html import escape
 from typing import TYPE_CHECKING
 
-from ycsbpy.report.chart import ChartLine, HighlightedXRange, Panel, ReferenceLine, render_chart
+from ycsbpy.report.chart import ChartLine, ChartPanel, HighlightedXRange, ReferenceLine, render_chart
 from ycsbpy.report.formatting.capacity_curve import (
     describe_capacity,
     explain_rejected_higher_rate,
@@ -44,7 +44,7 @@ def render_capacity_curves(searches: Sequence[tuple[str, int, CapacitySearchResu
         return ""
     title = ", ".join(dict.fromkeys(objective.name for objective in objectives))
     levels = [ReferenceLine(objective.limit / 1e3, str(objective)) for objective in objectives]
-    panel = Panel(title, lines, unit="us", log=True, dots=True, reference_lines=levels)
+    panel = ChartPanel(title, lines, unit="us", log_scale=True, show_point_markers=True, reference_lines=levels)
     end = 1.05 * max(line.last_x for line in lines)
     return render_chart("curves", "Latency at each rate", [panel], begin=0, end=end, axis="rate")
 
@@ -66,7 +66,9 @@ def _render_capacity_chart(capacity: CapacitySearchResult) -> str:
         for name, rank, shade in ((objective.figure, float(objective.figure[1:]), "p99"), ("p50", 50.0, "p50"))
     ]
     limit = ReferenceLine(objective.limit / 1e3, str(objective))
-    panel = Panel(f"{capacity.kind} latency", lines, unit="us", log=True, dots=True, reference_lines=[limit])
+    panel = ChartPanel(
+        f"{capacity.kind} latency", lines, unit="us", log_scale=True, show_point_markers=True, reference_lines=[limit]
+    )
     end = 1.05 * points[-1].rate
     is_certain = capacity.high is not None and not capacity.stalls
     low, high = (capacity.low, capacity.high or end) if is_certain else (capacity.rate, capacity.rate)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from html import escape
 from typing import TYPE_CHECKING
 
-from ycsbpy.report.chart import ChartLine, Panel, render_chart
+from ycsbpy.report.chart import ChartLine, ChartPanel, render_chart
 from ycsbpy.report.comparison.rows import format_confidence_interval
 from ycsbpy.report.export.comparison_formats import (
     comparison_column_titles,
@@ -89,7 +89,7 @@ def _render_latency_chart(comparison: Comparison, old: Sequence[NamedReport], ne
     if searches or not runs:
         return render_capacity_curves(searches)
 
-    def panel(kind: str) -> Panel:
+    def panel(kind: str) -> ChartPanel:
         lines = [
             ChartLine(
                 name,
@@ -98,7 +98,7 @@ def _render_latency_chart(comparison: Comparison, old: Sequence[NamedReport], ne
             )
             for name, colour, each in runs
         ]
-        return Panel(kind, lines, unit="us", log=True)
+        return ChartPanel(kind, lines, unit="us", log_scale=True)
 
     panels = [panel(kind) for kind in _compared_operation_names(comparison)]
     end = max(line.last_x for each in panels for line in each.lines)
@@ -127,7 +127,15 @@ def _render_percentile_change_chart(comparison: Comparison) -> str:
             line = ChartLine(
                 "change", points, 1, error_bars=[(shown(each.low), shown(each.high)) for _, each in changes]
             )
-            panels.append(Panel(kind, [line], unit="factor" if are_factors else "change", log=are_factors, dots=True))
+            panels.append(
+                ChartPanel(
+                    kind,
+                    [line],
+                    unit="factor" if are_factors else "change",
+                    log_scale=are_factors,
+                    show_point_markers=True,
+                )
+            )
     if not panels:
         return ""
     end = 100 - (100 - max(rank for _, rank, _ in rows)) / 2

@@ -12,7 +12,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.diagnosis import PARTS, get_server_counters
 from ycsbpy.measure.store_info import summarize_stores
 from ycsbpy.measure.waits import ACTIVITY_LABELS
-from ycsbpy.report.chart import ChartLine, Panel, render_chart
+from ycsbpy.report.chart import ChartLine, ChartPanel, render_chart
 from ycsbpy.report.formatting.diagnosis import (
     describe_latency_breakdown,
     describe_missing_diagnosis_data,
@@ -50,9 +50,9 @@ def render_diagnosis_section(summary: Summary) -> str:
     )
     bars = {each.operation: each for each in (*diagnosis.missed, *diagnosis.breakdowns)}
     parts = [
-        f"<h2>Why</h2>\n<p>{escape(lead.text_before_query)}</p>",
+        f"<h2>Why</h2>\n<p>{escape(lead.opening_text)}</p>",
         lead.slowest_query and f'<p class="statement"><code>{escape(lead.slowest_query)}</code></p>',
-        lead.text_after_query and f"<p>{escape(lead.text_after_query)}</p>",
+        lead.closing_text and f"<p>{escape(lead.closing_text)}</p>",
         findings and f'<ol class="findings">{findings}</ol>',
         *(f"<p><b>{title}:</b> {escape(text)}</p>" for title, text in describe_plan_cache_misses(summary)),
         (gap := describe_missing_diagnosis_data(summary)) and f'<p class="warn">Not measured: {escape(gap)}.</p>',
@@ -85,7 +85,7 @@ def render_session_activity_section(summary: Summary) -> str:
     chart = render_chart(
         f"waits-{summary.phase}-{summary.started_wall_ns}",
         "What the clients' sessions did in the server over time",
-        [Panel("Sessions in the server", layers, stacked=True)],
+        [ChartPanel("Sessions in the server", layers, stacked=True)],
         begin=0,
         end=summary.seconds if is_of_this_phase else waits.times_s[-1],
         wall_s=summary.started_wall_ns / NS_PER_SECOND if is_of_this_phase else None,

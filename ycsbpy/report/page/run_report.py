@@ -18,7 +18,7 @@ from ycsbpy.report.formatting.call_counts import (
     format_statement_table,
 )
 from ycsbpy.report.formatting.capacity_curve import describe_capacity
-from ycsbpy.report.formatting.detail_titles import DetailTitle
+from ycsbpy.report.formatting.detail_titles import ReportLineTitle
 from ycsbpy.report.formatting.details import describe_run_context, format_overall_metrics, phase_details
 from ycsbpy.report.formatting.durability import format_settings, get_server_settings
 from ycsbpy.report.formatting.report_title import ReportTitle, format_report_title
@@ -53,14 +53,14 @@ _MAX_CLUSTER_EVENTS_SHOWN = 1000
 """Above this number of cluster events, the page shows only the important ones."""
 _MAX_EXPANDED_EVENTS = 12
 """A list with more events than this is collapsed by default."""
-_DETAILS_WITH_OWN_SECTION = (
-    DetailTitle.CALLS,
-    DetailTitle.EXPECTED_ERRORS,
-    DetailTitle.EVENTS,
-    DetailTitle.DATA,
-    DetailTitle.ERRORS,
-    DetailTitle.SLOS,
-    DetailTitle.PLAN_CACHE,
+_TITLES_WITH_SEPARATE_SECTION = (
+    ReportLineTitle.DATABASE_CALLS,
+    ReportLineTitle.EXPECTED_ERRORS,
+    ReportLineTitle.EVENTS,
+    ReportLineTitle.DATA,
+    ReportLineTitle.ERRORS,
+    ReportLineTitle.SLOS,
+    ReportLineTitle.PLAN_CACHE,
 )
 _SLOW_STORE_FACTOR = 2.0
 """A store is highlighted if its p99 exceeds the median store's by this factor."""
@@ -180,8 +180,12 @@ def _time_chart_captions(summary: Summary) -> str:
     return "\n".join(notes)
 
 
-def _render_operations_table(total: Glance, kinds: Sequence[Glance]) -> str:
-    glances = [*kinds, replace(total, name="All")] if len(kinds) > 1 else kinds
+def _render_operations_table(overall_metrics: Glance, metrics_per_operation: Sequence[Glance]) -> str:
+    glances = (
+        [*metrics_per_operation, replace(overall_metrics, name="All")]
+        if len(metrics_per_operation) > 1
+        else metrics_per_operation
+    )
     columns = result_columns(glances)
     rows = [[escape(glance.name)] for glance in glances]
     for column in columns:
@@ -201,12 +205,14 @@ def _render_database_calls_section(summary: Summary) -> str:
         cells = [list(column) for column in zip(*cells, strict=True)]
     head, *rows = cells
     remarks = [
-        f"<p>{escape(text)}.</p>" for title, text in describe_notable_calls(summary) if title is DetailTitle.CALLS
+        f"<p>{escape(text)}.</p>"
+        for title, text in describe_notable_calls(summary)
+        if title is ReportLineTitle.DATABASE_CALLS
     ]
     remarks += [
         f"<p>{title} in {escape(text)}.</p>"
         for title, text in describe_notable_calls(summary)
-        if title is DetailTitle.EXPECTED_ERRORS
+        if title is ReportLineTitle.EXPECTED_ERRORS
     ]
     parts = [
         *_render_statements_section(summary),
@@ -300,7 +306,7 @@ def environment_section(document: Document) -> str:
         (title, text)
         for phase in document.phases
         for title, text in phase_details(phase)
-        if title not in _DETAILS_WITH_OWN_SECTION
+        if title not in _TITLES_WITH_SEPARATE_SECTION
     ]
     pairs += describe_run_context(document)
     setups = [setup for summary in document.phases if (setup := get_server_settings(summary)) is not None]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from html import escape
 from typing import TYPE_CHECKING
 
-from ycsbpy.report.formatting.detail_titles import DetailTitle
+from ycsbpy.report.formatting.detail_titles import ReportLineTitle
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -23,7 +23,7 @@ def setup_section(
     items = []
     for name, text in pairs:
         if text:
-            shown = f"<code>{escape(text)}</code>" if name is DetailTitle.COMMAND else escape(text)
+            shown = f"<code>{escape(text)}</code>" if name is ReportLineTitle.COMMAND else escape(text)
             items.append(f"<dt>{escape(name)}</dt><dd>{shown}</dd>")
     settings = " ".join(f"<code>{escape(name)}={escape(value)}</code>" for name, value in properties.items())
     items.append(f"<dt>Properties</dt><dd>{settings or empty_text}</dd>")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
-from ycsbpy.report.chart import ChartLine, Panel, render_chart
+from ycsbpy.report.chart import ChartLine, ChartPanel, render_chart
 
 if TYPE_CHECKING:
     from ycsbpy._native.recording import LatencyCounts
@@ -36,7 +36,7 @@ def percentile_chart(name: str, summary: Summary) -> str:
     if not lines:
         return ""
     end = max(line.last_x for line in lines)
-    return render_chart(name, "Latency spectrum", [Panel("Latency", lines, unit="us", log=True)], begin=0, end=end,
+    return render_chart(name, "Latency spectrum", [ChartPanel("Latency", lines, unit="us", log_scale=True)], begin=0, end=end,
                   axis="percentile")  # fmt: skip
 
 

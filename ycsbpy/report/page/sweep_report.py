@@ -8,9 +8,9 @@ from html import escape
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.measure.server_info import DatabaseSetup
-from ycsbpy.report.chart import BARS_WIDTH, ChartLine, Panel, render_chart
+from ycsbpy.report.chart import BARS_WIDTH, ChartLine, ChartPanel, render_chart
 from ycsbpy.report.formatting.caveats import format_truncated_list
-from ycsbpy.report.formatting.detail_titles import DetailTitle
+from ycsbpy.report.formatting.detail_titles import ReportLineTitle
 from ycsbpy.report.formatting.durability import (
     describe_durability,
     describe_table_layout,
@@ -24,14 +24,18 @@ from ycsbpy.report.page.setup_section import setup_section
 from ycsbpy.report.page.template import render_standalone_page
 from ycsbpy.report.sweep.server_comparison import compare_servers, server_comparison_table, server_comparison_title
 from ycsbpy.report.sweep.variants import (
-    SERVER_SETTING_NAME,
+    SERVER_COLUMN_NAME,
     WORKLOAD_SETTING_NAME,
-    Variant,
+    SweepVariant,
     get_run_environment,
     variant_name,
 )
 from ycsbpy.report.sweep.winner import ranking_metric
-from ycsbpy.report.sweep_result import build_overall_metrics_table, list_hit_ratios_and_data_rates, with_server_names
+from ycsbpy.report.sweep_result import (
+    build_overall_metrics_table,
+    list_hit_ratios_and_data_rates,
+    replace_urls_with_server_names,
+)
 from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY
 from ycsbpy.wording import format_count
 
@@ -52,7 +56,7 @@ _UNKNOWN_DURABILITY_TEXT = "not known"
 _MAX_COMMANDS_SHOWN = 5
 _MAX_TITLE_CHARS = 110
 _METRIC_TITLES = {THROUGHPUT_METRIC_KEY: "Operations per second", "p99": "p99", "p50": "p50"}
-_LOG_AXIS_MIN_RATIO = 4
+_MAX_TO_MIN_RATIO_FOR_LOG_AXIS = 4
 """The throughput axis becomes logarithmic if the highest value exceeds the lowest by this factor. On a linear axis, the
 lines of the slow variants would overlap."""
 _LINE_COLOUR_INDEXES = (0, 1, 2, 3, 4, 6, 7, 5)
@@ -63,12 +67,12 @@ class _VariantChartPoint(NamedTuple):
     """One point in a sweep's chart: the results of one tested configuration, and their x coordinate."""
 
     x_coordinate: float
-    variant: Variant
+    variant: SweepVariant
 
 
 def sweep_report(result: SweepResult) -> str:
     """Render a sweep's result as a complete HTML page."""
-    result = with_server_names(result)
+    result = replace_urls_with_server_names(result)
     size = format_count(len(result.points), "run")
     if not result.is_trend:
         size += f" of {format_count(len(result.variants), 'variant')}"
@@ -82,7 +86,7 @@ def sweep_report(result: SweepResult) -> str:
     elif len(verdicts) == 1 and len(verdicts[0]) <= _MAX_TITLE_CHARS:
         headline, verdicts = verdicts[0], []
     elif len(verdicts) == 1:  # the whole verdict follows in small print
-        decisions = result._winner_decisions  # noqa: SLF001  not part of the public API
+        decisions = result._winners_per_workload  # noqa: SLF001  not part of the public API
         summaries = (decision.summary for decision in decisions if decision.text in verdicts)
         headline = next((summary for summary in summaries if len(summary) <= _MAX_TITLE_CHARS), subject)
     parts = [
@@ -134,14 +138,14 @@ def _describe_sweep(result: SweepResult) -> str:
     if len({each.work for each in subjects}) > 1:
         named.add(WORKLOAD_SETTING_NAME)
     if len({each.database for each in subjects}) > 1:
-        named |= {"database", SERVER_SETTING_NAME}
+        named |= {"database", SERVER_COLUMN_NAME}
     varied = [name for name in result.variants[0].values if name not in named]
     if subjects and varied:
         return f"{format_report_title(subjects)}, by {join_names(varied, 'setting')}"
     return format_report_title(subjects)
 
 
-def _render_metric_vs_setting_charts(variants: Sequence[Variant]) -> list[str]:
+def _render_metric_vs_setting_charts(variants: Sequence[SweepVariant]) -> list[str]:
     """Render charts that show how each metric depends on the settings that a sweep varied.
 
     The x axis is the numeric setting with the most values. Each combination of the other settings is a line. The first
@@ -153,7 +157,7 @@ def _render_metric_vs_setting_charts(variants: Sequence[Variant]) -> list[str]:
     is_numeric = {name: all(value[:1].isdecimal() and ":" not in value for value in values[name]) for name in values}
     axis = max(values, key=lambda name: (len(values[name]) > 1, is_numeric[name], len(values[name])))
     names = values[axis]
-    groups: dict[str, list[Variant]] = {}
+    groups: dict[str, list[SweepVariant]] = {}
     for variant in variants:
         others = {name: value for name, value in variant.values.items() if name != axis}
         groups.setdefault(variant_name(others) if others else "", []).append(variant)
@@ -174,7 +178,7 @@ def _render_metric_vs_setting_charts(variants: Sequence[Variant]) -> list[str]:
             notes.append(f"A hollow {'bar' if has_bars else 'dot'} has a failed run.")
         if any(run.at_least for variant in variants for run in variant.metric_estimates_per_run(name)):
             notes.append("A lower bound has no interval.")
-        if panel.log and name == THROUGHPUT_METRIC_KEY:
+        if panel.log_scale and name == THROUGHPUT_METRIC_KEY:
             notes.append("The scale is logarithmic.")
         note = f'<p class="soft">{" ".join(notes)}</p>\n' if notes else ""
         chart = render_chart(
@@ -187,7 +191,7 @@ def _render_metric_vs_setting_charts(variants: Sequence[Variant]) -> list[str]:
     return [*charts, f"<h2>Latency against throughput</h2>\n{curves}"]
 
 
-def _latency_throughput_chart(groups: Mapping[str, Sequence[Variant]]) -> str:
+def _latency_throughput_chart(groups: Mapping[str, Sequence[SweepVariant]]) -> str:
     """Chart p99 latency against throughput, with a point per tested configuration and a line per entry of ``groups``.
 
     A run of ``ycsbpy capacity`` measures many rates. For such runs, each configuration's latest run is drawn as a whole
@@ -201,19 +205,26 @@ def _latency_throughput_chart(groups: Mapping[str, Sequence[Variant]]) -> str:
         name: [_VariantChartPoint(each.figures[THROUGHPUT_METRIC_KEY].value, each) for each in group if each.figures]
         for name, group in groups.items()
     }
-    panel = Panel("p99", _build_chart_lines(series, "p99"), unit="us", log=True, dots=True, unordered=True)
+    panel = ChartPanel(
+        "p99",
+        _build_chart_lines(series, "p99"),
+        unit="us",
+        log_scale=True,
+        show_point_markers=True,
+        allow_unsorted_points=True,
+    )
     end = 1.05 * max(variant.figures[THROUGHPUT_METRIC_KEY].value for variant in variants)
     return render_chart("rates", "Latency against throughput", [panel], begin=0, end=end, axis="rate")
 
 
-def _render_trend_section(variants: Sequence[Variant]) -> str:
+def _render_trend_section(variants: Sequence[SweepVariant]) -> str:
     """Render charts of throughput and latency by run date; empty if no configuration was run more than once."""
     series = {}
     for variant in variants:
         if len(variant.points) > 1 and variant.figures:
             title = variant.name if variant.values else ""
             series[title] = [
-                _VariantChartPoint(run.started_s, Variant({}, (run,))) for run in variant.points if run.started_s
+                _VariantChartPoint(run.started_s, SweepVariant({}, (run,))) for run in variant.points if run.started_s
             ]
     dates = [dot.x_coordinate for dots in series.values() for dot in dots]
     if not dates:
@@ -224,15 +235,15 @@ def _render_trend_section(variants: Sequence[Variant]) -> str:
     return f'<h2>Trend</h2>\n<p class="soft">Each dot is a run, with its 95 % interval.</p>\n{chart}'
 
 
-def _build_metric_panel(series: _ChartPointsByLine, name: str, *, bars: bool = False) -> Panel:
+def _build_metric_panel(series: _ChartPointsByLine, name: str, *, bars: bool = False) -> ChartPanel:
     lines = _build_chart_lines(
         {title: sorted(dots, key=lambda dot: dot.x_coordinate) for title, dots in series.items()}, name
     )
     if name != THROUGHPUT_METRIC_KEY:
-        return Panel(name, lines, unit="us", log=not bars, dots=True, bars=bars)
+        return ChartPanel(name, lines, unit="us", log_scale=not bars, show_point_markers=True, bars=bars)
     rates = [rate for line in lines for _, rate in line.points if rate]
-    is_wide = not bars and len(lines) > 1 and bool(rates) and max(rates) > _LOG_AXIS_MIN_RATIO * min(rates)
-    return Panel(_METRIC_TITLES[name], lines, log=is_wide, dots=True, bars=bars)
+    is_wide = not bars and len(lines) > 1 and bool(rates) and max(rates) > _MAX_TO_MIN_RATIO_FOR_LOG_AXIS * min(rates)
+    return ChartPanel(_METRIC_TITLES[name], lines, log_scale=is_wide, show_point_markers=True, bars=bars)
 
 
 def _build_chart_lines(series: _ChartPointsByLine, name: str) -> list[ChartLine]:
@@ -255,7 +266,7 @@ def _build_chart_lines(series: _ChartPointsByLine, name: str) -> list[ChartLine]
     return lines
 
 
-def _render_durability_section(rows: Sequence[Variant]) -> str:
+def _render_durability_section(rows: Sequence[SweepVariant]) -> str:
     """Render the section "Durability": when each server acknowledges a write, and with which settings."""
     names: dict[tuple[str, str, str], list[str]] = {}
     for row in rows:
@@ -278,7 +289,7 @@ def _render_durability_section(rows: Sequence[Variant]) -> str:
     return f"<h2>Durability</h2>\n{render_table(head, cells, css_class='servers', text_columns=3)}"
 
 
-def _render_bottlenecks_section(rows: Sequence[Variant]) -> str:
+def _render_bottlenecks_section(rows: Sequence[SweepVariant]) -> str:
     names: dict[str, list[str]] = {}
     for row in rows:
         for point in [point for point in row.points if point.limit == row.limit][-1:]:
@@ -301,24 +312,24 @@ def _render_environment_section(result: SweepResult) -> str:
     if not points:
         return ""
     ends = (f"{datetime.fromtimestamp(point.started_s, UTC):%Y-%m-%d %H:%M}" for point in (points[0], points[-1]))
-    found: dict[str, dict[str, None]] = {title: {} for title in (DetailTitle.COMMAND, DetailTitle.SERVER)}
+    found: dict[str, dict[str, None]] = {title: {} for title in (ReportLineTitle.COMMAND, ReportLineTitle.SERVER)}
     for point in points:
         for title, text in get_run_environment(point).environment_details:
-            if title == DetailTitle.CLUSTER:
-                found[DetailTitle.SERVER][f"TiKV: {text}"] = None
+            if title == ReportLineTitle.CLUSTER:
+                found[ReportLineTitle.SERVER][f"TiKV: {text}"] = None
             elif (
-                title in (DetailTitle.DRIVER, DetailTitle.CLIENT_LIBRARY)
+                title in (ReportLineTitle.DRIVER, ReportLineTitle.CLIENT_LIBRARY)
                 and get_run_environment(point).client_engine.engine == "native"
             ):
                 # The library only prepared the table.
-                found.setdefault(DetailTitle.DRIVER, {})["ycsbpy's native engine"] = None
+                found.setdefault(ReportLineTitle.DRIVER, {})["ycsbpy's native engine"] = None
             else:
                 found.setdefault(title, {})[text] = None
     pairs = [("Date", f"{' to '.join(dict.fromkeys(ends))} UTC")]
     for title, texts in found.items():
-        if title in (DetailTitle.DRIVER, DetailTitle.CLIENT_LIBRARY):
+        if title in (ReportLineTitle.DRIVER, ReportLineTitle.CLIENT_LIBRARY):
             pairs.append((title, "; ".join(filter(None, texts))))
-        elif title != DetailTitle.COMMAND or len(texts) <= _MAX_COMMANDS_SHOWN:
+        elif title != ReportLineTitle.COMMAND or len(texts) <= _MAX_COMMANDS_SHOWN:
             pairs += [(title, text) for text in texts]
     first, *others = (get_run_environment(point).properties for point in points)
     shared = {name: text for name, text in first.items() if all(other.get(name) == text for other in others)}

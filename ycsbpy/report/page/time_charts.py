@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.windows import Window, without_short_end
-from ycsbpy.report.chart import ChartLine, EventMarker, Panel, ReferenceLine, render_chart
+from ycsbpy.report.chart import ChartLine, ChartPanel, EventMarker, ReferenceLine, render_chart
 from ycsbpy.report.formatting.table_regions import get_region_counts
 
 if TYPE_CHECKING:
@@ -66,7 +66,7 @@ def _midpoint_s(window: Window) -> float:
     return (window.start_ns + window.end_ns) / 2 / NS_PER_SECOND
 
 
-def _throughput_panel(summary: Summary, windows: Sequence[Window]) -> Panel:
+def _throughput_panel(summary: Summary, windows: Sequence[Window]) -> ChartPanel:
     sizes = summary.block_sizes
     batch = 1 if sizes else summary.batch
     points = [(_midpoint_s(window), batch * window.glance(block_sizes=sizes).rate) for window in windows]
@@ -77,10 +77,12 @@ def _throughput_panel(summary: Summary, windows: Sequence[Window]) -> Panel:
         lines.append(ChartLine("target", targets, "target dashed", legend_value=summary.target))
     elif summary.target is not None:
         levels.append(ReferenceLine(summary.target, "target"))
-    return Panel("Records per second" if sizes else "Operations per second", lines, filled=True, reference_lines=levels)
+    return ChartPanel(
+        "Records per second" if sizes else "Operations per second", lines, fill_below_line=True, reference_lines=levels
+    )
 
 
-def _latency_panel(kind: str, summary: Summary, windows: Sequence[Window]) -> Panel:
+def _latency_panel(kind: str, summary: Summary, windows: Sequence[Window]) -> ChartPanel:
     glance = summary.glance(kind)
     totals = {"p50": glance.p50_ns, "p99": glance.p99_ns}
     if glance.count >= _MIN_OPERATIONS_FOR_P999 * len(windows):
@@ -100,7 +102,7 @@ def _latency_panel(kind: str, summary: Summary, windows: Sequence[Window]) -> Pa
         for verdict in summary.objectives
         if verdict.objective.kind == kind and verdict.objective.figure.startswith("p")
     ]
-    return Panel(f"{kind} latency", lines, unit="us", log=True, reference_lines=levels)
+    return ChartPanel(f"{kind} latency", lines, unit="us", log_scale=True, reference_lines=levels)
 
 
 def _percentile_over_time_us(
@@ -110,7 +112,7 @@ def _percentile_over_time_us(
     return [(at, each.value_at_percentile(percentile) / 1e3 if each and each.total else None) for at, each in counts]
 
 
-def _errors_panel(windows: Sequence[Window]) -> Panel:
+def _errors_panel(windows: Sequence[Window]) -> ChartPanel:
     """Return the panel of unsuccessful operations per second. It has no lines if all operations succeeded."""
     names = sorted({name for window in windows for name in window.series if not is_successful(name)})
     lines = []
@@ -118,10 +120,10 @@ def _errors_panel(windows: Sequence[Window]) -> Panel:
         counts = [series.count if (series := window.get(name)) else 0 for window in windows]
         rates = [(_midpoint_s(window), count / window.seconds) for window, count in zip(windows, counts, strict=True)]
         lines.append(ChartLine(name.replace("-", " ").replace("_", " ").lower(), rates, colour))
-    return Panel("Errors per second", lines)
+    return ChartPanel("Errors per second", lines)
 
 
-def _store_latency_panel(windows: Sequence[Window]) -> Panel:
+def _store_latency_panel(windows: Sequence[Window]) -> ChartPanel:
     """Return the panel with each store's p99 service time for the Regions that it leads."""
     lines = []
     for colour, store in enumerate(sorted({store for window in windows for store in window.stores})):
@@ -129,10 +131,10 @@ def _store_latency_panel(windows: Sequence[Window]) -> Panel:
             (_midpoint_s(window), part.service if (part := window.stores.get(store)) else None) for window in windows
         ]
         lines.append(ChartLine(f"store {store}", _percentile_over_time_us(counts, 99.0), colour))
-    return Panel("p99 of each leader store", lines, unit="us", log=True)
+    return ChartPanel("p99 of each leader store", lines, unit="us", log_scale=True)
 
 
-def _store_metrics_panels(summary: Summary, windows: Sequence[Window]) -> list[Panel]:
+def _store_metrics_panels(summary: Summary, windows: Sequence[Window]) -> list[ChartPanel]:
     """Return charts of each TiKV store's Region counts, CPU use and Raft log sync time, with one colour per store."""
     if summary.diagnosis is None or summary.diagnosis.rate != summary.throughput:  # from another search step
         return []
@@ -157,10 +159,10 @@ def _store_metrics_panels(summary: Summary, windows: Sequence[Window]) -> list[P
         held.append(ChartLine(name, [(at, each.replicas.get(store_id, 0)) for at, each in steps], colour))
         led.append(ChartLine(name, [(at, each.leaders.get(store_id, 0)) for at, each in steps], colour))
     return [
-        Panel("Regions of the tables on each store", held, stepped=True),
-        Panel("Regions that each store leads", led, stepped=True),
-        Panel("CPU of each store, in % of a core", cpu, dots=dots),
-        Panel("Mean sync of the Raft log", syncs, unit="us", dots=dots),
+        ChartPanel("Regions of the tables on each store", held, stepped=True),
+        ChartPanel("Regions that each store leads", led, stepped=True),
+        ChartPanel("CPU of each store, in % of a core", cpu, show_point_markers=dots),
+        ChartPanel("Mean sync of the Raft log", syncs, unit="us", show_point_markers=dots),
     ]
 
 

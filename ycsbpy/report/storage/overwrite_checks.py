@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "SWEEP_STATE_FILE_LABEL",
-    "LabelledFile",
+    "PathWithDescription",
     "check_no_overwrites",
     "check_outputs_safe_to_write",
     "is_same_file",
@@ -44,7 +44,7 @@ They are recognised by content, because their paths need not appear on the comma
 _CONTENT_DETECTION_BYTES = 1 << 14
 
 
-class LabelledFile(NamedTuple):
+class PathWithDescription(NamedTuple):
     """A file's path, and the label by which error messages refer to it, such as ``the JSON report``.
 
     For a file that is read, the path ``-`` means standard input.
@@ -54,14 +54,14 @@ class LabelledFile(NamedTuple):
     path: str
 
 
-def label_files(label: str, *paths: FileName) -> list[LabelledFile]:
+def label_files(label: str, *paths: FileName) -> list[PathWithDescription]:
     """Pair each non-empty path with a label for error messages, such as ``the JSON report``."""
-    return [LabelledFile(label, os.fspath(path)) for path in paths if path]
+    return [PathWithDescription(label, os.fspath(path)) for path in paths if path]
 
 
 def list_report_files(
     json_file: FileName, html_file: FileName = None, junit_file: FileName = None
-) -> list[LabelledFile]:
+) -> list[PathWithDescription]:
     """Return a command's JSON, HTML and JUnit output files, each with a label for error messages."""
     return [
         *label_files("the JSON report", json_file),
@@ -70,7 +70,7 @@ def list_report_files(
     ]
 
 
-def check_outputs_safe_to_write(inputs: Iterable[LabelledFile], outputs: Iterable[LabelledFile]) -> None:
+def check_outputs_safe_to_write(inputs: Iterable[PathWithDescription], outputs: Iterable[PathWithDescription]) -> None:
     """Raise ``UsageError`` if an output is not writable, or would overwrite an input or another output."""
     outputs = list(outputs)
     check_no_overwrites(inputs, outputs)
@@ -78,11 +78,11 @@ def check_outputs_safe_to_write(inputs: Iterable[LabelledFile], outputs: Iterabl
         check_writable(output.path)
 
 
-def check_no_overwrites(inputs: Iterable[LabelledFile], outputs: Iterable[LabelledFile]) -> None:
+def check_no_overwrites(inputs: Iterable[PathWithDescription], outputs: Iterable[PathWithDescription]) -> None:
     """Raise ``UsageError`` if an output would overwrite an input, another output, or redirected stdout or stderr."""
     read = {_existing_file_id(0 if file.path == "-" else _resolve_input_path(file.path)): file for file in inputs}
     printed = {_existing_file_id(descriptor): name for name, descriptor in _STANDARD_STREAM_FDS.items()}
-    written: dict[Hashable, LabelledFile] = {}
+    written: dict[Hashable, PathWithDescription] = {}
     for output in outputs:
         identity, name = _output_file_id(output.path), printable(output.path)
         if identity is None:
@@ -111,7 +111,7 @@ def is_same_file(read: str, written: str) -> bool:
     return identity is not None and identity == _output_file_id(written)
 
 
-def _describe_file_for_error(file: LabelledFile, output: LabelledFile) -> str:
+def _describe_file_for_error(file: PathWithDescription, output: PathWithDescription) -> str:
     if file.path in (output.path, "-"):
         return file.error_message_label
     return f"{file.error_message_label} ({printable(file.path)})"

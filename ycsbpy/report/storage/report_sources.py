@@ -17,15 +17,15 @@ from ycsbpy.report.named_document import NamedReport
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-__all__ = ["Source", "Sources", "keep_only_folders", "read_reports"]
+__all__ = ["ReportSource", "ReportSources", "keep_only_folders", "read_reports"]
 
-Source = str | os.PathLike[str] | Document | Summary
-Sources = Source | Sequence[Source]
+ReportSource = str | os.PathLike[str] | Document | Summary
+ReportSources = ReportSource | Sequence[ReportSource]
 
 _REPORT_SIGNATURE_PATTERN = re.compile(rb'"tool":\s*"ycsbpy"')
 
 
-def read_reports(sources: Sources, name: str = "run") -> Iterator[NamedReport]:
+def read_reports(sources: ReportSources, name: str = "run") -> Iterator[NamedReport]:
     """Read reports one by one from files, folders and in-memory results. Raises ``UsageError``.
 
     JSON files in a folder that are not reports are skipped. In-memory results are labelled ``name``.
@@ -45,7 +45,7 @@ def read_reports(sources: Sources, name: str = "run") -> Iterator[NamedReport]:
             yield NamedReport(os.fspath(source), read_document(os.fspath(source)))
 
 
-def keep_only_folders(sources: Sources) -> tuple[str, ...]:
+def keep_only_folders(sources: ReportSources) -> tuple[str, ...]:
     """Return the folder paths in ``sources``, skipping files and in-memory results."""
     paths = [os.fspath(source) for source in _as_sequence(sources) if isinstance(source, str | os.PathLike)]
     return tuple(filter(os.path.isdir, paths))
@@ -66,7 +66,7 @@ def _wrap_in_document(summary: Summary) -> Document:
     )
 
 
-def _as_sequence(sources: Sources) -> Sequence[Source]:
+def _as_sequence(sources: ReportSources) -> Sequence[ReportSource]:
     return sources if isinstance(sources, Sequence) and not isinstance(sources, str) else [sources]
 
 

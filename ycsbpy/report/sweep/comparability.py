@@ -11,7 +11,7 @@ from ycsbpy.config.settings import PROPORTION_PROPERTIES
 from ycsbpy.report.formatting.caveats import hit_ratio_mismatch_warning
 from ycsbpy.report.named_document import differing_settings
 from ycsbpy.report.sweep.variants import (
-    SERVER_SETTING_NAME,
+    SERVER_COLUMN_NAME,
     SIGNIFICANCE_LEVEL,
     WORKLOAD_SETTING_NAME,
     get_run_environment,
@@ -23,13 +23,13 @@ from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, THROUGHPUT_P_VAL
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.report.sweep.variants import Variant
+    from ycsbpy.report.sweep.variants import SweepVariant
 
 __all__ = [
     "DATA_SIZE_PROPERTIES",
     "bonferroni_significance_level",
     "describe_workload_mismatch",
-    "estimate_pooled_noise",
+    "estimate_run_to_run_variance",
     "find_equivalent_variants",
     "find_varied_server_setting",
     "group_by_workload_and_size",
@@ -49,7 +49,7 @@ _WORKLOAD_DEFINING_PROPERTIES = {
 DATA_SIZE_PROPERTIES = {"recordcount", "fieldcount", "fieldlength", "minfieldlength", "fieldlengthdistribution"}
 
 
-def group_by_workload_and_size(variants: Sequence[Variant]) -> list[list[Variant]]:
+def group_by_workload_and_size(variants: Sequence[SweepVariant]) -> list[list[SweepVariant]]:
     """Group the tested configurations, so that each group ran the same workload on the same amount of data."""
     points = [variant.points[-1] for variant in variants]
     defining = _WORKLOAD_DEFINING_PROPERTIES.union(
@@ -57,7 +57,7 @@ def group_by_workload_and_size(variants: Sequence[Variant]) -> list[list[Variant
     )
     names = differing_settings([point.settings for point in points])
     names = [name for name in names if name in defining or name.startswith("weight.")]
-    groups: dict[object, list[Variant]] = {}
+    groups: dict[object, list[SweepVariant]] = {}
     for variant, point in zip(variants, points, strict=True):
         values = (
             (name, point.settings.get(name)) for name in names if name not in get_run_environment(point).unused_settings
@@ -66,7 +66,7 @@ def group_by_workload_and_size(variants: Sequence[Variant]) -> list[list[Variant
     return list(groups.values())
 
 
-def describe_workload_mismatch(variants: Sequence[Variant]) -> str:
+def describe_workload_mismatch(variants: Sequence[SweepVariant]) -> str:
     """Explain why these runs of one workload cannot be compared fairly; empty if they can.
 
     The possible reasons are different SQL, and different rates of "row not found" results.
@@ -78,7 +78,7 @@ def describe_workload_mismatch(variants: Sequence[Variant]) -> str:
     )
 
 
-def find_equivalent_variants(variants: Sequence[Variant]) -> dict[str, str]:
+def find_equivalent_variants(variants: Sequence[SweepVariant]) -> dict[str, str]:
     """Find the tested configurations that differ from another one only in settings that had no effect.
 
     Return a mapping from each such configuration's name to an explanation.
@@ -102,17 +102,17 @@ def find_equivalent_variants(variants: Sequence[Variant]) -> dict[str, str]:
     return found
 
 
-def find_varied_server_setting(variants: Sequence[Variant]) -> str:
+def find_varied_server_setting(variants: Sequence[SweepVariant]) -> str:
     """Return the sweep parameter that switches between servers, such as ``database``; empty if there is none."""
     varied = differing_settings([variant.values for variant in variants])
     names = [
-        name for name in varied if name in ("database", SERVER_SETTING_NAME) or name.endswith((".pd", ".host", ".port"))
+        name for name in varied if name in ("database", SERVER_COLUMN_NAME) or name.endswith((".pd", ".host", ".port"))
     ]
     names += [name for name in varied if name.startswith("env.")]  # --before may install each version in turn
     return next(iter(names), "")
 
 
-def pair_with_baseline_server(variants: Sequence[Variant]) -> list[tuple[Variant, Variant]]:
+def pair_with_baseline_server(variants: Sequence[SweepVariant]) -> list[tuple[SweepVariant, SweepVariant]]:
     """Return (baseline, other) pairs of configurations that differ only in the server.
 
     The server of the first configuration is the baseline.
@@ -124,7 +124,7 @@ def pair_with_baseline_server(variants: Sequence[Variant]) -> list[tuple[Variant
     return [(old, new) for old, new in pairs if old is not new]
 
 
-def bonferroni_significance_level(variants: Sequence[Variant], metric: str) -> float:
+def bonferroni_significance_level(variants: Sequence[SweepVariant], metric: str) -> float:
     """Return the p-value threshold for a difference in ``metric`` between two servers.
 
     The threshold is divided by the number of such comparisons among ``variants`` (Bonferroni's correction).
@@ -133,10 +133,10 @@ def bonferroni_significance_level(variants: Sequence[Variant], metric: str) -> f
     return level / pairs if (pairs := len(pair_with_baseline_server(variants))) else SIGNIFICANCE_LEVEL
 
 
-def estimate_pooled_noise(variants: Sequence[Variant], metric: str) -> PooledRunToRunVariance:
+def estimate_run_to_run_variance(variants: Sequence[SweepVariant], metric: str) -> PooledRunToRunVariance:
     """Estimate how much a metric varies between repeated runs, pooled over all tested configurations."""
     variable = find_varied_server_setting(variants)
-    rows: dict[str, list[Variant]] = {}
+    rows: dict[str, list[SweepVariant]] = {}
     for variant in variants:
         rows.setdefault(variant_name({**variant.values, variable: ""}), []).append(variant)
     return PooledRunToRunVariance(
@@ -144,6 +144,6 @@ def estimate_pooled_noise(variants: Sequence[Variant], metric: str) -> PooledRun
     )
 
 
-def throughput_metric_name(variants: Sequence[Variant]) -> str:
+def throughput_metric_name(variants: Sequence[SweepVariant]) -> str:
     """Choose the throughput metric: ``tpmc`` if all results have it, or else ``rate`` (operations per second)."""
     return "tpmc" if {"tpmc" in each.figures for each in variants if each.figures} == {True} else THROUGHPUT_METRIC_KEY

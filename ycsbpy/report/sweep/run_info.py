@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.report.comparison.scenario_changes import workload_defining_parameters
-from ycsbpy.report.comparison.statement_changes import find_bottleneck_command
+from ycsbpy.report.comparison.statement_changes import find_most_expensive_command
 from ycsbpy.report.comparison.unused_settings import unused_settings
 from ycsbpy.report.formatting.caveats import ClientEngineInfo, HitRatio, is_limited_by_client
-from ycsbpy.report.formatting.detail_titles import DetailTitle
+from ycsbpy.report.formatting.detail_titles import ReportLineTitle
 from ycsbpy.report.formatting.details import describe_measured_server
 from ycsbpy.report.formatting.diagnosis import describe_missing_diagnosis_data
 from ycsbpy.report.formatting.durability import get_server_settings, has_writes
@@ -37,7 +37,7 @@ class RunInfo:
     """The server, the client's machine and the command, as pairs of a title and a text."""
     properties: Mapping[str, str] = field(default_factory=dict)
     """The run's properties that differ from their defaults."""
-    calls: CallCounts | None = None
+    database_call_counts: CallCounts | None = None
     """The database call statistics, summed over all of a scenario's operations; ``None`` for other workloads."""
     duration_s: float = 0.0
     operation_count: int = 0
@@ -65,11 +65,11 @@ class RunInfo:
             is_limited_by_client=is_limited_by_client(named),
             environment_details=setup,
             properties=document.config,
-            calls=sum(run.calls.values(), CallCounts()) if run.calls else None,
+            database_call_counts=sum(run.calls.values(), CallCounts()) if run.calls else None,
             duration_s=run.seconds,
             operation_count=run.accounting.done,
             hit_ratio=HitRatio.from_summary(run),
-            blocking_command=find_bottleneck_command(run),
+            blocking_command=find_most_expensive_command(run),
             server_settings=get_server_settings(run),
             has_writes=has_writes(run),
             incomplete_diagnosis_reason=describe_missing_diagnosis_data(run),
@@ -86,12 +86,12 @@ def describe_client_environment(document: Document) -> list[tuple[str, str]]:
     cpus = format_count(environment["cpus"], "CPU") if "cpus" in environment else ""
     versions = {"Python": environment.get("python"), **environment.get("versions", {})}
     return [
-        (DetailTitle.DRIVER, document.driver.get("name", "")),
-        (DetailTitle.CLIENT_LIBRARY, document.driver.get("client", "") if "server" in document.driver else ""),
+        (ReportLineTitle.DRIVER, document.driver.get("name", "")),
+        (ReportLineTitle.CLIENT_LIBRARY, document.driver.get("client", "") if "server" in document.driver else ""),
         ("Machine", ", ".join(filter(None, (environment.get("hostname"), cpus, environment.get("system"))))),
         ("Versions", ", ".join(f"{name} {version}" for name, version in versions.items() if version)),
         (
-            DetailTitle.COMMAND,
+            ReportLineTitle.COMMAND,
             shlex.join(["ycsbpy", *environment["arguments"]]) if environment.get("arguments") else "",
         ),
     ]

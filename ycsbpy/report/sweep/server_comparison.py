@@ -10,21 +10,21 @@ from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.report.comparison.rows import (
     format_change_verdict,
     format_confidence_interval,
-    format_largest_plausible_change,
+    format_largest_confidence_bound,
     format_percent_change,
 )
 from ycsbpy.report.named_document import differing_settings
 from ycsbpy.report.sweep.comparability import (
     bonferroni_significance_level,
     describe_workload_mismatch,
-    estimate_pooled_noise,
+    estimate_run_to_run_variance,
     find_equivalent_variants,
     find_varied_server_setting,
     group_by_workload_and_size,
     pair_with_baseline_server,
     throughput_metric_name,
 )
-from ycsbpy.report.sweep.variants import Variant, format_metric, variant_name
+from ycsbpy.report.sweep.variants import SweepVariant, format_metric, variant_name
 from ycsbpy.report.sweep.winner import select_client_limited_variants
 from ycsbpy.statistics.comparison import (
     THROUGHPUT_METRIC_KEY,
@@ -49,14 +49,14 @@ __all__ = [
 class ServerComparison(NamedTuple):
     """The comparison of one metric between two servers that ran with otherwise equal settings.
 
-    - ``varied_setting``: the name of the sweep setting in which ``old`` and ``new`` differ.
+    - ``varied_setting``: the name of the sweep setting in which ``old_server_results`` and ``new_server_results`` differ.
     - ``metric_change``: the measured change; ``None`` if the runs cannot be compared.
     - ``verdict``: the conclusion in words, or the reason why the runs cannot be compared.
     """
 
     varied_setting: str
-    old: Variant
-    new: Variant
+    old_server_results: SweepVariant
+    new_server_results: SweepVariant
     metric: str
     metric_change: MetricChange | None
     verdict: str
@@ -65,17 +65,20 @@ class ServerComparison(NamedTuple):
     def is_shown_in_table(self) -> bool:
         """Whether the server comparison table shows this metric. It shows p95, and either tpmC or operations per
         second."""
-        return self.metric in (throughput_metric_name([self.old, self.new]), "p95")
+        return self.metric in (throughput_metric_name([self.old_server_results, self.new_server_results]), "p95")
 
 
-def compare_servers(variants: Sequence[Variant]) -> list[ServerComparison]:
+def compare_servers(variants: Sequence[SweepVariant]) -> list[ServerComparison]:
     """Compare each server's throughput and p95 with the first server's; empty if only one server was tested."""
     variable, pairs = find_varied_server_setting(variants), pair_with_baseline_server(variants)
     with_tpmc = [pair for pair in pairs if throughput_metric_name(pair) == "tpmc"]
     changes = []
     for metric, compared in ((THROUGHPUT_METRIC_KEY, pairs), ("tpmc", with_tpmc), ("p95", pairs)):
         if compared:
-            level, noise = bonferroni_significance_level(variants, metric), estimate_pooled_noise(variants, metric)
+            level, noise = (
+                bonferroni_significance_level(variants, metric),
+                estimate_run_to_run_variance(variants, metric),
+            )
             for old, new in compared:
                 changes.append(
                     ServerComparison(variable, old, new, metric, *_compare_variants(old, new, metric, level, noise))
@@ -84,7 +87,7 @@ def compare_servers(variants: Sequence[Variant]) -> list[ServerComparison]:
 
 
 def _compare_variants(
-    old: Variant, new: Variant, metric: str, level: float, noise: PooledRunToRunVariance
+    old: SweepVariant, new: SweepVariant, metric: str, level: float, noise: PooledRunToRunVariance
 ) -> tuple[MetricChange | None, str]:
     if old.failures or new.failures:
         return None, "failed"
@@ -110,10 +113,10 @@ def _compare_variants(
 def server_comparison_title(changes: Sequence[ServerComparison]) -> str:
     """Return a title that names the compared servers: ``db2 (new) against db1 (old)``."""
     variable = changes[0].varied_setting
-    new = ", ".join(dict.fromkeys(row.new.values[variable] for row in changes))
+    new = ", ".join(dict.fromkeys(row.new_server_results.values[variable] for row in changes))
     return (
         f"{variant_name({variable: new})} (new) against "
-        f"{variant_name({variable: changes[0].old.values[variable]})} (old)"
+        f"{variant_name({variable: changes[0].old_server_results.values[variable]})} (old)"
     )
 
 
@@ -129,7 +132,7 @@ def summarize_server_comparisons(changes: Sequence[ServerComparison]) -> Iterato
             if same := [
                 row.metric_change for row in rows if row.metric_change and row.verdict == PerformanceVerdict.SAME.value
             ]:
-                counts[f"within ±{format_largest_plausible_change(*same)}"] = counts.pop(PerformanceVerdict.SAME.value)
+                counts[f"within ±{format_largest_confidence_bound(*same)}"] = counts.pop(PerformanceVerdict.SAME.value)
             worst_first = sorted(
                 counts, key=lambda verdict: (verdict != "failed", verdict != PerformanceVerdict.SLOWER.value)
             )
@@ -144,21 +147,22 @@ def server_comparison_table(changes: Sequence[ServerComparison]) -> list[list[st
 
     The first row is the header. A metric with several rows gets a subheading.
     """
-    names = differing_settings([row.new.values for row in changes])
-    names = [name for name in changes[0].new.values if name in names]  # in the user's order
+    names = differing_settings([row.new_server_results.values for row in changes])
+    names = [name for name in changes[0].new_server_results.values if name in names]  # in the user's order
     table = [[", ".join(names), "old", "new", "change", "95% interval", "verdict"]]
     for title, rows in _group_by_metric(changes).items():
         if names:
             table.append([title, "", "", "", "", ""])
         table += (
-            [", ".join(row.new.values[name] for name in names) or title, *_format_comparison_cells(row)] for row in rows
+            [", ".join(row.new_server_results.values[name] for name in names) or title, *_format_comparison_cells(row)]
+            for row in rows
         )
     return table
 
 
 def _format_comparison_cells(row: ServerComparison) -> list[str]:
     if (change := row.metric_change) is None:
-        sides = (side.figures.get(row.metric) for side in (row.old, row.new))
+        sides = (side.figures.get(row.metric) for side in (row.old_server_results, row.new_server_results))
         return [*(format_metric(row.metric, each.value) if each else "-" for each in sides), "", "", row.verdict]
     return [
         *(format_metric(row.metric, value) for value in (change.old, change.new)),
@@ -170,7 +174,9 @@ def _format_comparison_cells(row: ServerComparison) -> list[str]:
 
 def _group_by_metric(changes: Sequence[ServerComparison]) -> dict[str, list[ServerComparison]]:
     """Group the rows of the server comparison table under metric headings, such as ``TPS`` and ``p95``."""
-    measured = [side.figures for row in changes for side in (row.old, row.new) if side.figures]
+    measured = [
+        side.figures for row in changes for side in (row.old_server_results, row.new_server_results) if side.figures
+    ]
     titles = {
         **THROUGHPUT_TITLES,
         THROUGHPUT_METRIC_KEY: "TPS" if measured and all("tps" in metrics for metrics in measured) else "Throughput",

@@ -31,11 +31,11 @@ if TYPE_CHECKING:
     from ycsbpy.statistics.comparison import Estimate, IntervalEstimate
 
 __all__ = [
-    "SERVER_SETTING_NAME",
+    "SERVER_COLUMN_NAME",
     "SIGNIFICANCE_LEVEL",
     "WORKLOAD_SETTING_NAME",
     "SweepRunResult",
-    "Variant",
+    "SweepVariant",
     "format_metric",
     "get_run_environment",
     "group_into_variants",
@@ -44,7 +44,7 @@ __all__ = [
 ]
 
 WORKLOAD_SETTING_NAME = "workload"
-SERVER_SETTING_NAME = "server"
+SERVER_COLUMN_NAME = "server"
 """The heading of the column that lists server names, such as ``MariaDB 10.11``, in a sweep over several databases."""
 _PERCENTILES = (50.0, 99.0, 99.9)
 SIGNIFICANCE_LEVEL = 0.05
@@ -162,7 +162,7 @@ def _find_bottleneck(named: NamedReport) -> tuple[str, str]:
 
 
 @dataclass(frozen=True)
-class Variant:
+class SweepVariant:
     """The results for one combination of a sweep's varied settings.
 
     ``values`` has the settings, and ``points`` has the result of each repetition. ``missing`` counts the repetitions
@@ -221,18 +221,18 @@ def format_metric(name: str, value: float) -> str:
     return format_rate(value) if name == THROUGHPUT_METRIC_KEY or name in THROUGHPUT_TITLES else format_latency(value)
 
 
-def has_sql_changed_between_runs(variants: Sequence[Variant]) -> bool:
+def has_sql_changed_between_runs(variants: Sequence[SweepVariant]) -> bool:
     """Whether the runs were made with ycsbpy releases that send different SQL for the same built-in scenario."""
     return bool(changed_statement_warnings([point.settings for variant in variants for point in variant.points]))
 
 
 def variant_name(values: Mapping[str, str]) -> str:
     """Build a configuration's display name from its settings, such as ``workload=a threadcount=8``."""
-    words = (value if name in ("label", SERVER_SETTING_NAME) else f"{name}={value}" for name, value in values.items())
+    words = (value if name in ("label", SERVER_COLUMN_NAME) else f"{name}={value}" for name, value in values.items())
     return " ".join(words) or "all runs"
 
 
-def group_into_variants(points: Sequence[SweepRunResult]) -> tuple[Variant, ...]:
+def group_into_variants(points: Sequence[SweepRunResult]) -> tuple[SweepVariant, ...]:
     """Group the runs that have equal settings.
 
     Runs are also grouped by the user's labels, such as ``before`` and ``after``. If any label occurs only once, labels
@@ -260,7 +260,7 @@ def group_into_variants(points: Sequence[SweepRunResult]) -> tuple[Variant, ...]
         names = ["label"]
     runs = groups(names)
     in_order = sorted(runs, key=lambda values: [_number_or_zero(value) for value in values])
-    return tuple(Variant(dict(zip(names, values, strict=True)), tuple(runs[values])) for values in in_order)
+    return tuple(SweepVariant(dict(zip(names, values, strict=True)), tuple(runs[values])) for values in in_order)
 
 
 def _number_or_zero(text: str) -> float:

@@ -12,12 +12,12 @@ from ycsbpy.report.named_document import differing_settings
 from ycsbpy.report.sweep.comparability import (
     bonferroni_significance_level,
     describe_workload_mismatch,
-    estimate_pooled_noise,
+    estimate_run_to_run_variance,
     find_equivalent_variants,
     group_by_workload_and_size,
     throughput_metric_name,
 )
-from ycsbpy.report.sweep.variants import SIGNIFICANCE_LEVEL, Variant, get_run_environment, variant_name
+from ycsbpy.report.sweep.variants import SIGNIFICANCE_LEVEL, SweepVariant, get_run_environment, variant_name
 from ycsbpy.statistics.comparison import (
     THROUGHPUT_METRIC_KEY,
     MetricChange,
@@ -40,7 +40,7 @@ class WinnerDecision(NamedTuple):
     ``best`` is the winner, or ``None`` if no variant is significantly ahead.
     """
 
-    best: Variant | None
+    best: SweepVariant | None
     summary: str
     """The outcome in words, such as ``Best throughput: threadcount=32``."""
     detail: str = ""
@@ -54,7 +54,7 @@ class WinnerDecision(NamedTuple):
         return f"{self.summary} ({self.detail})" if self.detail else self.summary
 
 
-def pick_winners(variants: Sequence[Variant]) -> Iterator[WinnerDecision]:
+def pick_winners(variants: Sequence[SweepVariant]) -> Iterator[WinnerDecision]:
     """Pick the fastest configuration for each workload and data size.
 
     Configurations are ranked by throughput, or by p99 latency if all have the same target rate. Those with a failed run
@@ -66,53 +66,61 @@ def pick_winners(variants: Sequence[Variant]) -> Iterator[WinnerDecision]:
         title = _metric_title(ranking_metric(measured))
         yield WinnerDecision(None, f"No best {title}: the variants are different tests or data sizes")
     varied = differing_settings([variant.values for variant in measured])
-    contests = [rivals for rivals in contests if len(rivals) > 1]
-    noise_of = cache(partial(estimate_pooled_noise, variants))
-    for rivals in contests:
-        within = differing_settings([variant.values for variant in rivals])
-        test = {name: value for name, value in rivals[0].values.items() if name in varied and name not in within}
-        level = 2 * SIGNIFICANCE_LEVEL / len(rivals) / len(contests)  # any variant of any test could be ahead by chance
-        metric = throughput_metric_name(rivals) if ranking_metric(rivals) == THROUGHPUT_METRIC_KEY else "p99"
+    contests = [candidates for candidates in contests if len(candidates) > 1]
+    noise_of = cache(partial(estimate_run_to_run_variance, variants))
+    for candidates in contests:
+        within = differing_settings([variant.values for variant in candidates])
+        workload_settings = {
+            name: value for name, value in candidates[0].values.items() if name in varied and name not in within
+        }
+        level = (
+            2 * SIGNIFICANCE_LEVEL / len(candidates) / len(contests)
+        )  # any variant of any test could be ahead by chance
+        metric = throughput_metric_name(candidates) if ranking_metric(candidates) == THROUGHPUT_METRIC_KEY else "p99"
         level = min(
             level, bonferroni_significance_level(variants, metric)
         )  # a winner must not contradict the table of servers
-        yield _pick_winner(rivals, test, metric, level, noise_of(metric))
+        yield _pick_fastest_variant(candidates, workload_settings, metric, level, noise_of(metric))
 
 
-def ranking_metric(variants: Sequence[Variant]) -> str:
+def ranking_metric(variants: Sequence[SweepVariant]) -> str:
     """Return the metric by which to rank a sweep's results: throughput, or p99 if all had the same target rate."""
     targets = {point.target for variant in variants for point in variant.points if point.figures}
     return "p99" if len(targets) == 1 and None not in targets else THROUGHPUT_METRIC_KEY
 
 
-def select_client_limited_variants(variants: Sequence[Variant]) -> list[Variant]:
+def select_client_limited_variants(variants: Sequence[SweepVariant]) -> list[SweepVariant]:
     """Return the tested configurations for which the client was the bottleneck in at least one run."""
     return [each for each in variants if any(get_run_environment(point).is_limited_by_client for point in each.points)]
 
 
-def _pick_winner(
-    rivals: Sequence[Variant], test: Mapping[str, str], metric: str, level: float, noise: PooledRunToRunVariance
+def _pick_fastest_variant(
+    candidates: Sequence[SweepVariant],
+    workload_settings: Mapping[str, str],
+    metric: str,
+    level: float,
+    noise: PooledRunToRunVariance,
 ) -> WinnerDecision:
-    def name(variant: Variant) -> str:
-        return variant_name({name: value for name, value in variant.values.items() if name not in test})
+    def name(variant: SweepVariant) -> str:
+        return variant_name({name: value for name, value in variant.values.items() if name not in workload_settings})
 
     title = subject = _metric_title(metric)
-    if test:
-        subject += " for " + variant_name(test).replace("workload=workload", "workload").replace(
+    if workload_settings:
+        subject += " for " + variant_name(workload_settings).replace("workload=workload", "workload").replace(
             "workload=", "workload "
         )
     by_rate = metric != "p99"
     bound = "a lower bound" if by_rate else "an upper bound"
-    first, *others = sorted(rivals, key=lambda variant: variant.figures[metric].value, reverse=by_rate)
-    if reason := describe_workload_mismatch(rivals) or find_equivalent_variants(rivals).get(first.name):
+    first, *others = sorted(candidates, key=lambda variant: variant.figures[metric].value, reverse=by_rate)
+    if reason := describe_workload_mismatch(candidates) or find_equivalent_variants(candidates).get(first.name):
         return WinnerDecision(None, f"No best {subject}: {reason}")
     if select_client_limited_variants(others):  # any of them could be ahead with a faster client
-        limited = select_client_limited_variants(rivals)
-        if len(limited) == len(rivals):
+        limited = select_client_limited_variants(candidates)
+        if len(limited) == len(candidates):
             return WinnerDecision(
                 None, f"No best {subject}: the client limited all variants, so each {title} is {bound}"
             )
-        text = f"the client limited {len(limited)} of {len(rivals)} variants, whose {title} is {bound}"
+        text = f"the client limited {len(limited)} of {len(candidates)} variants, whose {title} is {bound}"
         return WinnerDecision(None, f"No best {subject}: {text}", format_truncated_list(map(name, limited)))
     if unbounded := [each for each in others if any(run.at_least for run in each.metric_estimates_per_run(metric))]:
         text = f"a search that ends below the database's limit gives {bound}"
@@ -138,14 +146,14 @@ def _pick_winner(
         names = format_truncated_list(map(name, [first, *close]))
         return WinnerDecision(None, f"Best {subject}: too close to call", names, inconclusive_comparisons=changes)
     lead = f"{format_percent_change(changes[0].change)} against {name(others[0])}"
-    return WinnerDecision(first, f"Best {subject}: {best}", lead, tuple(_suggest_wider_sweep_ranges(first, rivals)))
+    return WinnerDecision(first, f"Best {subject}: {best}", lead, tuple(_suggest_wider_sweep_ranges(first, candidates)))
 
 
 def _metric_title(metric: str) -> str:
     return metric if metric == "p99" else "throughput"
 
 
-def _disk_sync_settings(variant: Variant) -> set[bool | None]:
+def _disk_sync_settings(variant: SweepVariant) -> set[bool | None]:
     """Return the distinct disk sync modes of a configuration's runs.
 
     ``True`` means that writes waited for a sync, ``False`` that they did not, and ``None`` that the mode is unknown.
@@ -157,13 +165,13 @@ def _disk_sync_settings(variant: Variant) -> set[bool | None]:
     }
 
 
-def _suggest_wider_sweep_ranges(best: Variant, rivals: Sequence[Variant]) -> Iterator[str]:
+def _suggest_wider_sweep_ranges(best: SweepVariant, candidates: Sequence[SweepVariant]) -> Iterator[str]:
     """Yield a note for each setting whose best value was the largest or smallest one tested.
 
     A value outside the tested range may be better still.
     """
     for name, value in best.values.items():
-        sizes = _parse_numbers_with_units({each.values[name] for each in rivals})
+        sizes = _parse_numbers_with_units({each.values[name] for each in candidates})
         if name == "label" or len(set(sizes.values())) < 2:
             continue
         if sizes[value] == max(sizes.values()):
