@@ -19,7 +19,7 @@ from ycsbpy.report.formatting.diagnosis import describe_latency_breakdown, forma
 from ycsbpy.report.page.diagnosis_sections import render_diagnosis_section, render_session_activity_section
 from ycsbpy.report.page.run_report import render_run_report
 from ycsbpy.runner.client_estimate import _may_have_expensive_operations
-from ycsbpy.runner.run_problems import _find_missed_target
+from ycsbpy.runner.run_problems import _detect_missed_target_rate
 
 ONE_BRANCH = "one_branch-postgresql-untimed"
 
@@ -55,7 +55,7 @@ def test_on_redis_the_cause_is_named_and_not_its_victim():
 @pytest.mark.parametrize("name", ["no_index_with_a_target", "one_branch_with_a_target"])
 def test_a_missed_target_advises_no_clients_against_a_measured_cause(name):
     summary = diagnosed(f"{name}-postgresql-untimed")
-    assert _find_missed_target(summary).cause == ProblemCause.CLUSTER
+    assert _detect_missed_target_rate(summary).cause == ProblemCause.CLUSTER
     assert _may_have_expensive_operations(summary)  # so there is no early warning either
 
 

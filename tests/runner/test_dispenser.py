@@ -4,7 +4,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from ycsbpy._native import workload as native
-from ycsbpy.runner.dispenser import OperationDispenser, UnsentOperationCounts
+from ycsbpy.runner.dispenser import OperationDispenser, PlannedOperationCounts
 from ycsbpy.runner.pacing import LATE_THRESHOLD_NS, Schedule
 
 
@@ -23,7 +23,7 @@ def test_all_done_leaves_nothing() -> None:
         assert dispenser.try_begin_operation(0)
     dispenser.stop("interrupt", 99)
     assert dispenser.stopped_by == ""
-    assert dispenser.count_unstarted() == UnsentOperationCounts(2, 0, 0)
+    assert dispenser.count_unstarted() == PlannedOperationCounts(2, 0, 0)
 
 
 def test_an_interrupt_without_a_schedule_drops_nothing() -> None:
@@ -34,7 +34,7 @@ def test_an_interrupt_without_a_schedule_drops_nothing() -> None:
     dispenser.stop("interrupt", 5)
     assert not dispenser.try_begin_operation(6)
     assert dispenser.next_operation_number() is None
-    assert dispenser.count_unstarted() == UnsentOperationCounts(10, 0, 9)
+    assert dispenser.count_unstarted() == PlannedOperationCounts(10, 0, 9)
 
 
 def test_due_and_not_begun_is_dropped() -> None:
@@ -45,7 +45,7 @@ def test_due_and_not_begun_is_dropped() -> None:
     dispenser.next_operation_number()
     assert not dispenser.try_begin_operation(1_000_000_000)
     assert dispenser.stopped_by == "time limit"
-    assert dispenser.count_unstarted() == UnsentOperationCounts(100, 6, 90)
+    assert dispenser.count_unstarted() == PlannedOperationCounts(100, 6, 90)
 
 
 def test_without_a_count_what_was_due_is_what_was_planned() -> None:
@@ -54,7 +54,7 @@ def test_without_a_count_what_was_due_is_what_was_planned() -> None:
         dispenser.next_operation_number()
         dispenser.try_begin_operation(0)
     dispenser.stop("time limit", 1_000_000_000)
-    assert dispenser.count_unstarted() == UnsentOperationCounts(10, 6, 0)
+    assert dispenser.count_unstarted() == PlannedOperationCounts(10, 6, 0)
 
 
 def test_late_operations_start_at_once_or_paced_or_never() -> None:
@@ -76,7 +76,7 @@ def test_given_up_operations_are_dropped() -> None:
     while (number := dispenser.next_operation_number()) is not None:
         if dispenser.rate_limited_start_ns(number, number * 10**8, 150_000_000) is not None:
             assert dispenser.try_begin_operation(200_000_000)
-    assert dispenser.count_unstarted() == UnsentOperationCounts(3, 2, 0)
+    assert dispenser.count_unstarted() == PlannedOperationCounts(3, 2, 0)
 
 
 @given(

@@ -13,7 +13,7 @@ from ycsbpy.measure.summary import Attempts
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.plan import InsertRetryPolicy, PhasePlan
-from ycsbpy.runner.retries import InsertRetries
+from ycsbpy.runner.retries import InsertRetrier
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.testing import ScriptedDriver, Step, VirtualClock
 from ycsbpy.workload.core import CoreWorkload
@@ -47,9 +47,9 @@ def run(
     return clock.run(run_phase(made, workload, driver, clock, stop=stop)), driver
 
 
-def retries_of_load(retries: InsertRetryPolicy, clock: VirtualClock) -> InsertRetries:
+def retries_of_load(retries: InsertRetryPolicy, clock: VirtualClock) -> InsertRetrier:
     workload = CoreWorkload.from_config(make_config({"recordcount": 1}), 1)
-    return InsertRetries(PhasePlan(Phase.LOAD, 1, insert_retries=retries), workload, clock)
+    return InsertRetrier(PhasePlan(Phase.LOAD, 1, insert_retries=retries), workload, clock)
 
 
 def test_what_went_well_is_not_done_again() -> None:

@@ -35,7 +35,7 @@ from ycsbpy.measure.summary import TOTAL, counts_from_summary, summary_from_coun
 from ycsbpy.measure.windows import added
 from ycsbpy.runner.client_estimate import clients_needed
 from ycsbpy.runner.run_problems import (
-    SUMMARY_PROBLEM_KINDS,
+    PROBLEMS_DERIVED_FROM_SUMMARY,
     advice_for_cpu_bound_client,
     describe_top_error,
     find_problems,
@@ -635,7 +635,7 @@ class RateSearch:
             summary = replace(summary, diagnosis=diagnose_from_recorded_metrics(summary, known))
         if any(slo.figure == "errors" for slo in self._slos):
             plan = replace(plan, allowed_errors=AllowedErrors(percent=100))
-        seen = [problem for problem in full_summary.problems if problem.kind not in SUMMARY_PROBLEM_KINDS]
+        seen = [problem for problem in full_summary.problems if problem.kind not in PROBLEMS_DERIVED_FROM_SUMMARY]
         return replace(summary, problems=find_problems(plan, summary, seen))
 
 

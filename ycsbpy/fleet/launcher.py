@@ -18,7 +18,7 @@ from ycsbpy.jobs.worker_limits import workers_unsupported_error
 from ycsbpy.ops import Phase
 from ycsbpy.report.document import deduplicated_warnings, replace_document_fields
 from ycsbpy.runner.engine_choice import engine_unsupported_reason
-from ycsbpy.runner.process_count import max_auto_processes, useful_process_count
+from ycsbpy.runner.process_count import choose_process_count, max_auto_processes
 from ycsbpy.scenario.workers_property import AUTO_WORKERS, WORKERS_PROPERTY, workers_setting
 from ycsbpy.wording import format_count
 
@@ -182,7 +182,7 @@ def _max_useful_workers(job: Job, database: DatabaseUnderTest) -> int:
         return 1  # the engine uses all cores by itself
     if job.capacity_search is not None:  # a search chooses its own clients and rates
         return max_auto_processes(driver)
-    return useful_process_count(plan, driver)
+    return choose_process_count(plan, driver)
 
 
 def _adjust_job_for_workers(job: Job, count: int, workers_spec: str) -> Job:

@@ -28,7 +28,7 @@ from ycsbpy.observe.events import with_recovery_stats
 from ycsbpy.ops import Phase
 from ycsbpy.report.document import deduplicated_warnings, replace_document_fields
 from ycsbpy.runner.plan import PhasePlan
-from ycsbpy.runner.run_problems import SUMMARY_PROBLEM_KINDS, find_problems
+from ycsbpy.runner.run_problems import PROBLEMS_DERIVED_FROM_SUMMARY, find_problems
 from ycsbpy.runner.stop import INTERRUPT, MISTAKE, NO_PROGRESS
 from ycsbpy.wording import format_count
 
@@ -231,14 +231,14 @@ def _rebuild_plan(document: Document, merged: Summary) -> PhasePlan:
         no_progress_timeout_s=give_up,
         allowed_errors=allowed,
         missing_records_are_errors=finds_all,
-        allowed_misses=misses,
+        allowed_not_found_results=misses,
     )
 
 
 def _problems_to_copy_from_shard(problems: Sequence[Problem]) -> list[Problem]:
     """Select the problems to copy from a shard's report into the merged report, such as a late start. The other
     problems are recomputed from the merged metrics."""
-    return [problem for problem in problems if problem.kind not in SUMMARY_PROBLEM_KINDS]
+    return [problem for problem in problems if problem.kind not in PROBLEMS_DERIVED_FROM_SUMMARY]
 
 
 def problem_group_key(problem: Problem) -> str:

@@ -39,7 +39,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         no_progress_timeout_s=settings.give_up_seconds,
         allowed_errors=settings.allowed_errors,
         missing_records_are_errors=job.expects_all_records_to_exist,
-        allowed_misses=job.config.allowed_errors("allowmisses"),
+        allowed_not_found_results=job.config.allowed_errors("allowmisses"),
         aborts_if_table_empty=not (
             job.needs_existing_data or job.config.as_go_ycsb or database_may_evict_records(job.config)
         ),

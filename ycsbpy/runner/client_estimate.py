@@ -55,11 +55,11 @@ _MIN_WINDOW_OPERATIONS = 20
 _MAX_WINDOWS_TO_FIND_BASELINE = 60
 _MIN_STALL_LATENCY_NS = NS_PER_SECOND
 """A latency this high counts as a stall, which makes the mean unrepresentative."""
-_SLOWDOWN_LATENCY_RATIO = 1.5
+_MAX_LATENCY_GROWTH_FACTOR = 1.5
 """The cluster has slowed down if the mean service time exceeds its initial value by this factor."""
 _FAILED_SERIES_SUFFIXES = ("-FAILED", "-UNKNOWN")
 _HIGH_CLIENT_UTILIZATION = 0.8
-_MAX_STALL_FRACTION = 0.1
+_MAX_SERVER_DOWNTIME_FRACTION = 0.1
 """The fraction of a phase for which the server may be unresponsive. Beyond it, the mean latency is too distorted to
 recommend a client count."""
 _HIGH_USER_CODE_TIME_FRACTION = 0.75
@@ -124,7 +124,7 @@ def diagnose_too_few_clients(
         return None
     if has_slow_writes(summary) and not has_write_metrics:
         return None
-    if total_stall_ns(summary) >= _MAX_STALL_FRACTION * summary.elapsed_ns > 0:
+    if total_stall_ns(summary) >= _MAX_SERVER_DOWNTIME_FRACTION * summary.elapsed_ns > 0:
         return None
     enough = (
         max(clients_needed(rate, mean_ns), summary.clients + 1)
@@ -179,7 +179,7 @@ def has_stall_or_slowdown(summary: Summary) -> bool:
         filter(None, map(_steady_state_mean_latency_ns, islice(summary.windows, _MAX_WINDOWS_TO_FIND_BASELINE))),
         math.inf,
     )
-    return mean_ns > _SLOWDOWN_LATENCY_RATIO * early_ns
+    return mean_ns > _MAX_LATENCY_GROWTH_FACTOR * early_ns
 
 
 class TooFewClientsDetector:

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver
     from ycsbpy.drivers.engine_adapter import NativeEngineAdapter
     from ycsbpy.measure.sinks import MeasurementSinks
-    from ycsbpy.runner.engine import ConnectedEngine, EngineCountsReader
+    from ycsbpy.runner.engine import ConnectedEngine, EngineStatsReader
     from ycsbpy.runner.look_ahead import OperationPregenerator
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.stop import StopSignal
@@ -42,7 +42,7 @@ class ConnectedClients:
     workload: Workload
     driver: Driver | SyncDriver
     engine_adapter: NativeEngineAdapter | None
-    stop: StopSignal
+    stop_signal: StopSignal
     engine: ConnectedEngine | None = None
     pregenerator: OperationPregenerator | None = None
     """Generates operations in Python for the native engine; ``None`` if the engine generates them itself."""
@@ -59,10 +59,12 @@ class ConnectedClients:
         connect = self.workload._ycsbpy_maybe_connect_clients(  # noqa: SLF001
             self.driver, self.plan.phase, self.plan.active_client_count
         )
-        if not await self.stop.unless_requested(connect) and capabilities_of(driver).can_preconnect_clients:
-            await self.stop.unless_requested(_notify_driver_of_client_count(driver, self.plan.active_client_count))
+        if not await self.stop_signal.unless_requested(connect) and capabilities_of(driver).can_preconnect_clients:
+            await self.stop_signal.unless_requested(
+                _notify_driver_of_client_count(driver, self.plan.active_client_count)
+            )
 
-    async def start_engine_for_python_clients(self) -> EngineCountsReader | None:
+    async def start_engine_for_python_clients(self) -> EngineStatsReader | None:
         """Start the C++ engine as the network layer for clients whose logic runs in Python. Return ``None`` if the
         driver does its own networking."""
         if self.engine_adapter is None:
@@ -70,7 +72,7 @@ class ConnectedClients:
         from ycsbpy.runner.engine import start_engine_for_network_io
 
         return await start_engine_for_network_io(
-            self.engine_adapter, self.workload.table, self.stop, self.plan.active_client_count
+            self.engine_adapter, self.workload.table, self.stop_signal, self.plan.active_client_count
         )
 
 
@@ -120,7 +122,7 @@ async def _connect_engine(
 
     plan, workload, ahead = clients.plan, clients.workload, None
     if statements := workload._ycsbpy_as_single_sql_statement(clients.driver, plan.phase):  # noqa: SLF001  ours
-        await clients.stop.unless_requested(workload._ycsbpy_before_phase(clients.driver, plan.phase))  # noqa: SLF001
+        await clients.stop_signal.unless_requested(workload._ycsbpy_before_phase(clients.driver, plan.phase))  # noqa: SLF001
         adapter = clients.engine_adapter = adapter.create_adapter_for_custom_sql(statements)
     if workload.native_source is None:
         from ycsbpy.runner.look_ahead import OperationPregenerator
@@ -131,7 +133,7 @@ async def _connect_engine(
     queue = None if ahead is None else ahead.queue
     try:
         clients.engine = await stack.enter_async_context(
-            connect_native_engine(plan, workload, adapter, clients.stop, sinks, queue)
+            connect_native_engine(plan, workload, adapter, clients.stop_signal, sinks, queue)
         )
     except UnsupportedByNativeEngineError as error:
         if statements:  # no fallback: a scenario in Python uses the same login

@@ -18,7 +18,7 @@ from ycsbpy.runner.driver_calls import (
     result_from_exception,
     with_custom_operation_handlers,
 )
-from ycsbpy.runner.phase_state import NOT_STARTED_RESULT, ClientsResult
+from ycsbpy.runner.phase_state import NOT_STARTED_RESULT, FinalClientStats
 from ycsbpy.runner.python_delays import EventLoopDelayDetector
 from ycsbpy.runner.read_modify_write import with_read_update_timing
 from ycsbpy.scenario.client_count import override_client_count
@@ -39,7 +39,7 @@ _ASYNCIO_PRIVATE_FUNCTIONS = ("_enter_task", "_leave_task")
 If this Python version lacks them, each database call takes slightly more CPU time."""
 
 
-async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
+async def run_coroutines(phase: PhaseState, driver: Driver) -> FinalClientStats:
     """Run a phase's clients as asyncio tasks, and return when all have ended.
 
     The first stop request, such as Ctrl-C, lets the operations in flight finish. A second request cancels them.
@@ -77,7 +77,7 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
     finally:
         if watchdog is not None:
             watchdog.cancel()
-    return ClientsResult(clients.ended_ns, client_cpu_usage=watch.load, python_delay_watch=watch)
+    return FinalClientStats(clients.ended_ns, client_cpu_usage=watch.load, client_bottleneck_detector=watch)
 
 
 class _CoroutineClients(ClientLoop):

@@ -17,10 +17,10 @@ if TYPE_CHECKING:
 
     from ycsbpy.runner.pacing import Schedule
 
-__all__ = ["OperationDispenser", "UnsentOperationCounts"]
+__all__ = ["OperationDispenser", "PlannedOperationCounts"]
 
 
-class UnsentOperationCounts(NamedTuple):
+class PlannedOperationCounts(NamedTuple):
     """The number of operations planned for a phase, and how many of them were never sent.
 
     - ``dropped``: were due during the phase, but the clients had fallen behind.
@@ -59,7 +59,7 @@ class OperationDispenser(OperationDispenserBase):
     ) -> None:
         super().__init__(count, schedule, deadline_ns, shard, catch_up)
 
-    def count_unstarted(self) -> UnsentOperationCounts:
+    def count_unstarted(self) -> PlannedOperationCounts:
         """Count the operations that did not begin. Call this after the end of the phase."""
         due = self.operations_begun + self.late_operations_dropped
         if self.schedule is not None and self.stopped_by:
@@ -69,7 +69,7 @@ class OperationDispenser(OperationDispenserBase):
             if self.max_operations is not None:
                 due = min(due, self.max_operations)
         planned = due if self.max_operations is None else self.max_operations
-        return UnsentOperationCounts(planned, due - self.operations_begun, planned - due)
+        return PlannedOperationCounts(planned, due - self.operations_begun, planned - due)
 
     def backlog_wait_histogram(self) -> Iterable[tuple[int, int]]:
         """Return how long the overdue, unsent operations had waited when the phase ended, as ``(wait_ns, count)``

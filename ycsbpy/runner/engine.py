@@ -24,7 +24,7 @@ from ycsbpy.measure.windows import StoreWindow
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.blocking import run_to_completion
 from ycsbpy.runner.pacing import CATCH_UP_POLICIES, make_send_schedule
-from ycsbpy.runner.phase_state import ClientsResult
+from ycsbpy.runner.phase_state import FinalClientStats
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Coroutine, Mapping, Sequence
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.workload.base import Workload
 
-__all__ = ["ConnectedEngine", "EngineCountsReader", "connect_native_engine", "start_engine_for_network_io"]
+__all__ = ["ConnectedEngine", "EngineStatsReader", "connect_native_engine", "start_engine_for_network_io"]
 
 _CONNECT_TIMEOUT_S = 2.0
 """The longest wait for connections to open before a phase. After it, the phase starts even if some are not ready
@@ -73,7 +73,7 @@ async def connect_native_engine(
 
 async def start_engine_for_network_io(
     adapter: NativeEngineAdapter, table: str, stop: StopSignal, clients: int = 1
-) -> EngineCountsReader | None:
+) -> EngineStatsReader | None:
     """Start a native engine that only sends the database requests of clients that run in Python.
 
     Return ``None`` if the driver needs no such engine, or if a stop was requested.
@@ -84,7 +84,7 @@ async def start_engine_for_network_io(
     if stop.reason:
         return None
     await adapter.route_calls_through(native)
-    return EngineCountsReader(native.engine)
+    return EngineStatsReader(native.engine)
 
 
 async def _connect_unless_stopped(native: NativeEngine, stop: StopSignal) -> None:
@@ -98,7 +98,7 @@ def _cancel_engine(native: NativeEngine) -> None:
     native.cancel()
 
 
-class EngineCounts(NamedTuple):
+class EngineStatsSnapshot(NamedTuple):
     """A snapshot of the native engine's operation and error counts since the start of the phase. Operation latency
     histograms are collected separately."""
 
@@ -124,14 +124,14 @@ class EngineResult(NamedTuple):
     stopped.
     """
 
-    client_stats: ClientsResult
+    client_stats: FinalClientStats
     started_operations: int
     dropped_operations: int
     stop_reason: str
     stopped_at_ns: int
 
 
-class EngineCountsReader:
+class EngineStatsReader:
     """Reads the C++ engine's statistics while a benchmark runs.
 
     If the engine serves only as the network layer for Python clients, it counts just the network requests.
@@ -145,7 +145,7 @@ class EngineCountsReader:
 
     def collect_latencies_and_counters(
         self, recorder: LatencyRecorder, inner_recorder: LatencyRecorder
-    ) -> EngineCounts:
+    ) -> EngineStatsSnapshot:
         """Collect the C++ engine's new latency measurements, and return its operation and error counts.
 
         Whole operations go to ``recorder``. The read and the update inside each read-modify-write go to
@@ -165,7 +165,7 @@ class EngineCountsReader:
             for kind, outcome, name, count, text in engine.errors()
         ]
         begun, violations, example = int(totals["begun"]), int(totals["violations"]), str(totals["violation"])
-        return EngineCounts(
+        return EngineStatsSnapshot(
             begun, violations, example, errors, lost, stores, engine.take_latency_breakdown(), engine.take_key_sample()
         )
 
@@ -174,7 +174,7 @@ class EngineCountsReader:
         return self._engine.store_addresses()
 
 
-class ConnectedEngine(EngineCountsReader):
+class ConnectedEngine(EngineStatsReader):
     """A native engine that is connected to the database and ready to run a phase. Created by
     ``connect_native_engine``."""
 
@@ -183,7 +183,7 @@ class ConnectedEngine(EngineCountsReader):
         self._native = native
         self._stop = stop
 
-    async def keep_alive_until(self, wait_for_start: Callable[[], Coroutine[Any, Any, int]]) -> int:
+    async def keep_connected_until_start(self, wait_for_start: Callable[[], Coroutine[Any, Any, int]]) -> int:
         """Keep the idle connections alive until the phase starts, and return the start time. TiKV closes a connection
         that does not respond to its HTTP/2 PINGs."""
         waiting = asyncio.create_task(wait_for_start())
@@ -227,10 +227,10 @@ class ConnectedEngine(EngineCountsReader):
         return EngineResult(_collect_client_stats(engine, origin_ns), begun, dropped, stopped_by, stopped_ns)
 
 
-def _collect_client_stats(engine: LoadGeneratorBase, origin_ns: int) -> ClientsResult:
-    return ClientsResult(
+def _collect_client_stats(engine: LoadGeneratorBase, origin_ns: int) -> FinalClientStats:
+    return FinalClientStats(
         ended_ns=int(engine.operation_totals()["ended_ns"]) or origin_ns,
-        request_attempts=EngineCountsReader(engine).request_counts(),
+        request_attempts=EngineStatsReader(engine).request_counts(),
         client_cpu_usage=ClientLoad.of(engine.thread_cpu_times()),
     )
 

@@ -168,7 +168,7 @@ class OperationPregenerator:
         ):
             self._generate_and_enqueue(generate, count)
 
-    async def run_and_feed_engine(
+    async def run_engine_and_refill_queue(
         self, run_engine: Callable[[], Awaitable[EngineResult]], state: PhaseState
     ) -> EngineResult:
         """Run the native engine, and keep its queue of operations filled until it finishes."""
@@ -181,7 +181,7 @@ class OperationPregenerator:
             await asyncio.wait([feeder])
         if not feeder.cancelled():
             feeder.result()
-        return ended._replace(client_stats=replace(ended.client_stats, python_delay_watch=self._watch))
+        return ended._replace(client_stats=replace(ended.client_stats, client_bottleneck_detector=self._watch))
 
     async def _keep_queue_filled(self, state: PhaseState) -> None:
         loop, has_space = asyncio.get_running_loop(), asyncio.Event()

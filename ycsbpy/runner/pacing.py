@@ -38,11 +38,11 @@ _MAX_WAIT_TIME_BUCKETS = 1000
 _INT64_LIMIT = 2**63
 
 
-def make_send_schedule(plan: PhasePlan) -> native.Schedule | _VariableBatchSchedule | None:
+def make_send_schedule(plan: PhasePlan) -> native.Schedule | _MixedBatchSizeSchedule | None:
     """Return when the operations of a phase are due, counted from its start; ``None`` without a target rate."""
     if len(plan.load_step_sizes) > 1 and plan.batch_size > 1:
         record_schedule = _native_schedule(replace(plan, batch_size=1))
-        return None if record_schedule is None else _VariableBatchSchedule(record_schedule, plan)
+        return None if record_schedule is None else _MixedBatchSizeSchedule(record_schedule, plan)
     return _native_schedule(plan)
 
 
@@ -61,7 +61,7 @@ def _native_schedule(plan: PhasePlan) -> native.Schedule | None:
     return native.Schedule(period=(period.numerator, period.denominator), seed=plan.arrival_seed)
 
 
-class _VariableBatchSchedule:
+class _MixedBatchSizeSchedule:
     """Computes the send times of a rate-limited load whose batches differ in size. Each batch is sent at the scheduled
     time of its first record. The methods match those of the C++ ``Schedule``."""
 
@@ -90,7 +90,7 @@ class Schedule:
 
     __slots__ = ("start_ns", "times")
 
-    def __init__(self, times: native.Schedule | _VariableBatchSchedule | TraceSchedule, start_ns: int) -> None:
+    def __init__(self, times: native.Schedule | _MixedBatchSizeSchedule | TraceSchedule, start_ns: int) -> None:
         self.times = times
         self.start_ns = start_ns
 

@@ -17,7 +17,7 @@ from ycsbpy.ops import OpKind, Outcome, Result
 from ycsbpy.runner.batches import BatchedWorkload, check_batch_support
 from ycsbpy.runner.dispenser import OperationDispenser
 from ycsbpy.runner.pacing import Schedule, make_send_schedule
-from ycsbpy.runner.retries import InsertRetries
+from ycsbpy.runner.retries import InsertRetrier
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -34,21 +34,21 @@ if TYPE_CHECKING:
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.workload.base import Workload
 
-__all__ = ["NOT_STARTED_RESULT", "ClientsResult", "PhaseState", "ResultChecker"]
+__all__ = ["NOT_STARTED_RESULT", "FinalClientStats", "PhaseState", "ResultChecker"]
 
 NOT_STARTED_RESULT = Result(Outcome.FAILED, error="not_started")
 """The result of an operation that was generated but not started, because the phase ended first."""
 
 
 @dataclass(frozen=True, slots=True)
-class ClientsResult:
+class FinalClientStats:
     """The end time and client-side statistics of a phase, once all its clients have finished."""
 
     ended_ns: int
     """When the last operation ended; the start of the phase if there was none."""
     request_attempts: Attempts | None = None
     client_cpu_usage: ClientLoad | None = None
-    python_delay_watch: EventLoopDelayDetector | SlowOpGenerationDetector | GilContentionWatch | None = None
+    client_bottleneck_detector: EventLoopDelayDetector | SlowOpGenerationDetector | GilContentionWatch | None = None
     """The monitor that reports whether Python delayed the operations."""
 
 
@@ -104,9 +104,9 @@ class PhaseState:
         self.call_counters: dict[str, CallCounters] = {}
         """The database call statistics of each scenario operation, by operation name."""
         self.scenario_clients: list[ClientContext] = []
-        self.retries: InsertRetries | None = None
+        self.retries: InsertRetrier | None = None
         if plan.insert_retries.max_retries or plan.insert_retries.backoff_delays_s:
-            self.retries = InsertRetries(plan, workload, clock, deadline)
+            self.retries = InsertRetrier(plan, workload, clock, deadline)
 
     def set_python_workload(self, workload: Workload) -> None:
         """Set the workload that the Python clients run. If batching is on, the workload's operations are grouped into

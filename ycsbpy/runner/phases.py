@@ -1,7 +1,7 @@
 """Runs one phase: selects how its clients run, reports progress while they do, and returns a summary.
 
 The clients run in the native engine, as coroutines, or on threads (``runner.engine``, ``runner.coroutines``,
-``runner.threads``). Each of the three returns a ``ClientsResult``. ``runner.connected_clients`` selects one.
+``runner.threads``). Each of the three returns a ``FinalClientStats``. ``runner.connected_clients`` selects one.
 """
 
 from __future__ import annotations
@@ -48,8 +48,8 @@ if TYPE_CHECKING:
     from ycsbpy.measure.windows import StoreWindow
     from ycsbpy.runner.common_start import PhaseStartBarrier
     from ycsbpy.runner.connected_clients import ConnectedClients
-    from ycsbpy.runner.engine import ConnectedEngine, EngineCountsReader
-    from ycsbpy.runner.phase_state import ClientsResult
+    from ycsbpy.runner.engine import ConnectedEngine, EngineStatsReader
+    from ycsbpy.runner.phase_state import FinalClientStats
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.workload.base import Workload
 
@@ -131,7 +131,7 @@ async def _wait_for_start(
     if start is None:
         return None, 0
     begins = partial(start.wait_for_start_time, plan, clock)
-    start_ns = await stop.unless_requested(begins() if engine is None else engine.keep_alive_until(begins))
+    start_ns = await stop.unless_requested(begins() if engine is None else engine.keep_connected_until_start(begins))
     if start_ns is None:
         return None, 0
     late_ns = clock.now_ns() - start_ns
@@ -150,7 +150,7 @@ class _PhaseRun:
         observer: ProgressObserver,
         sinks: MeasurementSinks,
         clients: ConnectedClients,
-        counting_engine: EngineCountsReader | None,
+        counting_engine: EngineStatsReader | None,
     ) -> None:
         """Set up the monitoring and latency collection for a phase. ``counting_engine`` reads the native engine's
         counters; it is ``None`` if no native engine is used."""
@@ -203,12 +203,12 @@ class _PhaseRun:
         self._collector.close_window(self._state.clock.now_ns(), self._dispenser.backlog_wait_histogram(), self._stores)
         return self._build_summary(result)
 
-    async def _run_clients(self) -> ClientsResult:
+    async def _run_clients(self) -> FinalClientStats:
         if self._engine is None:
             return await self._run_in_python()
         state, look_ahead = self._state, self._connected.pregenerator
         running = partial(self._engine.run, state.origin_ns, state.dispenser.deadline_ns, state.clock)
-        ended = await (running() if look_ahead is None else look_ahead.run_and_feed_engine(running, state))
+        ended = await (running() if look_ahead is None else look_ahead.run_engine_and_refill_queue(running, state))
         state.dispenser.operations_begun, state.dispenser.late_operations_dropped = (
             ended.started_operations,
             ended.dropped_operations,
@@ -219,7 +219,7 @@ class _PhaseRun:
             state.dispenser.stop(ended.stop_reason, ended.stopped_at_ns)
         return ended.client_stats
 
-    async def _run_rest_of_phase_in_python(self, reason: str, in_engine: ClientsResult) -> ClientsResult:
+    async def _run_rest_of_phase_in_python(self, reason: str, in_engine: FinalClientStats) -> FinalClientStats:
         """Run the rest of the phase in Python, starting after the last operation that the native engine took."""
         self._fetch_engine_counters()
         self._engine, self._counting_engine, self._engine_name = None, None, "mixed"
@@ -235,7 +235,7 @@ class _PhaseRun:
         ended_ns = max(rest.ended_ns, in_engine.ended_ns)
         return replace(rest, ended_ns=ended_ns, request_attempts=attempts + (in_engine.request_attempts or Attempts(0)))
 
-    async def _run_in_python(self) -> ClientsResult:
+    async def _run_in_python(self) -> FinalClientStats:
         state = self._state
         if isinstance(state.driver, SyncDriver):
             return await run_threads(state)
@@ -288,7 +288,7 @@ class _PhaseRun:
                 next_window += (1 + (now - next_window) // window) * window
 
     def _finish_report_interval(self) -> Interval:
-        interval, records = self._collector.close_interval(), self._record_counts_by_load_step()
+        interval, records = self._collector.close_interval(), self._loaded_record_counts()
         sizes = mean_batch_sizes(self._interval_records.records_since_last_call(records), interval.window)
         target = mean_target_rate(self._plan.target_rate_curve, interval.start_ns, interval.end_ns)
         return replace(interval, target=target, block_sizes=sizes, records_by_kind=records)
@@ -323,7 +323,7 @@ class _PhaseRun:
             )
         )
 
-    def _record_counts_by_load_step(self) -> Mapping[str, int]:
+    def _loaded_record_counts(self) -> Mapping[str, int]:
         return self._state.workload._ycsbpy_loaded_record_counts()  # noqa: SLF001  ours
 
     def _target_rate_at(self, offset_ns: int) -> float | None:
@@ -333,7 +333,7 @@ class _PhaseRun:
             return None
         return schedule.times.rate_at(offset_ns) * self._plan.batch_size / self._plan.shard.count
 
-    def _end_ns(self, last_ended_ns: int) -> int:
+    def _phase_end_time_ns(self, last_ended_ns: int) -> int:
         """Return the phase's end time: when its last operation ended, but no earlier than the end of its schedule.
 
         This avoids overstating the throughput. Ten operations at ten per second count as a full second, although the
@@ -393,7 +393,7 @@ class _PhaseRun:
             else state.retries.count_requests_and_retries(ended.done, attempts),
             times={kind: dict(sums) for kind, sums in self._latency_breakdown.items()},
             calls={**state.call_counts(), **self._calls_in_engine},
-            records_by_kind=self._record_counts_by_load_step(),
+            records_by_kind=self._loaded_record_counts(),
             sql_scenario=state.workload._ycsbpy_sql_scenario_name,  # noqa: SLF001  ours
             tpmc_operation=state.workload._ycsbpy_tpmc_operation,  # noqa: SLF001  ours
             engine=self._engine_name,
@@ -409,14 +409,14 @@ class _PhaseRun:
             windows=collector.windows,
         )
 
-    def _build_summary(self, result: ClientsResult) -> Summary:
+    def _build_summary(self, result: FinalClientStats) -> Summary:
         counts, retries = self._snapshot_with_histograms(), self._state.retries
         accounting = replace(counts.accounting, **self._dispenser.count_unstarted()._asdict())
         if not accounting.adds_up:  # a bug in ycsbpy: report no wrong numbers
             raise AssertionError(f"operations do not add up: {accounting}")
         counts = replace(
             counts,
-            elapsed_ns=self._end_ns(result.ended_ns) - self._state.origin_ns,
+            elapsed_ns=self._phase_end_time_ns(result.ended_ns) - self._state.origin_ns,
             scheduled_ns=self._schedule_duration_ns() if self._has_variable_rate() else 0,
             accounting=accounting,
             stopped_by=self._dispenser.stopped_by,
@@ -429,9 +429,9 @@ class _PhaseRun:
         )
         summary = self._plan.build_summary(counts)
         service_ns = sum(part.service.sum_ns for name, part in summary.series.items() if name != TOTAL)
-        if result.python_delay_watch is not None:
+        if result.client_bottleneck_detector is not None:
             advice = python_bottleneck_advice(self._plan, unwrapped(self._state.driver))
-            if delayed := result.python_delay_watch.detect_python_delay(service_ns, advice):
+            if delayed := result.client_bottleneck_detector.detect_client_bottleneck(service_ns, advice):
                 summary = replace(summary, problems=(delayed,))
         summary = replace(summary, objectives=tuple(one.judge(summary) for one in self._plan.slos))
         seen = [

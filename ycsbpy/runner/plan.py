@@ -74,7 +74,7 @@ class PhasePlan:
     late_operation_policy: str = "burst"
     trace_schedule: TraceSchedule | None = None
     """When the operations of a replayed trace are due. ``target_rate`` is then their average rate."""
-    allowed_misses: AllowedErrors = field(default_factory=lambda: AllowedErrors(percent=1))
+    allowed_not_found_results: AllowedErrors = field(default_factory=lambda: AllowedErrors(percent=1))
     """How many operations may find no record before the run counts as invalid. Applies only with
     ``missing_records_are_errors``."""
     engine: str = "auto"

@@ -17,11 +17,11 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.runner.plan import PhasePlan
 
-__all__ = ["max_auto_processes", "python_bottleneck_advice", "useful_process_count"]
+__all__ = ["choose_process_count", "max_auto_processes", "python_bottleneck_advice"]
 
 _MEMORY_BYTES_PER_PROCESS = 200 * 2**20
 _MIN_CLIENTS_PER_PROCESS = 2
-_OPS_PER_SECOND_PER_PROCESS = 1000
+_ESTIMATED_OPS_PER_S_PER_PROCESS = 1000
 """A conservative estimate of one Python process's throughput, used to choose the number of processes for a target rate.
 It allows for several database calls per operation."""
 _MIN_OPERATIONS_PER_PROCESS = 10_000
@@ -49,18 +49,21 @@ def max_auto_processes(driver: DriverBase) -> int:
     return max(1, min(max_processes(), (os.cpu_count() or 1) // 2))
 
 
-def useful_process_count(plan: PhasePlan, driver: DriverBase) -> int:
+def choose_process_count(plan: PhasePlan, driver: DriverBase) -> int:
     """Choose the number of worker processes, based on the available cores and memory, the client count and the amount
     of work."""
     return max(
-        1, min(max_auto_processes(driver), plan.clients // _MIN_CLIENTS_PER_PROCESS, *_process_limits_for_plan(plan))
+        1,
+        min(
+            max_auto_processes(driver), plan.clients // _MIN_CLIENTS_PER_PROCESS, *_upper_bounds_on_process_count(plan)
+        ),
     )
 
 
-def _process_limits_for_plan(plan: PhasePlan) -> Iterator[int]:
+def _upper_bounds_on_process_count(plan: PhasePlan) -> Iterator[int]:
     seconds = plan.time_limit_s or math.inf
     if highest_rate := max((rate for _, rate in plan.target_rate_curve), default=plan.target_rate):
-        yield math.ceil(highest_rate / _OPS_PER_SECOND_PER_PROCESS)
+        yield math.ceil(highest_rate / _ESTIMATED_OPS_PER_S_PER_PROCESS)
         if plan.max_operations is not None:
             seconds = min(seconds, plan.max_operations / highest_rate)
     elif plan.max_operations is not None:
@@ -81,7 +84,7 @@ def python_bottleneck_advice(plan: PhasePlan, driver: DriverBase) -> str:
         return _too_few_cores_advice()
     if plan.clients == 1:
         return f"use more processes with --workers auto, which needs at least --threads {2 * _MIN_CLIENTS_PER_PROCESS}"
-    if driver.keeps_data and useful_process_count(plan, driver) > 1:
+    if driver.keeps_data and choose_process_count(plan, driver) > 1:
         return "use more processes with --workers auto"
     return "use more processes with --workers N (--workers auto would take only one here)"
 

@@ -55,7 +55,7 @@ overloaded.
 
 High CPU use alone does not prove overload, because frequent wake-ups also use CPU time.
 """
-_MAX_GIL_BOUND_CPUS = 1.5
+_MAX_CORES_USABLE_UNDER_GIL = 1.5
 """The highest CPU use, in cores, that threads limited by the GIL can plausibly reach. Higher use means that the
 database library releases the GIL, so CPU time is then no evidence of contention."""
 _MIN_GIL_WAIT_NS = 1_000_000
@@ -83,7 +83,7 @@ class EventLoopDelayDetector:
         self._stopped = threading.Event()
 
     def __enter__(self) -> Self:
-        self._before = _clock_cpu_and_runqueue_ns()
+        self._before = _read_thread_times_ns()
         self._response_wait_ns = -_response_wait_ns(self._adapter)
         self._thread = threading.Thread(target=self._sample_stacks, args=(threading.get_ident(),), daemon=True)
         self._thread.start()
@@ -91,7 +91,7 @@ class EventLoopDelayDetector:
 
     def __exit__(self, *_: object) -> None:
         self._elapsed_ns, cpu, waited = (
-            now - then for now, then in zip(_clock_cpu_and_runqueue_ns(), self._before, strict=True)
+            now - then for now, then in zip(_read_thread_times_ns(), self._before, strict=True)
         )
         self._asleep_ns = self._elapsed_ns - cpu - waited
         self._response_wait_ns += _response_wait_ns(self._adapter)
@@ -100,7 +100,7 @@ class EventLoopDelayDetector:
         self._stopped.set()
         self._thread.join()
 
-    def detect_python_delay(self, service_ns: int, advice: str) -> Problem | None:
+    def detect_client_bottleneck(self, service_ns: int, advice: str) -> Problem | None:
         """Return a warning if a blocked or CPU-bound event loop delayed the operations.
 
         ``service_ns`` is the sum of all latencies. ``advice`` is the remedy to include in the warning.
@@ -158,15 +158,15 @@ class GilContentionWatch:
 
     def on_thread_exit(self) -> None:
         """Record the calling thread's CPU time. Each client thread calls this before it exits."""
-        self._exit_times.append(_clock_cpu_and_runqueue_ns())
+        self._exit_times.append(_read_thread_times_ns())
 
-    def detect_python_delay(self, service_ns: int, advice: str) -> Problem | None:
+    def detect_client_bottleneck(self, service_ns: int, advice: str) -> Problem | None:
         """Return a warning if GIL contention delayed the operations, or else ``None``."""
         cpu_ns = sum(cpu for _, cpu, _ in self._exit_times)
         if not self._has_server or cpu_ns < _MIN_REPORTED_DELAY_NS:
             return None
         busy = cpu_ns / (max(self._exit_times)[0] - self._began_ns)
-        if busy > _MAX_GIL_BOUND_CPUS:
+        if busy > _MAX_CORES_USABLE_UNDER_GIL:
             busy = 0
         if self._samples >= _MIN_GIL_SAMPLES:
             busy = max(busy, self._gil_waits / self._samples)
@@ -174,12 +174,12 @@ class GilContentionWatch:
 
     def _sample_gil_waits(self) -> None:
         while not self._stopped.is_set():
-            waited_before = _clock_cpu_and_runqueue_ns()[2]
+            waited_before = _read_thread_times_ns()[2]
             due_ns = time.monotonic_ns() + _SAMPLE_INTERVAL_S * 1e9
             time.sleep(_SAMPLE_INTERVAL_S)
             late_ns = time.monotonic_ns() - due_ns
             self._samples += 1
-            if late_ns - (_clock_cpu_and_runqueue_ns()[2] - waited_before) > _MIN_GIL_WAIT_NS:
+            if late_ns - (_read_thread_times_ns()[2] - waited_before) > _MIN_GIL_WAIT_NS:
                 self._gil_waits += 1
 
 
@@ -195,13 +195,13 @@ class SlowOpGenerationDetector:
         self._elapsed_ns = self._without_cpu_ns = 0
 
     def __enter__(self) -> None:
-        self._before = _clock_cpu_and_runqueue_ns()
+        self._before = _read_thread_times_ns()
 
     def __exit__(self, *_: object) -> None:
-        times = zip(_clock_cpu_and_runqueue_ns(), self._before, strict=True)
+        times = zip(_read_thread_times_ns(), self._before, strict=True)
         self._elapsed_ns, _cpu_ns, self._without_cpu_ns = (now - then for now, then in times)
 
-    def detect_python_delay(self, service_ns: int, advice: str) -> Problem | None:
+    def detect_client_bottleneck(self, service_ns: int, advice: str) -> Problem | None:
         """Return a warning if Python generated operations too slowly to keep the clients busy. Delays in which the
         thread was waiting for a free core do not count."""
         elapsed = max(1, self._elapsed_ns)
@@ -272,7 +272,7 @@ def _module_name(frame: FrameType) -> str:
     return str(frame.f_globals.get("__name__"))
 
 
-def _clock_cpu_and_runqueue_ns() -> tuple[int, int, int]:
+def _read_thread_times_ns() -> tuple[int, int, int]:
     """Return the monotonic time, this thread's CPU time, and its run-queue wait (Linux only), in nanoseconds."""
     try:
         waited = int(Path("/proc/thread-self/schedstat").read_bytes().split()[1])

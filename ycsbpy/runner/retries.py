@@ -36,13 +36,13 @@ if TYPE_CHECKING:
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.workload.base import Workload
 
-__all__ = ["InsertRetries"]
+__all__ = ["InsertRetrier"]
 
 _INSERT_KINDS = (OpKind.INSERT, OpKind.BATCH_INSERT)
 _FAILURE_OUTCOMES = (Outcome.FAILED, Outcome.UNKNOWN)
 
 
-class InsertRetries:
+class InsertRetrier:
     """Wraps a phase's driver calls so that failed writes are retried, and counts the retries."""
 
     def __init__(self, plan: PhasePlan, workload: Workload, clock: Clock, deadline_ns: int | None = None) -> None:

@@ -12,11 +12,11 @@ from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.summary import Accounting, LostStore
 from ycsbpy.ops import Phase
 from ycsbpy.runner.run_problems import (
-    MIN_FAILURES_TO_ASSUME_BROKEN,
+    MIN_FAILURES_TO_ASSUME_SCRIPT_BUG,
+    count_misses_if_table_seems_empty,
     describe_top_retried_error,
     failed_operations_problem,
     missing_records_problem,
-    not_found_count_if_no_hits,
     stall_timeout_s,
     suspected_script_errors,
 )
@@ -43,14 +43,14 @@ MIN_OPERATIONS_FOR_MISS_CHECK = 100
 STALL_THRESHOLD_NS = 2 * NS_PER_SECOND
 """How long a phase may go without a successful operation before ycsbpy checks for unreachable TiKV stores."""
 
-FAILURES_TO_ABORT_SLOW_RUN, MISSING_RECORDS_TO_ABORT_SLOW_RUN, LOWER_STOP_THRESHOLDS_AFTER_NS = 3, 10, 3 * NS_PER_SECOND
+SCRIPT_ERROR_LIMIT_AT_LOW_RATE, NOT_FOUND_LIMIT_AT_LOW_RATE, LOWER_STOP_THRESHOLDS_AFTER_NS = 3, 10, 3 * NS_PER_SECOND
 """Lower error limits, so that a broken benchmark is aborted promptly even at a low request rate.
 
 A benchmark is normally aborted after 10 script errors or 100 missing records. Once it has run for 3 seconds, these
 lower limits apply instead.
 """
 
-INTERRUPT_TIMEOUT_NS = 5 * NS_PER_SECOND
+SHUTDOWN_GRACE_PERIOD_NS = 5 * NS_PER_SECOND
 """How long to wait for stalled operations after Ctrl-C or SIGTERM. It is well below Docker's 10 s grace period, so that
 the report is written before a container is killed."""
 
@@ -107,7 +107,7 @@ class PhaseMonitor:
             if self._script_errors.should_stop(
                 failures,
                 started_operations,
-                FAILURES_TO_ABORT_SLOW_RUN if use_low_rate_limits else MIN_FAILURES_TO_ASSUME_BROKEN,
+                SCRIPT_ERROR_LIMIT_AT_LOW_RATE if use_low_rate_limits else MIN_FAILURES_TO_ASSUME_SCRIPT_BUG,
             ):
                 self._stop_once(MISTAKE)
         else:
@@ -133,7 +133,7 @@ class PhaseMonitor:
                 make_problem(ProblemKind.NO_ANSWERS, f"the load makes no progress, and retries{why}; {until}")
             )
         if self._stop.reason == INTERRUPT:
-            limit_ns = min(limit_ns or INTERRUPT_TIMEOUT_NS, INTERRUPT_TIMEOUT_NS)
+            limit_ns = min(limit_ns or SHUTDOWN_GRACE_PERIOD_NS, SHUTDOWN_GRACE_PERIOD_NS)
         if limit_ns and self._stalled_ns >= limit_ns:
             self._stop.request(NO_PROGRESS)  # the next call repeats this, which interrupts operations in flight
 
@@ -143,10 +143,10 @@ class PhaseMonitor:
 
     def _is_table_empty(self, by_kind: Mapping[str, Accounting], in_flight: int, *, use_low_rate_limits: bool) -> bool:
         min_misses = max(
-            in_flight, MISSING_RECORDS_TO_ABORT_SLOW_RUN if use_low_rate_limits else MIN_OPERATIONS_FOR_MISS_CHECK
+            in_flight, NOT_FOUND_LIMIT_AT_LOW_RATE if use_low_rate_limits else MIN_OPERATIONS_FOR_MISS_CHECK
         )  # a hit may take longer than a miss
         return (
-            not_found_count_if_no_hits(self._plan, by_kind) >= min_misses
+            count_misses_if_table_seems_empty(self._plan, by_kind) >= min_misses
             and missing_records_problem(self._plan, by_kind) is not None
         )
 

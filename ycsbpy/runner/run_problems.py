@@ -58,11 +58,11 @@ if TYPE_CHECKING:
 
 __all__ = [
     "CACHE_MISSES_HINT",
-    "MIN_FAILURES_TO_ASSUME_BROKEN",
-    "SUMMARY_PROBLEM_KINDS",
+    "MIN_FAILURES_TO_ASSUME_SCRIPT_BUG",
+    "PROBLEMS_DERIVED_FROM_SUMMARY",
     "advice_for_cpu_bound_client",
-    "cite_client_count_warning",
     "commonest_error",
+    "count_misses_if_table_seems_empty",
     "describe_top_error",
     "describe_top_retried_error",
     "failed_operations_problem",
@@ -70,17 +70,17 @@ __all__ = [
     "find_script_errors",
     "is_client_bound",
     "late_start_problem",
+    "mention_too_few_clients_warning",
     "missed_target_problem",
     "missing_records_problem",
     "non_insert_counts",
-    "not_found_count_if_no_hits",
+    "replace_client_count_advice",
     "stall_timeout_s",
     "suspected_script_errors",
     "with_diagnosis",
-    "without_client_count_advice",
 ]
 
-SUMMARY_PROBLEM_KINDS = (
+PROBLEMS_DERIVED_FROM_SUMMARY = (
     ProblemKind.WRONG_DATA,
     ProblemKind.INTERRUPTED,
     ProblemKind.GAVE_UP,
@@ -125,7 +125,7 @@ MAX_SCHEDULE_LAG_NS = 100_000_000
 
 _MAX_EXCEPTION_CHARS = 160
 
-MIN_FAILURES_TO_ASSUME_BROKEN = 10
+MIN_FAILURES_TO_ASSUME_SCRIPT_BUG = 10
 """The number of failures without any success after which an operation counts as broken."""
 
 PYTHON_CPU_SATURATION_THRESHOLD = 0.9
@@ -138,7 +138,7 @@ def find_problems(plan: PhasePlan, summary: Summary, live_problems: Sequence[Pro
     if script_errors := find_script_errors(plan, summary):  # script errors invalidate the metrics
         others = (_wrong_data_problem(summary), _early_stop_problem(plan, summary, live_problems), *live_problems)
         return worst_first([*script_errors, *filter(None, others)])
-    stall, missed = stall_warning(summary), _find_missed_target(summary, live_problems)
+    stall, missed = stall_warning(summary), _detect_missed_target_rate(summary, live_problems)
     if stall is not None and missed is not None and missed.cause == ProblemCause.NO_ANSWERS:
         stall = None
     problems = (
@@ -148,7 +148,7 @@ def find_problems(plan: PhasePlan, summary: Summary, live_problems: Sequence[Pro
         missing_records_problem(plan, summary.by_kind),
         *_restart_and_eviction_problems(summary),
         _detect_always_empty_reads(summary) or rows_not_found(summary.calls),
-        failed_operations_problem(plan, _counts_without_lost_workers(summary), summary.errors, summary.calls),
+        failed_operations_problem(plan, _op_counts_without_lost_workers(summary), summary.errors, summary.calls),
         stall,
         missed,
         *(verdict.problem for verdict in summary.objectives),
@@ -171,12 +171,12 @@ def find_script_errors(plan: PhasePlan, summary: Summary) -> list[Problem]:
     names = suspected_script_errors(plan, summary.by_kind, summary.errors)
     if summary.stopped_by == MISTAKE:  # perhaps in only one of the workers
         return describe_script_errors(summary, names or summary.by_kind)
-    is_enough = sum(summary.by_kind[name].done for name in names) >= MIN_FAILURES_TO_ASSUME_BROKEN
+    is_enough = sum(summary.by_kind[name].done for name in names) >= MIN_FAILURES_TO_ASSUME_SCRIPT_BUG
     is_certain = is_enough or plan.phase == Phase.LOAD or not summary.accounting.ok
     return describe_script_errors(summary, names) if is_certain else []
 
 
-def _counts_without_lost_workers(summary: Summary) -> Accounting:
+def _op_counts_without_lost_workers(summary: Summary) -> Accounting:
     """Return the operation counts without the estimate for crashed worker processes.
 
     When a worker crashes, the operations that it may have sent are counted with the outcome "unknown". Removing them
@@ -196,7 +196,7 @@ def missing_records_problem(
     """Return a problem if too many reads found no record. ``is_running`` gives the short text for a phase that is
     still running."""
     lookups = non_insert_counts(by_kind)
-    if not plan.missing_records_are_errors or plan.allowed_misses.allows(lookups.not_found, lookups.done):
+    if not plan.missing_records_are_errors or plan.allowed_not_found_results.allows(lookups.not_found, lookups.done):
         return None
     counts = f"{lookups.not_found:,} of {lookups.done:,} operations"
     if is_running:
@@ -204,7 +204,7 @@ def missing_records_problem(
     missed = {kind.removeprefix("BATCH_") for kind, outcomes in by_kind.items() if outcomes.not_found}
     on_purpose = _NOT_FOUND_HINT_BY_OPERATION.get(missed.pop(), "") if len(missed) == 1 else ""
     other_keys = "recordcount is too large, or it was loaded with another insertorder, keyprefix or profile"
-    if not_found_count_if_no_hits(plan, by_kind):
+    if count_misses_if_table_seems_empty(plan, by_kind):
         reason = f"load the table first, with ycsbpy load; if it has records, perhaps {other_keys}"
     else:
         reason = (
@@ -215,7 +215,7 @@ def missing_records_problem(
     return make_problem(ProblemKind.RECORDS_NOT_FOUND, text, RunError.exit_code)
 
 
-def not_found_count_if_no_hits(plan: PhasePlan, by_kind: Mapping[str, Accounting]) -> int:
+def count_misses_if_table_seems_empty(plan: PhasePlan, by_kind: Mapping[str, Accounting]) -> int:
     """Return the number of "not found" results if the table seems empty, and otherwise 0.
 
     The table seems empty if no lookup has found a record, or if the run started without records. Operation types that
@@ -408,14 +408,14 @@ def with_diagnosis(summary: Summary, diagnosis: Diagnosis) -> Summary:
     if events := _restart_and_eviction_problems(diagnosed):
         diagnosed = replace(diagnosed, problems=worst_first([*events, *summary.problems]))
     problems = diagnosed.problems
-    for find in (stall_warning, _find_missed_target):
+    for find in (stall_warning, _detect_missed_target_rate):
         before, now = find(summary), find(diagnosed)
         if now is not None:
             problems = tuple(now if one == before else one for one in problems)
     return replace(diagnosed, problems=problems)
 
 
-def without_client_count_advice(summary: Summary, reason: str) -> Summary:
+def replace_client_count_advice(summary: Summary, reason: str) -> Summary:
     """Return the summary without its "too few clients" advice. If the target rate was missed, ``reason`` becomes the
     explanation instead."""
     problems = tuple(
@@ -428,7 +428,7 @@ def without_client_count_advice(summary: Summary, reason: str) -> Summary:
     return replace(summary, problems=problems, diagnosis=diagnosis)
 
 
-def cite_client_count_warning(missed: Problem, summary: Summary) -> Problem:
+def mention_too_few_clients_warning(missed: Problem, summary: Summary) -> Problem:
     """Reword a "target missed" problem so that it refers to the earlier warning about too few clients."""
     if missed.cause == ProblemCause.FEW_CLIENTS:
         reason = f"see the warning about the clients above{_format_cpu_wait_notice(summary)}"
@@ -438,13 +438,13 @@ def cite_client_count_warning(missed: Problem, summary: Summary) -> Problem:
 
 def missed_target_problem(summary: Summary, cause: ProblemCause, reason: str) -> Problem:
     """Build the warning that the target rate was not reached. ``reason`` is the explanation shown to the user."""
-    unsuccessful = _counts_without_lost_workers(summary).done - summary.accounting.ok
+    unsuccessful = _op_counts_without_lost_workers(summary).done - summary.accounting.ok
     reached = (summary.records + unsuccessful * records_per_call(summary)) / summary.seconds
     target = f"{format_rate(summary.target or 0)} per second{' on average' if summary.targets else ''}"
     return make_problem(ProblemKind.TARGET_MISSED, f"{format_rate(reached)} of {target}; {reason}", cause=cause)
 
 
-def _find_missed_target(summary: Summary, live_problems: Sequence[Problem] = ()) -> Problem | None:
+def _detect_missed_target_rate(summary: Summary, live_problems: Sequence[Problem] = ()) -> Problem | None:
     """Return a warning, including the likely cause, if a rate-limited phase did not reach its target rate."""
     outcomes, total = summary.accounting, summary.series.get(TOTAL)
     if not summary.target or not summary.due_rate or total is None or not summary.elapsed_ns:

@@ -20,7 +20,7 @@ from ycsbpy.runner.driver_calls import (
     result_from_exception,
     with_custom_operation_handlers,
 )
-from ycsbpy.runner.phase_state import NOT_STARTED_RESULT, ClientsResult
+from ycsbpy.runner.phase_state import NOT_STARTED_RESULT, FinalClientStats
 from ycsbpy.runner.python_delays import GilContentionWatch
 from ycsbpy.runner.read_modify_write import with_read_update_timing
 from ycsbpy.runner.stop import INTERRUPT
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 __all__ = ["run_threads"]
 
 
-async def run_threads(phase: PhaseState) -> ClientsResult:
+async def run_threads(phase: PhaseState) -> FinalClientStats:
     """Run each client of a phase on its own thread, and return when all have ended.
 
     A forced stop (a second Ctrl-C) does not wait for driver calls in flight, and counts them as interrupted. Blocking
@@ -78,7 +78,7 @@ async def run_threads(phase: PhaseState) -> ClientsResult:
         if not isinstance(error, Exception):  # such as SystemExit, or the outcomes of pytest
             raise error
         raise RunError(f"a client thread failed: {type(error).__name__}: {error}") from error
-    return ClientsResult(shared.ended_ns, python_delay_watch=shared.delays)
+    return FinalClientStats(shared.ended_ns, client_bottleneck_detector=shared.delays)
 
 
 class _InFlightCall(NamedTuple):
