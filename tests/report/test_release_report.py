@@ -263,7 +263,7 @@ def test_an_earlier_report_names_unused_settings_in_a_warning():
 def test_runs_with_the_earlier_statements_of_a_model_are_not_ranked():
     tpcc = BUILTIN_SCENARIO_VERSIONS["tpcc"]
     old, new = (
-        report(1, {CHECKSUM_PROPERTY: tpcc.legacy_checksum_0_6}, sql_scenario=""),
+        report(1, {CHECKSUM_PROPERTY: tpcc.legacy_checksum_v0_6}, sql_scenario=""),
         report(2, {CHECKSUM_PROPERTY: tpcc.checksum}),
     )
     mixed = SweepVariant({"database": OLD}, (SweepRunResult.from_report(old), SweepRunResult.from_report(new)))

@@ -3,7 +3,7 @@
 import pytest
 
 from ycsbpy.scenario.script import ScenarioSourceFile
-from ycsbpy.scenario.source_literals import literals_checksum
+from ycsbpy.scenario.source_literals import checksum_of_source_literals
 
 FILES = {
     "shop.py": '''
@@ -36,7 +36,9 @@ def checksum(folder, old="", new=""):
     folder.mkdir()
     for name, text in FILES.items():
         (folder / name).write_text(text.replace(old, new))
-    return literals_checksum(ScenarioSourceFile.read(str(folder / "shop.py")).load_fresh_copy().schema_steps.values())
+    return checksum_of_source_literals(
+        ScenarioSourceFile.read(str(folder / "shop.py")).load_fresh_copy().schema_steps.values()
+    )
 
 
 @pytest.mark.parametrize(

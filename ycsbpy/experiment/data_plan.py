@@ -258,7 +258,7 @@ class SweepDatasetPlanner:
 def _count_load_records(config: Config) -> int:
     """Return the number of records that a load writes."""
     if isinstance(config, ScenarioConfig):
-        return sum(len(step.record_numbers) for step in config.record_ranges_per_load_step())
+        return sum(len(step.record_numbers) for step in config.assign_records_to_load_steps())
     return config.optional_integer("insertcount") or config.integer("recordcount") - config.integer("insertstart")
 
 

@@ -48,9 +48,9 @@ def _settings_checksum_v0_6(plan: SweepPlan, case: SweepCase) -> str:
 
     One input of the hash is the benchmark script's checksum. For a built-in script, its checksum in 0.6 is used.
     """
-    if case.scenario_identity is None or not case.scenario_identity.legacy_checksum_0_6:
+    if case.scenario_identity is None or not case.scenario_identity.legacy_checksum_v0_6:
         return plan.checksum_of_case(case)
-    return plan.checksum_from_settings(case, case.non_default_settings, case.scenario_identity.legacy_checksum_0_6)
+    return plan.checksum_from_settings(case, case.non_default_settings, case.scenario_identity.legacy_checksum_v0_6)
 
 
 def _settings_checksum_v0_5(plan: SweepPlan, case: SweepCase) -> str:
@@ -70,9 +70,9 @@ def _settings_checksum_v0_4(plan: SweepPlan, case: SweepCase) -> str:
 
     One input of the hash is the benchmark script's checksum. For a built-in script, its checksum in 0.4 is used.
     """
-    if case.scenario_identity is None or not case.scenario_identity.legacy_checksum_0_4:
+    if case.scenario_identity is None or not case.scenario_identity.legacy_checksum_v0_4:
         return plan.checksum_of_case(case)
-    return plan.checksum_from_settings(case, case.non_default_settings, case.scenario_identity.legacy_checksum_0_4)
+    return plan.checksum_from_settings(case, case.non_default_settings, case.scenario_identity.legacy_checksum_v0_4)
 
 
 def _settings_checksum_before_v0_4(plan: SweepPlan, case: SweepCase) -> str:

@@ -270,7 +270,9 @@ class SweepCase:
     @property
     def row_deleting_operations(self) -> list[str]:
         """The names of the workload's operations that delete loaded rows, which later runs would then miss."""
-        declared = self.config.scenario._traits.deleting_operations if isinstance(self.config, ScenarioConfig) else ()  # noqa: SLF001
+        declared = (
+            self.config.scenario._traits.operations_that_delete_rows if isinstance(self.config, ScenarioConfig) else ()
+        )  # noqa: SLF001
         return [name for name in self.job.workload.operation_names(Phase.RUN) if name in declared]
 
     @cached_property
@@ -279,7 +281,7 @@ class SweepCase:
         operations = set(self.job.workload.operation_names(Phase.RUN))
         if not isinstance(self.config, ScenarioConfig):
             return not operations <= _ROW_COUNT_PRESERVING_OPERATIONS
-        growing = self.config.scenario._traits.inserting_operations  # noqa: SLF001  hidden from users
+        growing = self.config.scenario._traits.operations_that_insert_rows  # noqa: SLF001  hidden from users
         return growing is None or bool(operations.intersection(growing) or self.row_deleting_operations)
 
     def must_reload_table_after_run(self, reload_mode: str) -> bool:

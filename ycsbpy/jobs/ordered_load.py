@@ -65,7 +65,7 @@ async def _start_load_steps_in_order(running: RunningJob, load: ScenarioDataLoad
         for kind, size in zip(load.operation_type_ids, load.sizes, strict=True):
             if running.job.command == "load":
                 running.notify(f"{size.name}: {format_count(size.records, 'record')} …")
-            is_complete = await order.release_step_and_wait(kind)
+            is_complete = await order.start_step_and_wait_until_done(kind)
             if kind == load.operation_type_ids[-1]:
                 return
             is_in_doubt = running.checkpointer is not None and running.checkpointer.may_have_lost_records

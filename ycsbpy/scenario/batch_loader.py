@@ -22,7 +22,7 @@ from ycsbpy.measure.skipped_records import SKIPPED_RECORDS_COUNTER_NAME
 from ycsbpy.ops import Outcome, Phase
 from ycsbpy.scenario.db import raise_unhandled_errors
 from ycsbpy.scenario.expected import match_expected_error
-from ycsbpy.scenario.step_executor import StepExecutor
+from ycsbpy.scenario.step_executor import UserFunctionExecutor
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterator
@@ -30,13 +30,13 @@ if TYPE_CHECKING:
     from ycsbpy._native.workload import Draw
     from ycsbpy.drivers.scenario_tables import CommittedBatchLog
     from ycsbpy.scenario.db import Db, TableHandle
-    from ycsbpy.scenario.definition import AsyncUserFunction, Step
+    from ycsbpy.scenario.definition import AsyncUserFunction, RegisteredFunction
 
 __all__ = ["BatchLoader", "batch_size_for"]
 
 _MAX_BATCH_RECORDS = 1000
 _MIN_BATCHES_PER_LOAD = 256
-_TXN_SIZE_DIVISOR_ON_CONFLICT = 8
+_TXN_SHRINK_FACTOR_ON_CONFLICT = 8
 _COMMITS_BEFORE_TXN_SIZE_DOUBLES = 100
 """A load makes its transactions smaller after a conflict. After this many conflict-free transactions, it doubles their
 size again."""
@@ -81,7 +81,7 @@ def _with_merged_inserts(load_batch: AsyncUserFunction) -> AsyncUserFunction:
 class _BatchRetryState:
     """The retry state of a batch that has not succeeded yet."""
 
-    last_txn_first_record: int
+    first_record_of_last_txn: int
     """The record number at which the most recent transaction started. A batch may be split into several
     transactions."""
     attempt_count: int = 0
@@ -100,7 +100,7 @@ class BatchLoader:
     100 records. Committed batches are logged with this offset added."""
     committed_batch_log: CommittedBatchLog | None
     before_batch: Callable[[], Awaitable[None]]
-    _attempts_by_batch: dict[int, _BatchRetryState] = field(default_factory=dict)
+    _retry_state_by_batch: dict[int, _BatchRetryState] = field(default_factory=dict)
     _txns_since_conflict: int = 0
     max_transaction_records: int = field(init=False)
     """The current limit on records per transaction, shared by all clients.
@@ -112,7 +112,9 @@ class BatchLoader:
     def __post_init__(self) -> None:
         self.max_transaction_records = self.batch_size
 
-    def make_executor(self, step: Step, function: AsyncUserFunction, table: TableHandle) -> StepExecutor:
+    def make_executor(
+        self, step: RegisteredFunction, function: AsyncUserFunction, table: TableHandle
+    ) -> UserFunctionExecutor:
         """Return an executor that loads one batch per operation. It calls the user's ``function`` once for each record
         in the batch."""
         source = OperationRngFactory(self.seed, Phase.LOAD)
@@ -122,33 +124,33 @@ class BatchLoader:
 
         async def in_transactions(db: Db, draw: Draw) -> None:
             await self.before_batch()
-            attempts = self._attempts_by_batch.setdefault(draw.number, _BatchRetryState(draw.number))
+            attempts = self._retry_state_by_batch.setdefault(draw.number, _BatchRetryState(draw.number))
             retries, attempts.attempt_count = attempts.attempt_count, attempts.attempt_count + 1
             batch, log, max_records = (
-                self._record_range_of_batch(draw.number),
+                self._records_in_batch(draw.number),
                 self.committed_batch_log,
                 self.batch_size,
             )
             if retries and log is not None:
                 log = await db._measure_db_request(
-                    self._wait_and_read_committed_batches(db._session, log, attempts.last_txn_first_record)
+                    self._wait_and_read_committed_batches(db._session, log, attempts.first_record_of_last_txn)
                 )
                 max_records = max(1, self.batch_size >> min(retries, _MAX_TXN_SIZE_HALVINGS))
             for missing in self._uncommitted_ranges(batch, log):
                 rest = missing
                 while rest:
-                    attempts.last_txn_first_record = rest.start
+                    attempts.first_record_of_last_txn = rest.start
                     attempt = partial(
                         self._attempt_transaction, function, source, rest[:max_records], itertools.count()
                     )
                     rest = rest[await db._wrap_with_error_tracking(db._run_transaction(attempt, (), mode), 1) :]
-            del self._attempts_by_batch[draw.number]
+            del self._retry_state_by_batch[draw.number]
             if skipped := len(batch) - sum(map(len, self._uncommitted_ranges(batch, self.committed_batch_log))):
                 db.count(SKIPPED_RECORDS_COUNTER_NAME, skipped)
 
         async def one_by_one(db: Db, draw: Draw) -> None:
             is_transaction = bool(step.transaction) and not table.is_raw_kv_mode
-            for number in self._record_range_of_batch(draw.number):
+            for number in self._records_in_batch(draw.number):
                 if is_transaction:
                     await db._wrap_with_error_tracking(
                         db._run_transaction(load_record, (number,), table.transaction_options(step.transaction)), 1
@@ -162,7 +164,7 @@ class BatchLoader:
             load_batch: AsyncUserFunction = in_transactions
         else:
             load_batch = _with_merged_inserts(one_by_one)
-        return StepExecutor(replace(step, transaction=False), load_batch, table, self.seed, Phase.LOAD)
+        return UserFunctionExecutor(replace(step, transaction=False), load_batch, table, self.seed, Phase.LOAD)
 
     async def _attempt_transaction(
         self,
@@ -176,7 +178,7 @@ class BatchLoader:
         self._txns_since_conflict += 1
         if next(earlier_attempts):
             self._txns_since_conflict = 0
-            self.max_transaction_records = max(1, self.max_transaction_records // _TXN_SIZE_DIVISOR_ON_CONFLICT)
+            self.max_transaction_records = max(1, self.max_transaction_records // _TXN_SHRINK_FACTOR_ON_CONFLICT)
         elif self._txns_since_conflict % _COMMITS_BEFORE_TXN_SIZE_DOUBLES == 0:
             self.max_transaction_records = min(self.batch_size, 2 * self.max_transaction_records)
         transaction = db._session
@@ -205,8 +207,8 @@ class BatchLoader:
         ):
             raise UsageError("a statement has rolled back a batch of the load; leave transactions to ycsbpy")
 
-    def _record_range_of_batch(self, first: int) -> range:
-        return range(first, min(first + self.batch_size, self.record_range.stop))
+    def _records_in_batch(self, first_record: int) -> range:
+        return range(first_record, min(first_record + self.batch_size, self.record_range.stop))
 
     async def _wait_and_read_committed_batches(
         self, session: Any, log: CommittedBatchLog, first_record: int

@@ -20,7 +20,7 @@ from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.sessions import StatementError
 from ycsbpy.errors import ClusterError, RunError
 from ycsbpy.scenario.db import Db
-from ycsbpy.scenario.hooks import call_hook_with_db, unmeasured_db
+from ycsbpy.scenario.hooks import call_hook_with_db, open_db_without_metrics
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Coroutine
@@ -43,7 +43,7 @@ _MISSING_OBJECT_ERRORS = frozenset({
 _REDIS_MISSING_LIBRARY_MESSAGE = "Library not found"
 
 
-class _BlockedStatement(NamedTuple):
+class _StatementToRetry(NamedTuple):
     """A ``DROP`` or similar statement to retry later, because other database objects still depend on its target."""
 
     text: str
@@ -61,7 +61,7 @@ class _DbForBeforeDropHooks(Db):
     def __init__(self, table: object, calls: object) -> None:
         """Create empty lists for the statements to retry (``blocked``) and for ignored "does not exist" errors
         (``skipped``). The Cython base class handles the arguments."""
-        self.blocked: list[_BlockedStatement] = []
+        self.blocked: list[_StatementToRetry] = []
         self.skipped: list[str] = []
         self.split_script: Callable[[tuple[object, ...]], list[str] | None] = lambda _: None
 
@@ -93,7 +93,7 @@ class _DbForBeforeDropHooks(Db):
             return await super().sql(text, *values)
         except StatementError as error:
             if error.result.error == _DEPENDENCY_ERROR and self._parent_db is None:
-                self.blocked.append(_BlockedStatement(text, values, error.result.detail))
+                self.blocked.append(_StatementToRetry(text, values, error.result.detail))
             else:
                 self._ignore_missing_object_error(error)
         self._unhandled_db_error = None
@@ -120,7 +120,7 @@ class _DbForBeforeDropHooks(Db):
         self.skipped.append(error.result.detail)
 
 
-async def _resend_blocked_statements(blocked: list[_BlockedStatement], db: Db) -> None:
+async def _resend_blocked_statements(blocked: list[_StatementToRetry], db: Db) -> None:
     for statement in blocked:
         await db.sql(statement.text, *statement.bind_values)
 
@@ -138,7 +138,7 @@ async def drop_with_hooks(
     if not steps:
         await drop_tables()
         return
-    with unmeasured_db(scenario, config, driver, only_reads=False, db_type=_DbForBeforeDropHooks) as plain:
+    with open_db_without_metrics(scenario, config, driver, only_reads=False, db_type=_DbForBeforeDropHooks) as plain:
         db = cast("_DbForBeforeDropHooks", plain)
         if (check_command := capabilities_of(driver).validate_sql_or_command) is not None:
             db.split_script = partial(check_command, driver)

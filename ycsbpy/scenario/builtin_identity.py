@@ -37,20 +37,20 @@ class BuiltinScenarioVersion(NamedTuple):
     checksum: str
     """A hand-maintained version id that is saved with this benchmark's results. Change it when the benchmark starts to
     send different requests. Until 0.5.0, it was the source file's checksum, hence the name."""
-    parameters_in_all_releases: tuple[str, ...] = ()
+    params_in_all_ycsbpy_versions: tuple[str, ...] = ()
     """The benchmark's original data-loading parameters, such as ``warehouses``, which every ycsbpy version saves with
     the loaded tables.
 
     Do not extend this list. Parameters that are not listed are treated as newer, and get a fallback value when old
     tables are read.
     """
-    legacy_checksum_0_4: str = ""
+    legacy_checksum_v0_4: str = ""
     """The checksum of this benchmark's source file in ycsbpy 0.4.0, so that results from that release are recognised as
     comparable. Empty if no such alias is needed."""
     defaults_in_legacy_releases: tuple[tuple[str, str], ...] = ()
     """The ``(parameter, value)`` pairs to assume for tables and results from older ycsbpy releases, which did not have
     these parameters yet."""
-    legacy_checksum_0_6: str = ""
+    legacy_checksum_v0_6: str = ""
     """This benchmark's checksum in ycsbpy 0.6.0; empty if unchanged. Needed to resume, with a warning, a ``ycsbpy
     sweep`` started under that version."""
 
@@ -63,7 +63,7 @@ BUILTIN_SCENARIO_VERSIONS = {
     "oltp": BuiltinScenarioVersion(
         "e0d34c9f",
         ("tables",),
-        legacy_checksum_0_4="8fcf0ee2",
+        legacy_checksum_v0_4="8fcf0ee2",
         defaults_in_legacy_releases=(
             ("auto_inc", "false"),
             ("index_first", "true"),
@@ -73,9 +73,9 @@ BUILTIN_SCENARIO_VERSIONS = {
     ),
     "sessions": BuiltinScenarioVersion("afee23d9", ("lifetime", "size")),
     "tpcb": BuiltinScenarioVersion(
-        "8f6f8ff2", legacy_checksum_0_4="c1bbaeab", defaults_in_legacy_releases=(("index_first", "true"),)
+        "8f6f8ff2", legacy_checksum_v0_4="c1bbaeab", defaults_in_legacy_releases=(("index_first", "true"),)
     ),
-    "tpcc": BuiltinScenarioVersion("c3a9e517", ("customers", "items", "warehouses"), legacy_checksum_0_6="7451d53a"),
+    "tpcc": BuiltinScenarioVersion("c3a9e517", ("customers", "items", "warehouses"), legacy_checksum_v0_6="7451d53a"),
 }
 
 
@@ -94,6 +94,6 @@ def find_builtin_by_checksum(checksum: str) -> str | None:
     names = (
         name
         for name, each in BUILTIN_SCENARIO_VERSIONS.items()
-        if checksum in (each.checksum, each.legacy_checksum_0_4)
+        if checksum in (each.checksum, each.legacy_checksum_v0_4)
     )
     return next(names, None) if checksum else None

@@ -10,7 +10,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, DataIntegrityError, RunError, YcsbpyError
 from ycsbpy.measure.statement_progress import report_elapsed_time
 from ycsbpy.scenario.db import Db, db_error_as_operation_result, is_script_error
-from ycsbpy.scenario.hooks import call_and_check_db_errors, unmeasured_db
+from ycsbpy.scenario.hooks import call_and_check_db_errors, open_db_without_metrics
 from ycsbpy.scenario.step_executor import bind_parameters, exception_text
 
 if TYPE_CHECKING:
@@ -41,7 +41,7 @@ async def run_checks(scenario: Scenario, config: Config, driver: DriverBase, not
         try:
             with (
                 report_elapsed_time(notify, f"checking {name},", _FIRST_PROGRESS_DELAY_S),
-                unmeasured_db(scenario, config, driver, only_reads=True) as db,
+                open_db_without_metrics(scenario, config, driver, only_reads=True) as db,
             ):
                 returned = await _run_check_on_nonempty_table(db, bind_parameters(step, scenario, config))
         except _EmptyTableError:

@@ -21,7 +21,12 @@ from ycsbpy.scenario.builtin_identity import (
     builtin_scenario_version,
     find_builtin_by_checksum,
 )
-from ycsbpy.scenario.definition import DEFAULT_TXN_RETRIES, Step, validate_transaction_mode, validate_weight
+from ycsbpy.scenario.definition import (
+    DEFAULT_TXN_RETRIES,
+    RegisteredFunction,
+    validate_transaction_mode,
+    validate_weight,
+)
 from ycsbpy.scenario.load_config import LoadConfig
 from ycsbpy.scenario.script import ScenarioSourceFile, check_no_script_is_loading, load_scenario
 from ycsbpy.scenario.signatures import check_signature
@@ -69,7 +74,7 @@ class ScenarioConfig(LoadConfig):
     def _declared_scenario(self) -> Scenario:
         return load_scenario(self.source) if isinstance(self.source, ScenarioSourceFile) else self.source
 
-    def _after_load_argument_callbacks(self) -> list[Step]:
+    def _hook_argument_providers(self) -> list[RegisteredFunction]:
         """Return the ``for_each=`` callbacks of all ``after_load`` functions that the script declares.
 
         Such a callback lists items, such as table names, and the ``after_load`` function runs once per item.
@@ -78,7 +83,7 @@ class ScenarioConfig(LoadConfig):
         return [step._argument_values_callback for step in steps if step._argument_values_callback]  # noqa: SLF001
 
     def apply_settings_to_scenario(self, scenario: Scenario) -> Scenario:
-        return _with_computed_transaction_modes(traits.without_unused_steps(scenario, self), self)
+        return _with_computed_transaction_modes(traits.without_unused_load_functions(scenario, self), self)
 
     def is_example(self, name: str) -> bool:
         """Whether a setting's value is a default from the workload script or from the data size, rather than the user's
@@ -90,9 +95,9 @@ class ScenarioConfig(LoadConfig):
         hooks = (
             *scenario.schema_steps.values(),
             *scenario._after_load_steps.values(),  # noqa: SLF001  ours
-            *self._after_load_argument_callbacks(),
+            *self._hook_argument_providers(),
         )
-        names = scenario._argument_names([*scenario.load_steps, *_callbacks_defining_data_size(scenario), *hooks])  # noqa: SLF001  ours
+        names = scenario._argument_names([*scenario.load_steps, *_row_count_and_table_callbacks(scenario), *hooks])  # noqa: SLF001  ours
         return [name for name in names if name in scenario.parameters]
 
     def params_affecting_only_ddl(self) -> Sequence[str]:
@@ -104,7 +109,7 @@ class ScenarioConfig(LoadConfig):
     def legacy_table_properties(self) -> Mapping[str, str]:
         if (identity := builtin_scenario_version(self.source)) is None:
             return {}
-        added = (name for name in self.table_properties() if name not in identity.parameters_in_all_releases)
+        added = (name for name in self.table_properties() if name not in identity.params_in_all_ycsbpy_versions)
         earlier = dict(identity.defaults_in_legacy_releases)
         return {name: earlier.get(name, self.properties[name].default or "") for name in added}
 
@@ -112,10 +117,10 @@ class ScenarioConfig(LoadConfig):
         scenario = self.scenario
         operations = scenario.operations.values()
         idle = [*scenario.checks.values(), *(step for step in operations if not self.number(f"weight.{step.name}"))]
-        steps = [step for step in (*scenario.steps, *_callbacks_defining_data_size(scenario)) if step not in idle]
+        steps = [step for step in (*scenario.steps, *_row_count_and_table_callbacks(scenario)) if step not in idle]
         choices = [*(step.weight_function for step in operations), *(step._transaction_mode_callback for step in steps)]  # noqa: SLF001  ours
-        used = scenario._argument_names([*steps, *filter(None, choices), *self._after_load_argument_callbacks()])  # noqa: SLF001  ours
-        load_inputs = scenario._argument_names([*scenario.load_steps, *_callbacks_defining_data_size(scenario)])  # noqa: SLF001  ours
+        used = scenario._argument_names([*steps, *filter(None, choices), *self._hook_argument_providers()])  # noqa: SLF001  ours
+        load_inputs = scenario._argument_names([*scenario.load_steps, *_row_count_and_table_callbacks(scenario)])  # noqa: SLF001  ours
         return {
             "load_parameters": [name for name in scenario.parameters if name in load_inputs],
             "unused_parameters": [name for name in scenario.parameters if name not in used],
@@ -125,11 +130,11 @@ class ScenarioConfig(LoadConfig):
         return self.scenario._subset_parameters  # noqa: SLF001  ours
 
     def check_drop_allowed(self) -> None:
-        if name := traits.param_selecting_existing_tables(self.scenario, self):
+        if name := traits.find_external_table_param(self.scenario, self):
             raise self.error(name, "ycsbpy never drops tables that another tool has prepared; use that tool's cleanup")
 
     def for_command(self, command: Command) -> Config:
-        if command == "load" and (name := traits.param_selecting_existing_tables(self.scenario, self)):
+        if command == "load" and (name := traits.find_external_table_param(self.scenario, self)):
             raise self.error(name, "is for tables that another tool has prepared; leave it out to load ycsbpy's own")
         config = traits.adjust_for_partial_load(self) if command == "load" else self
         assert isinstance(config, ScenarioConfig)
@@ -172,11 +177,11 @@ class ScenarioConfig(LoadConfig):
         return kind(self.scenario, self, seed)
 
 
-def _callbacks_defining_data_size(scenario: Scenario) -> list[Step]:
+def _row_count_and_table_callbacks(scenario: Scenario) -> list[RegisteredFunction]:
     """Return the scenario's callbacks that compute record counts (``count=``) and table names (``tables=``) from its
     parameters."""
     functions = [*(step.count for step in scenario.load_steps), scenario._tables_function]  # noqa: SLF001  ours
-    return [function for function in functions if isinstance(function, Step)]
+    return [function for function in functions if isinstance(function, RegisteredFunction)]
 
 
 def load_config_with_scenario(
@@ -203,7 +208,7 @@ def load_config_with_scenario(
     if named[0] in OLTP_TEST_BY_SYSBENCH_NAME and config.rank("test") < Rank.OPTION:
         test = Setting(OLTP_TEST_BY_SYSBENCH_NAME[str(named[0])], f"-P {named[0]}", Rank.OPTION)
         config = replace(config, settings={**config.settings, "test": test})
-    if name := traits.param_selecting_existing_tables(scenario, config):
+    if name := traits.find_external_table_param(scenario, config):
         config = config.with_value("ignoremanifest", "true", name)
     _validate_config(config, scenario)
     config = _with_computed_operation_mix(config, scenario)
@@ -334,12 +339,12 @@ def _validate_config(config: Config, scenario: Scenario) -> None:
     scenario._check_argument_name_clashes()  # noqa: SLF001  ours
     for step in scenario.steps:
         check_signature(step, scenario)
-    for step in (*scenario.steps, *_callbacks_defining_data_size(scenario)):
+    for step in (*scenario.steps, *_row_count_and_table_callbacks(scenario)):
         bind_parameters(step, scenario, config)
 
 
 def _config_warnings(config: Config, scenario: Scenario) -> list[str]:
-    arguments = set(scenario._argument_names([*scenario.steps, *_callbacks_defining_data_size(scenario)]))  # noqa: SLF001  ours
+    arguments = set(scenario._argument_names([*scenario.steps, *_row_count_and_table_callbacks(scenario)]))  # noqa: SLF001  ours
     used = _SUPPORTED_PROPERTIES | arguments
     has_custom_counts = scenario.load_steps and all(step.count is not None for step in scenario.load_steps)
     if has_custom_counts and "recordcount" not in arguments and config.origin("recordcount") is not Origin.SCENARIO:
@@ -354,7 +359,7 @@ def _config_warnings(config: Config, scenario: Scenario) -> list[str]:
     if unused:
         text = f"the scenario does not use {', '.join(unused)}"
         warnings.append(no_effect_warning(unused, "the scenario does not use it", text))
-    if scenario._traits.params_selecting_existing_tables and config.text("table") != scenario.properties["table"]:  # noqa: SLF001  ours
+    if scenario._traits.external_table_param_names and config.text("table") != scenario.properties["table"]:  # noqa: SLF001  ours
         warnings.append(f"--table names only the scenario's metadata; {traits.table_selection_advice(scenario)}")
     if scenario.schema_steps and not scenario.loads_in_blocks:
         warnings.append(

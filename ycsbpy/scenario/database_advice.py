@@ -47,7 +47,7 @@ def suggest_compatible_databases(script: ScenarioSourceFile | None, config: Conf
 def _find_suitable_database(scenario: Scenario, config: Config) -> tuple[str, str] | None:
     dry_run = DryRun(scenario, config, seed=0)
     operations = (dry_run.simulate(step, Phase.LOAD, [0])[0] for step in scenario.operations.values())
-    for done in chain(dry_run.simulate_load_sample(), operations):
+    for done in chain(dry_run.simulate_minimal_load(), operations):
         for call in done.calls:
             if call.name == "sql":
                 return _SQL_NAME_AND_EXAMPLE_URL

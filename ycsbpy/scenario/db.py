@@ -200,7 +200,7 @@ class Db(DbHandleBase):
         On an SQL server, ``isolation`` sets the isolation level, such as ``"serializable"``."""
         table = self._table
         if hasattr(self._session, "end_record"):  # a load's batch is already one transaction
-            return self._wrap_with_error_tracking(_run_without_rollback_support(work(self, *arguments)), 0)
+            return self._wrap_with_error_tracking(_run_body_without_transaction(work(self, *arguments)), 0)
         if self._parent_db is not None:
             raise UsageError("transactions cannot be nested")
         if isolation and isolation not in ISOLATION_LEVELS:
@@ -211,7 +211,7 @@ class Db(DbHandleBase):
             return self._wrap_with_error_tracking(self._run_transaction(work, arguments, mode), 1)
         if not table.has_transactions:
             raise UsageError("db.transaction needs transactional data; write Scenario(…, transactions=True)")
-        return self._wrap_with_error_tracking(_run_without_rollback_support(work(self, *arguments)), 0)
+        return self._wrap_with_error_tracking(_run_body_without_transaction(work(self, *arguments)), 0)
 
     def count(self, event: str, amount: int = 1) -> None:
         """Add ``amount`` to a custom counter, as in ``db.count("out of stock")``. Do not await this call.
@@ -257,7 +257,7 @@ class Db(DbHandleBase):
         if not isinstance(error, DatabaseCallError):
             return
         if not _is_expected_error(self, error):
-            self._unhandled_db_error = _unexpected_failure(self) or error
+            self._unhandled_db_error = _get_unexpected_db_error(self) or error
             return
         _count_expected_error(self, error)
         if self._parent_db is not None and error.ends_transaction:
@@ -285,7 +285,7 @@ class Db(DbHandleBase):
             for leaf in flatten_exceptions(error):
                 _count_expected_error(self, leaf)
             raise error
-        failure = _unexpected_failure(self) or error  # the function may have wrapped it, as a TaskGroup does
+        failure = _get_unexpected_db_error(self) or error  # the function may have wrapped it, as a TaskGroup does
         if not isinstance(failure, DatabaseCallError):
             raise error
         if not await _back_off(self._table, failure, conflicts, elapsed_s):
@@ -325,7 +325,7 @@ async def _back_off(table: TableHandle, error: DatabaseCallError, conflicts: int
 def raise_unhandled_errors(db: Db) -> None:
     """Raise an error if a scenario's function swallowed a failed database call or did not await a call."""
     if db._unhandled_db_error is not None:
-        raise _unexpected_failure(db) or aborted_transaction_error(db._unhandled_db_error)
+        raise _get_unexpected_db_error(db) or aborted_transaction_error(db._unhandled_db_error)
     if db._pending_calls:
         dropped = (db._parent_db or db)._unawaited_error
         line = dropped.line if isinstance(dropped, MissingAwaitError) else None
@@ -336,7 +336,7 @@ def raise_unhandled_errors(db: Db) -> None:
 
 def is_expected_outcome(db: Db, error: BaseException) -> bool:
     """Whether an exception is an expected outcome, so that the operation still counts as successful."""
-    if _unexpected_failure(db) or (db._parent_db or db)._unawaited_error is not None:
+    if _get_unexpected_db_error(db) or (db._parent_db or db)._unawaited_error is not None:
         return False
     return all(_is_expected_error(db, leaf) for leaf in flatten_exceptions(error))
 
@@ -360,7 +360,7 @@ def _is_expected_error(db: Db, error: BaseException) -> bool:
     return bool(match_expected_error(error, db._table.expected_errors))
 
 
-def _unexpected_failure(db: Db) -> DatabaseCallError | None:
+def _get_unexpected_db_error(db: Db) -> DatabaseCallError | None:
     return (
         None
         if db._unhandled_db_error is None or _is_expected_error(db, db._unhandled_db_error)
@@ -384,7 +384,7 @@ def _count_expected_error(db: Db, error: BaseException) -> None:
     counts[name] = counts.get(name, 0) + 1
 
 
-async def _run_without_rollback_support(work: Awaitable[ResultT]) -> ResultT:
+async def _run_body_without_transaction(work: Awaitable[ResultT]) -> ResultT:
     """Await the user's ``work`` directly, as a fallback when ``db.transaction`` cannot begin a transaction.
 
     That happens in non-transactional mode, and inside a bulk load's open transaction. Raises ``UsageError`` if ``work``

@@ -26,8 +26,8 @@ __all__ = [
     "DEFAULT_TXN_RETRIES",
     "MAX_RECORDS_PER_LOAD_STEP",
     "AsyncUserFunction",
+    "RegisteredFunction",
     "Scenario",
-    "Step",
     "validate_table_names",
     "validate_transaction_mode",
     "validate_weight",
@@ -53,7 +53,7 @@ _SEED_OFFSET_PER_LOAD_STEP = 0x9E37_79B9_7F4A_7C15
 
 
 @dataclass(frozen=True, slots=True)
-class Step:
+class RegisteredFunction:
     """A user's function that was registered with a ``Scenario`` decorator, together with the decorator's options.
 
     - ``arguments``: the function's arguments that ycsbpy fills in by name, such as ``recordcount``.
@@ -67,18 +67,18 @@ class Step:
     transaction: TransactionMode = False
     weight: float = 1
     expected: frozenset[str] = frozenset()
-    count: int | Step | None = None
+    count: int | RegisteredFunction | None = None
     """A load step's record count, or a function that returns it; ``None`` means ``recordcount``."""
     writes: bool = False
     """Whether this function may write to the database. Applies only to functions registered with
     ``@scenario.before_run``."""
-    weight_function: Step | None = None
+    weight_function: RegisteredFunction | None = None
     """A function that computes the operation's weight from the scenario's parameters. If set, ``weight`` is the weight
     for the default parameter values."""
-    _transaction_mode_callback: Step | None = None
+    _transaction_mode_callback: RegisteredFunction | None = None
     """A callback that decides, from the script's parameters, whether the operation runs in a transaction, and with
     which isolation level or locking mode."""
-    _argument_values_callback: Step | None = None
+    _argument_values_callback: RegisteredFunction | None = None
     """A callback that lists the arguments with which to call this function, one per call. For example, it can list
     table names for a function that indexes one table."""
 
@@ -89,22 +89,22 @@ class ScenarioOptions:
     ``Scenario.traits`` documents the fields."""
 
     has_stateless_operations: bool = False
-    params_selecting_existing_tables: Sequence[str] = ()
-    table_size_detector: Step | None = None
-    key_ranges_function: Step | None = None
-    batch_sizes: Mapping[str, int] = field(default_factory=dict)
+    external_table_param_names: Sequence[str] = ()
+    table_size_callback: RegisteredFunction | None = None
+    key_ranges_function: RegisteredFunction | None = None
+    batch_size_by_load_function: Mapping[str, int] = field(default_factory=dict)
     settings_for_partial_load: Mapping[str, bool | float | str] = field(default_factory=dict)
-    inserting_operations: Collection[str] | None = None
-    deleting_operations: Collection[str] = ()
-    tpmc_operation: str = ""
-    parameter_validator: Step | None = None
+    operations_that_insert_rows: Collection[str] | None = None
+    operations_that_delete_rows: Collection[str] = ()
+    operation_counted_for_tpmc: str = ""
+    parameter_validator: RegisteredFunction | None = None
 
 
 async def _write_nothing(_db: object, _draw: object) -> None:
     pass
 
 
-_SCHEMA_ONLY_STEP = Step("no_load_step", _write_nothing, ())
+_SCHEMA_ONLY_STEP = RegisteredFunction("no_load_step", _write_nothing, ())
 """A no-op data-loading function. It is used if a workload script defines none, so that ``ycsbpy load`` still creates
 the tables."""
 
@@ -150,15 +150,15 @@ class Scenario:
         self.parameters: dict[str, Property] = {}
         self._parameter_defaults: dict[str, object] = {}
         self._subset_parameters: set[str] = set()
-        self._derived: dict[str, Step] = {}
-        self.operations: dict[str, Step] = {}
-        self._load_steps: dict[str, Step] = {}
-        self._after_load_steps: dict[str, Step] = {}
-        self.checks: dict[str, Step] = {}
-        self.schema_steps: dict[str, Step] = {}
-        self.lookups: dict[str, Step] = {}
-        self._connect_steps: dict[str, Step] = {}
-        self._drop_steps: dict[str, Step] = {}
+        self._derived: dict[str, RegisteredFunction] = {}
+        self.operations: dict[str, RegisteredFunction] = {}
+        self._load_steps: dict[str, RegisteredFunction] = {}
+        self._after_load_steps: dict[str, RegisteredFunction] = {}
+        self.checks: dict[str, RegisteredFunction] = {}
+        self.schema_steps: dict[str, RegisteredFunction] = {}
+        self.lookups: dict[str, RegisteredFunction] = {}
+        self._connect_steps: dict[str, RegisteredFunction] = {}
+        self._drop_steps: dict[str, RegisteredFunction] = {}
         self._transactions = transactions
         self._traits = ScenarioOptions()
 
@@ -184,30 +184,30 @@ class Scenario:
         return bool(self._load_steps)
 
     @property
-    def load_steps(self) -> list[Step]:
+    def load_steps(self) -> list[RegisteredFunction]:
         """The functions that write the initial data (``@scenario.load``), in the order in which they run."""
         if not self._load_steps and (self.schema_steps or self._after_load_steps):
             return [_SCHEMA_ONLY_STEP]
         return list(self._load_steps.values())
 
     @property
-    def load_step(self) -> Step | None:
+    def load_step(self) -> RegisteredFunction | None:
         """The first data-loading function registered with ``@scenario.load``."""
         return next(iter(self.load_steps), None)
 
-    def _step_seed(self, step: Step, seed: int) -> int:
+    def _step_seed(self, step: RegisteredFunction, seed: int) -> int:
         """Derive a separate random seed for each data-loading function, so that two functions do not generate the same
         values."""
         index = self.load_steps.index(step) if step in self.load_steps else 0
         return (seed + index * _SEED_OFFSET_PER_LOAD_STEP) % 2**64 if index else seed
 
     @property
-    def _before_run_hooks_that_write(self) -> list[Step]:
+    def _before_run_hooks_that_write(self) -> list[RegisteredFunction]:
         """The ``before_run`` hooks that write to the database."""
         return [step for step in self.lookups.values() if step.writes]
 
     @property
-    def steps(self) -> list[Step]:
+    def steps(self) -> list[RegisteredFunction]:
         """All of the scenario's load steps, hooks, operations and checks."""
         named = (self.schema_steps, self.lookups, self._connect_steps, self.operations, self.checks, self._drop_steps)
         return [
@@ -277,7 +277,7 @@ class Scenario:
             if name in self.parameters or name in self.lookups:
                 raise UsageError(f"{name} is a parameter or a function of before_run, so it cannot also be derived")
 
-    def _argument_names(self, steps: Iterable[Step]) -> list[str]:
+    def _argument_names(self, steps: Iterable[RegisteredFunction]) -> list[str]:
         """Return the names of all inputs that the given user functions depend on.
 
         These are the functions' argument names. If an argument is a computed value (``Scenario.derive``), the inputs of
@@ -342,21 +342,23 @@ class Scenario:
 
         return add if function is None else add(function)
 
-    def _with_weight(self, step: Step, weight: OperationWeight) -> Step:
+    def _with_weight(self, step: RegisteredFunction, weight: OperationWeight) -> RegisteredFunction:
         if not callable(weight):
             return replace(step, weight=validate_weight(weight, step.name))
         function = _wrap_parameter_callback(f"the weight of {step.name}", weight)
-        default_value = validate_weight(self._call_with_defaults(function), step.name)
+        default_value = validate_weight(self._call_with_default_parameters(function), step.name)
         return replace(step, weight=default_value, weight_function=function)
 
-    def _with_transaction_mode(self, step: Step, transaction: TransactionMode | Callable[..., TransactionMode]) -> Step:
+    def _with_transaction_mode(
+        self, step: RegisteredFunction, transaction: TransactionMode | Callable[..., TransactionMode]
+    ) -> RegisteredFunction:
         if not callable(transaction):
             return replace(step, transaction=validate_transaction_mode(transaction, step.name))
         function = _wrap_parameter_callback(f"the transaction of {step.name}", transaction)
-        default_value = validate_transaction_mode(self._call_with_defaults(function), step.name)
+        default_value = validate_transaction_mode(self._call_with_default_parameters(function), step.name)
         return replace(step, transaction=default_value, _transaction_mode_callback=function)
 
-    def _call_with_defaults(self, function: Step) -> object:
+    def _call_with_default_parameters(self, function: RegisteredFunction) -> object:
         defaults = {}
         for argument in function.arguments:
             if argument.name in self.parameters:
@@ -547,23 +549,23 @@ class Scenario:
             raise UsageError("traits: each of batch_sizes must be a whole number, 1 or more")
         self._traits = ScenarioOptions(
             has_stateless_operations=stateless,
-            params_selecting_existing_tables=external,
-            table_size_detector=None
+            external_table_param_names=external,
+            table_size_callback=None
             if find_size is None
             else _make_step(find_size, ("db", "given"), "", transaction=False),
             key_ranges_function=_wrap_optional_function("key_ranges", key_ranges),
-            batch_sizes=batch_sizes,
+            batch_size_by_load_function=batch_sizes,
             settings_for_partial_load=partial_load,
-            inserting_operations=growing,
-            deleting_operations=shrinking,
-            tpmc_operation=tpmc,
+            operations_that_insert_rows=growing,
+            operations_that_delete_rows=shrinking,
+            operation_counted_for_tpmc=tpmc,
             parameter_validator=_wrap_optional_function("validate", validate),
         )
 
 
 def _make_step(
     function: AsyncUserFunction, positional: tuple[str, ...], name: str, transaction: TransactionMode
-) -> Step:
+) -> RegisteredFunction:
     if not callable(function):
         raise UsageError(f"{function!r:.40} is not a function; name the decorator's arguments, as in weight=20")
     name = name or str(getattr(function, "__name__", ""))
@@ -571,7 +573,7 @@ def _make_step(
     if not inspect.iscoroutinefunction(function) or len(arguments) < len(positional):
         raise UsageError(f"write async def {name}({', '.join(positional)})")
     named = (one for one in arguments[len(positional) :] if one.kind not in (one.VAR_POSITIONAL, one.VAR_KEYWORD))
-    return Step(name, function, tuple(named), validate_transaction_mode(transaction, name))
+    return RegisteredFunction(name, function, tuple(named), validate_transaction_mode(transaction, name))
 
 
 def validate_transaction_mode(transaction: object, name: str) -> TransactionMode:
@@ -592,7 +594,7 @@ def validate_weight(weight: object, name: str) -> float:
     return float(weight)
 
 
-def _parse_record_count(count: RecordCountOrCallback | None, name: str) -> int | Step | None:
+def _parse_record_count(count: RecordCountOrCallback | None, name: str) -> int | RegisteredFunction | None:
     if count is None or (isinstance(count, int) and 0 <= count <= MAX_RECORDS_PER_LOAD_STEP):
         return count
     if not callable(count) or inspect.iscoroutinefunction(count):
@@ -603,15 +605,15 @@ def _parse_record_count(count: RecordCountOrCallback | None, name: str) -> int |
     return _wrap_parameter_callback(f"the count of {name}", count)
 
 
-def _wrap_parameter_callback(name: str, function: Callable[..., object]) -> Step:
+def _wrap_parameter_callback(name: str, function: Callable[..., object]) -> RegisteredFunction:
     """Package a callback such as ``lambda warehouses: 10 * warehouses`` with its argument names, so that it can later
     be called with the configured values."""
     arguments = inspect.signature(function).parameters.values()
     named = (one for one in arguments if one.kind not in (one.VAR_POSITIONAL, one.VAR_KEYWORD))
-    return Step(name, cast("AsyncUserFunction", function), tuple(named))
+    return RegisteredFunction(name, cast("AsyncUserFunction", function), tuple(named))
 
 
-def _wrap_optional_function(name: str, function: Callable[..., object] | None) -> Step | None:
+def _wrap_optional_function(name: str, function: Callable[..., object] | None) -> RegisteredFunction | None:
     if function is not None and (not callable(function) or inspect.iscoroutinefunction(function)):
         raise UsageError(f"{name} must be a plain function that takes parameters by name, not {function!r:.40}")
     return None if function is None else _wrap_parameter_callback(name, function)
@@ -625,7 +627,7 @@ def validate_table_names(tables: object) -> tuple[str, ...]:
     return tuple(dict.fromkeys(names))
 
 
-def _add_step(steps: dict[str, Step], step: Step) -> None:
+def _add_step(steps: dict[str, RegisteredFunction], step: RegisteredFunction) -> None:
     """Register a scenario function under its name. Raises ``UsageError`` if a file defines the name twice.
 
     In a notebook, the new function replaces the old one, so that cells can be rerun.

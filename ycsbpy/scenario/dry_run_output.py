@@ -87,22 +87,22 @@ def _simulate_load(
     pairs."""
     max_records = _MAX_LOADED_RECORDS if is_for_run or config.has_sequential_steps else _MAX_SHOWN_OPERATIONS
     parts, lacks_records = [], False
-    for numbered in config.record_ranges_per_load_step():
+    for numbered in config.assign_records_to_load_steps():
         step, numbers = numbered.step, numbered.to_step_relative_range(records)
         done = dry_run.simulate(step, Phase.LOAD, numbers[:_MAX_SHOWN_OPERATIONS])
         if len(done) < len(numbers) and any(one.written_pairs for one in done) and not done[-1].result.outcome:
             done += dry_run.simulate(step, Phase.LOAD, numbers[len(done) : max_records])  # later calls may read them
         if lacks_records and done:
-            done[-1] = _ignore_missing_data_failure(done[-1])
+            done[-1] = _ignore_failure_if_data_missing(done[-1])
         lacks_records |= len(done) < len(numbers)
         parts.append(("the load", done))
     for step in config.scenario._after_load_steps.values():  # noqa: SLF001  hidden from users
         called = dry_run.simulate_hook(step)
-        parts.append(("after the load", [_ignore_missing_data_failure(called) if lacks_records else called]))
+        parts.append(("after the load", [_ignore_failure_if_data_missing(called) if lacks_records else called]))
     return parts
 
 
-def _ignore_missing_data_failure(operation: SimulatedOperation) -> SimulatedOperation:
+def _ignore_failure_if_data_missing(operation: SimulatedOperation) -> SimulatedOperation:
     """Clear an operation's failure if it may be due to records that the dry run did not load."""
     if failure_may_be_dry_run_artifact(operation):
         return operation._replace(result=Result(Outcome.OK), needs_real_server=True)
@@ -123,7 +123,7 @@ def _format_header(
     for name, parameter in scenario.parameters.items():
         yield f"-p       {name}={config.everything()[name]}  {parameter.meaning}".rstrip()
     if config.has_sequential_steps:
-        for step, numbers in config.record_ranges_per_load_step():
+        for step, numbers in config.assign_records_to_load_steps():
             yield f"step     {step.name}, {format_count(len(numbers), 'record')}"
     if scenario.checks:
         yield f"checks   {', '.join(scenario.checks)}"

@@ -23,13 +23,13 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.sessions import Session
-    from ycsbpy.scenario.definition import AsyncUserFunction, Scenario, Step
+    from ycsbpy.scenario.definition import AsyncUserFunction, RegisteredFunction, Scenario
 
-__all__ = ["call_and_check_db_errors", "call_hook", "call_hook_with_db", "connect_clients", "unmeasured_db"]
+__all__ = ["call_and_check_db_errors", "call_hook", "call_hook_with_db", "connect_clients", "open_db_without_metrics"]
 
 
 @contextmanager
-def unmeasured_db(
+def open_db_without_metrics(
     scenario: Scenario, config: Config, driver: DriverBase, *, only_reads: bool, db_type: type[Db] = Db
 ) -> Iterator[Db]:
     """Provide a database handle for setup and verification code. Its calls are excluded from the benchmark's
@@ -59,13 +59,15 @@ async def call_and_check_db_errors(db: Db, function: AsyncUserFunction, *argumen
     return result
 
 
-async def call_hook(step: Step, scenario: Scenario, config: Config, driver: DriverBase, *, only_reads: bool) -> Any:
+async def call_hook(
+    step: RegisteredFunction, scenario: Scenario, config: Config, driver: DriverBase, *, only_reads: bool
+) -> Any:
     """Call a user's setup function, such as the one that creates the tables, and return its result. The function gets
     its own database handle, whose calls are not measured.
 
     Raises ``ClusterError`` if the database fails, and ``RunError`` for a bug in the function.
     """
-    with unmeasured_db(scenario, config, driver, only_reads=only_reads) as db:
+    with open_db_without_metrics(scenario, config, driver, only_reads=only_reads) as db:
         result = await call_hook_with_db(db, step, scenario, config)
     setting = getattr(db._table.backend, "first_session_change", "")  # noqa: SLF001  only SQL servers have it
     if setting and step in scenario.lookups.values():
@@ -73,7 +75,9 @@ async def call_hook(step: Step, scenario: Scenario, config: Config, driver: Driv
     return result
 
 
-async def call_hook_with_db(db: Db, step: Step, scenario: Scenario, config: Config, *arguments: object) -> Any:
+async def call_hook_with_db(
+    db: Db, step: RegisteredFunction, scenario: Scenario, config: Config, *arguments: object
+) -> Any:
     """Call a scenario's hook with the given ``db`` and ``arguments``, and return its result.
 
     Raises ``ClusterError`` if the database fails, and ``RunError`` for a script error.
@@ -114,7 +118,7 @@ class _OnConnectHookRunner:
     already set up.
     """
 
-    hooks: tuple[Step, ...]
+    hooks: tuple[RegisteredFunction, ...]
     scenario: Scenario
     config: Config
     table: TableHandle = field(compare=False)

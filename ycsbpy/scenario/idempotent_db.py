@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.channels import Rows
     from ycsbpy.drivers.access import Pair
 
-__all__ = ["IdempotentDb", "RetrySafeTableHandle"]
+__all__ = ["IdempotencyEnforcingDb", "RetrySafeTableHandle"]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -37,7 +37,7 @@ class RetrySafeTableHandle(TableHandle):
         )
 
 
-class IdempotentDb(Db):
+class IdempotencyEnforcingDb(Db):
     """A ``Db`` for resumed or retried loads, which rejects calls that are unsafe to send twice.
 
     It rejects non-idempotent statements and commands. It also rejects read-modify-writes, such as reading a counter and
@@ -55,7 +55,7 @@ class IdempotentDb(Db):
     def _values_read(self) -> dict[bytes, bytes]:
         """The key-value pairs that the user's load function has read so far in its current call, both inside and
         outside transactions."""
-        return self._parent_db._reads if isinstance(self._parent_db, IdempotentDb) else self._reads  # noqa: SLF001  this class
+        return self._parent_db._reads if isinstance(self._parent_db, IdempotencyEnforcingDb) else self._reads  # noqa: SLF001  this class
 
     async def get(self, key: bytes, *, lock: bool = True) -> bytes | None:
         value = await super().get(key, lock=lock)
@@ -75,18 +75,18 @@ class IdempotentDb(Db):
         return pairs
 
     def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> Coroutine[Any, Any, None]:
-        self._reject_if_value_changes(self._values_read.get(key), value)
+        self._reject_read_modify_write(self._values_read.get(key), value)
         return super().put(key, value, ttl=ttl)
 
     def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> Coroutine[Any, Any, None]:
         for key, value in pairs.items():
-            self._reject_if_value_changes(self._values_read.get(key), value)
+            self._reject_read_modify_write(self._values_read.get(key), value)
         return super().put_many(pairs, ttl=ttl)
 
     def compare_and_swap(
         self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
     ) -> Coroutine[Any, Any, bool]:
-        self._reject_if_value_changes(expected, value)
+        self._reject_read_modify_write(expected, value)
         return super().compare_and_swap(key, expected, value, ttl=ttl)
 
     def sql(self, text: str, /, *values: object) -> Coroutine[Any, Any, Rows]:
@@ -104,7 +104,7 @@ class IdempotentDb(Db):
         if not self._table.is_idempotent(call):
             self._reject_non_idempotent_call(NOT_IDEMPOTENT_ERROR, f"this {noun} may not be safe to send twice")
 
-    def _reject_if_value_changes(self, value_read: bytes | None, value: bytes) -> None:
+    def _reject_read_modify_write(self, value_read: bytes | None, value: bytes) -> None:
         if value_read is not None and value_read != value:
             self._reject_non_idempotent_call(
                 READ_MODIFY_WRITE_ERROR, "this call changes a value that it has read, which is not safe to do twice"

@@ -20,7 +20,7 @@ from ycsbpy.ops import Operation, Outcome, Phase
 from ycsbpy.scenario.batch_loader import BatchLoader
 from ycsbpy.scenario.batch_order import RoundRobinBatchOrder
 from ycsbpy.scenario.idempotent_db import RetrySafeTableHandle
-from ycsbpy.scenario.step_executor import StepExecutor, bind_parameters, make_table_handle
+from ycsbpy.scenario.step_executor import UserFunctionExecutor, bind_parameters, make_table_handle
 from ycsbpy.scenario.step_order import LoadStepBarrier
 from ycsbpy.scenario.workload import ScenarioWorkload
 
@@ -31,12 +31,12 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.scenario_tables import CommittedBatchLog, ScenarioTableManager
     from ycsbpy.ops import Result
     from ycsbpy.scenario.db import TableHandle
-    from ycsbpy.scenario.definition import AsyncUserFunction, Scenario, Step
+    from ycsbpy.scenario.definition import AsyncUserFunction, RegisteredFunction, Scenario
     from ycsbpy.scenario.load_config import LoadConfig
 
 __all__ = ["ScenarioDataLoader"]
 
-_PROGRESS_LOG_COMPACTION_BATCHES = 1000
+_BATCHES_BETWEEN_LOG_COMPACTIONS = 1000
 _PROGRESS_LOG_COMPACTION_TIMEOUT_S = 30.0
 
 
@@ -44,7 +44,7 @@ _PROGRESS_LOG_COMPACTION_TIMEOUT_S = 30.0
 class _LoadStepTask:
     """The records that one load step still has to write, and its progress."""
 
-    step: Step
+    step: RegisteredFunction
     operation_kind: int
     record_number_offset: int
     """The offset of this step's records within the whole load. For example, it is 100 if the earlier steps load 100
@@ -59,16 +59,16 @@ class _LoadStepTask:
     """The order in which batches are sent; ``None`` for key order."""
 
 
-class _RecordLoader(StepExecutor):
+class _RecordLoader(UserFunctionExecutor):
     """Loads records one at a time, without batching.
 
     A write that timed out may still have been applied. So when such a record is retried, the user's code may make only
     idempotent calls: a plain put is allowed, but an increment fails.
     """
 
-    def __init__(self, step: Step, function: AsyncUserFunction, table: TableHandle, seed: int) -> None:
+    def __init__(self, step: RegisteredFunction, function: AsyncUserFunction, table: TableHandle, seed: int) -> None:
         super().__init__(step, function, table, seed, Phase.LOAD)
-        self._idempotent = StepExecutor(
+        self._idempotent = UserFunctionExecutor(
             step, function, RetrySafeTableHandle.from_table(table, lambda _: False), seed, Phase.LOAD
         )
         self.unknown_results: dict[int, Result] = {}
@@ -123,10 +123,10 @@ class ScenarioDataLoader(ScenarioWorkload):
             self.key_order = self.order = LoadStepBarrier(shares)
 
     def _plan_load_steps(self) -> list[_LoadStepTask]:
-        steps = self.config.record_ranges_per_load_step()
+        steps = self.config.assign_records_to_load_steps()
         tasks, first_operation = [], 0
         for kind, numbered in enumerate(steps, len(self.kind_names) - len(steps)):
-            if records := numbered.to_step_relative_range(self.records):
+            if records := numbered.to_step_relative_range(self.records_to_load):
                 batch_size = self.config.batch_size_for_step(numbered)
                 operations = range(first_operation, first_operation + len(records[::batch_size]))
                 tasks.append(
@@ -186,12 +186,12 @@ class ScenarioDataLoader(ScenarioWorkload):
             loader.unknown_results.setdefault(operation.number, result)
         return operation.number not in loader.non_idempotent_records
 
-    async def _compact_log_if_due(self) -> None:
+    async def _compact_progress_log_if_due(self) -> None:
         self._started_batches += 1
-        if self._started_batches % max(1, _PROGRESS_LOG_COMPACTION_BATCHES // self._shard.count) == 0:
-            await self.compact_batch_log()
+        if self._started_batches % max(1, _BATCHES_BETWEEN_LOG_COMPACTIONS // self._shard.count) == 0:
+            await self.compact_progress_log()
 
-    async def compact_batch_log(self) -> None:
+    async def compact_progress_log(self) -> None:
         """Shrink the table that tracks the load's progress, by merging adjacent record ranges.
 
         If several processes share the load, only the first does this. Compaction is optional, so database errors and
@@ -222,7 +222,7 @@ class ScenarioDataLoader(ScenarioWorkload):
     def first_unloaded_record(self) -> int:
         """Return the record number from which this process's load could be resumed: it has written all of its records
         below that number. Records are numbered consecutively across all load steps."""
-        return self.records.start + batch_count_to_record_count(
+        return self.records_to_load.start + batch_count_to_record_count(
             self.sizes, self._ops_to_skip_on_resume(self._first_unfinished_operation() - self._shard.index)
         )
 
@@ -295,7 +295,7 @@ class ScenarioDataLoader(ScenarioWorkload):
                     seed,
                     task.record_number_offset,
                     self._committed_batch_log,
-                    self._compact_log_if_due,
+                    self._compact_progress_log_if_due,
                 )
                 calls[task.operation_kind] = loader.make_executor(task.step, function, counted).execute
             else:

@@ -50,12 +50,12 @@ class LoadConfig(ConfigWithWorkload):
         uses a transaction are evaluated.
         """
 
-    def record_ranges_per_load_step(self) -> list[LoadStepRange]:
+    def assign_records_to_load_steps(self) -> list[LoadStepRange]:
         """Return each ``@scenario.load`` function with the range of record numbers that it writes. Raises
         ``UsageError`` if a user's callback for a record count fails."""
-        from ycsbpy.scenario.load_steps import record_ranges_per_load_step
+        from ycsbpy.scenario.load_steps import assign_records_to_load_steps
 
-        return record_ranges_per_load_step(self.scenario, self)
+        return assign_records_to_load_steps(self.scenario, self)
 
     @property
     def has_after_load_hooks(self) -> bool:
@@ -80,7 +80,7 @@ class LoadConfig(ConfigWithWorkload):
     def default_batch_size(self) -> int:
         """Return the default ``batch.size``: the largest batch size that any of the script's data-loading functions
         will use."""
-        largest = max(map(self._base_batch_size_of_step, self.record_ranges_per_load_step()))
+        largest = max(map(self._base_batch_size_of_step, self.assign_records_to_load_steps()))
         if not self._declared_batch_sizes():
             return largest
         clients = min(
@@ -97,7 +97,7 @@ class LoadConfig(ConfigWithWorkload):
         size = self.integer("batch.size")
         if self.has_explicit_batch_size():
             return size
-        largest = max(map(self._base_batch_size_of_step, self.record_ranges_per_load_step()))
+        largest = max(map(self._base_batch_size_of_step, self.assign_records_to_load_steps()))
         return max(1, self._base_batch_size_of_step(load_step) * size // largest)
 
     def _base_batch_size_of_step(self, load_step: LoadStepRange) -> int:
@@ -111,13 +111,13 @@ class LoadConfig(ConfigWithWorkload):
         If only some records are loaded, as with ``--shard``, the result is empty. The batch size determines which
         records each shard gets, and that assignment must stay the same across ycsbpy versions.
         """
-        return {} if self.setting_that_limits_load_range() else self.scenario._traits.batch_sizes  # noqa: SLF001  ours
+        return {} if self.setting_that_limits_load_range() else self.scenario._traits.batch_size_by_load_function  # noqa: SLF001  ours
 
     @property
     def has_table_size_callback(self) -> bool:
         """Whether the scenario has a ``find_size`` function, which queries the size of existing tables when ycsbpy has
         no metadata for them."""
-        return self.scenario._traits.table_size_detector is not None  # noqa: SLF001  ours
+        return self.scenario._traits.table_size_callback is not None  # noqa: SLF001  ours
 
     def has_detected_table_size(self) -> bool:
         return any(self.origin(name) is Origin.DETECTED_FROM_TABLES for name in self.settings)
@@ -128,14 +128,14 @@ class LoadConfig(ConfigWithWorkload):
     def _format_record_number(self, number: int) -> str:
         if not self.has_sequential_steps:
             return super()._format_record_number(number)
-        for step, numbers in self.record_ranges_per_load_step():
+        for step, numbers in self.assign_records_to_load_steps():
             if number in numbers:
                 index = number - numbers.start
                 return f"record {index:,} of {step.name}" if index else f"the first missing record of {step.name}"
         return "after_load"
 
     def _total_records_to_load(self) -> int:
-        if not (steps := self.record_ranges_per_load_step()):
+        if not (steps := self.assign_records_to_load_steps()):
             return super()._total_records_to_load()
         return steps[-1].record_numbers.stop + int(self.has_after_load_hooks)
 

@@ -19,16 +19,16 @@ from ycsbpy.scenario.step_executor import call_with_scenario_parameters
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
-    from ycsbpy.scenario.definition import Scenario, Step
+    from ycsbpy.scenario.definition import RegisteredFunction, Scenario
 
-__all__ = ["LoadStepRange", "record_ranges_per_load_step"]
+__all__ = ["LoadStepRange", "assign_records_to_load_steps"]
 
 
 class LoadStepRange(NamedTuple):
     """A ``@scenario.load`` function and the range of record numbers that it writes. Each function's range starts where
     the previous one ends."""
 
-    step: Step
+    step: RegisteredFunction
     record_numbers: range
 
     def to_step_relative_range(self, wanted: range) -> range:
@@ -38,7 +38,7 @@ class LoadStepRange(NamedTuple):
         return range(len(self.record_numbers))[max(0, wanted.start - first) : max(0, wanted.stop - first)]
 
 
-def record_ranges_per_load_step(scenario: Scenario, config: Config) -> list[LoadStepRange]:
+def assign_records_to_load_steps(scenario: Scenario, config: Config) -> list[LoadStepRange]:
     """Return each ``@scenario.load`` function with the range of record numbers that it writes. Raises ``UsageError`` if
     a user's callback for a record count fails."""
     steps, first = [], 0
@@ -49,7 +49,7 @@ def record_ranges_per_load_step(scenario: Scenario, config: Config) -> list[Load
     return steps
 
 
-def _count_records(step: Step, scenario: Scenario, config: Config) -> int:
+def _count_records(step: RegisteredFunction, scenario: Scenario, config: Config) -> int:
     if step.count is None:
         return config.integer("recordcount")
     if isinstance(step.count, int):

@@ -76,7 +76,7 @@ class ScenarioModules:
             self._files = [file for _, module in sorted(found.items()) if (file := vars(module).get("__file__"))]
             self.checksum = _checksum(self._files)
 
-    def activate(self) -> None:
+    def make_importable(self) -> None:
         """Make this scenario's local modules importable, replacing those of the previously active scenario."""
         if ScenarioModules._active_instance is not self:
             self._make_current()
@@ -97,7 +97,7 @@ class ScenarioModules:
             yield
         finally:
             if last is not None:
-                last.activate()
+                last.make_importable()
 
     def have_files_changed(self) -> bool:
         return _checksum(self._files) != self.checksum

@@ -115,7 +115,7 @@ def load_scenario(script: ScenarioSourceFile) -> Scenario:
         if loaded.modules.checksum != script.modules_checksum:
             name = printable(script.path)
             raise UsageError(f"{name}: the modules beside it have changed since the command started")
-        loaded.modules.activate()
+        loaded.modules.make_importable()
         return loaded.scenario
 
 

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 __all__ = ["DatabaseCallSettings", "scenario_warnings", "unused_tikv_defaults"]
 
 _SILENTLY_IGNORED_TIKV_SETTINGS = ("tikv.pd",)
-_TIKV_SETTINGS_FOR_ANY_KV_STORE = ("tikv.pessimistic",)
+_SETTINGS_FOR_ALL_KV_STORES = ("tikv.pessimistic",)
 """The properties that, despite their ``tikv.`` prefix, apply to key-value calls on every database."""
 
 
@@ -80,7 +80,7 @@ def _ignored_tikv_properties(scenario: Scenario, config: Config, capabilities: C
     """Yield the TiKV properties that are set but that this database ignores."""
     honoured = {*_SILENTLY_IGNORED_TIKV_SETTINGS}
     if "keys" in capabilities.scenario_apis and not scenario._has_tables:  # noqa: SLF001  ours
-        honoured.update(_TIKV_SETTINGS_FOR_ANY_KV_STORE)
+        honoured.update(_SETTINGS_FOR_ALL_KV_STORES)
     if capabilities.scenario_apis == {"keys"}:
         honoured.add("tikv.type")
     for name in config.settings:

@@ -14,7 +14,7 @@ from ycsbpy.errors import UsageError
 from ycsbpy.scenario.script import source_location_of
 
 if TYPE_CHECKING:
-    from ycsbpy.scenario.definition import Scenario, Step
+    from ycsbpy.scenario.definition import RegisteredFunction, Scenario
 
 __all__ = ["check_signature"]
 
@@ -27,7 +27,7 @@ omitting ``db``.
 """
 
 
-def check_signature(step: Step, scenario: Scenario) -> None:
+def check_signature(step: RegisteredFunction, scenario: Scenario) -> None:
     """Raise ``UsageError`` if a user's function omits a leading argument: the database handle or the random generator.
 
     An omission is recognised by a setting's name in that position. So call this only after the script has declared all

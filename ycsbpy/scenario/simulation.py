@@ -20,21 +20,21 @@ from ycsbpy.drivers.sessions import NO_KEY_VALUE_API_MESSAGE
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Operation, Outcome, Phase, Result, error_name_for_exception
 from ycsbpy.scenario.missing_awaits import detect_missing_awaits
-from ycsbpy.scenario.step_executor import StepExecutor, bind_parameters, make_table_handle
-from ycsbpy.scenario.traits import after_load_call_arguments
+from ycsbpy.scenario.step_executor import UserFunctionExecutor, bind_parameters, make_table_handle
+from ycsbpy.scenario.traits import arguments_for_each_hook_call
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 
     from ycsbpy.config import Config
-    from ycsbpy.scenario.definition import Scenario, Step
+    from ycsbpy.scenario.definition import RegisteredFunction, Scenario
 
     CommandCheck = Callable[[tuple[object, ...]], list[str] | None]
 
 __all__ = ["ALL_DATABASE_APIS", "DryRun", "RecordedCall", "SimulatedOperation", "failure_may_be_dry_run_artifact"]
 
 _MAX_SIMULATION_S = 2.0
-_MAX_WRITTEN_BYTES = 1 << 26
+_MAX_BYTES_WRITTEN_IN_DRY_RUN = 1 << 26
 _APIS_NEEDING_REAL_SERVER = ("sql", "command")
 ALL_DATABASE_APIS = frozenset({"keys", *_APIS_NEEDING_REAL_SERVER})
 _DEFINITE_SCRIPT_ERRORS = (
@@ -114,25 +114,25 @@ class DryRun:
         )
         self._loads_in_transactions = scenario.loads_in_blocks and "sql" in calls
 
-    def simulate(self, step: Step, phase: Phase, numbers: Iterable[int]) -> list[SimulatedOperation]:
+    def simulate(self, step: RegisteredFunction, phase: Phase, numbers: Iterable[int]) -> list[SimulatedOperation]:
         """Call a user's function against the in-memory database, once for each operation sequence number in
         ``numbers``. Stops early at a failure, after 2 seconds, or after writing 64 MiB."""
         with ThreadPoolExecutor(1) as thread:  # this thread may run an event loop already
             return thread.submit(asyncio.run, self._simulate(step, phase, numbers)).result()
 
-    def simulate_hook(self, step: Step) -> SimulatedOperation:
+    def simulate_hook(self, step: RegisteredFunction) -> SimulatedOperation:
         """Call a user's setup function, such as the one that creates the tables, against the in-memory database, and
         return the recorded calls."""
 
         @wraps(step.function)
         async def function(db: object, _draw: object, **parameters: object) -> None:
-            for item in after_load_call_arguments(step, self._scenario, self._config):
+            for item in arguments_for_each_hook_call(step, self._scenario, self._config):
                 await step.function(db, *item, **parameters)
 
         (done,) = self.simulate(replace(step, function=function), Phase.LOAD, [0])
         return done._replace(operation_number=None)
 
-    def simulate_load_sample(self) -> Iterator[SimulatedOperation]:
+    def simulate_minimal_load(self) -> Iterator[SimulatedOperation]:
         """Simulate a minimal load: create the tables, write one record with each load function, and run the
         ``after_load`` functions."""
         scenario = self._scenario
@@ -141,12 +141,14 @@ class DryRun:
             yield from self.simulate(step, Phase.LOAD, [0])
         yield from map(self.simulate_hook, scenario._after_load_steps.values())  # noqa: SLF001  hidden from users
 
-    async def _simulate(self, step: Step, phase: Phase, numbers: Iterable[int]) -> list[SimulatedOperation]:
+    async def _simulate(
+        self, step: RegisteredFunction, phase: Phase, numbers: Iterable[int]
+    ) -> list[SimulatedOperation]:
         function = bind_parameters(step, self._scenario, self._config)
         seed = self._scenario._step_seed(step, self._seed)  # noqa: SLF001  hidden from users
         is_batch = self._loads_in_transactions and step in self._scenario.load_steps
         table = replace(self._table, backend=replace(self._table.backend, is_in_load_batch=is_batch))
-        executor = StepExecutor(step, function, table, seed, phase)
+        executor = UserFunctionExecutor(step, function, table, seed, phase)
         has_lookups = any(argument.name in self._scenario.lookups for argument in step.arguments)
         done, size, deadline = [], 0, time.monotonic() + _MAX_SIMULATION_S
         for number in numbers:
@@ -164,7 +166,7 @@ class DryRun:
                 result = Result(Outcome.OK)
             done.append(SimulatedOperation(step.name, number, self._calls.copy(), result, needs_server))
             size += sum(map(len, done[-1].written_pairs.values()))
-            if result.outcome or size > _MAX_WRITTEN_BYTES or time.monotonic() > deadline:
+            if result.outcome or size > _MAX_BYTES_WRITTEN_IN_DRY_RUN or time.monotonic() > deadline:
                 break
         return done
 

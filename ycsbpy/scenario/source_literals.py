@@ -23,9 +23,9 @@ from ycsbpy.scenario.script import source_file_of
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
-    from ycsbpy.scenario.definition import Step
+    from ycsbpy.scenario.definition import RegisteredFunction
 
-__all__ = ["collect_literals", "literals_checksum"]
+__all__ = ["checksum_of_source_literals", "collect_literals"]
 
 _FILE_NAME_PATTERN = re.compile(r"[^\n\0]{1,250}\.(sql|ddl|json|lua)")
 _MAX_FILE_BYTES = 16 << 20
@@ -41,7 +41,7 @@ executes it.
 """
 
 
-def collect_literals(steps: Iterable[Step]) -> list[str]:
+def collect_literals(steps: Iterable[RegisteredFunction]) -> list[str]:
     """Return the literals in the source code of the given user functions, and the contents of the SQL files that they
     name, in source order. Functions without source code are skipped."""
     return [
@@ -51,7 +51,7 @@ def collect_literals(steps: Iterable[Step]) -> list[str]:
     ]
 
 
-def literals_checksum(steps: Iterable[Step]) -> str:
+def checksum_of_source_literals(steps: Iterable[RegisteredFunction]) -> str:
     """Return a checksum of the SQL and other literals in the given scenario functions, to detect later edits.
 
     Comments, layout and variable names do not affect the checksum. It is empty if there are no literals.

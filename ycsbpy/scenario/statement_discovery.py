@@ -23,17 +23,17 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.sessions import ExampleStatement
     from ycsbpy.scenario.definition import AsyncUserFunction
 
-__all__ = ["SCENARIOS_IGNORING_ROW_VALUES", "find_statements"]
+__all__ = ["SCENARIOS_THAT_ONLY_COUNT_ROWS", "find_statements"]
 
-SCENARIOS_IGNORING_ROW_VALUES = (BUILTIN_SCENARIO_VERSIONS["oltp"], BUILTIN_SCENARIO_VERSIONS["tpcb"])
+SCENARIOS_THAT_ONLY_COUNT_ROWS = (BUILTIN_SCENARIO_VERSIONS["oltp"], BUILTIN_SCENARIO_VERSIONS["tpcb"])
 """The built-in scenarios that only count result rows, so that column values need not be converted to Python objects."""
 
-_SIMULATED_CALLS_PER_STATEMENT = 40
+_DISCOVERY_TRIES_PER_STATEMENT = 40
 """Determines how long a script runs against a fake database to discover its SQL statements.
 
 For example, with 3 statements found so far, discovery ends after 3 * 40 consecutive queries without a new one.
 """
-_MAX_CALLS, _MAX_STATEMENTS = 100_000, 20_000
+_MAX_SIMULATED_SQL_CALLS, _MAX_STATEMENTS = 100_000, 20_000
 """Hard limits on running a script against a fake database to discover its SQL: 100,000 consecutive queries without a
 new statement, or 20,000 distinct statements."""
 _FAKE_COLUMN_VALUES: dict[str, tuple[object, ...]] = {
@@ -60,10 +60,10 @@ async def find_statements(operations: Iterable[AsyncUserFunction]) -> list[Examp
     for operation in operations:
         db = _RecordingDb(OperationRngFactory(1, Phase.RUN).rng_for_operation(0))
         with suppress(Exception):  # an edited copy may not cope with made-up rows
-            for number in range(_MAX_CALLS):
+            for number in range(_MAX_SIMULATED_SQL_CALLS):
                 with suppress(Rollback):
                     await operation(db, source.rng_for_operation(number))
-                if db.calls_since_new_statement >= _SIMULATED_CALLS_PER_STATEMENT * len(db.examples):
+                if db.calls_since_new_statement >= _DISCOVERY_TRIES_PER_STATEMENT * len(db.examples):
                     break
         examples |= db.examples
     return list(examples.values())
@@ -83,7 +83,7 @@ class _RecordingDb:
 
     async def sql(self, text: str, *values: object) -> Rows:
         self.calls_since_new_statement += 1
-        if self.calls_since_new_statement > _MAX_CALLS or len(self.examples) == _MAX_STATEMENTS:
+        if self.calls_since_new_statement > _MAX_SIMULATED_SQL_CALLS or len(self.examples) == _MAX_STATEMENTS:
             raise OverflowError("the search for statements has ended")
         if (key := (text, *map(_parameter_type_or_list_length, values))) not in self.examples:
             self.examples[key], self.calls_since_new_statement = (text, values), 0

@@ -27,7 +27,7 @@ from ycsbpy.scenario.db import (
 )
 from ycsbpy.scenario.definition import validate_table_names
 from ycsbpy.scenario.expected import NOTHING_TO_ROLL_BACK_MESSAGE, ROLLBACK_COUNTER_NAME, Rollback
-from ycsbpy.scenario.idempotent_db import IdempotentDb, RetrySafeTableHandle
+from ycsbpy.scenario.idempotent_db import IdempotencyEnforcingDb, RetrySafeTableHandle
 from ycsbpy.scenario.missing_awaits import CURRENT_CLIENT
 from ycsbpy.scenario.script import format_error_with_location, source_file_of, source_location_of
 from ycsbpy.scenario.settings import DatabaseCallSettings
@@ -38,10 +38,10 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.scenario.definition import AsyncUserFunction, Scenario, Step
+    from ycsbpy.scenario.definition import AsyncUserFunction, RegisteredFunction, Scenario
 
 __all__ = [
-    "StepExecutor",
+    "UserFunctionExecutor",
     "bind_parameters",
     "call_with_scenario_parameters",
     "exception_text",
@@ -78,7 +78,7 @@ def make_table_handle(scenario: Scenario, config: Config, driver: DriverBase) ->
 
 
 def bind_parameters(
-    step: Step, scenario: Scenario, config: Config, before_run_results: Mapping[str, object] | None = None
+    step: RegisteredFunction, scenario: Scenario, config: Config, before_run_results: Mapping[str, object] | None = None
 ) -> AsyncUserFunction:
     """Return a user's function with the configured values bound to its named arguments, such as ``recordcount``.
 
@@ -111,7 +111,7 @@ def bind_parameters(
     return partial(step.function, **values) if values else step.function
 
 
-def call_with_scenario_parameters(step: Step, scenario: Scenario, config: Config) -> object:
+def call_with_scenario_parameters(step: RegisteredFunction, scenario: Scenario, config: Config) -> object:
     """Call a scenario's synchronous callback with the configured parameter values, and return its result. An example is
     ``count=lambda warehouses: 10 * warehouses``. Raises ``UsageError`` if the callback fails."""
     function = bind_parameters(step, scenario, config)
@@ -135,17 +135,19 @@ def table_names(scenario: Scenario, config: Config) -> tuple[str, ...]:
     return names
 
 
-class StepExecutor(ScenarioFunctionCaller):
+class UserFunctionExecutor(ScenarioFunctionCaller):
     """Runs one of a scenario's functions as a benchmark operation, and counts its database calls. The scenario's
     parameters must already be bound to ``function``."""
 
-    def __init__(self, step: Step, function: AsyncUserFunction, table: TableHandle, seed: int, phase: Phase) -> None:
+    def __init__(
+        self, step: RegisteredFunction, function: AsyncUserFunction, table: TableHandle, seed: int, phase: Phase
+    ) -> None:
         self._step = step
         if phase != Phase.LOAD:
             table = replace(table, expected_errors=step.expected | {ROLLBACK_COUNTER_NAME})
         self._is_transaction = bool(step.transaction) and not table.is_raw_kv_mode
         mode = table.transaction_options(step.transaction) if self._is_transaction else None
-        db_type = IdempotentDb if isinstance(table, RetrySafeTableHandle) else Db
+        db_type = IdempotencyEnforcingDb if isinstance(table, RetrySafeTableHandle) else Db
         function = fail_if_awaited_task_cancelled(function)
         super().__init__(
             function,
@@ -173,7 +175,7 @@ class StepExecutor(ScenarioFunctionCaller):
         return failure
 
 
-def result_of_exception(step: Step, error: BaseException) -> Result:
+def result_of_exception(step: RegisteredFunction, error: BaseException) -> Result:
     """Convert an exception from the user's code to a failed result, marked as a bug in the script rather than a
     database error."""
     return ScriptErrorResult(
@@ -181,7 +183,7 @@ def result_of_exception(step: Step, error: BaseException) -> Result:
     )
 
 
-def exception_text(step: Step, error: BaseException) -> str:
+def exception_text(step: RegisteredFunction, error: BaseException) -> str:
     """Format an exception from a user's function on one line, with the file name and line number."""
     while isinstance(error, BaseExceptionGroup):
         error = error.exceptions[0]

@@ -37,7 +37,7 @@ class LoadStepBarrier(KeyOrder):
 
     def new_client_handle(self) -> SameKeyWaitHandle:
         self._has_clients.set()
-        return _LoadBarrierClientHandle(self)
+        return _BarrierWaiter(self)
 
     def record_completion(self, kind: int, *, is_ok: bool) -> None:
         """Count one operation as finished or abandoned. After the last operation of type ``kind``, signal that this
@@ -50,7 +50,7 @@ class LoadStepBarrier(KeyOrder):
     async def wait_for_clients(self) -> None:
         await self._has_clients.wait()
 
-    async def release_step_and_wait(self, step_id: int) -> bool:
+    async def start_step_and_wait_until_done(self, step_id: int) -> bool:
         """Let the clients start one stage of the data load, such as filling one table, and wait until it finishes.
         Return whether all operations succeeded."""
         self.step_started[step_id].set()
@@ -64,7 +64,7 @@ class LoadStepBarrier(KeyOrder):
             event.set()
 
 
-class _LoadBarrierClientHandle(SameKeyWaitHandle):
+class _BarrierWaiter(SameKeyWaitHandle):
     def __init__(self, order: LoadStepBarrier) -> None:
         super().__init__(order)
         self._opened = order.step_started

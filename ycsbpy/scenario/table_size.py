@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.values import format_value
 from ycsbpy.errors import RunError
-from ycsbpy.scenario.hooks import call_hook_with_db, unmeasured_db
-from ycsbpy.scenario.traits import param_selecting_existing_tables
+from ycsbpy.scenario.hooks import call_hook_with_db, open_db_without_metrics
+from ycsbpy.scenario.traits import find_external_table_param
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
@@ -29,15 +29,15 @@ async def with_detected_table_size(config: LoadConfig, driver: DriverBase) -> Co
     reports the error.
     """
     scenario = config.scenario
-    step = scenario._traits.table_size_detector
+    step = scenario._traits.table_size_callback
     if step is None or config.has_detected_table_size():
         return config
     given = {name for name in config.settings if config.was_set(name) and not config.is_example(name)}
     try:
-        with unmeasured_db(scenario, config, driver, only_reads=True) as db:
+        with open_db_without_metrics(scenario, config, driver, only_reads=True) as db:
             found = await call_hook_with_db(db, step, scenario, config, given)
     except RunError as error:
-        if name := param_selecting_existing_tables(scenario, config):
+        if name := find_external_table_param(scenario, config):
             raise RunError(f"{name}: the tables cannot be used: {error}") from error
         return config  # the command itself reports that the scenario's tables are missing
     values = {name: format_value(value) for name, value in found.items() if name not in given}

@@ -18,36 +18,38 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
     from ycsbpy.config import Command, Config
-    from ycsbpy.scenario.definition import Scenario, Step
+    from ycsbpy.scenario.definition import RegisteredFunction, Scenario
     from ycsbpy.scenario.load_config import LoadConfig
 
 __all__ = [
     "adjust_for_partial_load",
-    "after_load_call_arguments",
-    "max_primary_key_by_table",
-    "param_selecting_existing_tables",
+    "arguments_for_each_hook_call",
+    "find_external_table_param",
     "params_changed_for_partial_load",
+    "primary_key_bounds_by_table",
     "table_selection_advice",
     "validation_warnings",
-    "without_unused_steps",
+    "without_unused_load_functions",
 ]
 
 
-def param_selecting_existing_tables(scenario: Scenario, config: Config) -> str:
+def find_external_table_param(scenario: Scenario, config: Config) -> str:
     """Return the name of the parameter that points the scenario at tables created by another tool, such as sysbench.
     Return an empty string if no such parameter is set."""
-    return next((name for name in scenario._traits.params_selecting_existing_tables if not config.is_default(name)), "")
+    return next((name for name in scenario._traits.external_table_param_names if not config.is_default(name)), "")
 
 
 def table_selection_advice(scenario: Scenario) -> str:
     """Return a hint for a user who wants a scenario to use different tables. It names the ``-p`` parameters that select
     them, if there are any."""
-    parameters = (scenario.parameters[name] for name in scenario._traits.params_selecting_existing_tables)
+    parameters = (scenario.parameters[name] for name in scenario._traits.external_table_param_names)
     flags = " or ".join(f"-p {each.name}={each.choices[-1] if each.choices else '…'}" for each in parameters)
     return f"for another tool's tables, write {flags}" if flags else "the scenario's statements name its tables"
 
 
-def after_load_call_arguments(step: Step, scenario: Scenario, config: Config) -> Sequence[tuple[object, ...]]:
+def arguments_for_each_hook_call(
+    step: RegisteredFunction, scenario: Scenario, config: Config
+) -> Sequence[tuple[object, ...]]:
     """Return the extra arguments for each call of an ``after_load`` hook.
 
     If the hook's ``for_each`` callback lists ``a`` and ``b``, the result is ``[(a,), (b,)]``. A hook without
@@ -63,7 +65,7 @@ def after_load_call_arguments(step: Step, scenario: Scenario, config: Config) ->
     ]
 
 
-def max_primary_key_by_table(config: LoadConfig) -> Mapping[str, Sequence[int]]:
+def primary_key_bounds_by_table(config: LoadConfig) -> Mapping[str, Sequence[int]]:
     """Return the highest value of each primary key column, by table, as declared in the workload script. Raises
     ``UsageError`` for an unknown table."""
     scenario = config.scenario
@@ -75,20 +77,20 @@ def max_primary_key_by_table(config: LoadConfig) -> Mapping[str, Sequence[int]]:
     return ranges
 
 
-def without_unused_steps(scenario: Scenario, config: Config) -> Scenario:
+def without_unused_load_functions(scenario: Scenario, config: Config) -> Scenario:
     """Return the scenario without the functions that this configuration does not need.
 
     - If the tables were prepared outside ycsbpy, for example by sysbench, all functions that create or load tables are
       removed.
     - An ``after_load`` function that runs once per item (``for_each=``) is removed if there are no items.
     """
-    if param_selecting_existing_tables(scenario, config):
+    if find_external_table_param(scenario, config):
         scenario = copy(scenario)
         scenario.schema_steps, scenario._load_steps, scenario._after_load_steps = {}, {}, {}
     needed = {
         name: step
         for name, step in scenario._after_load_steps.items()
-        if after_load_call_arguments(step, scenario, config)
+        if arguments_for_each_hook_call(step, scenario, config)
     }
     if len(needed) < len(scenario._after_load_steps):
         scenario = copy(scenario)

@@ -21,8 +21,8 @@ from ycsbpy.scenario.hooks import call_hook, connect_clients
 from ycsbpy.scenario.script import ScenarioSourceFile
 from ycsbpy.scenario.simulation import ALL_DATABASE_APIS, DryRun
 from ycsbpy.scenario.single_statements import make_single_statement_operation
-from ycsbpy.scenario.statement_discovery import SCENARIOS_IGNORING_ROW_VALUES, find_statements
-from ycsbpy.scenario.step_executor import StepExecutor, bind_parameters, make_table_handle, table_names
+from ycsbpy.scenario.statement_discovery import SCENARIOS_THAT_ONLY_COUNT_ROWS, find_statements
+from ycsbpy.scenario.step_executor import UserFunctionExecutor, bind_parameters, make_table_handle, table_names
 from ycsbpy.workload.base import Workload
 
 if TYPE_CHECKING:
@@ -90,9 +90,9 @@ class ScenarioWorkload(OperationChooser, Workload):
         for kind, step in enumerate(self.scenario.operations.values(), _FIRST_CUSTOM_OPERATION_KIND):
             counted = replace(table, backend=table.backend.copy_for_operation_type(kind))
             if table.has_session_per_client:
-                counted.backend.skips_row_decoding = self._identity in SCENARIOS_IGNORING_ROW_VALUES
+                counted.backend.skips_row_decoding = self._identity in SCENARIOS_THAT_ONLY_COUNT_ROWS
             function = bind_parameters(step, self.scenario, self.config, self._before_run_results)
-            calls[kind] = StepExecutor(step, function, counted, self.seed, phase).execute
+            calls[kind] = UserFunctionExecutor(step, function, counted, self.seed, phase).execute
         return calls
 
     async def create_schema(self, driver: DriverBase, notify: Callable[[str], None]) -> None:
@@ -116,7 +116,7 @@ class ScenarioWorkload(OperationChooser, Workload):
             return
         if "sql" in capabilities_of(driver).scenario_apis:
             self._ycsbpy_sql_scenario_name = self.scenario.name
-            self._ycsbpy_tpmc_operation = self.scenario._traits.tpmc_operation  # noqa: SLF001  ours
+            self._ycsbpy_tpmc_operation = self.scenario._traits.operation_counted_for_tpmc  # noqa: SLF001  ours
         for name, step in self.scenario.lookups.items():
             if name not in self._before_run_results:
                 self._before_run_results[name] = await call_hook(
@@ -178,7 +178,7 @@ class ScenarioWorkload(OperationChooser, Workload):
         dry_run = DryRun(
             self._scenario_for_simulation, self.config, self.seed, self._supported_apis, self._command_validator
         )
-        for done in dry_run.simulate_load_sample():
+        for done in dry_run.simulate_minimal_load():
             if done.result.error == error_name_for_exception("NotSupportedError"):
                 raise NotSupportedError(done.result.detail)
 
@@ -188,7 +188,13 @@ class ScenarioWorkload(OperationChooser, Workload):
     def dry_run(self, commands: Collection[str]) -> Iterable[str]:
         yield f"scenario {self.script.path if self.script else self.scenario.name}"
         yield from dry_run_lines(
-            self.scenario, self.config, self, self.records, commands, self._supported_apis, self._command_validator
+            self.scenario,
+            self.config,
+            self,
+            self.records_to_load,
+            commands,
+            self._supported_apis,
+            self._command_validator,
         )
 
     def with_seed(self, seed: int) -> Self:
@@ -197,7 +203,7 @@ class ScenarioWorkload(OperationChooser, Workload):
         return other
 
     @property
-    def records(self) -> range:
+    def records_to_load(self) -> range:
         """The range of records to load, numbered consecutively across all load steps."""
         first, count = self.config.integer("insertstart"), self.config.optional_integer("insertcount")
         return range(first, first + count if count else self.config._total_records_to_load())  # noqa: SLF001  ours
@@ -221,13 +227,13 @@ class ScenarioWorkload(OperationChooser, Workload):
 
     def load_bytes(self) -> int:
         total = 0
-        for numbered in self.config.record_ranges_per_load_step():
+        for numbered in self.config.assign_records_to_load_steps():
             sample = [
                 operation for operation in self._simulated_load_operations if operation.name == numbered.step.name
             ]
             pairs = {key: value for operation in sample for key, value in operation.written_pairs.items()}
             size = sum(len(self.table) + 1 + len(key) + len(value) for key, value in pairs.items())
-            total += size * len(numbered.to_step_relative_range(self.records)) // max(1, len(sample))
+            total += size * len(numbered.to_step_relative_range(self.records_to_load)) // max(1, len(sample))
         return total
 
     def sets_ttl(self, phase: Phase) -> bool:
@@ -256,9 +262,9 @@ class ScenarioWorkload(OperationChooser, Workload):
         in proportion to its record count, and at least once."""
         dry_run, sample = DryRun(self._scenario_for_simulation, self.config, self.seed), []
         for step, numbered in zip(
-            self._scenario_for_simulation.load_steps, self.config.record_ranges_per_load_step(), strict=True
+            self._scenario_for_simulation.load_steps, self.config.assign_records_to_load_steps(), strict=True
         ):
-            records = numbered.to_step_relative_range(self.records)
-            count = min(len(records), max(1, max_records * len(records) // max(1, len(self.records))))
+            records = numbered.to_step_relative_range(self.records_to_load)
+            count = min(len(records), max(1, max_records * len(records) // max(1, len(self.records_to_load))))
             sample += dry_run.simulate(step, Phase.LOAD, random.Random(0).sample(records, count))  # noqa: S311  no secret
         return sample

@@ -175,7 +175,7 @@ def _loaded_record_range(table: Table, config: LoadConfig) -> range:
     parts = [part for part in read_checkpoints(table, config).values() if part is not None]
     first = min((part.first for part in parts), default=0)
     return range(
-        first, min(first_unwritten_record(parts, first), config.record_ranges_per_load_step()[-1].record_numbers.stop)
+        first, min(first_unwritten_record(parts, first), config.assign_records_to_load_steps()[-1].record_numbers.stop)
     )
 
 

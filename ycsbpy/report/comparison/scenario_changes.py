@@ -42,7 +42,7 @@ def changed_statement_warnings(settings: Sequence[Mapping[str, str]]) -> list[st
     return [
         f"{scenario} sent other statements before ycsbpy 0.7.0, which changes the results; repeat the earlier runs"
         for scenario, identity in BUILTIN_SCENARIO_VERSIONS.items()
-        if identity.legacy_checksum_0_6 and {identity.checksum, identity.legacy_checksum_0_6} <= checksums
+        if identity.legacy_checksum_v0_6 and {identity.checksum, identity.legacy_checksum_v0_6} <= checksums
     ]
 
 
@@ -53,7 +53,7 @@ def dataset_mismatch_warnings(settings: Sequence[Mapping[str, str]], varied: Col
     """
     warnings = []
     for scenario, identity in BUILTIN_SCENARIO_VERSIONS.items():
-        load_parameters = {*identity.parameters_in_all_releases, *dict(identity.defaults_in_legacy_releases)} - {
+        load_parameters = {*identity.params_in_all_ycsbpy_versions, *dict(identity.defaults_in_legacy_releases)} - {
             *varied
         }
         found = differing_settings([each for each in settings if each.get(CHECKSUM_PROPERTY) == identity.checksum])

@@ -13,14 +13,14 @@ from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
 from ycsbpy.drivers.scenario_tables import DdlHookKind
 from ycsbpy.errors import RunError, UsageError, YcsbpyError
-from ycsbpy.scenario.after_load import call_after_load
+from ycsbpy.scenario.after_load import run_post_load_hooks
 from ycsbpy.scenario.before_drop import drop_with_hooks
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.hooks import call_hook
 from ycsbpy.scenario.load import ScenarioDataLoader
 from ycsbpy.scenario.settings import scenario_warnings, unused_tikv_defaults
 from ycsbpy.scenario.table_size import with_detected_table_size
-from ycsbpy.scenario.traits import max_primary_key_by_table, params_changed_for_partial_load, table_selection_advice
+from ycsbpy.scenario.traits import params_changed_for_partial_load, primary_key_bounds_by_table, table_selection_advice
 from ycsbpy.tables.lifecycle.base import DataLifecycle
 from ycsbpy.tables.metadata.created_objects import CreatedObjects
 from ycsbpy.tables.metadata.manifest import CREATED_OBJECTS_KEY, DROP_IN_PROGRESS_KEY, MANIFEST_METADATA_KEY
@@ -97,7 +97,7 @@ class ScenarioLifecycle(DataLifecycle):
         return unused_tikv_defaults(self._scenario, self._config, capabilities_of(driver or driver_class(database)))
 
     def pre_split_key_ranges(self) -> Mapping[str, Sequence[int]]:
-        return max_primary_key_by_table(self._config) if self._workload.needs_load else {}
+        return primary_key_bounds_by_table(self._config) if self._workload.needs_load else {}
 
     def open_table(self, driver: DriverBase, config: Config, name: str = "") -> Table | None:
         """Return a ``Table`` object for checking and dropping a benchmark script's data.
@@ -229,13 +229,13 @@ class ScenarioLifecycle(DataLifecycle):
         if not self._config.has_after_load_hooks:
             return
         if (catalog := _scenario_catalog(table)) is None:
-            await call_after_load(self._config, driver, notify)
+            await run_post_load_hooks(self._config, driver, notify)
             return
         is_retry = self._post_load_ddl_validator is not None
         async with guard_schema_changes(
             catalog.inventory, DdlHookKind.AFTER_LOAD, notify, is_retry=is_retry
         ) as self._post_load_ddl_validator:
-            await call_after_load(self._config, driver, notify)
+            await run_post_load_hooks(self._config, driver, notify)
 
     def is_post_load_step_retryable(self) -> bool:
         return self._post_load_ddl_validator is None or self._post_load_ddl_validator.are_statements_retryable
@@ -352,7 +352,7 @@ class ScenarioLifecycle(DataLifecycle):
                 if table.is_lost and MANIFEST_METADATA_KEY in table.last_known_metadata:
                     await _mark_table_as_damaged(table)
                 if isinstance(self._workload, ScenarioDataLoader):
-                    await self._workload.compact_batch_log()
+                    await self._workload.compact_progress_log()
 
     def not_loaded_text(self, table: Table, *, is_empty: bool) -> str:
         if _scenario_catalog(table) is not None and not is_empty:

@@ -54,7 +54,7 @@ def _sample_keys(config: ScenarioConfig, *, load_only: bool) -> set[bytes]:
     scenario = config.scenario
     dry_run = DryRun(scenario, config, 0)
     done = [*map(dry_run.simulate_hook, scenario.schema_steps.values())]
-    for step, numbers in config.record_ranges_per_load_step():
+    for step, numbers in config.assign_records_to_load_steps():
         done += dry_run.simulate(step, Phase.LOAD, range(min(_DRY_RUN_CALLS_PER_FUNCTION, len(numbers))))
     done += map(dry_run.simulate_hook, scenario._after_load_steps.values())  # noqa: SLF001  hidden from users
     if not load_only:

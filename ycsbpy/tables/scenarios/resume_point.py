@@ -119,7 +119,7 @@ async def _resume_from_batch_log(
     with suppress(ClusterError):  # before each worker reads it; the log of an earlier release has a row for each batch
         await log.merge_adjacent_entries()
     await check_tables_not_emptied(table, config)
-    steps = config.record_ranges_per_load_step()
+    steps = config.assign_records_to_load_steps()
     if missing := log.unloaded_ranges(range(this_part.first, min(start, steps[-1].record_numbers.stop))):
         start = missing[0].start
     reason = ""

@@ -13,7 +13,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.drivers.scenario_tables import DdlHookKind
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.scenario.builtin_identity import builtin_scenario_version
-from ycsbpy.scenario.source_literals import collect_literals, literals_checksum
+from ycsbpy.scenario.source_literals import checksum_of_source_literals, collect_literals
 from ycsbpy.tables.metadata.created_objects import SchemaCreationState
 from ycsbpy.tables.metadata.kept_objects import KeepOnDropReason
 from ycsbpy.tables.metadata.manifest import is_set_by_user, manifest_properties
@@ -196,7 +196,7 @@ def _compute_ddl_source_checksums(config: LoadConfig) -> dict[str, str]:
     if builtin_scenario_version(config.source) is not None:
         return {}
     functions = {"schema": config.scenario.schema_steps, "after_load": config.scenario._after_load_steps}  # noqa: SLF001
-    return {name: literals_checksum(steps.values()) for name, steps in functions.items()}
+    return {name: checksum_of_source_literals(steps.values()) for name, steps in functions.items()}
 
 
 class _SchemaHookCall:

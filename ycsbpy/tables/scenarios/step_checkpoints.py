@@ -40,7 +40,7 @@ class MultiStepLoadCheckpointer(Checkpointer):
     def __init__(self, table: Table, load: ScenarioDataLoader) -> None:
         super().__init__(table, load.config, load)
         self._load = load
-        self._end_of_records = load.config.record_ranges_per_load_step()[-1].record_numbers.stop
+        self._end_of_records = load.config.assign_records_to_load_steps()[-1].record_numbers.stop
 
     async def store_initial_checkpoint(
         self, seed: int, notify: Callable[[str], None], warn: Callable[[str], None]
@@ -88,7 +88,7 @@ class MultiStepLoadCheckpointer(Checkpointer):
 
 
 def _record_counts_by_load_step(config: LoadConfig) -> list[list[str | int]]:
-    return [[numbered.step.name, len(numbered.record_numbers)] for numbered in config.record_ranges_per_load_step()]
+    return [[numbered.step.name, len(numbered.record_numbers)] for numbered in config.assign_records_to_load_steps()]
 
 
 def check_load_steps_unchanged(table: Table, config: LoadConfig) -> None:
