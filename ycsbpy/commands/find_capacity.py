@@ -513,10 +513,16 @@ class RateSearch:
             self.problems = (_no_capacity_estimate_problem(limit, summary),)
             return summary
         estimate = search.result()
-        nearest, whole_step = min(reversed(self._completed_steps), key=lambda done: abs(done[0].rate - estimate.rate))
+        nearest, whole_step = min(
+            reversed(self._completed_steps), key=lambda done: abs(done[0].rate - estimate.max_rate_meeting_slos)
+        )
         self.capacity = self._build_result(estimate, limit, client_rate, steps.clients, nearest)
         self.problems = tuple(_search_result_problems(self.capacity, estimate, self._seconds / 60, summary))
-        limiting = summary if limit is CapacityLimitReason.CLIENT else self._nearest_failed_trial_above(estimate.rate)
+        limiting = (
+            summary
+            if limit is CapacityLimitReason.CLIENT
+            else self._nearest_failed_trial_above(estimate.max_rate_meeting_slos)
+        )
         result = self._summarize_rate_trial(nearest, whole_step, plan)
         return result if limiting is None else replace(result, diagnosis=self._diagnose_slo_violation(limiting))
 
@@ -568,7 +574,7 @@ class RateSearch:
             limit = CapacityLimitReason.MAX_RATE
         slo = self._slos[estimate.limiting_slo_index]
         return CapacitySearchResult(
-            rate=estimate.rate,
+            rate=estimate.max_rate_meeting_slos,
             low=estimate.rate_lower_bound,
             high=None if math.isinf(estimate.rate_upper_bound) else estimate.rate_upper_bound,
             limit=limit,

@@ -52,11 +52,11 @@ class CapacityQuantiles(NamedTuple):
 
     - ``median``: the central estimate.
     - ``rate_lower_bound``, ``rate_upper_bound``: its 95 % interval.
-    - ``conservative_rate``: a slightly lower estimate (the 35 % quantile), which is more likely to meet the SLO.
+    - ``rate_likely_to_meet_slo``: a slightly lower estimate (the 35 % quantile), which is more likely to meet the SLO.
     """
 
     rate_lower_bound: float
-    conservative_rate: float
+    rate_likely_to_meet_slo: float
     median: float
     rate_upper_bound: float
 
@@ -67,9 +67,9 @@ class _RateObservation(NamedTuple):
     The logarithms of the rate and of the ratio of these two numbers are precomputed for curve fitting.
     """
 
-    log_rate: float
+    ln_of_request_rate: float
     allowed_slo_violations: float
-    slo_violations: float
+    slo_violation_count: float
     ln_of_slo_violation_ratio: float
 
 
@@ -109,7 +109,7 @@ class CapacityEstimator:
         highest = max(step.rate for step in self.steps)
         start, end = math.log(min(self.lowest_rate_violating_slo, highest) / 2), math.log(highest) + 0.2
         rough = {
-            log_capacity: self._log_likelihoods(evidence, log_capacity)
+            log_capacity: self._compute_log_likelihoods(evidence, log_capacity)
             for log_capacity in _evenly_spaced_values(start, end, _COARSE_CAPACITY_RESOLUTION)
         }
         best = max(map(max, rough.values()))
@@ -119,7 +119,7 @@ class CapacityEstimator:
             min(end, max(plausible) + _COARSE_CAPACITY_RESOLUTION),
         )
         grid = _evenly_spaced_values(start, end, max(_FINE_CAPACITY_RESOLUTION, (end - start) / 100))
-        fits = [self._log_likelihoods(evidence, log_capacity) for log_capacity in grid]
+        fits = [self._compute_log_likelihoods(evidence, log_capacity) for log_capacity in grid]
         best = max(map(max, fits))
         weights = [sum(math.exp(fit - best) for fit in row) for row in fits]
         below = [total - weight / 2 for total, weight in zip(accumulate(weights), weights, strict=True)]
@@ -131,10 +131,10 @@ class CapacityEstimator:
         late = min(sum(step.slo_violations_per_second), allowed * math.exp(_LN_OF_MAX_SLO_VIOLATION_RATIO))
         return _RateObservation(math.log(step.rate), allowed, late, math.log(max(late, 1e-9) / allowed))
 
-    def _log_likelihoods(self, steps: Sequence[_RateObservation], log_capacity: float) -> list[float]:
-        return [self._log_likelihood(steps, log_capacity, slope) for slope in _POWER_LAW_EXPONENTS_TO_TRY]
+    def _compute_log_likelihoods(self, steps: Sequence[_RateObservation], log_capacity: float) -> list[float]:
+        return [self._compute_log_likelihood(steps, log_capacity, slope) for slope in _POWER_LAW_EXPONENTS_TO_TRY]
 
-    def _log_likelihood(self, steps: Sequence[_RateObservation], log_capacity: float, slope: float) -> float:
+    def _compute_log_likelihood(self, steps: Sequence[_RateObservation], log_capacity: float, slope: float) -> float:
         """Return how well a candidate capacity explains the measured SLO misses, as a log-likelihood.
 
         ``log_capacity`` is the logarithm of the capacity, and ``slope`` is how steeply the misses grow with the rate.

@@ -88,7 +88,7 @@ class SearchEndReason(Enum):
 class SearchResult:
     """The result of a search for the highest request rate that meets the SLOs.
 
-    - ``rate``: that rate; 0 if no rate met the SLOs.
+    - ``max_rate_meeting_slos``: that rate; 0 if no rate met the SLOs.
     - ``rate_lower_bound``, ``rate_upper_bound``: its 95 % confidence interval. The upper bound is infinite if no rate
       missed the SLOs. After an early stop, the bounds may simply be the highest rate that passed and the lowest that
       failed.
@@ -97,7 +97,7 @@ class SearchResult:
       rather than overload, caused the SLO violations. The confidence interval is then unreliable.
     """
 
-    rate: float
+    max_rate_meeting_slos: float
     rate_lower_bound: float
     rate_upper_bound: float
     end_reason: SearchEndReason
@@ -225,7 +225,7 @@ class CapacitySearch:
                 rate = min(at.median, self._max_rate)
                 yield SearchStep(rate, 2 if is_far else 1, self._scale_to_time_budget(_REFINEMENT_STEP_DURATION_S))
                 continue
-            rate = min(at.conservative_rate, self._max_rate)
+            rate = min(at.rate_likely_to_meet_slo, self._max_rate)
             yield SearchStep(
                 rate,
                 2,
@@ -237,7 +237,7 @@ class CapacitySearch:
                 break
         slo_index, at = self._estimate_capacity()
         self._result = SearchResult(
-            rate if held else min(rate, at.conservative_rate),
+            rate if held else min(rate, at.rate_likely_to_meet_slo),
             at.rate_lower_bound,
             at.rate_upper_bound,
             SearchEndReason.FINAL_RATE_SUSTAINED if held else SearchEndReason.FINAL_RATE_NOT_SUSTAINED,
@@ -290,7 +290,7 @@ class CapacitySearch:
         if missed < math.inf:
             slo_index, at = self._estimate_capacity()
             return SearchResult(
-                min(at.conservative_rate, self._max_rate),
+                min(at.rate_likely_to_meet_slo, self._max_rate),
                 at.rate_lower_bound,
                 at.rate_upper_bound,
                 SearchEndReason.STOPPED,

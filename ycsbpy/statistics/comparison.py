@@ -19,7 +19,7 @@ from itertools import pairwise
 from statistics import NormalDist, fmean, stdev
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
-from ycsbpy.statistics.spread_prior import STDDEV_MULTIPLIERS, RunToRunStddevPrior, normalize_log_weights
+from ycsbpy.statistics.spread_prior import STDDEV_SCALE_CANDIDATES, RunToRunStddevPrior, normalize_log_weights
 from ycsbpy.statistics.student_t import critical_value
 
 if TYPE_CHECKING:
@@ -216,7 +216,7 @@ def estimate_run_metrics(
     """
     count = min(TIME_SEGMENTS_PER_RUN, len(run.windows))
     parts = [slice(*ends) for ends in pairwise(len(run.windows) * segment // count for segment in range(count + 1))]
-    segments = _RunSegments([run.windows[part] for part in parts], run.percentile_ns)
+    segments = _LatenciesByTimeSegment([run.windows[part] for part in parts], run.percentile_ns)
     metrics: dict[MetricKey, Estimate] = {
         THROUGHPUT_METRIC_KEY: estimate_mean([fmean(run.rates[part]) for part in parts])
     }
@@ -239,7 +239,7 @@ def estimate_mean(values: Sequence[float]) -> Estimate:
     )
 
 
-class _RunSegments:
+class _LatenciesByTimeSegment:
     """A run's latencies, divided into consecutive time segments that are treated as independent samples."""
 
     def __init__(self, segments: Sequence[Sequence[WindowHistogram]], percentile_ns: Callable[[float], int]) -> None:
@@ -318,24 +318,24 @@ class PooledRunToRunVariance:
         likelihoods: list[list[float]] = []
         for row in rows:
             if run_groups := [side for side in map(_runs_with_finite_standard_error, row) if len(side) > 1]:
-                self._row_of |= dict.fromkeys(map(_run_group_key, run_groups), len(likelihoods))
+                self._row_of |= dict.fromkeys(map(_lookup_key_for_runs, run_groups), len(likelihoods))
                 likelihoods.append(
                     normalize_log_weights(
                         sum(side.log_likelihood for side in case)
-                        for case in _group_means_by_assumed_stddev(run_groups).values()
+                        for case in _means_by_assumed_stddev(run_groups).values()
                     )
                 )
         self._prior = RunToRunStddevPrior(likelihoods)
 
-    def predict_stddev_distribution(self, run_groups: Sequence[Sequence[Estimate]]) -> list[float]:
+    def prior_for_stddev(self, run_groups: Sequence[Sequence[Estimate]]) -> list[float]:
         """Estimate how much one benchmark's results vary between runs, from the other benchmarks passed to the
         constructor.
 
         ``run_groups`` identifies the benchmark by its runs. Return a probability for each candidate in
-        ``STDDEV_MULTIPLIERS``.
+        ``STDDEV_SCALE_CANDIDATES``.
         """
-        return self._prior.predict_from_other_benchmarks(
-            {self._row_of[key] for key in map(_run_group_key, run_groups) if key in self._row_of}
+        return self._prior.stddev_prior_from_other_benchmarks(
+            {self._row_of[key] for key in map(_lookup_key_for_runs, run_groups) if key in self._row_of}
         )
 
 
@@ -402,8 +402,8 @@ class _RunGroupMean(NamedTuple):
     run_count: int
 
     @classmethod
-    def from_runs(cls, runs: Sequence[Estimate], spread: float) -> _RunGroupMean:
-        weighted = [(1 / (spread**2 + max(run.error, _MIN_STANDARD_ERROR) ** 2), run.value) for run in runs]
+    def from_runs(cls, runs: Sequence[Estimate], run_to_run_stddev: float) -> _RunGroupMean:
+        weighted = [(1 / (run_to_run_stddev**2 + max(run.error, _MIN_STANDARD_ERROR) ** 2), run.value) for run in runs]
         total = sum(weight for weight, _ in weighted)
         mean = sum(weight * value for weight, value in weighted) / total
         fit = sum(math.log(weight) - weight * (value - mean) ** 2 for weight, value in weighted) - math.log(total)
@@ -423,11 +423,11 @@ def _runs_with_finite_standard_error(runs: Sequence[Estimate]) -> list[Estimate]
     return [run for run in runs if math.isfinite(run.error)]
 
 
-def _run_group_key(runs: Sequence[Estimate]) -> tuple[float, ...]:
+def _lookup_key_for_runs(runs: Sequence[Estimate]) -> tuple[float, ...]:
     return tuple(run.value for run in runs)
 
 
-def _group_means_by_assumed_stddev(run_groups: Sequence[Sequence[Estimate]]) -> dict[float, list[_RunGroupMean]]:
+def _means_by_assumed_stddev(run_groups: Sequence[Sequence[Estimate]]) -> dict[float, list[_RunGroupMean]]:
     """Compute the weighted mean of each group of runs.
 
     The weights depend on the standard deviation between runs, which is unknown, so a range of guesses is tried. Return
@@ -436,7 +436,7 @@ def _group_means_by_assumed_stddev(run_groups: Sequence[Sequence[Estimate]]) -> 
     expected = fmean(min(run.spread, MAX_RUN_TO_RUN_STDDEV) for side in run_groups for run in side)
     return {
         expected * factor: [_RunGroupMean.from_runs(side, expected * factor) for side in run_groups]
-        for factor in STDDEV_MULTIPLIERS
+        for factor in STDDEV_SCALE_CANDIDATES
     }
 
 
@@ -453,8 +453,8 @@ def _posterior_of_group_means(
     ``shared`` supplies results of other benchmarks, which make the probabilities more accurate.
     """
     fits, prior = (
-        _group_means_by_assumed_stddev(run_groups),
-        (shared or PooledRunToRunVariance([run_groups])).predict_stddev_distribution(run_groups),
+        _means_by_assumed_stddev(run_groups),
+        (shared or PooledRunToRunVariance([run_groups])).prior_for_stddev(run_groups),
     )
     weights = normalize_log_weights(
         math.log(probability)

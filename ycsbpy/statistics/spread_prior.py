@@ -5,7 +5,7 @@ can be pooled, as in a moderated t-test. An unusually noisy benchmark still gets
 widening the others.
 
 For example, suppose that the fluctuation within a run suggests 2 % noise. If the other benchmarks turned out twice as
-noisy as their fluctuation suggested, the estimate moves towards 4 %. ``STDDEV_MULTIPLIERS`` lists the correction
+noisy as their fluctuation suggested, the estimate moves towards 4 %. ``STDDEV_SCALE_CANDIDATES`` lists the correction
 factors that are considered.
 
 The constants were chosen with the simulations in ``test_error_rates.py``.
@@ -23,10 +23,10 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Sequence
 
-__all__ = ["STDDEV_MULTIPLIERS", "RunToRunStddevPrior", "normalize_log_weights"]
+__all__ = ["STDDEV_SCALE_CANDIDATES", "RunToRunStddevPrior", "normalize_log_weights"]
 
 
-class _NoiseDistributionShape(NamedTuple):
+class _RunToRunNoiseModel(NamedTuple):
     """The parameters of a statistical model in which most benchmarks are similarly noisy, and a few are outliers.
 
     - ``prior_probability``: the weight of this model among the alternatives, before any results are seen.
@@ -39,15 +39,15 @@ class _NoiseDistributionShape(NamedTuple):
     outlier_fraction: float
 
 
-_LN_OF_STDDEV_MULTIPLIERS = tuple(step / 4 for step in range(-14, 19))
-STDDEV_MULTIPLIERS = tuple(map(math.exp, _LN_OF_STDDEV_MULTIPLIERS))
+_LN_STDDEV_SCALE_CANDIDATES = tuple(step / 4 for step in range(-14, 19))
+STDDEV_SCALE_CANDIDATES = tuple(map(math.exp, _LN_STDDEV_SCALE_CANDIDATES))
 _DISTRIBUTION_SHAPES = (
-    _NoiseDistributionShape(0.6, 0.15, 0.02),
-    _NoiseDistributionShape(0.2, 0.15, 0.25),
-    _NoiseDistributionShape(0.2, 0.5, 0.1),
+    _RunToRunNoiseModel(0.6, 0.15, 0.02),
+    _RunToRunNoiseModel(0.2, 0.15, 0.25),
+    _RunToRunNoiseModel(0.2, 0.5, 0.1),
 )
-_CANDIDATE_NOISE_MODELS = tuple(product(_LN_OF_STDDEV_MULTIPLIERS, _DISTRIBUTION_SHAPES))
-_LOGNORMAL_PRIOR_SIGMA = 0.65
+_CANDIDATE_NOISE_MODELS = tuple(product(_LN_STDDEV_SCALE_CANDIDATES, _DISTRIBUTION_SHAPES))
+_STDDEV_PRIOR_LOGNORMAL_SIGMA = 0.65
 """The uncertainty of the initial guess of how much results vary between runs, as a log-normal sigma.
 
 0.65 means that the guess is right to within a factor of two in about two of three cases.
@@ -62,28 +62,28 @@ class RunToRunStddevPrior:
         """Learn from several benchmarks how much results typically vary between runs.
 
         ``rows`` is a table of likelihoods, with a row per benchmark and a column per candidate noise level
-        (``STDDEV_MULTIPLIERS``). A high value means that the level fits that benchmark's results well.
+        (``STDDEV_SCALE_CANDIDATES``). A high value means that the level fits that benchmark's results well.
         """
         self._evidence = [
-            [math.log(_dot_product(row, each)) for each in _candidate_noise_distributions()] for row in rows
+            [math.log(_dot_product(row, each)) for each in _run_to_run_noise_distributions()] for row in rows
         ]
         # More noise than expected shifts the prior at once. Less noise does not, because runs may agree by chance.
-        centre = max(0.0, median_high([_LN_OF_STDDEV_MULTIPLIERS[row.index(max(row))] for row in rows] or [0.0]))
+        centre = max(0.0, median_high([_LN_STDDEV_SCALE_CANDIDATES[row.index(max(row))] for row in rows] or [0.0]))
         assumed = [
-            math.log(shape.prior_probability) + _normal_log_density(typical, centre, _LOGNORMAL_PRIOR_SIGMA)
+            math.log(shape.prior_probability) + _normal_log_density(typical, centre, _STDDEV_PRIOR_LOGNORMAL_SIGMA)
             for typical, shape in _CANDIDATE_NOISE_MODELS
         ]
         self._total = [sum(terms) for terms in zip(assumed, *self._evidence, strict=True)]
 
-    def predict_from_other_benchmarks(self, indexes: Collection[int]) -> list[float]:
+    def stddev_prior_from_other_benchmarks(self, indexes: Collection[int]) -> list[float]:
         """Predict how noisy the benchmarks at ``indexes`` are, using only the results of the other benchmarks.
 
-        Return one probability for each noise level in ``STDDEV_MULTIPLIERS``. This serves as a Bayesian prior for those
+        Return one probability for each noise level in ``STDDEV_SCALE_CANDIDATES``. This serves as a Bayesian prior for those
         benchmarks, and so must not depend on their own results.
         """
         terms = zip(self._total, *(self._evidence[index] for index in indexes), strict=True)
         weights = normalize_log_weights(total - sum(excluded) for total, *excluded in terms)
-        return [_dot_product(weights, of_factor) for of_factor in zip(*_candidate_noise_distributions(), strict=True)]
+        return [_dot_product(weights, of_factor) for of_factor in zip(*_run_to_run_noise_distributions(), strict=True)]
 
 
 def normalize_log_weights(log_weights: Iterable[float]) -> list[float]:
@@ -96,19 +96,20 @@ def normalize_log_weights(log_weights: Iterable[float]) -> list[float]:
 
 
 @cache
-def _candidate_noise_distributions() -> list[list[float]]:
+def _run_to_run_noise_distributions() -> list[list[float]]:
     """Precompute a lookup table of how probable each level of run-to-run noise is.
 
     There is a row for each statistical model in ``_CANDIDATE_NOISE_MODELS``, and a column for each noise level in
-    ``STDDEV_MULTIPLIERS``. Each row sums to 1.
+    ``STDDEV_SCALE_CANDIDATES``. Each row sums to 1.
     """
     distributions = []
     for typical, shape in _CANDIDATE_NOISE_MODELS:
         ordinary = normalize_log_weights(
-            _normal_log_density(at, typical, shape.log_noise_stddev) for at in _LN_OF_STDDEV_MULTIPLIERS
+            _normal_log_density(at, typical, shape.log_noise_stddev) for at in _LN_STDDEV_SCALE_CANDIDATES
         )
         outlier = normalize_log_weights(
-            _normal_log_density(at, max(typical, 0), _LOGNORMAL_SIGMA_FOR_OUTLIERS) for at in _LN_OF_STDDEV_MULTIPLIERS
+            _normal_log_density(at, max(typical, 0), _LOGNORMAL_SIGMA_FOR_OUTLIERS)
+            for at in _LN_STDDEV_SCALE_CANDIDATES
         )
         shares = (1 - shape.outlier_fraction, shape.outlier_fraction)
         distributions.append([_dot_product(shares, pair) for pair in zip(ordinary, outlier, strict=True)])
