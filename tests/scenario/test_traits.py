@@ -38,7 +38,7 @@ def test_a_copy_is_planned_like_the_original(tmp_path, model, command, propertie
             config.warnings,
             config.has_sequential_steps,
             lifecycle_for(config).declared_tables,
-            lifecycle_for(config).pre_split_key_ranges(),
+            lifecycle_for(config).max_primary_key_by_table(),
         )
 
     assert plan(str(copy)) == plan(model)

@@ -88,9 +88,9 @@ def _apply_manifest(stored: Manifest, config: Config) -> tuple[Config, bool]:
     given = {name: text for name, text in config.everything().items() if is_set_by_user(config, name)}
     config = stored.apply_stored_properties(config, {**stored.properties, **stored.load_properties, **given}, "")
     wanted = Manifest.from_config(config)
-    unknown = [name for name in stored.ddl_parameters_not_in_manifest(config) if not is_set_by_user(config, name)]
+    unknown = [name for name in stored.unsaved_schema_parameters(config) if not is_set_by_user(config, name)]
     known = {name: text for name, text in wanted.properties.items() if name not in unknown}
-    has_records = known == {**stored.properties, **stored.sizes_set_below_loaded_size(config)}
+    has_records = known == {**stored.properties, **stored.settings_selecting_data_subset(config)}
     return (
         config,
         has_records
@@ -132,7 +132,7 @@ def _has_undeclared_tables(case: SweepCase, config: Config) -> bool:
     if not case.may_create_undeclared_tables:
         return False
     return query_table(
-        case.database, config, None, lambda _, table: lifecycle_for(config).scenario_created_extra_tables(table), False
+        case.database, config, None, lambda _, table: lifecycle_for(config).has_undeclared_tables(table), False
     )
 
 

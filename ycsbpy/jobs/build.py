@@ -15,8 +15,8 @@ from typing import TYPE_CHECKING
 from ycsbpy.errors import ClusterError, DriverError, NotSupportedError, UsageError
 from ycsbpy.jobs.job import ConfigAwaitingTableMetadata, Job
 from ycsbpy.jobs.table_queries import must_fetch_table_metadata, query_table, uses_table_metadata
-from ycsbpy.tables.actions.resume import resume_config
-from ycsbpy.tables.actions.table_config import fill_config_from_table_metadata, with_interrupted_load_properties
+from ycsbpy.tables.actions.resume import build_config_to_resume_load
+from ycsbpy.tables.actions.table_config import fill_config_from_interrupted_load, fill_config_from_table_metadata
 from ycsbpy.tables.metadata.manifest import is_error_about_unset_property
 from ycsbpy.workload.registry import ConfigWithWorkload
 
@@ -97,8 +97,8 @@ def build_resume_job(database: str, config: Config, *, driver: DriverBase | None
 
 async def _read_resume_config(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
     if table.manifest is None:
-        config = with_interrupted_load_properties(table, config)
-    if (rest := await resume_config(driver, table, config)) is None:
+        config = fill_config_from_interrupted_load(table, config)
+    if (rest := await build_config_to_resume_load(driver, table, config)) is None:
         raise LoadAlreadyComplete
     return rest
 

@@ -44,7 +44,7 @@ async def enforce_load_step_order(running: RunningJob, workload: Workload) -> As
 
     A step starts only after all worker processes have completed the previous step.
     """
-    load = lifecycle_for(workload).multi_step_load
+    load = lifecycle_for(workload).multi_step_loader
     if load is None or load.order is None:
         yield
         return
@@ -86,7 +86,7 @@ async def finish_load(running: RunningJob, driver: DriverBase, table: Table | No
     Only the first worker runs the hooks, and only after all workers have written all their records.
     """
     job, checkpointer = running.job, running.checkpointer
-    load = lifecycle_for(job.workload).multi_step_load
+    load = lifecycle_for(job.workload).multi_step_loader
     if load is None:
         return
     has_failed = any(problem.exit_code for problem in running.problems)
@@ -124,7 +124,7 @@ async def _run_after_load_hooks(running: RunningJob, driver: DriverBase, table: 
         """Try once to finish the load. Raises ``ClusterError`` if a retry is safe."""
         servers_lost = 0 if checkpointer is None else checkpointer.failover_watch.server_loss_count
         if isinstance(checkpointer, MultiStepLoadCheckpointer) and (
-            gone := await checkpointer.rewind_to_lost_batches()
+            gone := await checkpointer.rewind_if_batches_were_lost()
         ):
             text = (
                 f"{format_count(gone, 'acknowledged record')} of the load cannot be found; load --resume continues it"

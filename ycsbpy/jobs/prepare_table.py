@@ -16,7 +16,7 @@ from ycsbpy.tables.actions.analyze import update_table_statistics
 from ycsbpy.tables.actions.drop import TableDropper
 from ycsbpy.tables.checks.after_load import PostLoadCheck
 from ycsbpy.tables.checks.after_phase import detect_data_loss
-from ycsbpy.tables.heartbeat import Heartbeat, keep_heartbeat
+from ycsbpy.tables.heartbeat import Heartbeat, send_periodic_heartbeats
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
 from ycsbpy.tables.progress.deletes import track_deletes
 from ycsbpy.tables.progress.inserts import track_inserts
@@ -61,7 +61,7 @@ async def _prepare_table(
     if table is not None and job.may_write:
         stack.push_async_callback(lifecycle.finalize_metadata, table)
         heartbeat = await stack.enter_async_context(
-            keep_heartbeat(table, make_heartbeat_info(job), running.report_problem, running.stop)
+            send_periodic_heartbeats(table, make_heartbeat_info(job), running.report_problem, running.stop)
         )
         await lifecycle.create_table(table)
         await stack.enter_async_context(track_deletes(job, driver, table, resources.workload))

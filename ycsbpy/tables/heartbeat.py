@@ -38,7 +38,7 @@ __all__ = [
     "call_every_second",
     "check_no_conflicting_writer",
     "check_not_dropped",
-    "keep_heartbeat",
+    "send_periodic_heartbeats",
     "writers_with_heartbeat",
 ]
 
@@ -286,7 +286,7 @@ class Heartbeat:
         ):
             return False
         are_gone = self.name not in table.metadata or table.manifest is None
-        if not (load.is_metadata_loss_from_failover() if are_gone else self._was_last_heartbeat_write_lost()):
+        if not (load.did_failover_cause_metadata_loss() if are_gone else self._was_last_heartbeat_write_lost()):
             return False
         load.on_metadata_write_lost()
         self._report_once(make_problem(ProblemKind.WRITES_LOST, _WRITES_LOST_MESSAGE))
@@ -318,7 +318,7 @@ class Heartbeat:
         table, has_manifest = self._table, self._has_matching_manifest()
         is_gone = self.name not in table.metadata and (DROP_IN_PROGRESS_KEY in table.metadata or not table.is_evictable)
         if is_gone or (self._had_manifest and not has_manifest):
-            self._stop_job_for_data_loss(self._table_loss_reason())
+            self._stop_job_for_data_loss(self._explain_missing_metadata())
         elif self._was_last_heartbeat_write_lost():
             if self._writer.command == "load":
                 self._stop_job_for_data_loss(_WRITES_LOST_MESSAGE)
@@ -342,7 +342,7 @@ class Heartbeat:
             WriterProcessInfo("load", stored.record_format)
         )
 
-    def _table_loss_reason(self) -> str:
+    def _explain_missing_metadata(self) -> str:
         table = self._table
         if DROP_IN_PROGRESS_KEY in table.metadata:
             return "a drop has taken it while this command was stalled"
@@ -394,7 +394,7 @@ class Heartbeat:
 
 
 @asynccontextmanager
-async def keep_heartbeat(
+async def send_periodic_heartbeats(
     table: Table, writer: WriterProcessInfo, report: ProblemCallback = lambda _: None, stop: StopSignal | None = None
 ) -> AsyncIterator[Heartbeat]:
     """Show other commands that this process is writing to the table, by renewing a heartbeat within the context.
@@ -433,7 +433,7 @@ async def call_every_second(work: Callable[[], Awaitable[object]]) -> AsyncItera
 
     async def repeat() -> None:
         began_s = time.monotonic()
-        while not await _is_set_within(
+        while not await _wait_for_event(
             ended, max(HEARTBEAT_INTERVAL_S / 10, began_s + HEARTBEAT_INTERVAL_S - time.monotonic())
         ):
             began_s = time.monotonic()
@@ -450,7 +450,7 @@ async def call_every_second(work: Callable[[], Awaitable[object]]) -> AsyncItera
         repeating.cancel()
 
 
-async def _is_set_within(event: asyncio.Event, seconds: float) -> bool:
+async def _wait_for_event(event: asyncio.Event, seconds: float) -> bool:
     with suppress(TimeoutError):
         await asyncio.wait_for(event.wait(), seconds)
     return event.is_set()

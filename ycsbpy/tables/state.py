@@ -36,13 +36,13 @@ class LoadStatus(Enum):
     """Tables, rows or checkpoints that a load wrote have disappeared."""
     INCOMPLETE = auto()
     COMPLETE = auto()
-    EMPTIED_BY_RUNS = auto()
+    EMPTIED_BY_WORKLOAD = auto()
     """The load completed, but the scenario's runs may have deleted all rows, as queue consumers do."""
 
 
 class TableLoadState(NamedTuple):
     status: LoadStatus
-    reason: str = ""
+    problem_message: str = ""
     """A message that explains what is wrong with the table's data. Empty if the table is fully loaded or was never
     loaded."""
     unwritten_records: range = range(0)
@@ -73,7 +73,7 @@ async def read_table_state(
         reason = await catalog.inventory.explain_unowned_tables(ownership)
         if state.status is not LoadStatus.INCOMPLETE:  # a copy of incomplete tables is incomplete too
             state = TableLoadState(LoadStatus.CREATED_BY_SOMEONE_ELSE, reason)
-    elif ownership.has_metadata and config.scenario.load_step is not None and not table.is_evictable:
+    elif ownership.has_ownership_metadata and config.scenario.load_step is not None and not table.is_evictable:
         state = await _detect_lost_tables(table, config, ownership, state) or state
     return state._replace(ownership=ownership)
 
@@ -82,7 +82,7 @@ def _state_from_checkpoints(table: Table, config: Config, records: range | None)
     stored = table.manifest
     is_of_scenario = stored is not None and stored.is_from_scenario and stored.matches_workload(config)
     loaded_with = (
-        stored.properties_affecting_rows if stored is not None and is_of_scenario else None
+        stored.data_generation_properties if stored is not None and is_of_scenario else None
     )  # parameters may have changed
     parts = [part for part in read_checkpoints(table, config, loaded_with).values() if part is not None]
     if not parts:
@@ -156,7 +156,7 @@ async def _detect_lost_records(table: Table, config: LoadConfig, ownership: Tabl
             TABLES_EMPTIED_METADATA_KEY in table.metadata or ownership.has_legacy_metadata
         ):  # earlier releases wrote no such marker
             reason = f"the tables are empty, probably because of an earlier run; {reload_advice(table)}"
-            return TableLoadState(LoadStatus.EMPTIED_BY_RUNS, reason)
+            return TableLoadState(LoadStatus.EMPTIED_BY_WORKLOAD, reason)
         return _make_data_lost_state(table, "the tables were emptied since their load")
     written = range(0) if log is None or not log.loaded_ranges else _loaded_record_range(table, config)
     if log is not None and (gone := sum(map(len, log.unloaded_ranges(written)))):

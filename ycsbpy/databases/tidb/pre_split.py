@@ -61,7 +61,7 @@ def check_pre_split(job: Job) -> None:
     if not summarize_job_for_driver(job, lambda _: None, is_new=False).is_scenario:
         check_supports_presplit(job.workload)
         return
-    if not (tables := lifecycle_for(job.workload).pre_split_key_ranges()):
+    if not (tables := lifecycle_for(job.workload).max_primary_key_by_table()):
         raise NotSupportedError("presplit: needs a scenario that loads its tables and declares traits(key_ranges=…)")
     if job.settings.pre_split * len(tables) > MAX_PRE_SPLIT_REGIONS:
         raise job.config.error(
@@ -77,7 +77,7 @@ def check_server_can_split(driver: MysqlDriver) -> None:
 async def pre_split(job: Job, driver: MysqlDriver, warn: Notify) -> str:
     """Split the load's table into Regions, and return a one-line summary. An incomplete split is not an error, because
     the load works regardless."""
-    if tables := lifecycle_for(job.workload).pre_split_key_ranges():
+    if tables := lifecycle_for(job.workload).max_primary_key_by_table():
         return await _split_scenario_tables(job, driver, tables)
     layout = await driver.catalog().refresh_layout(job.workload.table)
     if not layout.key_index.is_primary:

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, UsageError, YcsbpyError
 from ycsbpy.formats import VersionedFormat
-from ycsbpy.tables.heartbeat import Heartbeat, WriterProcessInfo, keep_heartbeat
+from ycsbpy.tables.heartbeat import Heartbeat, WriterProcessInfo, send_periodic_heartbeats
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
 from ycsbpy.tables.metadata.created_objects import CreatedObjects
 from ycsbpy.tables.metadata.manifest import CREATED_OBJECTS_KEY, DROP_IN_PROGRESS_KEY, Manifest
@@ -82,7 +82,7 @@ class Dropped:
         return "\n".join([line, *self.remarks])
 
 
-class _StopDropScan(Exception):  # noqa: N818  not an error
+class _KeyScanAborted(Exception):  # noqa: N818  not an error
     """An exception that ends the driver's scan-and-delete loop before any key is deleted.
 
     It is raised when the scan was started only to count the keys that survived a failed drop. ``count`` carries the
@@ -141,10 +141,10 @@ class TableDropper:
         """
         table = self._table
         try:
-            if not table.metadata and await self._is_empty_or_drops_in_one_step():
+            if not table.metadata and await self._can_drop_atomically():
                 await self._drop_in_one_step()
             else:
-                async with keep_heartbeat(table, WriterProcessInfo("drop")) as self._heartbeat:
+                async with send_periodic_heartbeats(table, WriterProcessInfo("drop")) as self._heartbeat:
                     await self._delete_keys()
                     await self._heartbeat.raise_if_table_was_replaced()
             self._is_untouched = False
@@ -156,7 +156,7 @@ class TableDropper:
             raise ClusterError(f"{table} is not dropped yet ({error}); repeat the command") from None
         return self.result
 
-    async def _is_empty_or_drops_in_one_step(self) -> bool:
+    async def _can_drop_atomically(self) -> bool:
         """Return whether the drop cannot be left half done, because the table is empty or is dropped atomically.
 
         If so, no "drop in progress" flag has to be written. Needless writes are avoided, because they could disturb a
@@ -204,7 +204,7 @@ class TableDropper:
                 if isinstance(error, YcsbpyError):
                     self._is_counting_only = True
                     await table.catalog.drop(table.name, self)
-        except _StopDropScan as found:
+        except _KeyScanAborted as found:
             return found.count == len(first)
         except (YcsbpyError, TimeoutError):
             return not first
@@ -260,7 +260,7 @@ class TableDropper:
             found = [
                 len(await rows(first[at : at + _READ_BATCH_SIZE])) for at in range(0, len(first), _READ_BATCH_SIZE)
             ]
-            raise _StopDropScan(sum(found))
+            raise _KeyScanAborted(sum(found))
         result = self.result
         if result.deleted:
             self._report_progress(f"deleted {format_count(result.deleted, 'key')} …")
@@ -313,7 +313,7 @@ class TableDropper:
         """
         if not self._recognizer.is_benchmark_record(key, row):
             return self._deletes_any_key
-        return self._has_ycsb_rows and (b":" not in key[len(self.start) :] or self._recognizer.is_numbered_key(key))
+        return self._has_ycsb_rows and (b":" not in key[len(self.start) :] or self._recognizer.has_ycsb_key_format(key))
 
 
 def _encode_key_text(text: str) -> bytes:

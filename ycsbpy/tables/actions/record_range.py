@@ -15,7 +15,7 @@ from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.tables.checks.before_run import are_misses_allowed
 from ycsbpy.tables.metadata.manifest import DROP_IN_PROGRESS_KEY, is_set_by_user
 from ycsbpy.tables.progress.deletes import DeletedRanges, has_deletes, read_deleted_ranges
-from ycsbpy.tables.progress.inserts import read_unacknowledged_inserts, resolve_unacknowledged_inserts
+from ycsbpy.tables.progress.inserts import resolve_unacknowledged_inserts, restore_insert_tracking_state
 from ycsbpy.tables.records.lookup import first_existing_record, first_unused_record, records_exist
 from ycsbpy.wording import format_count
 from ycsbpy.workload.core import CoreWorkload, initial_record_range, possibly_missing_records, with_record_range
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, SyncDriver
-    from ycsbpy.tables.job_view import JobView, ProblemCallback
+    from ycsbpy.tables.job_view import JobInterface, ProblemCallback
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
@@ -39,7 +39,7 @@ __all__ = [
     "workload_without_deleted_records",
 ]
 
-_TABLE_GROWTH_PROBE_COUNT = 8
+_READS_TO_DETECT_NEW_RECORDS = 8
 _MAX_UNACKED_INSERTS_TO_CHECK = 20_000
 """The maximum number of records to read before a run, to learn whether earlier unacknowledged inserts were applied.
 Beyond this limit, the run treats such records as absent."""
@@ -48,8 +48,8 @@ Beyond this limit, the run treats such records as absent."""
 async def find_end_of_records(driver: Driver | SyncDriver, workload: Workload, known_count: int) -> int:
     """Return the table's highest record number plus one, searching upward from ``known_count``. This takes only a few
     reads if no records were added."""
-    if known_count + _TABLE_GROWTH_PROBE_COUNT > MAX_RECORDS_OR_OPERATIONS or not any(
-        await records_exist(driver, workload, range(known_count, known_count + _TABLE_GROWTH_PROBE_COUNT))
+    if known_count + _READS_TO_DETECT_NEW_RECORDS > MAX_RECORDS_OR_OPERATIONS or not any(
+        await records_exist(driver, workload, range(known_count, known_count + _READS_TO_DETECT_NEW_RECORDS))
     ):
         return known_count
     return await first_unused_record(driver, workload, known_count)
@@ -67,7 +67,7 @@ def _no_records_error(table: Table | None, deleted: DeletedRanges, wanted: range
     elif deleted.undeleted_subranges(wanted):
         reason = "more are missing than runs have deleted"
     else:
-        reason = deleted.in_doubt_message() or "runs have deleted them"
+        reason = deleted.describe_unconfirmed_deletes() or "runs have deleted them"
     return RunError(f"{table or 'the table'} has none of the records to work on: {reason}; load it first")
 
 
@@ -122,7 +122,7 @@ async def _records_to_delete(
 
 
 async def limit_run_to_existing_records(
-    job: JobView, report: ProblemCallback, driver: Driver | SyncDriver, table: Table | None
+    job: JobInterface, report: ProblemCallback, driver: Driver | SyncDriver, table: Table | None
 ) -> tuple[Workload, str]:
     """Adjust a run's workload to skip deleted records, and records whose inserts were never acknowledged.
 
@@ -131,7 +131,7 @@ async def limit_run_to_existing_records(
     workload = job.workload
     if not isinstance(workload, CoreWorkload):
         return workload, ""
-    await read_unacknowledged_inserts(driver, table, workload)
+    await restore_insert_tracking_state(driver, table, workload)
     records = wanted = initial_record_range(workload)
     deleted = DeletedRanges()
     if wanted and workload.native_source is not None:
@@ -143,7 +143,7 @@ async def limit_run_to_existing_records(
     gaps = await resolve_unacknowledged_inserts(driver, workload, records, _MAX_UNACKED_INSERTS_TO_CHECK)
     if wanted and not gaps.count_records_outside_gaps(records):
         raise _no_records_error(table, deleted, wanted, gaps)
-    if doubt := "; ".join(filter(None, (deleted.in_doubt_message(), _format_unacknowledged_inserts(gaps)))):
+    if doubt := "; ".join(filter(None, (deleted.describe_unconfirmed_deletes(), _format_unacknowledged_inserts(gaps)))):
         report(make_problem(ProblemKind.RECORDS_IN_DOUBT, doubt))
     lost = sum(
         map(
@@ -196,14 +196,14 @@ async def find_records_to_verify(
         or not initial_record_range(workload)
     ):
         return RecordsToVerify([config])
-    await read_unacknowledged_inserts(driver, table, workload)
+    await restore_insert_tracking_state(driver, table, workload)
     wanted, deleted = initial_record_range(workload), await read_deleted_ranges(driver, table, workload)
     if _is_record_range_set_by_user(config) or not deleted:
-        parts, doubt = deleted.undeleted_subranges(wanted), deleted.in_doubt_message(wanted)
+        parts, doubt = deleted.undeleted_subranges(wanted), deleted.describe_unconfirmed_deletes(wanted)
     else:
         parts, doubt = (
             deleted.undeleted_subranges(await _record_range_after_deletes(driver, workload, deleted)),
-            deleted.in_doubt_message(),
+            deleted.describe_unconfirmed_deletes(),
         )
     gaps = RecordGaps()
     for part in parts:

@@ -24,7 +24,7 @@ from ycsbpy.tables.records.lost_records import (
     AcknowledgedRecords,
     LostRecordSearch,
     can_map_record_number_to_key,
-    records_to_check_around_loss,
+    count_nearby_records_to_check,
 )
 from ycsbpy.workload.registry import make_workload
 
@@ -34,14 +34,14 @@ if TYPE_CHECKING:
     from ycsbpy.tables.scenarios.resume_point import ResumePoint
     from ycsbpy.tables.table import Table
 
-__all__ = ["resume_config"]
+__all__ = ["build_config_to_resume_load"]
 
 _RELOAD_ADVICE = "without --resume, a load writes over its records"
 _OMIT_SETTING_ADVICE = "leave it out to continue that load"
 _LOAD_RESTART_WARNING = "--resume: the records that the load had written may be gone, so it begins again"
 
 
-async def resume_config(driver: Driver | SyncDriver, table: Table, config: Config) -> Config | None:
+async def build_config_to_resume_load(driver: Driver | SyncDriver, table: Table, config: Config) -> Config | None:
     """Return the configuration that resumes the table's load, or ``None`` if the load is complete.
 
     A missing table is loaded from the start. Raises ``UsageError`` if resuming could corrupt records.
@@ -175,7 +175,7 @@ async def _resume_position_after_data_loss(
     - at the last batch, if a finished load has lost records, because a load with nothing to write would not start.
     """
     this_part, workload = ShardLoadRange.from_config(config), make_workload(config, 0)
-    margin = records_to_check_around_loss(RunSettings.from_config(config, "load"))
+    margin = count_nearby_records_to_check(RunSettings.from_config(config, "load"))
     if not can_map_record_number_to_key(workload):  # no lookups, so rewrite the records before a lost connection
         spans = (
             read_possibly_lost_ranges(table, read_checkpoints(table, config))
@@ -198,7 +198,9 @@ async def _resume_position_after_data_loss(
         return _round_down_to_batch_boundary(this_part, holes.ranges[0].start) if holes else start
     has_holes = await search.is_any_lost(suspects)
     return (
-        _round_down_to_batch_boundary(this_part, records.record_at_index(len(records) - 1)) if has_holes else start
+        _round_down_to_batch_boundary(this_part, records.index_to_record_number(len(records) - 1))
+        if has_holes
+        else start
     )  # a job needs a record to write
 
 

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["fill_config_from_table_metadata", "with_interrupted_load_properties"]
+__all__ = ["fill_config_from_interrupted_load", "fill_config_from_table_metadata"]
 
 _KEY_SAMPLE_SIZE = 16
 
@@ -62,7 +62,7 @@ async def fill_config_from_table_metadata(driver: Driver | SyncDriver, table: Ta
     return config.with_value("ignoremanifest", "true", f"the records of {table}")
 
 
-def with_interrupted_load_properties(table: Table, config: Config) -> Config:
+def fill_config_from_interrupted_load(table: Table, config: Config) -> Config:
     """Fill in ``config`` for resuming a load that was interrupted while creating its tables. The settings are read from
     the metadata that the load saved before it ran any DDL."""
     created = CreatedObjects.parse(table.metadata.get(CREATED_OBJECTS_KEY, ""), table.name)

@@ -23,7 +23,7 @@ from ycsbpy.tables.records.lost_records import (
     LostRecords,
     LostRecordSearch,
     can_map_record_number_to_key,
-    records_to_check_around_loss,
+    count_nearby_records_to_check,
 )
 
 if TYPE_CHECKING:
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.measure.summary import Summary
     from ycsbpy.tables.heartbeat import Heartbeat
-    from ycsbpy.tables.job_view import JobView
+    from ycsbpy.tables.job_view import JobInterface
     from ycsbpy.tables.progress.checkpoints import Checkpointer
     from ycsbpy.tables.table import Table
 
@@ -55,7 +55,7 @@ class PostLoadCheck:
     """
 
     def __init__(
-        self, job: JobView, driver: Driver | SyncDriver, table: Table, checkpointer: Checkpointer, summary: Summary
+        self, job: JobInterface, driver: Driver | SyncDriver, table: Table, checkpointer: Checkpointer, summary: Summary
     ) -> None:
         self._job, self._driver, self._table, self._checkpointer = job, driver, table, checkpointer
         self._is_complete = summary.accounting.ok == summary.accounting.planned
@@ -115,7 +115,7 @@ class PostLoadCheck:
 
         async def find_holes() -> None:
             search = LostRecordSearch(
-                self._driver, job.workload, records, records_to_check_around_loss(job.settings), notify
+                self._driver, job.workload, records, count_nearby_records_to_check(job.settings), notify
             )
             self._lost_records = search.lost
             await search.find_all(failover_watch.possibly_lost_ranges)
@@ -125,7 +125,7 @@ class PostLoadCheck:
             await self._run_verification_query(find_holes, notify)
             if servers_lost == failover_watch.server_loss_count:
                 break
-        await checkpointer.store_confirmed_losses(self._lost_records.ranges)
+        await checkpointer.save_lost_record_ranges(self._lost_records.ranges)
 
     async def _run_verification_query(self, call: Callable[[], Awaitable[T]], notify: Callable[[str], None]) -> T:
         """Await ``call``, a query that verifies the load, and return its result.
@@ -153,7 +153,7 @@ class PostLoadCheck:
                 ),
             ):
                 self._lost_records.ranges.append(
-                    range(records.record_at_index(hole[0]), records.record_at_index(hole[-1]) + 1)
+                    range(records.index_to_record_number(hole[0]), records.index_to_record_number(hole[-1]) + 1)
                 )
                 self._lost_records.missing_count += len(hole)
             proven_until = self._lost_records.ranges[0].start if self._lost_records else checkpointer.load_range.end
@@ -188,9 +188,9 @@ class PostLoadCheck:
                 f"{self._missing_fraction:.0%} of a sample of the acknowledged records are gone; load the table again"
             )
             return make_problem(ProblemKind.RECORDS_LOST, f"{text}, or {CACHE_MISSES_HINT}", RunError.exit_code)
-        return self._unchecked_load_problem() if is_disturbed and not table.is_evictable else None
+        return self._problem_if_data_not_verified() if is_disturbed and not table.is_evictable else None
 
-    def _unchecked_load_problem(self) -> Problem | None:
+    def _problem_if_data_not_verified(self) -> Problem | None:
         """Return the error to report if connections broke during the load and ycsbpy could not verify that no records
         were lost; otherwise ``None``."""
         text = "connections broke, so acknowledged records may be gone"

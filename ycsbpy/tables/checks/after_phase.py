@@ -19,25 +19,25 @@ from ycsbpy.workload.core import CoreWorkload, initial_record_range, insert_trac
 if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.tables.job_view import JobView
+    from ycsbpy.tables.job_view import JobInterface
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
 __all__ = ["detect_data_loss"]
 
-_CHECK_TIMEOUT_S = 10.0
-_LARGE_SAMPLE_SIZE = 1000
+_DATA_LOSS_CHECK_TIMEOUT_S = 10.0
+_READS_TO_DETECT_DATA_LOSS = 1000
 _DROPPED_TABLE_ERRORS = ("no_such_table", "wrong_data")
 """The errors that a dropped table causes."""
 
 
 async def detect_data_loss(
-    job: JobView, driver: Driver | SyncDriver, table: Table | None, workload: Workload, summary: Summary
+    job: JobInterface, driver: Driver | SyncDriver, table: Table | None, workload: Workload, summary: Summary
 ) -> Problem | None:
     """Check for missing data after a load or run. Return a problem if records have vanished without being deleted by
     the workload, or if the run tried to delete more records than existed."""
     with suppress(ClusterError, TimeoutError):  # the phase itself reports what is wrong with the database
-        async with asyncio.timeout(_CHECK_TIMEOUT_S):
+        async with asyncio.timeout(_DATA_LOSS_CHECK_TIMEOUT_S):
             if table is not None and await _was_table_emptied(job, table, workload, summary):
                 text = f"{table} was dropped or emptied during this {job.command}; load it again"
                 return make_problem(ProblemKind.TABLE_LOST, text, RunError.exit_code)
@@ -48,7 +48,7 @@ async def detect_data_loss(
     return None
 
 
-async def _was_table_emptied(job: JobView, table: Table, workload: Workload, summary: Summary) -> bool:
+async def _was_table_emptied(job: JobInterface, table: Table, workload: Workload, summary: Summary) -> bool:
     """Return whether another program emptied the table during the load or run.
 
     The table itself must be queried, because other programs leave ycsbpy's metadata intact.
@@ -98,7 +98,7 @@ def _count_ops_on_uninserted_records(workload: CoreWorkload) -> int:
 
 
 async def _unexplained_not_found_problem(
-    job: JobView, driver: Driver | SyncDriver, workload: CoreWorkload, summary: Summary
+    job: JobInterface, driver: Driver | SyncDriver, workload: CoreWorkload, summary: Summary
 ) -> Problem | None:
     """Return an error to report if a run's "not found" results suggest data loss; otherwise ``None``.
 
@@ -118,7 +118,7 @@ async def _unexplained_not_found_problem(
         may_have_unknown_gaps = bool(summary.errors) and job.settings.shard.count > 1  # those of the other shards
         if oldest >= end and not may_have_unknown_gaps:
             end = await first_unused_record(driver, workload, oldest)
-        if not await estimate_missing_fraction(driver, workload, range(oldest, end), _LARGE_SAMPLE_SIZE):
+        if not await estimate_missing_fraction(driver, workload, range(oldest, end), _READS_TO_DETECT_DATA_LOSS):
             return None
     text = (
         f"{ended.not_found:,} of {ended.done:,} operations found no record, and the run's deletes do not explain that"

@@ -24,7 +24,7 @@ from ycsbpy.workload.registry import make_workload
 if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, SyncDriver
-    from ycsbpy.tables.job_view import JobView, ProblemCallback
+    from ycsbpy.tables.job_view import JobInterface, ProblemCallback
     from ycsbpy.tables.state import TableLoadState
     from ycsbpy.tables.table import Table
 
@@ -36,14 +36,14 @@ _UNFINISHED_LOAD_RECORDS_TO_CHECK = 256
 _READS_TO_DETECT_EMPTY_TABLE = 5
 
 
-def are_misses_allowed(job: JobView, missing: float, count: int) -> bool:
+def are_misses_allowed(job: JobInterface, missing: float, count: int) -> bool:
     """Return whether this many missing records, out of ``count`` in total, are acceptable. They are if the
     ``allowmisses`` setting covers them, or if records have a TTL."""
     return job.config.allowed_errors("allowmisses").allows(ceil(missing), count) or bool(job.config.integer("tikv.ttl"))
 
 
 async def check_expected_records_exist(
-    job: JobView, report: ProblemCallback, driver: Driver | SyncDriver, table: Table | None, records: range
+    job: JobInterface, report: ProblemCallback, driver: Driver | SyncDriver, table: Table | None, records: range
 ) -> None:
     """Check before a run that the table has the expected records, and pass any problems to ``report``.
 
@@ -66,7 +66,7 @@ async def check_expected_records_exist(
                 await _check_record_sample(job, report, driver, records)
 
 
-async def are_all_records_missing(job: JobView, driver: Driver | SyncDriver, records: range) -> bool:
+async def are_all_records_missing(job: JobInterface, driver: Driver | SyncDriver, records: range) -> bool:
     """Return whether the table seems never to have been loaded, judging by a few sample reads.
 
     Only runs that insert are checked, because they could read their own new records and never notice the problem. For
@@ -80,7 +80,7 @@ async def are_all_records_missing(job: JobView, driver: Driver | SyncDriver, rec
 
 
 async def _check_load_state(
-    job: JobView, report: ProblemCallback, driver: Driver | SyncDriver, table: Table, records: range
+    job: JobInterface, report: ProblemCallback, driver: Driver | SyncDriver, table: Table, records: range
 ) -> None:
     """Report a problem, or raise ``RunError``, if the table is not completely loaded.
 
@@ -98,13 +98,13 @@ async def _check_load_state(
             if is_empty
             else "the run takes the data as they are"
         )
-        text = f"{state.reason}, and {ending}"
+        text = f"{state.problem_message}, and {ending}"
         _report_or_raise(job, report, make_problem(ProblemKind.NOT_LOADED, text), is_fatal=is_empty)
     elif state.status is LoadStatus.DATA_LOST:
         is_fatal = not are_misses_allowed(job, 1, 1)
-        _report_or_raise(job, report, make_problem(ProblemKind.TABLE_LOST, state.reason), is_fatal=is_fatal)
-    elif state.status is LoadStatus.EMPTIED_BY_RUNS:
-        report(make_problem(ProblemKind.NOT_LOADED, state.reason))
+        _report_or_raise(job, report, make_problem(ProblemKind.TABLE_LOST, state.problem_message), is_fatal=is_fatal)
+    elif state.status is LoadStatus.EMPTIED_BY_WORKLOAD:
+        report(make_problem(ProblemKind.NOT_LOADED, state.problem_message))
     elif state.status is not LoadStatus.NOT_LOADED:
         if state.status is LoadStatus.INCOMPLETE:
             await _check_incomplete_load(job, report, driver, state, records)
@@ -116,10 +116,10 @@ async def _check_load_state(
 
 
 async def _check_incomplete_load(
-    job: JobView, report: ProblemCallback, driver: Driver | SyncDriver, state: TableLoadState, records: range
+    job: JobInterface, report: ProblemCallback, driver: Driver | SyncDriver, state: TableLoadState, records: range
 ) -> None:
     if not (rest := state.unwritten_records):
-        _report_or_raise(job, report, make_problem(ProblemKind.LOAD_UNFINISHED, state.reason), is_fatal=True)
+        _report_or_raise(job, report, make_problem(ProblemKind.LOAD_UNFINISHED, state.problem_message), is_fatal=True)
         return
     fraction = await estimate_missing_fraction(driver, job.workload, rest)
     if fraction == 0:  # the load may have gone on after a few failed inserts, which are the first of the rest
@@ -133,13 +133,13 @@ async def _check_incomplete_load(
     _report_or_raise(
         job,
         report,
-        make_problem(ProblemKind.LOAD_UNFINISHED, state.reason),
+        make_problem(ProblemKind.LOAD_UNFINISHED, state.problem_message),
         is_fatal=matters and (job.expects_all_records_to_exist or fraction is None),
     )
 
 
 async def _check_lost_records(
-    job: JobView, report: ProblemCallback, driver: Driver | SyncDriver, table: Table, records: range
+    job: JobInterface, report: ProblemCallback, driver: Driver | SyncDriver, table: Table, records: range
 ) -> None:
     """Spot-check the records that the load was writing during a possible failover, and warn if any are missing.
 
@@ -175,14 +175,14 @@ async def check_load_complete(driver: Driver | SyncDriver, config: Config) -> No
             table, config, range(wanted.first, wanted.end), inspect_tables=table.uses_metadata
         )
         if state.status in (LoadStatus.DATA_LOST, LoadStatus.INCOMPLETE):
-            raise DataIntegrityError(state.reason)
+            raise DataIntegrityError(state.problem_message)
 
 
-async def _report_unloaded_table(job: JobView, report: ProblemCallback, table: Table) -> None:
+async def _report_unloaded_table(job: JobInterface, report: ProblemCallback, table: Table) -> None:
     """Report that the table has no recorded load: as an error if it is empty, and otherwise as a warning. A run on an
     unloaded table would look misleadingly fast."""
     is_empty = await table.is_empty()
-    text = lifecycle_for(job.workload).not_loaded_text(table, is_empty=is_empty)
+    text = lifecycle_for(job.workload).message_for_unloaded_table(table, is_empty=is_empty)
     _report_or_raise(
         job,
         report,
@@ -192,7 +192,7 @@ async def _report_unloaded_table(job: JobView, report: ProblemCallback, table: T
 
 
 async def _check_key_hashing_matches(
-    job: JobView, report: ProblemCallback, driver: Driver | SyncDriver, records: range
+    job: JobInterface, report: ProblemCallback, driver: Driver | SyncDriver, records: range
 ) -> None:
     """Reject or warn about a table that was loaded with a different key hashing scheme than this run uses.
 
@@ -211,7 +211,7 @@ async def _check_key_hashing_matches(
         )
 
 
-def _report_or_raise(job: JobView, report: ProblemCallback, problem: Problem, *, is_fatal: bool) -> None:
+def _report_or_raise(job: JobInterface, report: ProblemCallback, problem: Problem, *, is_fatal: bool) -> None:
     """Pass a problem with the table's data to ``report``, or raise it as ``RunError`` if ``is_fatal`` is set.
 
     ``is_fatal`` is ignored for:
@@ -226,7 +226,7 @@ def _report_or_raise(job: JobView, report: ProblemCallback, problem: Problem, *,
 
 
 async def _check_record_sample(
-    job: JobView, report: ProblemCallback, driver: Driver | SyncDriver, records: range
+    job: JobInterface, report: ProblemCallback, driver: Driver | SyncDriver, records: range
 ) -> None:
     """Read a sample of the records before a run, and report a problem if too many are missing.
 

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.capabilities import Capabilities, PlannedJob
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.scenario.load import ScenarioDataLoader
-    from ycsbpy.tables.job_view import BroadcastToWorkersFunction, JobView
+    from ycsbpy.tables.job_view import BroadcastToWorkersFunction, JobInterface
     from ycsbpy.tables.scenarios.resume_point import ResumePoint
 
 __all__ = ["DataLifecycle"]
@@ -45,7 +45,7 @@ class DataLifecycle:
 
     After a failover, only a log of committed batches can prove that such a load is complete.
     """
-    multi_step_load: ScenarioDataLoader | None = None
+    multi_step_loader: ScenarioDataLoader | None = None
     """The data loader, if the data are loaded in sequential steps such as one per table; otherwise ``None``. All
     workers must finish a step before the next begins."""
 
@@ -68,7 +68,7 @@ class DataLifecycle:
         MySQL. Reports omit them."""
         return ()
 
-    def pre_split_key_ranges(self) -> Mapping[str, Sequence[int]]:
+    def max_primary_key_by_table(self) -> Mapping[str, Sequence[int]]:
         """Return, for each table, the highest value that each primary key column will have. Split points are computed
         from these values, to pre-split the table before a load."""
         return {}
@@ -78,7 +78,7 @@ class DataLifecycle:
     def open_table(self, driver: DriverBase, config: Config, name: str = "") -> Table | None:
         """Return a handle for the table ``name``, by default the configured table. Return ``None`` if the driver cannot
         manage tables."""
-        if (catalog := catalog_of(driver, config, lambda: _well_known_metadata_keys(config))) is None:
+        if (catalog := catalog_of(driver, config, lambda: _metadata_keys_to_fetch(config))) is None:
             return None
         uses_metadata = not config.boolean("ignoremanifest")
         name = name or config.text("table")
@@ -91,7 +91,7 @@ class DataLifecycle:
         not saved."""
         return config
 
-    async def check_safe_to_load(self, job: JobView, table: Table) -> None:
+    async def check_safe_to_load(self, job: JobInterface, table: Table) -> None:
         """Raise ``UsageError`` if the existing data make it unsafe to load."""
 
     async def create_table(self, table: Table) -> None:
@@ -101,11 +101,11 @@ class DataLifecycle:
     # -- load, resume and run
 
     async def begin_load(
-        self, job: JobView, driver: DriverBase, table: Table | None, notify: Callable[[str], None]
+        self, job: JobInterface, driver: DriverBase, table: Table | None, notify: Callable[[str], None]
     ) -> None:
         """Called before a load writes its first record, for example to create a scenario's schema."""
 
-    def make_checkpointer(self, job: JobView, table: Table) -> Checkpointer:
+    def make_checkpointer(self, job: JobInterface, table: Table) -> Checkpointer:
         """Create the checkpointer for a load."""
         return Checkpointer(table, job.config, job.workload)
 
@@ -133,7 +133,7 @@ class DataLifecycle:
 
     async def begin_run(
         self,
-        job: JobView,
+        job: JobInterface,
         driver: DriverBase,
         table: Table | None,
         notify: Callable[[str], None],
@@ -150,7 +150,7 @@ class DataLifecycle:
 
     # -- check
 
-    def not_loaded_text(self, table: Table, *, is_empty: bool) -> str:
+    def message_for_unloaded_table(self, table: Table, *, is_empty: bool) -> str:
         """Return the message to show when a table appears never to have been loaded by ycsbpy."""
         return f"{table} {'is empty' if is_empty else 'has keys, but no load is known'}"
 
@@ -163,7 +163,7 @@ class DataLifecycle:
         """Return a warning if the workload's schema is known to have changed since the load, or an empty string."""
         return ""
 
-    async def scenario_created_extra_tables(self, table: Table) -> bool:
+    async def has_undeclared_tables(self, table: Table) -> bool:
         """Return whether a scenario's load has created tables without declaring them in ``tables=``."""
         return False
 
@@ -188,7 +188,7 @@ class DataLifecycle:
         return await table.catalog.drop(table.name, selection)
 
 
-def _well_known_metadata_keys(config: Config) -> list[str]:
+def _metadata_keys_to_fetch(config: Config) -> list[str]:
     """Return the names of the metadata entries to fetch one by one if the driver cannot list a table's entries."""
     names = [DROP_IN_PROGRESS_KEY, DELETES_METADATA_KEY]
     if config.integer("recordcount"):

@@ -27,7 +27,7 @@ from ycsbpy.tables.metadata.manifest import CREATED_OBJECTS_KEY, DROP_IN_PROGRES
 from ycsbpy.tables.scenarios.catalog import KeyValueScenarioCatalog, ScenarioCatalog
 from ycsbpy.tables.scenarios.drop import ScenarioTableDropper
 from ycsbpy.tables.scenarios.emptied_marker import (
-    record_that_run_may_empty_tables,
+    mark_tables_as_possibly_emptied,
     save_whether_load_wrote_rows,
     save_whether_tables_are_empty,
 )
@@ -54,7 +54,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.drivers.scenario_tables import DestructiveStatementGuard
     from ycsbpy.scenario.workload import ScenarioWorkload
-    from ycsbpy.tables.job_view import BroadcastToWorkersFunction, JobView
+    from ycsbpy.tables.job_view import BroadcastToWorkersFunction, JobInterface
     from ycsbpy.tables.metadata.load_parts import ShardLoadRange
     from ycsbpy.tables.progress.checkpoints import Checkpointer
     from ycsbpy.tables.state import TableLoadState
@@ -77,7 +77,7 @@ class ScenarioLifecycle(DataLifecycle):
         self.declared_tables = workload.tables
         self.runs_custom_ddl = bool(self._scenario.schema_steps) or self._config.has_after_load_hooks
         if isinstance(workload, ScenarioDataLoader) and workload.config.has_sequential_steps:
-            self.multi_step_load = workload
+            self.multi_step_loader = workload
 
     def add_workload_requirements(self, intent: PlannedJob) -> PlannedJob:
         transactions = [step.transaction for step in self._scenario.steps if step.transaction]
@@ -96,7 +96,7 @@ class ScenarioLifecycle(DataLifecycle):
             return ()
         return unused_tikv_defaults(self._scenario, self._config, capabilities_of(driver or driver_class(database)))
 
-    def pre_split_key_ranges(self) -> Mapping[str, Sequence[int]]:
+    def max_primary_key_by_table(self) -> Mapping[str, Sequence[int]]:
         return primary_key_bounds_by_table(self._config) if self._workload.needs_load else {}
 
     def open_table(self, driver: DriverBase, config: Config, name: str = "") -> Table | None:
@@ -147,7 +147,7 @@ class ScenarioLifecycle(DataLifecycle):
             reason = f"names only the scenario's metadata, so {table} would not be used"
             raise UsageError(f"--table {reason}; {table_selection_advice(self._scenario)}")
 
-    async def check_safe_to_load(self, job: JobView, table: Table) -> None:
+    async def check_safe_to_load(self, job: JobInterface, table: Table) -> None:
         """Raise ``UsageError`` if the load conflicts with existing tables, rows or schema parameters.
 
         Existing rows are no conflict if the load is meant to add to them, with ``--resume`` or an explicit
@@ -202,7 +202,7 @@ class ScenarioLifecycle(DataLifecycle):
             await super().create_table(table)
 
     async def begin_load(
-        self, job: JobView, driver: DriverBase, table: Table | None, notify: Callable[[str], None]
+        self, job: JobInterface, driver: DriverBase, table: Table | None, notify: Callable[[str], None]
     ) -> None:
         """Create the benchmark's tables. In a multi-process load, the first process creates them while the others
         wait."""
@@ -220,9 +220,9 @@ class ScenarioLifecycle(DataLifecycle):
         else:
             await wait_for_tables(catalog.inventory, notify)
 
-    def make_checkpointer(self, job: JobView, table: Table) -> Checkpointer:
-        if self.multi_step_load is not None:
-            return MultiStepLoadCheckpointer(table, self.multi_step_load)
+    def make_checkpointer(self, job: JobInterface, table: Table) -> Checkpointer:
+        if self.multi_step_loader is not None:
+            return MultiStepLoadCheckpointer(table, self.multi_step_loader)
         return super().make_checkpointer(job, table)
 
     async def finish_load(self, driver: DriverBase, table: Table | None, notify: Callable[[str], None]) -> None:
@@ -255,14 +255,14 @@ class ScenarioLifecycle(DataLifecycle):
             and state.ownership.owned_tables
             and state.ownership.missing_tables
         ):
-            raise UsageError(f"--resume: {state.reason}")
+            raise UsageError(f"--resume: {state.problem_message}")
 
     async def safe_resume_point(self, table: Table, part: ShardLoadRange, start: int) -> ResumePoint:
         return await scenario_resume_point(table, self._config, part, start)
 
     async def begin_run(
         self,
-        job: JobView,
+        job: JobInterface,
         driver: DriverBase,
         table: Table | None,
         notify: Callable[[str], None],
@@ -287,13 +287,13 @@ class ScenarioLifecycle(DataLifecycle):
         ):
             await check_no_user_rows_deleted(catalog.inventory, notify)
         if table is not None and self.declared_tables and created is not None and not (resets or table.is_evictable):
-            await record_that_run_may_empty_tables(table)
+            await mark_tables_as_possibly_emptied(table)
         if resets:
             await self._call_setup_hooks_that_write(job, driver, table, notify, broadcast)
 
     async def _call_setup_hooks_that_write(
         self,
-        job: JobView,
+        job: JobInterface,
         driver: DriverBase,
         table: Table | None,
         notify: Callable[[str], None],
@@ -354,12 +354,12 @@ class ScenarioLifecycle(DataLifecycle):
                 if isinstance(self._workload, ScenarioDataLoader):
                     await self._workload.compact_progress_log()
 
-    def not_loaded_text(self, table: Table, *, is_empty: bool) -> str:
+    def message_for_unloaded_table(self, table: Table, *, is_empty: bool) -> str:
         if _scenario_catalog(table) is not None and not is_empty:
             return "no load of this scenario is known"
         if self.declared_tables:
             return "this scenario's tables are empty or missing"
-        return super().not_loaded_text(table, is_empty=is_empty)
+        return super().message_for_unloaded_table(table, is_empty=is_empty)
 
     async def format_loaded_table_names(self, table: Table) -> str:
         catalog, found = (
@@ -381,7 +381,7 @@ class ScenarioLifecycle(DataLifecycle):
             "that change; load -p dropdata=true applies it"
         )
 
-    async def scenario_created_extra_tables(self, table: Table) -> bool:
+    async def has_undeclared_tables(self, table: Table) -> bool:
         if (
             (catalog := _scenario_catalog(table)) is None
             or self.declared_tables
@@ -453,9 +453,9 @@ def _scenario_catalog(table: Table | None) -> ScenarioCatalog | None:
     return table.catalog if table is not None and isinstance(table.catalog, ScenarioCatalog) else None
 
 
-def _is_first_loader(job: JobView) -> bool:
+def _is_first_loader(job: JobInterface) -> bool:
     return job.settings.shard.index == 0 and job.config.integer("insertstart") == 0
 
 
-def _is_only_loader(job: JobView) -> bool:
+def _is_only_loader(job: JobInterface) -> bool:
     return job.settings.shard.is_unsharded and not job.config.was_set("insertcount")

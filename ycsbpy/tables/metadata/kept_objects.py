@@ -19,9 +19,9 @@ from ycsbpy.tables.metadata.created_objects import parse_database_object
 if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Catalog
 
-__all__ = ["KeepOnDropReason", "KeptOnDropRegistry", "ObjectsKeptOnDrop"]
+__all__ = ["KeepOnDropReason", "ObjectsKeptOnDrop", "PreservedDbObjectRegistry"]
 
-DO_NOT_DROP_LIST_FORMAT = VersionedFormat("note of kept objects", version_key="format")
+PRESERVED_OBJECTS_JSON_FORMAT = VersionedFormat("note of kept objects", version_key="format")
 _METADATA_KEY = "kept"
 
 
@@ -43,7 +43,7 @@ class KeepOnDropReason(Enum):
     REPLACED = "which somebody has rebuilt or replaced since the load"
     INTERRUPTED = "which an interrupted load may have created"
 
-    def script_may_recreate_object(self, hook: DdlHookKind) -> bool:
+    def allows_hook_to_replace_object(self, hook: DdlHookKind) -> bool:
         """Return whether the benchmark script's setup or cleanup function ``hook`` may drop, truncate or replace the
         object.
 
@@ -57,7 +57,7 @@ class KeepOnDropReason(Enum):
 ObjectsKeptOnDrop = dict[DatabaseObject, KeepOnDropReason]
 
 
-class KeptOnDropRegistry:
+class PreservedDbObjectRegistry:
     """Reads and writes the list of database objects that ``ycsbpy drop`` must not delete."""
 
     def __init__(self, catalog: Catalog, table: str, scenario: str, *, may_write: bool) -> None:
@@ -76,7 +76,7 @@ class KeptOnDropRegistry:
     def _parse(self, text: str) -> ObjectsKeptOnDrop:
         try:
             stored = json.loads(text)
-            DO_NOT_DROP_LIST_FORMAT.check_version(stored, f"scenario {printable(self._scenario)}")
+            PRESERVED_OBJECTS_JSON_FORMAT.check_version(stored, f"scenario {printable(self._scenario)}")
             return {parse_database_object(each): KeepOnDropReason[each["reason"]] for each in stored["objects"]}
         except (AttributeError, KeyError, TypeError, ValueError, RecursionError):
             return {}
@@ -87,7 +87,7 @@ class KeptOnDropRegistry:
                 await self._catalog.write_note(
                     self._metadata_table,
                     _METADATA_KEY,
-                    json.dumps({**DO_NOT_DROP_LIST_FORMAT.version_field, "objects": objects}),
+                    json.dumps({**PRESERVED_OBJECTS_JSON_FORMAT.version_field, "objects": objects}),
                 )
             else:
                 await self._catalog.delete_note(self._metadata_table, _METADATA_KEY)

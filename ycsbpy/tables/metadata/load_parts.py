@@ -72,7 +72,7 @@ class ShardLoadRange(NamedTuple):
         The key is a hash of the record range, shard and record format, so different loads get different keys.
         ``loaded_with`` gives the record format's properties, and defaults to those in ``config``.
         """
-        records = with_legacy_secret_masking(loaded_with or Manifest.from_config(config).properties_affecting_rows)
+        records = with_legacy_secret_masking(loaded_with or Manifest.from_config(config).data_generation_properties)
         manifest = {**records, "recordcount": str(self.recordcount)}
         text = json.dumps([[self.end, self.shard, self.shards, self.batch], manifest])
         return CHECKPOINT_PREFIX + blake2b(text.encode(), digest_size=8).hexdigest()

@@ -54,7 +54,7 @@ further processes use ``inserts-1``, ``inserts-2`` and so on."""
 
 MANIFEST_FORMAT = VersionedFormat("table description", version_key="format")
 
-_RECORD_PROPERTIES = (
+_DATASET_PROPERTY_NAMES = (
     "profile",
     "recordcount",
     "fieldcount",
@@ -81,7 +81,7 @@ def manifest_properties(config: Config) -> dict[str, str]:
     """Return the properties that determine which records a table has, and what they contain."""
     everything = config.everything()
     names, usual = (
-        (*_RECORD_PROPERTIES, *_KEY_LENGTH_DEFAULTS, *_parameters_affecting_load(config)),
+        (*_DATASET_PROPERTY_NAMES, *_KEY_LENGTH_DEFAULTS, *_parameters_affecting_load(config)),
         _defaults_for_omitted_properties(config),
     )
     return {name: everything[name] for name in names if everything[name] != usual.get(name)}
@@ -102,7 +102,7 @@ def with_legacy_secret_masking(manifest: Mapping[str, str]) -> dict[str, str]:
     Those releases mistook more values for secrets, such as ``tokens=500``, and masked or omitted them.
     """
     shown = {name: legacy_mask_property_value(name, text) for name, text in manifest.items()}
-    return {name: text for name, text in shown.items() if name in _RECORD_PROPERTIES or MASK not in text}
+    return {name: text for name, text in shown.items() if name in _DATASET_PROPERTY_NAMES or MASK not in text}
 
 
 def _parameters_affecting_load(config: Config) -> list[str]:
@@ -126,7 +126,7 @@ def _secret_fingerprints(config: Config) -> dict[str, str]:
     everything = config.everything()
     return {
         name: _fingerprint_secret_property(config, name)
-        for name in (*_RECORD_PROPERTIES, *_LOAD_ONLY_PROPERTIES, *parameters)
+        for name in (*_DATASET_PROPERTY_NAMES, *_LOAD_ONLY_PROPERTIES, *parameters)
         if MASK in everything[name]
     }
 
@@ -191,7 +191,7 @@ class Manifest:
         try:
             stored = json.loads(text)
             MANIFEST_FORMAT.check_version(stored, f"table {printable(table)}")
-            usual = {name: str(stored[name]) for name in _RECORD_PROPERTIES}
+            usual = {name: str(stored[name]) for name in _DATASET_PROPERTY_NAMES}
             more = {name: str(value) for name, value in stored.get("more", {}).items()}
             return cls(
                 properties=usual | more,
@@ -216,7 +216,7 @@ class Manifest:
             "secrets": dict(self.secret_fingerprints),
         }
         more = dict(self.properties)
-        usual = {name: more.pop(name) for name in _RECORD_PROPERTIES}
+        usual = {name: more.pop(name) for name in _DATASET_PROPERTY_NAMES}
         parameters = {"more": more, "schema": self.parameters_affecting_ddl}
         return json.dumps(
             {**MANIFEST_FORMAT.version_field, **usual, **parameters, **self.load_properties, **info, **signs}
@@ -233,14 +233,14 @@ class Manifest:
         return {**self.properties, "recordcount": ""}
 
     @property
-    def properties_affecting_rows(self) -> dict[str, str]:
+    def data_generation_properties(self) -> dict[str, str]:
         """The properties that determine the contents of the loaded records, used to match checkpoints to a load.
         Parameters that affect only the DDL are excluded."""
         return {
             name: text for name, text in self.properties.items() if name not in (self.parameters_affecting_ddl or ())
         }
 
-    def ddl_parameters_not_in_manifest(self, config: Config) -> list[str]:
+    def unsaved_schema_parameters(self, config: Config) -> list[str]:
         """Return the names of the parameters that affect the table definitions, but whose values were not saved at load
         time.
 
@@ -272,10 +272,10 @@ class Manifest:
         """Describe the parameters that the benchmark script's load function has gained or lost since the table was
         loaded. Return an empty string if there are none."""
         then, now = (
-            self.properties.keys() - {*_RECORD_PROPERTIES, *_KEY_LENGTH_DEFAULTS},
+            self.properties.keys() - {*_DATASET_PROPERTY_NAMES, *_KEY_LENGTH_DEFAULTS},
             set(_parameters_affecting_load(config)),
         )
-        implied = {*self.ddl_parameters_not_in_manifest(config), *_defaults_for_omitted_properties(config)}
+        implied = {*self.unsaved_schema_parameters(config), *_defaults_for_omitted_properties(config)}
         gained = (now - then - implied) & with_legacy_secret_masking(manifest_properties(config)).keys()
         changes = [f"without the parameter {name}" for name in sorted(gained)]
         changes += [
@@ -296,7 +296,7 @@ class Manifest:
             if not is_set_by_user(config, name) and self.properties.get(name, now[name]) != now[name]
         ]
 
-    def sizes_set_below_loaded_size(self, config: Config) -> dict[str, str]:
+    def settings_selecting_data_subset(self, config: Config) -> dict[str, str]:
         """Return the size parameters that the user has set below their loaded values, such as ``warehouses=2`` after a
         load of 10. The run then uses only part of the data."""
         names = config.params_selecting_data_subset() if isinstance(config, ConfigWithWorkload) else ()
@@ -337,7 +337,7 @@ class Manifest:
         """
         table, wanted = printable(config.text("table")), config.everything()
         known = {
-            *_RECORD_PROPERTIES,
+            *_DATASET_PROPERTY_NAMES,
             *_KEY_LENGTH_DEFAULTS,
             *_LOAD_ONLY_PROPERTIES,
             *_parameters_affecting_load(config),
@@ -372,7 +372,7 @@ def is_error_about_unset_property(config: Config, error: UsageError, *extra_name
     ``extra_names`` lists further properties that can be read from there.
     """
     names = (
-        *_RECORD_PROPERTIES,
+        *_DATASET_PROPERTY_NAMES,
         *_KEY_LENGTH_DEFAULTS,
         *_LOAD_ONLY_PROPERTIES,
         *_parameters_affecting_load(config),
@@ -399,7 +399,7 @@ def apply_manifest(config: Config, text: str, records: int = 0) -> Config:
         return config.with_warning(f"{reason}, so set recordcount as for the load")
     if manifest is None or not manifest.matches_workload(config):
         return config
-    values = {**manifest.properties, **manifest.sizes_set_below_loaded_size(config)}
+    values = {**manifest.properties, **manifest.settings_selecting_data_subset(config)}
     advice = _hint_for_conflicting_setting(manifest, config)
     for warning in _changed_parameter_warnings(manifest, config, table):
         config = config.with_warning(warning)
@@ -425,7 +425,7 @@ def _hint_for_conflicting_setting(manifest: Manifest, config: Config) -> str:
     loaded, wanted = {**_defaults_for_omitted_properties(config), **manifest.properties}, config.everything()
     names = (
         name
-        for name in (*_RECORD_PROPERTIES, *_KEY_LENGTH_DEFAULTS, *_parameters_affecting_load(config))
+        for name in (*_DATASET_PROPERTY_NAMES, *_KEY_LENGTH_DEFAULTS, *_parameters_affecting_load(config))
         if not is_set_by_user(config, name)
     )
     flags = [f"-p {name}={loaded[name]}" for name in names if loaded.get(name, wanted[name]) != wanted[name]]
@@ -440,7 +440,7 @@ def _changed_parameter_warnings(manifest: Manifest, config: Config, table: str) 
     loaded."""
     if changes := manifest.describe_parameter_changes(config):
         yield f"the table {table} was loaded {changes}; load it again if that changes its data"
-    for name in manifest.ddl_parameters_not_in_manifest(config):
+    for name in manifest.unsaved_schema_parameters(config):
         if is_set_by_user(config, name):
             unknown = f"{name} shapes the schema, but the table {table} was loaded by a version that did not store it"
             yield f"{unknown}; load it again if it had another value"

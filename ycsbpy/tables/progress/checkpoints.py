@@ -167,7 +167,7 @@ class Checkpointer(NullObserver):
         if (
             self.previously_loaded and old is not None and old.parameters_affecting_ddl is None
         ):  # the values of its schema are not known
-            new = replace(new, properties=new.properties_affecting_rows, parameters_affecting_ddl=None)
+            new = replace(new, properties=new.data_generation_properties, parameters_affecting_ddl=None)
         outdated = [
             name
             for name in (DROP_IN_PROGRESS_KEY, DELETES_METADATA_KEY)
@@ -278,7 +278,7 @@ class Checkpointer(NullObserver):
         self._rewound_to_record = record
         await self._write_with_timeout()
 
-    async def store_confirmed_losses(self, lost_ranges: list[range]) -> None:
+    async def save_lost_record_ranges(self, lost_ranges: list[range]) -> None:
         """Update the checkpoint after a search for lost records: replace the ranges of possible losses with the ranges
         of actual losses."""
         self.failover_watch.possibly_lost_ranges = self.failover_watch.possibly_lost_ranges.truncate_at_record(

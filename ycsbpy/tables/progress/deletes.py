@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterable
 
     from ycsbpy.drivers.base import Driver, SyncDriver
-    from ycsbpy.tables.job_view import JobView
+    from ycsbpy.tables.job_view import JobInterface
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
@@ -79,7 +79,7 @@ class DeletedRanges:
     def first_undeleted_record(self, start: int) -> int:
         return self.undeleted_subranges(range(start, MAX_RECORDS_OR_OPERATIONS + 1))[0].start
 
-    def in_doubt_message(self, records: range = range(MAX_RECORDS_OR_OPERATIONS)) -> str:
+    def describe_unconfirmed_deletes(self, records: range = range(MAX_RECORDS_OR_OPERATIONS)) -> str:
         """Return a message such as "a run that was killed … may have deleted 40 records", or an empty string if no
         deletes within ``records`` are uncertain."""
         count = sum(
@@ -265,7 +265,7 @@ class _DeleteTracker:
 
 @asynccontextmanager
 async def track_deletes(
-    job: JobView, driver: Driver | SyncDriver, table: Table, workload: Workload
+    job: JobInterface, driver: Driver | SyncDriver, table: Table, workload: Workload
 ) -> AsyncIterator[None]:
     """Record the run's deletes in the table's metadata once a second, for the duration of the context."""
     if (

@@ -33,14 +33,14 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Iterable
 
     from ycsbpy.drivers.base import Driver, SyncDriver
-    from ycsbpy.tables.job_view import JobView
+    from ycsbpy.tables.job_view import JobInterface
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
 __all__ = [
     "find_end_of_inserted_range",
-    "read_unacknowledged_inserts",
     "resolve_unacknowledged_inserts",
+    "restore_insert_tracking_state",
     "track_inserts",
 ]
 
@@ -74,13 +74,13 @@ class _ShardInsertState(NamedTuple):
 
     - ``unacknowledged_ranges``: the records whose inserts failed or got no response.
     - ``end_of_acknowledged_records``: the highest acknowledged record number, plus one.
-    - ``pending``: the first unfinished insert, if any.
+    - ``first_pending_insert``: the first unfinished insert, if any.
     """
 
     shard: int
     unacknowledged_ranges: RecordGaps
     end_of_acknowledged_records: int
-    pending: _FirstPendingInsert | None
+    first_pending_insert: _FirstPendingInsert | None
 
 
 def _metadata_key(shard: int) -> str:
@@ -107,8 +107,11 @@ def _serialize_shard_state(entry: _ShardInsertState) -> str:
         "gaps": gaps,
         "rest": None,
     }
-    if entry.pending is not None:
-        stored["rest"] = {**entry.pending._asdict(), "numbering": entry.pending.numbering._asdict()}
+    if entry.first_pending_insert is not None:
+        stored["rest"] = {
+            **entry.first_pending_insert._asdict(),
+            "numbering": entry.first_pending_insert.numbering._asdict(),
+        }
     return json.dumps(stored, separators=(",", ":"))
 
 
@@ -158,11 +161,11 @@ def _collect_unacknowledged_ranges(
     gaps: list[RecordGap] = []
     for entry in entries:
         gaps += entry.unacknowledged_ranges
-        if entry.pending is not None and entry.pending.record < end:
-            is_exact = not entry.pending.may_be_sent
+        if entry.first_pending_insert is not None and entry.first_pending_insert.record < end:
+            is_exact = not entry.first_pending_insert.may_be_sent
             gaps += (
                 RecordGap.from_range(records, is_exact=is_exact)
-                for records in _pending_insert_ranges(entry.pending, workload, end)
+                for records in _pending_insert_ranges(entry.first_pending_insert, workload, end)
             )
     return RecordGaps.coalesce(gaps).clip_to_range(range(end))
 
@@ -195,7 +198,9 @@ async def find_end_of_inserted_range(driver: Driver | SyncDriver, table: Table, 
     return 0
 
 
-async def read_unacknowledged_inserts(driver: Driver | SyncDriver, table: Table | None, workload: CoreWorkload) -> None:
+async def restore_insert_tracking_state(
+    driver: Driver | SyncDriver, table: Table | None, workload: CoreWorkload
+) -> None:
     """Make ``workload`` aware of the inserts that earlier runs sent without getting an acknowledgement, so that their
     records are not expected to exist."""
     reset_insert_tracking(workload, RecordGaps(), 0)
@@ -207,7 +212,9 @@ async def read_unacknowledged_inserts(driver: Driver | SyncDriver, table: Table 
     )
     end = MAX_RECORDS_OR_OPERATIONS
     if rests := [
-        entry.pending.record for entry in entries if entry.pending is not None and entry.pending.numbering.shards > 1
+        entry.first_pending_insert.record
+        for entry in entries
+        if entry.first_pending_insert is not None and entry.first_pending_insert.numbering.shards > 1
     ]:
         end = await first_unused_record(driver, workload, max(acknowledged_end, min(rests)))
     reset_insert_tracking(
@@ -294,7 +301,7 @@ class _InsertTracker:
 
     async def save_final_state(self) -> None:
         entry = self._build_shard_state(has_ended=True)
-        if entry.unacknowledged_ranges or entry.pending is not None:
+        if entry.unacknowledged_ranges or entry.first_pending_insert is not None:
             await self._table.write_metadata(self._name, _serialize_shard_state(entry))
         else:
             await self._table.delete_metadata(self._name)
@@ -306,7 +313,7 @@ def _has_inserts(workload: CoreWorkload) -> bool:
 
 @asynccontextmanager
 async def track_inserts(
-    job: JobView, driver: Driver | SyncDriver, table: Table, workload: Workload
+    job: JobInterface, driver: Driver | SyncDriver, table: Table, workload: Workload
 ) -> AsyncIterator[None]:
     """Record the run's unacknowledged inserts in the metadata once a second, for the duration of the context."""
     if (

@@ -13,7 +13,7 @@ from ycsbpy.tables.records.lost_records import (
     AcknowledgedRecords,
     LostRecordSearch,
     can_map_record_number_to_key,
-    records_to_check_around_loss,
+    count_nearby_records_to_check,
 )
 from ycsbpy.workload.core import CoreWorkload
 
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, SyncDriver
-    from ycsbpy.tables.job_view import JobView
+    from ycsbpy.tables.job_view import JobInterface
     from ycsbpy.tables.metadata.load_parts import ShardLoadRange
     from ycsbpy.tables.progress.checkpoints import Checkpointer
     from ycsbpy.tables.records.lost_records import LostRecords
@@ -63,7 +63,11 @@ async def undeleted_ranges(
 
 
 async def plan_repair(
-    job: JobView, driver: Driver | SyncDriver, table: Table, checkpointer: Checkpointer, notify: Callable[[str], None]
+    job: JobInterface,
+    driver: Driver | SyncDriver,
+    table: Table,
+    checkpointer: Checkpointer,
+    notify: Callable[[str], None],
 ) -> RepairPlan | None:
     """Find the records that this shard loaded but the database has lost, and plan small loads that rewrite them.
 
@@ -76,12 +80,12 @@ async def plan_repair(
         driver,
         job.workload,
         AcknowledgedRecords(checkpointer.load_range, kept),
-        records_to_check_around_loss(job.settings),
+        count_nearby_records_to_check(job.settings),
         notify,
     )
     holes = await search.find_all(checkpointer.failover_watch.possibly_lost_ranges)
     if not checkpointer.failover_watch.server_loss_count:  # otherwise, the suspect ranges are read again after the load
-        await checkpointer.store_confirmed_losses(holes.ranges)
+        await checkpointer.save_lost_record_ranges(holes.ranges)
     loads = [
         _config_to_reinsert_records(
             job.config, checkpointer.load_range, range(max(hole.start, run.start), min(hole.stop, run.stop)), run.start

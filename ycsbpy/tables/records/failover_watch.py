@@ -74,7 +74,7 @@ class FailoverWatch:
             else PossiblyLostRanges(written_during_interruptions=lately)
         )
 
-    def is_metadata_loss_from_failover(self) -> bool:
+    def did_failover_cause_metadata_loss(self) -> bool:
         """Return whether the table's metadata probably vanished in a failover, rather than through ``ycsbpy drop``.
 
         Both conditions must hold:

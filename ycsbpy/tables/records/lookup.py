@@ -46,13 +46,13 @@ MAX_CONSECUTIVE_MISSING_RECORDS = 64
 RECORD_SAMPLE_SIZE = 32
 _RECORD_LOOKUPS_PER_BATCH = 64
 _MAX_EXTRA_LOOKUP_BATCHES = 4
-_OFFSETS_FAR_PAST_LAST_RECORD = [
+_EXPONENTIAL_PROBE_OFFSETS = [
     round((MAX_CONSECUTIVE_MISSING_RECORDS << step) * (1 + place * 0.618034 % 1))
     for step in range(20)
     for place in range(8)
 ]
 
-PROBE_OFFSETS_PAST_LAST_RECORD = [*range(MAX_CONSECUTIVE_MISSING_RECORDS), *_OFFSETS_FAR_PAST_LAST_RECORD]
+PROBE_OFFSETS_PAST_LAST_RECORD = [*range(MAX_CONSECUTIVE_MISSING_RECORDS), *_EXPONENTIAL_PROBE_OFFSETS]
 """The offsets at which to probe past a table's apparent last record, to confirm that it really is the last. They reach
 about 60 million records ahead."""
 

@@ -34,10 +34,10 @@ __all__ = [
     "LostRecordSearch",
     "LostRecords",
     "can_map_record_number_to_key",
-    "records_to_check_around_loss",
+    "count_nearby_records_to_check",
 ]
 
-_MIN_RECORDS_TO_CHECK_AROUND_LOSS = 4096
+_MIN_NEARBY_RECORDS_TO_CHECK = 4096
 _READ_BATCH_SIZE = 256
 _MAX_RECORDS_CHECKED_ONE_BY_ONE = 1_000_000
 """The maximum number of consecutive records to read when measuring the extent of a data loss. Beyond this number,
@@ -48,7 +48,7 @@ _RECORDS_CHECKED_PER_FAILURE, _RECORDS_CHECKED_PER_STALL, _MAX_FAILED_RANGES_CHE
 A stall or a failed insert can indicate a server restart. So the check reads the 64 records written just before each
 such event, and 192 records written during each stall. Only the first 64 failures are checked.
 """
-_SPOT_CHECK_DISTANCE_MULTIPLIERS = [round(2 ** (step / 4)) for step in range(4, 64)]
+_EXPONENTIAL_LOOKBACK_FACTORS = [round(2 ** (step / 4)) for step in range(4, 64)]
 """Exponentially growing factors that determine how far before a failover to sample for lost records.
 
 For example, with a step size of 4,096 records, the factor 2 samples the record written 8,192 inserts before the
@@ -58,12 +58,12 @@ _RETRY_PAUSES_S = (0.5, 2.0)
 _PROGRESS_INTERVAL_S = 5.0
 
 
-def records_to_check_around_loss(settings: RunSettings) -> int:
+def count_nearby_records_to_check(settings: RunSettings) -> int:
     """Return how many consecutive records must be found intact before a scan for lost records stops.
 
     The number grows with the concurrency, because concurrent inserts are applied in any order.
     """
-    return max(_MIN_RECORDS_TO_CHECK_AROUND_LOSS, 8 * settings.threadcount * settings.batch)
+    return max(_MIN_NEARBY_RECORDS_TO_CHECK, 8 * settings.threadcount * settings.batch)
 
 
 def can_map_record_number_to_key(workload: Workload) -> bool:
@@ -94,7 +94,7 @@ class AcknowledgedRecords:
     def __len__(self) -> int:
         return self.range_start_indexes[-1]
 
-    def record_at_index(self, record_index: int) -> int:
+    def index_to_record_number(self, record_index: int) -> int:
         index = bisect_right(self.range_start_indexes, record_index) - 1
         return self._part.record_at_offset(self._ranges[index][record_index - self.range_start_indexes[index]])
 
@@ -195,7 +195,7 @@ class LostRecordSearch:
         records = self._records
         indexes = _evenly_spaced_sample(range(len(records)), RECORD_SAMPLE_SIZE)
         for span in map(records.positions_among_acked_records, suspects.written_during_interruptions):
-            indexes.update(span.start - distance * self._margin for distance in _SPOT_CHECK_DISTANCE_MULTIPLIERS)
+            indexes.update(span.start - distance * self._margin for distance in _EXPONENTIAL_LOOKBACK_FACTORS)
         for stall in map(records.positions_among_acked_records, suspects.written_during_stalls):
             indexes.update(
                 range(stall.start - _RECORDS_CHECKED_PER_FAILURE, stall.start),
@@ -235,7 +235,9 @@ class LostRecordSearch:
         return start + direction * distance
 
     def _add_lost_range(self, first_index: int, last_index: int, missing: int) -> None:
-        hole = range(self._records.record_at_index(first_index), self._records.record_at_index(last_index) + 1)
+        hole = range(
+            self._records.index_to_record_number(first_index), self._records.index_to_record_number(last_index) + 1
+        )
         self.lost.ranges = merge_ranges([*self.lost.ranges, hole], gap=self._margin)
         self.lost.missing_count += missing
 
@@ -247,8 +249,8 @@ class LostRecordSearch:
         indexes, missing = [record_index for record_index in indexes if 0 <= record_index < len(self._records)], []
         for at in range(0, len(indexes), _READ_BATCH_SIZE):
             some = indexes[at : at + _READ_BATCH_SIZE]
-            existing = await self._records_exist_with_retries(
-                [self._records.record_at_index(record_index) for record_index in some]
+            existing = await self._check_which_records_exist(
+                [self._records.index_to_record_number(record_index) for record_index in some]
             )
             missing += [record_index for record_index, is_there in zip(some, existing, strict=True) if not is_there]
             self._reads += len(some)
@@ -259,7 +261,7 @@ class LostRecordSearch:
                 )
         return missing
 
-    async def _records_exist_with_retries(self, numbers: list[int]) -> list[bool]:
+    async def _check_which_records_exist(self, numbers: list[int]) -> list[bool]:
         """Return whether each record exists. Retry, as reads after a restart may hit a dead connection or old
         leader."""
         for pause_s in _RETRY_PAUSES_S:

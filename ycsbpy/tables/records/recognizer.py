@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 __all__ = ["BenchmarkDataRecognizer"]
 
-_MIN_HASHED_KEY_NUMBER = 10**12
+_HASHED_KEY_DETECTION_THRESHOLD = 10**12
 """The threshold for recognising hashed YCSB keys, such as ``user6284781860667377211``. Almost all hashes are above it,
 while an application's sequential ids, as in ``user42``, are below it."""
 
@@ -29,11 +29,11 @@ class BenchmarkDataRecognizer:
         self._first_fields = {f"{start}0" for start in field_starts}
         self._loaded_key_numbers = range(0)
         if stored is not None and not stored.is_from_scenario:
-            self._loaded_key_numbers = range(_MIN_HASHED_KEY_NUMBER, 2**63 + 1)
+            self._loaded_key_numbers = range(_HASHED_KEY_DETECTION_THRESHOLD, 2**63 + 1)
             if stored.properties["insertorder"] == "ordered":
                 self._loaded_key_numbers = range(stored.total_records)
 
-    def is_numbered_key(self, key: bytes) -> bool:
+    def has_ycsb_key_format(self, key: bytes) -> bool:
         """Return whether a key consists of ``keyprefix`` and a number."""
         return self._numbered_key_pattern.fullmatch(key) is not None
 
@@ -55,4 +55,4 @@ class BenchmarkDataRecognizer:
         """
         if not row or not all(map(self.is_benchmark_field, row)):
             return False
-        return self.is_numbered_key(key) or any(name.lower() in self._first_fields for name in row)
+        return self.has_ycsb_key_format(key) or any(name.lower() in self._first_fields for name in row)

@@ -52,7 +52,7 @@ class ScenarioCatalog(Catalog):
         """Delete ycsbpy's metadata for a dropped table, except the list of database objects that could not be
         dropped."""
         await self._catalog.forget(table)
-        await self.dropper.record_remaining_objects()
+        await self.dropper.save_list_of_undropped_objects()
 
     async def is_empty(self, table: str) -> bool:
         """Return whether all of the scenario's declared tables are empty. Return False if it declares no tables,

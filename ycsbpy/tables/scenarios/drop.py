@@ -82,7 +82,7 @@ class ScenarioTableDropper:
                 ownership, kept, selection.say, is_requested=True
             )
         except ClusterError as error:
-            if not (gone := await self._already_deleted_names(ownership)):
+            if not (gone := await self._names_of_dropped_objects(ownership)):
                 raise
             selection.dropped_whole()
             raise ClusterError(f"{error}; gone already: {printable(', '.join(gone), 1000)}") from error
@@ -103,7 +103,7 @@ class ScenarioTableDropper:
         lines += [f"kept {text}, which others use" for text in self._format_names_by_object_type([], shared)]
         return lines + [f"did not find {text}, which somebody has dropped or renamed" for text in not_found]
 
-    async def record_remaining_objects(self) -> None:
+    async def save_list_of_undropped_objects(self) -> None:
         """Save the list of objects that could not be dropped, such as an extension still in use, so that a later drop
         can retry.
 
@@ -140,7 +140,7 @@ class ScenarioTableDropper:
         objects = list(ownership.created_objects.objects)
         if self._should_call_cleanup_hook(ownership):
             objects += [
-                each for each, reason in kept.items() if reason.script_may_recreate_object(DdlHookKind.BEFORE_DROP)
+                each for each, reason in kept.items() if reason.allows_hook_to_replace_object(DdlHookKind.BEFORE_DROP)
             ]
         names = [
             *ownership.owned_tables,
@@ -247,7 +247,7 @@ class ScenarioTableDropper:
         return (
             ownership.created_objects.is_schema_ready
             or leaves_no_metadata
-            or (ownership.has_metadata and self._can_validate_drop_hook(ownership))
+            or (ownership.has_ownership_metadata and self._can_validate_drop_hook(ownership))
         )
 
     async def _existing_key_value_tables(self) -> list[str]:
@@ -303,7 +303,7 @@ class ScenarioTableDropper:
             tables, [each for each in ownership.created_objects.objects if each.reference not in present]
         )
 
-    async def _already_deleted_names(self, ownership: TableOwnership) -> list[str]:
+    async def _names_of_dropped_objects(self, ownership: TableOwnership) -> list[str]:
         """Return the names of the objects that a drop had already deleted when it failed. The list is incomplete if the
         database is unreachable."""
         gone = []

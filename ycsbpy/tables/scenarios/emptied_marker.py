@@ -15,13 +15,13 @@ if TYPE_CHECKING:
     from ycsbpy.tables.scenarios.ownership import ScenarioObjectInventory
     from ycsbpy.tables.table import Table
 
-__all__ = ["record_that_run_may_empty_tables", "save_whether_load_wrote_rows", "save_whether_tables_are_empty"]
+__all__ = ["mark_tables_as_possibly_emptied", "save_whether_load_wrote_rows", "save_whether_tables_are_empty"]
 
 _TABLES_EMPTIED_FLAG_JSON = json.dumps(VersionedFormat("note of emptied tables", version_key="format").version_field)
-_CHECK_TIMEOUT_S = 5.0
+_EMPTY_TABLE_CHECK_TIMEOUT_S = 5.0
 
 
-async def record_that_run_may_empty_tables(table: Table) -> None:
+async def mark_tables_as_possibly_emptied(table: Table) -> None:
     """Save a flag that this run may delete all rows, so that later runs do not mistake empty tables for data loss. The
     flag is saved in advance, because the run may be killed."""
     await table.write_metadata(TABLES_EMPTIED_METADATA_KEY, _TABLES_EMPTIED_FLAG_JSON)
@@ -35,7 +35,7 @@ async def save_whether_tables_are_empty(table: Table) -> None:
     """
     if TABLES_EMPTIED_METADATA_KEY not in table.written_metadata or table.is_lost:
         return
-    async with asyncio.timeout(_CHECK_TIMEOUT_S):
+    async with asyncio.timeout(_EMPTY_TABLE_CHECK_TIMEOUT_S):
         if not await table.is_empty():
             await table.delete_metadata(TABLES_EMPTIED_METADATA_KEY)
         if await table.is_empty():  # another load generator may have just deleted the marker or the last row

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.tables.metadata.kept_objects import ObjectsKeptOnDrop
 
-__all__ = ["correct_legacy_object_list", "find_objects_from_legacy_load", "infer_created_objects"]
+__all__ = ["find_objects_from_legacy_load", "infer_created_objects", "repair_legacy_object_list"]
 
 _LEGACY_VERSION_PREFIXES = ("0.1.", "0.2.", "0.3.", "0.4.", "0.5.")
 
@@ -43,7 +43,7 @@ def infer_created_objects(manifest: str, scenario: Scenario) -> CreatedObjects:
     return CreatedObjects(schema_state=SchemaCreationState.READY)
 
 
-async def correct_legacy_object_list(
+async def repair_legacy_object_list(
     created_objects: CreatedObjects, manager: ScenarioTableManager, scenario: Scenario
 ) -> tuple[CreatedObjects, ObjectsKeptOnDrop]:
     """Remove unreliable entries from an old ycsbpy release's list of database objects to drop. Return the corrected

@@ -17,9 +17,9 @@ from ycsbpy.config.values import printable
 from ycsbpy.drivers.scenario_tables import CURRENT_SCHEMA_GUARD, DdlHookKind, DdlSafetyContext, ScriptRefusedError
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.tables.metadata.created_objects import CreatedObjects, SchemaCreationState
-from ycsbpy.tables.metadata.kept_objects import KeepOnDropReason, KeptOnDropRegistry
+from ycsbpy.tables.metadata.kept_objects import KeepOnDropReason, PreservedDbObjectRegistry
 from ycsbpy.tables.metadata.manifest import CREATED_OBJECTS_KEY, MANIFEST_METADATA_KEY, Manifest
-from ycsbpy.tables.scenarios.legacy import correct_legacy_object_list, infer_created_objects
+from ycsbpy.tables.scenarios.legacy import infer_created_objects, repair_legacy_object_list
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
@@ -64,7 +64,7 @@ class TableOwnership:
         return [name for name in self.existing_tables if name not in owned_tables]
 
     @property
-    def has_metadata(self) -> bool:
+    def has_ownership_metadata(self) -> bool:
         return self.objects_in_metadata is not None
 
     @property
@@ -89,7 +89,7 @@ class ScenarioObjectInventory:
         self.catalog, self.table_manager, self.table, self.workload = catalog, manager, table, workload
         self.table_names, self.scenario = workload.tables, workload.scenario
         self.uses_metadata = uses_metadata
-        self.kept_object_store = KeptOnDropRegistry(
+        self.kept_object_store = PreservedDbObjectRegistry(
             catalog, table, self.scenario.name, may_write=uses_metadata and manager.has_non_table_objects
         )
         self.absent_tables: set[str] = set()
@@ -148,7 +148,7 @@ class ScenarioObjectInventory:
         if stored is None and manifest:
             created = infer_created_objects(manifest, self.scenario)
         elif created.ddl_source_checksums is None:
-            created, disowned = await correct_legacy_object_list(created, self.table_manager, self.scenario)
+            created, disowned = await repair_legacy_object_list(created, self.table_manager, self.scenario)
         present = await self.table_manager.fetch_unique_table_ids(
             list(dict.fromkeys([*self.table_names, *created.tables_to_create]))
         )
@@ -195,7 +195,7 @@ class ScenarioObjectInventory:
     def make_ddl_safety_context(
         self, hook: DdlHookKind, state: TableOwnership, kept: ObjectsKeptOnDrop, notify: Callable[[str], None]
     ) -> DdlSafetyContext:
-        replaceable = [each for each, reason in kept.items() if reason.script_may_recreate_object(hook)]
+        replaceable = [each for each, reason in kept.items() if reason.allows_hook_to_replace_object(hook)]
         created = state.created_objects
         rights = DdlSafetyContext(
             hook,

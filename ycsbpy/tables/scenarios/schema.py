@@ -65,14 +65,14 @@ def _must_drop_old_objects(inventory: ScenarioObjectInventory, state: TableOwner
     If the benchmark script lists its tables, ycsbpy manages them and always recreates them from scratch. For other
     scripts, only a half-created schema is dropped.
     """
-    return bool(inventory.table_names) or (state.has_metadata and not state.created_objects.is_schema_ready)
+    return bool(inventory.table_names) or (state.has_ownership_metadata and not state.created_objects.is_schema_ready)
 
 
 async def check_recreate_deletes_no_rows(
     tables: ScenarioCatalog, state: TableOwnership, *, is_only_loader: bool
 ) -> None:
     """Raise ``UsageError`` if the load would have to drop and recreate tables that still have rows."""
-    may_clear = state.has_metadata and _must_drop_old_objects(tables.inventory, state)
+    may_clear = state.has_ownership_metadata and _must_drop_old_objects(tables.inventory, state)
     if may_clear and not await _can_reuse_existing_tables(tables, state, is_only_loader=is_only_loader):
         await tables.dropper.check_tables_empty(state)
 
@@ -93,7 +93,7 @@ async def create_tables(
         await inventory.write_created_objects(replace(created_objects, schema_state=SchemaCreationState.IN_PROGRESS))
     else:
         created_objects, kept = await inventory.verify_objects(state)
-    call = _SchemaHookCall(
+    call = _SchemaChangeSupervisor(
         inventory, DdlHookKind.SCHEMA, replace(state, created_objects=created_objects, owned_tables=()), kept, notify
     )
     async with call.validate_and_track_ddl():
@@ -142,7 +142,7 @@ async def guard_schema_changes(
             colliding_user_tables=created_objects.colliding_user_tables
             | await _user_tables_named_in_schema_ddl(inventory, state, created_objects, kept),
         )
-    async with _SchemaHookCall(
+    async with _SchemaChangeSupervisor(
         inventory, hook, replace(state, created_objects=created_objects), kept, notify, is_retry=is_retry
     ).validate_and_track_ddl() as guard:
         yield guard
@@ -199,7 +199,7 @@ def _compute_ddl_source_checksums(config: LoadConfig) -> dict[str, str]:
     return {name: checksum_of_source_literals(steps.values()) for name, steps in functions.items()}
 
 
-class _SchemaHookCall:
+class _SchemaChangeSupervisor:
     """Supervises one call of a ``schema``, ``after_load`` or ``before_run`` hook: protects the user's objects, and
     records the objects that the hook creates."""
 
@@ -292,7 +292,7 @@ class _SchemaHookCall:
         )
         if (
             self._permissions.hook is not DdlHookKind.SCHEMA
-            and before.has_metadata
+            and before.has_ownership_metadata
             and self._created_objects != before.objects_in_metadata
         ):
             await self._inventory.write_created_objects(self._created_objects)

@@ -61,7 +61,7 @@ class MultiStepLoadCheckpointer(Checkpointer):
         self._next = self.load_range.end
         await self._write_with_timeout()
 
-    async def rewind_to_lost_batches(self) -> int:
+    async def rewind_if_batches_were_lost(self) -> int:
         """Move the checkpoint back to the first batch that the database acknowledged but then lost, and return the
         number of lost records.
 

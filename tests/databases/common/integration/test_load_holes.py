@@ -24,9 +24,9 @@ HOLE = [200, 203, 204]
 
 @pytest.fixture(autouse=True)
 def _short_stretches(monkeypatch):
-    monkeypatch.setattr(lost_records, "_MIN_RECORDS_TO_CHECK_AROUND_LOSS", 32)
+    monkeypatch.setattr(lost_records, "_MIN_NEARBY_RECORDS_TO_CHECK", 32)
     monkeypatch.setattr(lost_records, "_READ_BATCH_SIZE", 16)
-    monkeypatch.setattr(lost_records, "_SPOT_CHECK_DISTANCE_MULTIPLIERS", [])
+    monkeypatch.setattr(lost_records, "_EXPONENTIAL_LOOKBACK_FACTORS", [])
     monkeypatch.setattr(lost_records, "_RETRY_PAUSES_S", (0,))
     monkeypatch.setattr(after_load, "_REPLICA_LAG_PAUSES_S", (0,))
 
