@@ -19,7 +19,7 @@ INDEXED_COLUMN_STRUCT = struct.Struct(">Q")
 ROW_TEXT_BYTES = 178
 
 
-def random_translation_table(valueseed: int | None) -> bytes | None:
+def random_byte_permutation(valueseed: int | None) -> bytes | None:
     """Return a random ``bytes.translate`` table that scrambles the generated values, so that they differ between runs.
 
     MySQL and MongoDB skip writes that change nothing, so repeated values would make a run look faster.
@@ -27,7 +27,7 @@ def random_translation_table(valueseed: int | None) -> bytes | None:
     return None if valueseed == 0 else bytes(random.Random(valueseed).sample(range(256), 256))  # noqa: S311
 
 
-indexed.derive("alphabet", random_translation_table)
+indexed.derive("alphabet", random_byte_permutation)
 
 
 def index_key(key: bytes, row: bytes) -> bytes:

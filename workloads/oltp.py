@@ -119,7 +119,7 @@ oltp.derive("keys", KeyGenerator)
 BYTE_TO_DIGIT_TABLE = (b"0123456789" * 26)[:256]
 
 
-def shuffled_digits(valueseed: int | None) -> bytes:
+def random_byte_to_digit_table(valueseed: int | None) -> bytes:
     """Return a randomly shuffled ``bytes.translate`` table that maps bytes to ASCII digits.
 
     Each run gets a new table, so runs that generate the same bytes still write different text. This matters because
@@ -128,7 +128,7 @@ def shuffled_digits(valueseed: int | None) -> bytes:
     return BYTE_TO_DIGIT_TABLE if valueseed == 0 else bytes(random.Random(valueseed).sample(BYTE_TO_DIGIT_TABLE, 256))  # noqa: S311
 
 
-oltp.derive("to_digits", shuffled_digits)
+oltp.derive("to_digits", random_byte_to_digit_table)
 
 
 def random_row_values(draw: Draw, keys: KeyGenerator) -> tuple[int, str, str]:
@@ -263,7 +263,7 @@ MISSING_ROWS_COUNTER = "missing rows"
 
 
 @dataclass
-class ReadStatements:
+class SelectStatements:
     """The point and range SELECTs of a sysbench transaction.
 
     Each type of query reads from a randomly chosen table. The fields that end in _ranges are sysbench's options for the
@@ -338,37 +338,37 @@ class WriteStatements:
             await db.sql(statement, row, *random_row_values(draw, self.keys))
 
 
-oltp.derive("reads", ReadStatements)
+oltp.derive("reads", SelectStatements)
 oltp.derive("writes", WriteStatements)
 
 
-def enable_only_for_test(name: str) -> Callable[[str], bool]:
+def when_sysbench_test_is(name: str) -> Callable[[str], bool]:
     return lambda test: test == name
 
 
-@oltp.operation(weight=enable_only_for_test("read_write"), transaction=lambda skip_trx: not skip_trx)
-async def read_write(db: Db, draw: Draw, reads: ReadStatements, writes: WriteStatements, dialect: str) -> None:
+@oltp.operation(weight=when_sysbench_test_is("read_write"), transaction=lambda skip_trx: not skip_trx)
+async def read_write(db: Db, draw: Draw, reads: SelectStatements, writes: WriteStatements, dialect: str) -> None:
     await reads.execute(db, draw)
     await writes.execute(db, draw, dialect)
 
 
-@oltp.operation(weight=enable_only_for_test("point_select"))
+@oltp.operation(weight=when_sysbench_test_is("point_select"))
 async def point_select(db: Db, draw: Draw, names: list[str], keys: KeyGenerator) -> None:
     if not await db.sql(f"SELECT c FROM {draw.choice(names)} WHERE id = $1", keys.next_key(draw)):
         db.count(MISSING_ROWS_COUNTER)
 
 
-@oltp.operation(weight=enable_only_for_test("read_only"), transaction=lambda skip_trx: not skip_trx)
-async def read_only(db: Db, draw: Draw, reads: ReadStatements) -> None:
+@oltp.operation(weight=when_sysbench_test_is("read_only"), transaction=lambda skip_trx: not skip_trx)
+async def read_only(db: Db, draw: Draw, reads: SelectStatements) -> None:
     await reads.execute(db, draw)
 
 
-@oltp.operation(weight=enable_only_for_test("write_only"), transaction=lambda skip_trx: not skip_trx)
+@oltp.operation(weight=when_sysbench_test_is("write_only"), transaction=lambda skip_trx: not skip_trx)
 async def write_only(db: Db, draw: Draw, writes: WriteStatements, dialect: str) -> None:
     await writes.execute(db, draw, dialect)
 
 
-@oltp.operation(weight=enable_only_for_test("update_index"))
+@oltp.operation(weight=when_sysbench_test_is("update_index"))
 async def update_index(db: Db, draw: Draw, names: list[str], keys: KeyGenerator, index_updates: int) -> None:
     """Increment the indexed column k in random rows."""
     table = draw.choice(names)
@@ -378,7 +378,7 @@ async def update_index(db: Db, draw: Draw, names: list[str], keys: KeyGenerator,
             db.count(MISSING_ROWS_COUNTER)
 
 
-@oltp.operation(weight=enable_only_for_test("update_non_index"))
+@oltp.operation(weight=when_sysbench_test_is("update_non_index"))
 async def update_non_index(
     db: Db, draw: Draw, names: list[str], keys: KeyGenerator, non_index_updates: int, to_digits: bytes
 ) -> None:
@@ -390,7 +390,7 @@ async def update_non_index(
             db.count(MISSING_ROWS_COUNTER)
 
 
-@oltp.operation(weight=enable_only_for_test("insert"), expect=["duplicate_key"])
+@oltp.operation(weight=when_sysbench_test_is("insert"), expect=["duplicate_key"])
 async def insert(db: Db, draw: Draw, names: list[str], keys: KeyGenerator, dialect: str, *, auto_inc: bool) -> None:
     table, values = draw.choice(names), random_row_values(draw, keys)
     if not auto_inc:
@@ -406,7 +406,7 @@ async def insert(db: Db, draw: Draw, names: list[str], keys: KeyGenerator, diale
         raise UsageError(f"the server chose no new id for {table}; try auto_inc=false") from error
 
 
-@oltp.operation(weight=enable_only_for_test("delete"))
+@oltp.operation(weight=when_sysbench_test_is("delete"))
 async def delete(db: Db, draw: Draw, names: list[str], keys: KeyGenerator) -> None:
     deleted = await db.sql(f"DELETE FROM {draw.choice(names)} WHERE id = $1", keys.next_key(draw))
     if not deleted.changed:
@@ -419,7 +419,7 @@ def random_points_query(table: str, points: int) -> str:
     return f"SELECT id, k, c, pad FROM {table} WHERE k IN ({placeholders})"
 
 
-@oltp.operation(weight=enable_only_for_test("select_random_points"))
+@oltp.operation(weight=when_sysbench_test_is("select_random_points"))
 async def select_random_points(
     db: Db, draw: Draw, names: list[str], keys: KeyGenerator, random_points: int, threadcount: int
 ) -> None:
@@ -433,7 +433,7 @@ def random_ranges_query(table: str, ranges: int) -> str:
     return f"SELECT count(k) FROM {table} WHERE {conditions}"
 
 
-@oltp.operation(weight=enable_only_for_test("select_random_ranges"))
+@oltp.operation(weight=when_sysbench_test_is("select_random_ranges"))
 async def select_random_ranges(
     db: Db, draw: Draw, names: list[str], keys: KeyGenerator, number_of_ranges: int, delta: int, threadcount: int
 ) -> None:
@@ -478,7 +478,7 @@ async def rows_and_index_are_whole(
 
 
 def validate(
-    command: str, test: str, reads: ReadStatements, writes: WriteStatements, rand_type: str, load_rand_type: str
+    command: str, test: str, reads: SelectStatements, writes: WriteStatements, rand_type: str, load_rand_type: str
 ) -> list[str]:
     """Reject a test that would send no statements, and warn if rand_type is set for a load, which ignores it."""
     if command == "load":

@@ -15,7 +15,7 @@ sessions.parameter("skew", 1.2, "The Zipf exponent of the users.", minimum=0)
 
 SESSION_KEY = b"session%010d"
 SESSION_HEADER_STRUCT = struct.Struct(">QQ")  # the user, and the second at which the session expires
-EXPIRY_GRACE_S = 120  # seconds, for slow writes and for clocks that differ
+MAX_SESSION_EXPIRY_DELAY_S = 120  # seconds, for slow writes and for clocks that differ
 
 
 def pack_session(user: int, lifetime: int, data: bytes) -> bytes:
@@ -61,7 +61,7 @@ async def sessions_are_valid(db: Db) -> str:
     async for key, value in db.iterate():
         user, expires = SESSION_HEADER_STRUCT.unpack_from(value)
         assert key == SESSION_KEY % user, f"{key!r} has the session of user {user}"
-        assert time.time() < expires + EXPIRY_GRACE_S, f"{key!r} should have expired"
+        assert time.time() < expires + MAX_SESSION_EXPIRY_DELAY_S, f"{key!r} should have expired"
         count += 1
     return f"{count:,} sessions belong to their users, and none is overdue"
 

@@ -66,7 +66,7 @@ _DEPRECATED_NAMES = {
     "ycsbpy.measure.summary": {"WindowStats": "ycsbpy.measure.window_stats.WindowStats"},
     "ycsbpy.workload.base": {"Phase": "ycsbpy.ops.Phase"},
 }
-_OLD_SIGNATURES = {
+_OLD_TO_NEW_PARAMETER_NAMES = {
     "Judged": {"picture": "snapshot"},
     "Picture": {name: name for name in ("stores", "regions", "operators", "schedulers", "schedule", "replication")},
     "StoreFacts": {
@@ -184,7 +184,11 @@ def _add_deprecated_names(module: Any, names: dict[str, str]) -> None:
             _warn_deprecated(f"{module.__name__}.{name}", names[name])
         home, _, new = names[name].rpartition(".")
         value = getattr(import_module(home), new)
-        return _with_old_signature(value, _OLD_SIGNATURES[name]) if name in _OLD_SIGNATURES else value
+        return (
+            _with_old_signature(value, _OLD_TO_NEW_PARAMETER_NAMES[name])
+            if name in _OLD_TO_NEW_PARAMETER_NAMES
+            else value
+        )
 
     module.__getattr__ = find
     module.__all__ = _sort_exports({*map(_DeprecatedExportName, names), *module.__all__})
