@@ -25,7 +25,7 @@ def test_a_step_gets_a_derived_value_and_the_table_stores_its_inputs(scenario):
 
     ycsbpy.load(scenario, driver=ycsbpy.MemoryDriver(), properties={"parts": 5})
     assert seen == {"15 in all"}
-    assert load_config_with_scenario([scenario]).table_properties() == ["parts"]
+    assert load_config_with_scenario([scenario]).params_affecting_loaded_data() == ["parts"]
 
 
 @pytest.mark.parametrize(

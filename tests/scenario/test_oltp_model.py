@@ -91,7 +91,11 @@ def test_a_bad_parameter_gets_one_line(words, named):
 
 @pytest.mark.parametrize(("command", "name", "value"), [("run", "skip_trx", "on"), ("load", "rand_type", "pareto")])
 def test_a_parameter_without_effect_is_named(command, name, value):
-    [warning] = load_config_with_scenario(["oltp_point_select"], [f"{name}={value}"]).for_command(command).warnings
+    [warning] = (
+        load_config_with_scenario(["oltp_point_select"], [f"{name}={value}"])
+        .with_defaults_for_command(command)
+        .warnings
+    )
     assert warning.startswith(name)
 
 
@@ -104,4 +108,6 @@ def test_an_option_of_sysbench_gets_its_parameter():
     [([], 10_000), (["threadcount=64"], 2500), (["threadcount=999"], 1000), (["batch.size=7"], 7), (["shard=0/2"], 39)],
 )
 def test_a_small_load_has_large_batches_unless_shards_divide_it(properties, rows):
-    assert load_config_with_scenario(["oltp"], properties).for_command("load").integer("batch.size") == rows
+    assert (
+        load_config_with_scenario(["oltp"], properties).with_defaults_for_command("load").integer("batch.size") == rows
+    )

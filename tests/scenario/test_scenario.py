@@ -229,7 +229,9 @@ def test_a_configuration_carries_its_file(tmp_path):
 
 
 def test_a_load_knows_its_size_and_its_first_missing_record():
-    workload = load_config_with_scenario(["economy"], ["insertstart=100"]).for_command("load").make_workload(1)
+    workload = (
+        load_config_with_scenario(["economy"], ["insertstart=100"]).with_defaults_for_command("load").make_workload(1)
+    )
     assert workload.load_bytes() == 900 * len("economy:account00000000001000")
     drawn, progress = [workload.draw(Phase.LOAD, number) for number in range(4)], []
     for number, outcome in [(1, Outcome.OK), (0, Outcome.OK), (2, Outcome.UNKNOWN), (3, Outcome.OK)]:

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from ycsbpy.config import Config
-    from ycsbpy.workload.explain import Explanation
+    from ycsbpy.workload.explain import WorkloadEstimates
 
 
 class Own(Workload):
@@ -33,7 +33,7 @@ class Own(Workload):
         return Operation(number, OpKind.READ, b"key")
 
 
-def explained(*properties: str, file: str = "workloada", drawn: int = 5_000) -> Explanation:
+def explained(*properties: str, file: str = "workloada", drawn: int = 5_000) -> WorkloadEstimates:
     return explain(CoreWorkload.from_config(load_config((file,), properties), 7), sample_size=drawn)
 
 

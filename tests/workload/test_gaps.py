@@ -6,14 +6,14 @@ from hypothesis import strategies as st
 from ycsbpy.config import make_config
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.workload.core import CoreWorkload, insert_tracker, possibly_missing_records, with_record_range
-from ycsbpy.workload.gaps import RecordGap, RecordGaps
+from ycsbpy.workload.gaps import MissingRecordRange, MissingRecordRanges
 
 NUMBERS = st.sets(st.integers(0, 60))
 RANGES = st.builds(range, st.integers(0, 70), st.integers(0, 70))
 
 
 def gaps_of(numbers):
-    return RecordGaps.coalesce(RecordGap.from_range(range(number, number + 1)) for number in numbers)
+    return MissingRecordRanges.coalesce(MissingRecordRange.from_range(range(number, number + 1)) for number in numbers)
 
 
 def numbers_in(gaps):
@@ -46,7 +46,7 @@ def test_gaps_are_sets(numbers, others, records, count):
 
 @given(NUMBERS, st.integers(1, 10))
 def test_joined_gaps_excuse_no_more_records(numbers, count):
-    joined = gaps_of(numbers).merge_to_max_gap_count(count)
+    joined = gaps_of(numbers).merge_closest_ranges(count)
     assert len(joined.gaps) <= count
     assert numbers <= numbers_in(joined)
     for gap in joined:
@@ -85,8 +85,8 @@ def test_the_next_step_of_a_search_fills_the_last_gap_and_keeps_the_others():
     insert(second, 3, ok=True)
     second.draw_as(OpKind.INSERT, Phase.RUN, 0)
     assert list(possibly_missing_records(first)) == [
-        RecordGap.from_range(range(10, 12)),
-        RecordGap.from_range(range(18, 19), is_exact=False),
+        MissingRecordRange.from_range(range(10, 12)),
+        MissingRecordRange.from_range(range(18, 19), is_exact=False),
     ]
 
 

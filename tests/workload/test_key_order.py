@@ -14,14 +14,14 @@ from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.jobs.execute import run_job
 from ycsbpy.ops import Operation, OpKind
-from ycsbpy.workload.key_order import KeyOrder
+from ycsbpy.workload.key_order import PerKeySequencer
 
 
 @seed(1)
 @settings(max_examples=100, deadline=None)
 @given(st.lists(st.tuples(st.integers(0, 5), st.sampled_from([b"a", b"b"]), st.booleans()), min_size=10))
 def test_no_operation_passes_a_conflicting_one_and_the_first_never_waits(steps):
-    order = KeyOrder()
+    order = PerKeySequencer()
     places, taken = [order.new_client_handle() for _ in range(6)], {}
     for client, key, writes in steps:
         places[client].enqueue_operation(
@@ -40,7 +40,7 @@ def test_no_operation_passes_a_conflicting_one_and_the_first_never_waits(steps):
 
 
 def test_reads_run_together():
-    order = KeyOrder()
+    order = PerKeySequencer()
     places = [order.new_client_handle() for _ in range(4)]
     for place, kind in zip(places, [OpKind.INSERT, OpKind.READ, OpKind.SCAN, OpKind.UPDATE], strict=True):
         place.enqueue_operation(Operation(0, kind, b"a"))

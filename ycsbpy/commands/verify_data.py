@@ -19,8 +19,8 @@ from ycsbpy.report.storage.overwrite_checks import label_files
 from ycsbpy.tables.actions.record_range import RecordsToVerify
 from ycsbpy.tables.checks.before_run import check_load_complete
 from ycsbpy.wording import format_count
-from ycsbpy.workload.gaps import RecordGaps
-from ycsbpy.workload.registry import CLOSED_ECONOMY, CORE_WORKLOAD_NAMES, ConfigWithWorkload, make_workload
+from ycsbpy.workload.gaps import MissingRecordRanges
+from ycsbpy.workload.registry import BANK_TRANSFER_WORKLOAD_NAME, CORE_WORKLOAD_NAMES, ConfigWithWorkload, make_workload
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -97,7 +97,7 @@ def verify_data(
     if logs and on_workers:
         raise UsageError("--log: cannot be used with --workers")
     config = fetch_table_config(database, config, driver=driver, on_workers=on_workers)
-    if config.text("workload") not in (*CORE_WORKLOAD_NAMES, CLOSED_ECONOMY) and not logs:
+    if config.text("workload") not in (*CORE_WORKLOAD_NAMES, BANK_TRANSFER_WORKLOAD_NAME) and not logs:
         if make_workload(config, 0).checks_table:
             for warning in config.warnings:
                 notify(f"warning: {warning}")
@@ -148,7 +148,7 @@ def _merge_results(results: Sequence[Verification], expected_records: RecordsToV
 def _verify_record_range(
     database: str,
     config: Config,
-    gaps: RecordGaps,
+    gaps: MissingRecordRanges,
     execute_job: Callable[[Job], Document],
     logs: Sequence[str],
     driver: DriverBase | None,
@@ -160,7 +160,7 @@ def _verify_record_range(
     )
     settings = WorkloadSettings.from_config(config)
     excluded = (
-        RecordGaps()
+        MissingRecordRanges()
         if logs
         else gaps.clip_to_range(range(settings.insertstart, settings.insertstart + settings.insertcount))
     )

@@ -12,7 +12,7 @@ from ycsbpy.jobs.connection import connect_driver
 from ycsbpy.ops import Outcome
 from ycsbpy.tables.checks.before_run import check_load_complete
 from ycsbpy.workload.closed_economy import INITIAL_BALANCE, balance_of
-from ycsbpy.workload.registry import CLOSED_ECONOMY
+from ycsbpy.workload.registry import BANK_TRANSFER_WORKLOAD_NAME
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -28,7 +28,7 @@ _ROWS_PER_SCAN = 10_000
 async def verify_total_balance(database: str, config: Config, notify: Callable[[str], None] = lambda _: None) -> str:
     """Sum all account balances and return a one-line summary. Raises ``DataIntegrityError`` if the total has
     changed."""
-    if config.text("workload") != CLOSED_ECONOMY:
+    if config.text("workload") != BANK_TRANSFER_WORKLOAD_NAME:
         raise UsageError("this workload has no accounts; write -P closedeconomy")
     accounts = config.integer("recordcount")
     # Ignore the count in a workload file, which may differ from what actually ran.

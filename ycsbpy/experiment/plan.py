@@ -547,7 +547,7 @@ def _secrets_affecting_loaded_data(config: Config) -> tuple[object, ...]:
     if not isinstance(config, ScenarioConfig):
         return ()
     manifest = manifest_properties(config)
-    return tuple(config.value(name) for name in config.table_properties() if name not in manifest)
+    return tuple(config.value(name) for name in config.params_affecting_loaded_data() if name not in manifest)
 
 
 def _build_validated_job(database: str, config: Config, options: SweepOptions) -> Job:

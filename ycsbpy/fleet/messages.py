@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.workload.base import Workload
-    from ycsbpy.workload.gaps import RecordGaps
+    from ycsbpy.workload.gaps import MissingRecordRanges
 
 
 def pack(message: MessageToWorker | MessageToParent) -> bytes:
@@ -68,7 +68,7 @@ class JobSpec:
     main_module_classes: Mapping[str, object]
     """The classes from the user's main script that the configuration refers to as ``__main__:NAME``."""
     needs_existing_data: bool
-    skipped_records: RecordGaps
+    skipped_records: MissingRecordRanges
     is_capacity_search: bool
 
 

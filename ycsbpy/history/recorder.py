@@ -11,7 +11,7 @@ from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.errors import NotSupportedError, RunError
 from ycsbpy.history.calls import hash_row, write_call, write_end_marker
 from ycsbpy.ops import Outcome, Result
-from ycsbpy.workload.registry import CLOSED_ECONOMY
+from ycsbpy.workload.registry import BANK_TRANSFER_WORKLOAD_NAME
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Mapping, Sequence
@@ -43,7 +43,7 @@ def check_history_settings(config: Config) -> Config:
     for name in _UNSUPPORTED_MIX_PROPERTIES:
         if config.number(name) > 0:
             raise config.error(name, "--history records reads and writes only; write 0")
-    if config.text("workload") == CLOSED_ECONOMY:
+    if config.text("workload") == BANK_TRANSFER_WORKLOAD_NAME:
         raise config.error("workload", "--history records single records, not transfers between two")
     if config.integer("batch.size") > 1:
         raise config.error("batch.size", "--history records single calls; write 1")

@@ -78,7 +78,7 @@ def build_resume_job(database: str, config: Config, *, driver: DriverBase | None
     """
     if not uses_table_metadata(database, config, driver):
         if isinstance(config, ConfigWithWorkload):
-            config.for_command("load")  # may raise a more specific error
+            config.with_defaults_for_command("load")  # may raise a more specific error
         raise NotSupportedError("--resume: needs a database that stores load checkpoints, without --ignore-manifest")
 
     def make(rest: Config) -> Job:

@@ -21,10 +21,10 @@ from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.document import Document, environment
 from ycsbpy.runner.phase_runner import CapacitySearchRunner, PhaseRequest, PhaseRunner, run_in_process
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
-from ycsbpy.workload.gaps import RecordGaps
+from ycsbpy.workload.gaps import MissingRecordRanges
 from ycsbpy.workload.legacy import adapt_legacy_workload_plugin, settings_of
 from ycsbpy.workload.registry import ConfigWithWorkload, make_workload
-from ycsbpy.workload.table_override import table_warnings
+from ycsbpy.workload.table_override import warnings_if_table_option_ignored
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Iterable, Mapping
@@ -124,7 +124,7 @@ class Job:
     extra_input_files: tuple[PathWithDescription, ...] = ()
     """Input files that the configuration does not name, such as a trace."""
     config_awaiting_metadata: ConfigAwaitingTableMetadata | None = None
-    skipped_records: RecordGaps = field(default_factory=RecordGaps)
+    skipped_records: MissingRecordRanges = field(default_factory=MissingRecordRanges)
     """The records that a verification skips, because their inserts were never acknowledged."""
 
     @classmethod
@@ -146,7 +146,7 @@ class Job:
         if config.text("history"):
             config = check_history_settings(config)
         if isinstance(config, ConfigWithWorkload):
-            config = config.for_command(command)
+            config = config.with_defaults_for_command(command)
         slos = parse_slos(config)
         if command == "run" and not config.was_set("allowerrors") and any(one.name == "errors" for one in slos):
             config = config.with_value("allowerrors", "100%", "the SLO for errors")  # the SLO is the limit
@@ -166,7 +166,7 @@ class Job:
         if command == "run":  # a load may share its file with a run
             slos = resolve_slo_operations(slos, names)
         outputs = OutputSettings.from_config(config)
-        workload_warnings = (*workload.warnings, *table_warnings(workload, config))
+        workload_warnings = (*workload.warnings, *warnings_if_table_option_ignored(workload, config))
         warnings = dict.fromkeys((*config.warnings, *settings.warnings, *workload_warnings, *outputs.warnings))
         return cls(
             command=command,
@@ -282,7 +282,7 @@ class Job:
         if self.is_workload_user_supplied:  # then the properties do not say what was measured
             context["workload_class"] = type(self.workload).__name__
         if isinstance(self.config, ConfigWithWorkload):
-            context |= self.config.list_load_and_unused_params()
+            context |= self.config.group_params_by_usage()
         warnings = tuple(warnings)
         for warning in (*self.warnings, *warnings):
             if isinstance(warning, NoEffectWarning):

@@ -137,7 +137,7 @@ async def _preload_records(
     running: RunningJob, plan: PhasePlan, workload: Workload, driver: Driver | SyncDriver, clock: SystemClock
 ) -> None:
     """Load the records that a run needs, without measuring the load."""
-    load = workload._ycsbpy_data_loading_workload()  # noqa: SLF001  ours
+    load = workload._ycsbpy_workload_for_load_phase()  # noqa: SLF001  ours
     plan = with_load_steps(plan, load)
     running.notify(f"loading {format_count(plan.max_operations or 0, 'record')} first, unmeasured")
     async with enforce_load_step_order(running, load):

@@ -82,7 +82,7 @@ def check_driver_supports_job(job: Job, driver: DriverBase, intent: PlannedJob) 
     """
     capabilities, workload = capabilities_of(driver), job.workload
     _check_data_limits(job, capabilities.data_limits)
-    workload._ycsbpy_check_driver(driver)  # noqa: SLF001  ours
+    workload._ycsbpy_check_driver_supported(driver)  # noqa: SLF001  ours
     lifecycle_for(workload).check_supported_calls(capabilities, intent)
     if job.outputs.history:
         require_async_driver(driver)

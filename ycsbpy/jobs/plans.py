@@ -98,7 +98,7 @@ def with_load_steps(plan: PhasePlan, workload: Workload) -> PhasePlan:
 
     The copy's record count is the sum over all steps. If the workload has no steps, return ``plan`` itself.
     """
-    if (steps := workload._ycsbpy_load_steps) is None:  # noqa: SLF001  ours
+    if (steps := workload._ycsbpy_sizes_of_load_steps) is None:  # noqa: SLF001  ours
         return plan
     return replace(plan, load_step_sizes=steps, max_operations=sum(step.records for step in steps))
 

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.report.document import Document
     from ycsbpy.workload.base import Workload
-    from ycsbpy.workload.gaps import RecordGap
+    from ycsbpy.workload.gaps import MissingRecordRange
 
 __all__ = [
     "RecordMismatch",
@@ -55,7 +55,7 @@ def save_write_log(workload: Workload, path: str, began_ns: int) -> list[str]:
 
 
 def workload_from_write_logs(
-    logs: Sequence[str], config: Config, gaps: Iterable[RecordGap] = ()
+    logs: Sequence[str], config: Config, gaps: Iterable[MissingRecordRange] = ()
 ) -> tuple[CoreWorkload, Config]:
     """Build a workload that reads every record, and compares it with the ``logs`` of acknowledged writes.
 

@@ -111,7 +111,7 @@ class PhaseState:
     def set_python_workload(self, workload: Workload) -> None:
         """Set the workload that the Python clients run. If batching is on, the workload's operations are grouped into
         batches."""
-        if self.plan.batch_size > 1 and workload._ycsbpy_load_steps is None:  # noqa: SLF001  steps form their own blocks
+        if self.plan.batch_size > 1 and workload._ycsbpy_sizes_of_load_steps is None:  # noqa: SLF001  steps form their own blocks
             check_batch_support(self.driver, workload)
             workload = BatchedWorkload(workload, self.plan.batch_size, self.plan.max_operations)
         self.workload = workload

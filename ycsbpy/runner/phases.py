@@ -78,7 +78,7 @@ async def run_phase(
     """
     stop, observer, sinks = stop or StopSignal(), observer or NullObserver(), sinks or MeasurementSinks()
     replaces_records = capabilities_of(unwrapped(driver)).insert_overwrites
-    is_scenario_load = bool(workload._ycsbpy_load_steps)  # noqa: SLF001  it decides itself what is safe to retry
+    is_scenario_load = bool(workload._ycsbpy_sizes_of_load_steps)  # noqa: SLF001  it decides itself what is safe to retry
     if replaces_records and not is_scenario_load and not replaces_records(unwrapped(driver), workload.table):
         # a retry could duplicate a record
         plan = replace(plan, insert_retries=replace(plan.insert_retries, backoff_delays_s=()))

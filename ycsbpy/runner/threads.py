@@ -24,7 +24,7 @@ from ycsbpy.runner.phase_state import NOT_STARTED_RESULT, FinalClientStats
 from ycsbpy.runner.python_delays import GilContentionWatch
 from ycsbpy.runner.read_modify_write import with_read_update_timing
 from ycsbpy.runner.stop import INTERRUPT
-from ycsbpy.workload.table_override import copy_table_override
+from ycsbpy.workload.table_override import copy_user_chosen_table_name
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -51,7 +51,8 @@ async def run_threads(phase: PhaseState) -> FinalClientStats:
             loop.call_soon_threadsafe(lambda: None if done.cancelled() else done.set_result(None))
 
     copies = (
-        copy_table_override(phase.workload, phase.workload.for_thread()) for _ in range(phase.plan.active_client_count)
+        copy_user_chosen_table_name(phase.workload, phase.workload.for_thread())
+        for _ in range(phase.plan.active_client_count)
     )
     clients = [_ThreadClient(phase, workload) for workload in copies]
     shared = _SharedThreadState(phase, len(clients), all_ended)

@@ -90,7 +90,7 @@ class ScenarioConfig(LoadConfig):
         choice."""
         return is_origin_one_of(self.origin(name), Origin.SCENARIO, Origin.DERIVED_FROM_LOAD_SIZE)
 
-    def table_properties(self) -> Sequence[str]:
+    def params_affecting_loaded_data(self) -> Sequence[str]:
         scenario = self.scenario
         hooks = (
             *scenario.schema_steps.values(),
@@ -104,16 +104,18 @@ class ScenarioConfig(LoadConfig):
         """Return the names of the script's parameters that affect the table definitions but not the loaded rows, such
         as an index option."""
         load_arguments = {argument.name for step in self.scenario.load_steps for argument in step.arguments}
-        return [name for name in self.table_properties() if name not in load_arguments]
+        return [name for name in self.params_affecting_loaded_data() if name not in load_arguments]
 
     def legacy_table_properties(self) -> Mapping[str, str]:
         if (identity := builtin_scenario_version(self.source)) is None:
             return {}
-        added = (name for name in self.table_properties() if name not in identity.params_in_all_ycsbpy_versions)
+        added = (
+            name for name in self.params_affecting_loaded_data() if name not in identity.params_in_all_ycsbpy_versions
+        )
         earlier = dict(identity.defaults_in_legacy_releases)
         return {name: earlier.get(name, self.properties[name].default or "") for name in added}
 
-    def list_load_and_unused_params(self) -> Mapping[str, list[str]]:
+    def group_params_by_usage(self) -> Mapping[str, list[str]]:
         scenario = self.scenario
         operations = scenario.operations.values()
         idle = [*scenario.checks.values(), *(step for step in operations if not self.number(f"weight.{step.name}"))]
@@ -126,14 +128,14 @@ class ScenarioConfig(LoadConfig):
             "unused_parameters": [name for name in scenario.parameters if name not in used],
         }
 
-    def params_selecting_data_subset(self) -> Collection[str]:
+    def params_reducible_after_load(self) -> Collection[str]:
         return self.scenario._subset_parameters  # noqa: SLF001  ours
 
     def check_drop_allowed(self) -> None:
         if name := traits.find_external_table_param(self.scenario, self):
             raise self.error(name, "ycsbpy never drops tables that another tool has prepared; use that tool's cleanup")
 
-    def for_command(self, command: Command) -> Config:
+    def with_defaults_for_command(self, command: Command) -> Config:
         if command == "load" and (name := traits.find_external_table_param(self.scenario, self)):
             raise self.error(name, "is for tables that another tool has prepared; leave it out to load ycsbpy's own")
         config = traits.adjust_for_partial_load(self) if command == "load" else self
@@ -149,7 +151,7 @@ class ScenarioConfig(LoadConfig):
         check_inputs = scenario._argument_names(scenario.checks.values())  # noqa: SLF001  ours
         return [
             f"{name}: has no effect: no operation of this run uses it"
-            for name in self.list_load_and_unused_params()["unused_parameters"]
+            for name in self.group_params_by_usage()["unused_parameters"]
             if self.was_set(name) and not self.is_example(name) and name not in check_inputs
         ]
 

@@ -104,7 +104,7 @@ class ScenarioDataLoader(ScenarioWorkload):
         self._tasks = self._plan_load_steps()
         self._first_operations = [task.operation_numbers.start for task in self._tasks]
         self._by_kind = {task.operation_kind: task for task in self._tasks}
-        self.sizes = self._ycsbpy_load_steps = tuple(
+        self.sizes = self._ycsbpy_sizes_of_load_steps = tuple(
             DataLoadStepSize(task.step.name, len(task.records_to_load), task.batch_size) for task in self._tasks
         )
         self._shard = shard = Shard.parse(config.text("shard")) if config.value("shard") else UNSHARDED

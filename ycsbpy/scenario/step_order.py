@@ -3,7 +3,7 @@
 A client that is ready for the next function waits until all clients have finished the current one. The wait does not
 count as latency.
 
-The barrier subclasses ``KeyOrder``, the interface through which clients already wait for earlier operations.
+The barrier subclasses ``PerKeySequencer``, the interface through which clients already wait for earlier operations.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
-from ycsbpy.workload.key_order import KeyOrder, SameKeyWaitHandle
+from ycsbpy.workload.key_order import PerKeySequencer, SameKeyWaitHandle
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 __all__ = ["LoadStepBarrier"]
 
 
-class LoadStepBarrier(KeyOrder):
+class LoadStepBarrier(PerKeySequencer):
     """A barrier that keeps clients from starting the next ``@scenario.load`` function until the previous one has
     finished."""
 

@@ -76,7 +76,7 @@ class ScenarioWorkload(OperationChooser, Workload):
         self.checks_table = bool(scenario.checks)
         self.batches = scenario.loads_in_blocks
 
-    def _ycsbpy_data_loading_workload(self) -> Workload:
+    def _ycsbpy_workload_for_load_phase(self) -> Workload:
         return replace(self.config, is_load=True).make_workload(self.seed)
 
     def operation_names(self, phase: Phase) -> Sequence[str]:
@@ -153,7 +153,7 @@ class ScenarioWorkload(OperationChooser, Workload):
                 "schema; choose the schema or the database in the URL, or write it before the name everywhere"
             )
 
-    def _ycsbpy_check_driver(self, driver: DriverBase) -> None:
+    def _ycsbpy_check_driver_supported(self, driver: DriverBase) -> None:
         if not isinstance(driver, Driver) or not capabilities_of(driver).has_key_value_api:
             raise NotSupportedError(f"the driver {driver.name} has no key-value API, which scenarios need")
         self._supported_apis = capabilities_of(driver).scenario_apis

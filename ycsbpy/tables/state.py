@@ -100,7 +100,7 @@ def _state_from_checkpoints(table: Table, config: Config, records: range | None)
     if records is None:
         records = range(min(part.first for part in parts), max(part.end for part in parts))
     elif (
-        isinstance(config, LoadConfig) and config.params_selecting_data_subset()
+        isinstance(config, LoadConfig) and config.params_reducible_after_load()
     ):  # a subset has records all over the load
         records = range(max(part.recordcount for part in parts))
     planned = min(records.stop, max(part.recordcount for part in parts))  # runs have inserted the later records

@@ -25,8 +25,8 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.engine_adapter import SingleStatementOperation
     from ycsbpy.measure.load_steps import DataLoadStepSize
     from ycsbpy.ops import Operation, OpKind, Phase, Result
-    from ycsbpy.workload.explain import Explanation
-    from ycsbpy.workload.key_order import KeyOrder
+    from ycsbpy.workload.explain import WorkloadEstimates
+    from ycsbpy.workload.key_order import PerKeySequencer
 
 __all__ = ["Workload"]
 
@@ -76,7 +76,7 @@ class Workload(ABC):
     checks_table: bool = False
     """Whether the workload can verify its table's data with ``check_table``. The commands ``ycsbpy verify data`` and
     ``ycsbpy chaos`` (fault injection) use this."""
-    key_order: KeyOrder | None = None
+    key_order: PerKeySequencer | None = None
     """If set, operations on the same key run in the order in which they were generated, even with many concurrent
     clients."""
     native_source: OperationSource | None = None
@@ -85,7 +85,7 @@ class Workload(ABC):
     strict_data: IntegrityChecker | None = None
     """The verifier for ``dataintegrity=strict``. It tags and logs each value that the native engine writes, and checks
     reads against that log."""
-    _ycsbpy_load_steps: tuple[DataLoadStepSize, ...] | None = None
+    _ycsbpy_sizes_of_load_steps: tuple[DataLoadStepSize, ...] | None = None
     """The record count and batch size of each data-loading function in a workload script; ``None`` for other
     workloads."""
     _ycsbpy_sql_scenario_name: str = ""
@@ -164,7 +164,7 @@ class Workload(ABC):
         """Return lines that describe what ``load``, ``run`` or both would do, for ``--dry-run`` and ``explain``."""
         return [f"workload {type(self).__name__} creates its operations in Python"]
 
-    def explanation(self) -> Explanation | None:
+    def explanation(self) -> WorkloadEstimates | None:
         """Return estimates of the data size, operation mix and key skew, for ``--dry-run`` to show. With ``None``, the
         text from the ``dry_run`` method is shown instead."""
         return None
@@ -199,7 +199,7 @@ class Workload(ABC):
         """Whether a phase is known to set TTLs on its writes. If so, a cluster without TTL support is rejected."""
         return False
 
-    def _ycsbpy_data_loading_workload(self) -> Workload:
+    def _ycsbpy_workload_for_load_phase(self) -> Workload:
         """Return the object that generates the load phase's inserts; by default, ``self``."""
         return self
 
@@ -230,7 +230,7 @@ class Workload(ABC):
         False to leave connecting to the driver."""
         return False
 
-    def _ycsbpy_check_driver(self, driver: DriverBase) -> None:  # noqa: B027  optional
+    def _ycsbpy_check_driver_supported(self, driver: DriverBase) -> None:  # noqa: B027  optional
         """Raise an error if the driver cannot run the workload's custom operations. The driver need not be open."""
 
 

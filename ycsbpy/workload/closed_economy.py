@@ -67,7 +67,7 @@ class BankTransferWorkload(CoreWorkload):
         change = driver.change if overrides_method(driver, Driver, "change") else partial(Driver.change, driver)
         return {OpKind.READ_MODIFY_WRITE: lambda operation: change(self.table, *self.transfer(operation))}
 
-    def _ycsbpy_check_driver(self, driver: DriverBase) -> None:
+    def _ycsbpy_check_driver_supported(self, driver: DriverBase) -> None:
         self.own_calls(driver, Phase.RUN)
 
     def transfer(self, operation: Operation) -> tuple[Sequence[bytes], Callable[[Sequence[Row]], Sequence[Row]]]:

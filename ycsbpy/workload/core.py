@@ -13,8 +13,8 @@ from ycsbpy._native.workload import ABSENT_KEY_FLAG, IntegrityChecker, Operation
 from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.ops import OpKind, Outcome, Phase
 from ycsbpy.workload.base import Workload
-from ycsbpy.workload.explain import Explanation, explain
-from ycsbpy.workload.gaps import RecordGaps
+from ycsbpy.workload.explain import WorkloadEstimates, explain
+from ycsbpy.workload.gaps import MissingRecordRanges
 from ycsbpy.workload.insert_tracker import InsertSequenceSettings, InsertTracker
 
 if TYPE_CHECKING:
@@ -60,7 +60,7 @@ class CoreWorkload(Workload):
         self.seed = seed
         self.table = settings.table
         self.checks = settings.dataintegrity
-        self.strict_data = strict_data or (_new_strict_verifier(settings) if settings.strict else None)
+        self.strict_data = strict_data or (_new_integrity_checker(settings) if settings.strict else None)
         self.warnings = settings.warnings
         self.absent_share, self.blind_updates = settings.absentreadfraction, settings.blindupdates
         if self.absent_share:
@@ -73,7 +73,7 @@ class CoreWorkload(Workload):
             self.finds_all = not self._deletes
             self.appends_from = settings.recordcount if settings.proportions[OpKind.INSERT] else 0
         self._ycsbpy_value_seed = 0
-        self._ycsbpy_skipped_records = RecordGaps()
+        self._ycsbpy_skipped_records = MissingRecordRanges()
         """Records within the configured range that a run skips."""
         self._ycsbpy_numbering = _make_insert_sequence_settings(settings, seed, 0)
         self._ycsbpy_set_operation_source(_source or OperationSource(seed=seed, **settings.source_arguments()))
@@ -138,7 +138,7 @@ class CoreWorkload(Workload):
         names = [(kind if self.settings.batchsize == 1 or kind is OpKind.SCAN else kind.batch).name for kind in kinds]
         return [*names, _READ_ABSENT_KIND_NAME] if self.absent_share and OpKind.READ.name in names else names
 
-    def explanation(self) -> Explanation:
+    def explanation(self) -> WorkloadEstimates:
         return explain(self)
 
     def loaded_operations(self) -> int:
@@ -211,13 +211,17 @@ def insert_tracker(workload: CoreWorkload) -> InsertTracker:
     return workload._ycsbpy_results  # noqa: SLF001
 
 
-def possibly_missing_records(workload: Workload) -> RecordGaps:
+def possibly_missing_records(workload: Workload) -> MissingRecordRanges:
     """Return the records that may be missing, according to the table's metadata and the workload's unacknowledged
     inserts."""
-    return insert_tracker(workload).possibly_missing_records() if isinstance(workload, CoreWorkload) else RecordGaps()
+    return (
+        insert_tracker(workload).possibly_missing_records()
+        if isinstance(workload, CoreWorkload)
+        else MissingRecordRanges()
+    )
 
 
-def reset_insert_tracking(workload: CoreWorkload, gaps: RecordGaps, end: int) -> None:
+def reset_insert_tracking(workload: CoreWorkload, gaps: MissingRecordRanges, end: int) -> None:
     """Reset a workload's insert tracking to the state in the table's metadata.
 
     ``gaps`` are the records that may be missing, and ``end`` is one past the highest acknowledged record number.
@@ -225,7 +229,7 @@ def reset_insert_tracking(workload: CoreWorkload, gaps: RecordGaps, end: int) ->
     insert_tracker(workload).reset_for_new_job(workload.source, workload._ycsbpy_numbering, gaps, end)  # noqa: SLF001
 
 
-def with_record_range(workload: CoreWorkload, records: range, skipped: RecordGaps) -> CoreWorkload:
+def with_record_range(workload: CoreWorkload, records: range, skipped: MissingRecordRanges) -> CoreWorkload:
     """Return a copy of the workload that accesses only the record numbers in ``records``, except those in ``skipped``.
     New records are inserted after that range."""
     other = copy(workload)
@@ -248,7 +252,7 @@ def _make_insert_sequence_settings(settings: WorkloadSettings, seed: int, first_
     )
 
 
-def _new_strict_verifier(settings: WorkloadSettings) -> IntegrityChecker:
+def _new_integrity_checker(settings: WorkloadSettings) -> IntegrityChecker:
     return IntegrityChecker(
         writer=randbits(_WRITER_ID_BITS), first_record=settings.insertstart, origin_ns=monotonic_ns()
     )

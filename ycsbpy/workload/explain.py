@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.workload import OperationSource
     from ycsbpy.config.settings import WorkloadSettings
 
-__all__ = ["Explanation", "explain"]
+__all__ = ["WorkloadEstimates", "explain"]
 
 SAMPLED_OPERATION_COUNT = 10_000
 HOT_KEY_COUNT = 10
@@ -30,7 +30,7 @@ OLD_TIKV_REGION_SIZE_MIB = 96
 
 
 @dataclass(frozen=True, slots=True)
-class Explanation:
+class WorkloadEstimates:
     """A workload's data sizes, operation mix and key skew, estimated from a sample of operations.
 
     ``drawn`` is the sample size. Sizes are uncompressed bytes for one replica. The ``*_share`` fields are the fractions
@@ -73,7 +73,7 @@ class _ExplainableWorkload(Protocol):
     def source(self) -> OperationSource: ...
 
 
-def explain(workload: _ExplainableWorkload, *, sample_size: int = SAMPLED_OPERATION_COUNT) -> Explanation:
+def explain(workload: _ExplainableWorkload, *, sample_size: int = SAMPLED_OPERATION_COUNT) -> WorkloadEstimates:
     """Sample the first operations of a load and of a run, and summarize their sizes, mix and key skew."""
     settings = workload.settings
     sample_size = min(
@@ -104,7 +104,7 @@ def explain(workload: _ExplainableWorkload, *, sample_size: int = SAMPLED_OPERAT
             scanned.append(operation.scan_length)
     prefix = len(settings.table) + 1
     chosen = requests_by_key.total()
-    return Explanation(
+    return WorkloadEstimates(
         records=records,
         key_example=f"{settings.table}:{keys[0].decode(errors='backslashreplace')}" if keys else "",
         key_bytes=prefix + sum(map(len, keys)) / max(1, len(keys)),

@@ -11,10 +11,10 @@ from ycsbpy.config.properties import MAX_RECORDS_OR_OPERATIONS
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-__all__ = ["RecordGap", "RecordGaps"]
+__all__ = ["MissingRecordRange", "MissingRecordRanges"]
 
 
-class RecordGap(NamedTuple):
+class MissingRecordRange(NamedTuple):
     """A range ``[start, stop)`` of records that may be missing, because their inserts were not acknowledged.
 
     - ``max_missing_record_count``: the most records of the range that can be missing.
@@ -28,7 +28,7 @@ class RecordGap(NamedTuple):
     has_only_unacked_inserts: bool
 
     @classmethod
-    def from_range(cls, records: range, *, is_exact: bool = True) -> RecordGap:
+    def from_range(cls, records: range, *, is_exact: bool = True) -> MissingRecordRange:
         """Create an instance that marks all of ``records`` as possibly missing."""
         return cls(records.start, records.stop, len(records), is_exact)
 
@@ -36,12 +36,12 @@ class RecordGap(NamedTuple):
     def records(self) -> range:
         return range(self.start, self.stop)
 
-    def merge_with(self, later: RecordGap) -> RecordGap:
+    def merge_with(self, later: MissingRecordRange) -> MissingRecordRange:
         """Return one range of possibly missing records that spans this range, ``later``, and everything between
         them."""
         stop = max(self.stop, later.stop)
         max_missing = min(self.max_missing_record_count + later.max_missing_record_count, stop - self.start)
-        return RecordGap(
+        return MissingRecordRange(
             self.start,
             stop,
             max_missing,
@@ -50,14 +50,14 @@ class RecordGap(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class RecordGaps:
+class MissingRecordRanges:
     """A sorted set of non-overlapping ranges of records that may be missing."""
 
-    gaps: tuple[RecordGap, ...] = ()
+    gaps: tuple[MissingRecordRange, ...] = ()
 
     @classmethod
-    def coalesce(cls, gaps: Iterable[RecordGap]) -> RecordGaps:
-        joined: list[RecordGap] = []
+    def coalesce(cls, gaps: Iterable[MissingRecordRange]) -> MissingRecordRanges:
+        joined: list[MissingRecordRange] = []
         for gap in sorted(gap for gap in gaps if gap.records):
             if joined and _should_merge(joined[-1], gap):
                 joined[-1] = joined[-1].merge_with(gap)
@@ -65,37 +65,37 @@ class RecordGaps:
                 joined.append(gap)
         return cls(tuple(joined))
 
-    def __iter__(self) -> Iterator[RecordGap]:
+    def __iter__(self) -> Iterator[MissingRecordRange]:
         return iter(self.gaps)
 
     def __bool__(self) -> bool:
         return bool(self.gaps)
 
-    def __or__(self, other: RecordGaps) -> RecordGaps:
-        return RecordGaps.coalesce((*self, *other))
+    def __or__(self, other: MissingRecordRanges) -> MissingRecordRanges:
+        return MissingRecordRanges.coalesce((*self, *other))
 
     @property
     def record_count(self) -> int:
         """The total length of all ranges of possibly missing records."""
         return sum(len(gap.records) for gap in self)
 
-    def gaps_with_no_acked_inserts(self) -> RecordGaps:
-        return RecordGaps(tuple(gap for gap in self if gap.has_only_unacked_inserts))
+    def gaps_with_no_acked_inserts(self) -> MissingRecordRanges:
+        return MissingRecordRanges(tuple(gap for gap in self if gap.has_only_unacked_inserts))
 
-    def clip_to_range(self, records: range) -> RecordGaps:
+    def clip_to_range(self, records: range) -> MissingRecordRanges:
         """Return the possibly missing records that lie within ``records``."""
         parts = []
         for gap in self:
             start, stop = max(gap.start, records.start), min(gap.stop, records.stop)
             if start < stop:
                 parts.append(
-                    RecordGap(
+                    MissingRecordRange(
                         start, stop, min(gap.max_missing_record_count, stop - start), gap.has_only_unacked_inserts
                     )
                 )
-        return RecordGaps(tuple(parts))
+        return MissingRecordRanges(tuple(parts))
 
-    def exclude_range(self, records: range) -> RecordGaps:
+    def exclude_range(self, records: range) -> MissingRecordRanges:
         if not records:
             return self
         return self.clip_to_range(range(records.start)) | self.clip_to_range(
@@ -116,7 +116,7 @@ class RecordGaps:
             record += max(0, gap.stop - max(gap.start, start))
         return record
 
-    def merge_to_max_gap_count(self, count: int) -> RecordGaps:
+    def merge_closest_ranges(self, count: int) -> MissingRecordRanges:
         """Return at most ``count`` ranges of possibly missing records, by merging the closest neighbours. A merged
         range also spans existing records, so it stores how many of its records can really be missing."""
         gaps = self.gaps
@@ -124,16 +124,16 @@ class RecordGaps:
             return self
         by_distance = sorted(range(1, len(gaps)), key=lambda index: gaps[index].start - gaps[index - 1].stop)
         to_join = set(by_distance[: len(gaps) - count])
-        joined: list[RecordGap] = []
+        joined: list[MissingRecordRange] = []
         for index, gap in enumerate(gaps):
             if index in to_join:
                 joined[-1] = joined[-1].merge_with(gap)
             else:
                 joined.append(gap)
-        return RecordGaps(tuple(joined))
+        return MissingRecordRanges(tuple(joined))
 
 
-def _should_merge(gap: RecordGap, later: RecordGap) -> bool:
+def _should_merge(gap: MissingRecordRange, later: MissingRecordRange) -> bool:
     """Whether to merge two ranges of possibly missing records.
 
     Overlapping ranges are always merged. Adjacent ranges are merged only if both consist entirely of unacknowledged

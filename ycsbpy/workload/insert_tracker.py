@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.workload.gaps import RecordGap, RecordGaps
+from ycsbpy.workload.gaps import MissingRecordRange, MissingRecordRanges
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -39,11 +39,11 @@ class InsertTracker:
     """
 
     def __init__(self, source: OperationSource, numbering: InsertSequenceSettings) -> None:
-        self.earlier_gaps = RecordGaps()
+        self.earlier_gaps = MissingRecordRanges()
         """The unacknowledged inserts that earlier runs recorded."""
         self.end = 0
         """One past the highest record number that is known to be acknowledged."""
-        self._previous_source_gaps = RecordGaps()
+        self._previous_source_gaps = MissingRecordRanges()
         self._track_operation_source(source, numbering)
 
     def _track_operation_source(self, source: OperationSource, numbering: InsertSequenceSettings) -> None:
@@ -52,27 +52,27 @@ class InsertTracker:
         """The number of inserts from ``source`` that have finished, counted up to the first one still in flight."""
         self._finished_records = range(0)
         """The range of record numbers spanned by the inserts whose results are known."""
-        self._failed = RecordGaps()
+        self._failed = MissingRecordRanges()
 
     def switch_operation_source(self, source: OperationSource, numbering: InsertSequenceSettings) -> None:
         """Start tracking the inserts of a new operation generator, such as a reseeded copy. The previous generator's
         unacknowledged inserts are remembered."""
         self.fetch_insert_results()
         self._previous_source_gaps = (
-            self.unacked_ranges_of_this_job() | self._in_flight_insert_ranges()
-        ).merge_to_max_gap_count(MAX_MISSING_RECORD_RANGES)
-        self.earlier_gaps = self.exclude_reinserted(self.earlier_gaps)
+            self.unacked_inserts_of_this_job() | self._in_flight_insert_ranges()
+        ).merge_closest_ranges(MAX_MISSING_RECORD_RANGES)
+        self.earlier_gaps = self.exclude_reinserted_records(self.earlier_gaps)
         self._track_operation_source(source, numbering)
 
     def reset_for_new_job(
-        self, source: OperationSource, numbering: InsertSequenceSettings, earlier_gaps: RecordGaps, end: int
+        self, source: OperationSource, numbering: InsertSequenceSettings, earlier_gaps: MissingRecordRanges, end: int
     ) -> None:
         """Reset the tracker for a new run, using values read from the table's metadata.
 
         ``earlier_gaps`` are the records that earlier runs may have failed to insert. ``end`` is one past the highest
         record number known to exist.
         """
-        self.earlier_gaps, self.end, self._previous_source_gaps = earlier_gaps, end, RecordGaps()
+        self.earlier_gaps, self.end, self._previous_source_gaps = earlier_gaps, end, MissingRecordRanges()
         self._track_operation_source(source, numbering)
 
     def fetch_insert_results(self) -> None:
@@ -85,9 +85,9 @@ class InsertTracker:
         records = (
             part for inserts in failed for part in source.records_written_by_inserts(inserts.start, inserts.stop)
         )
-        self._failed = RecordGaps.coalesce((*self._failed, *map(RecordGap.from_range, records))).merge_to_max_gap_count(
-            MAX_MISSING_RECORD_RANGES
-        )
+        self._failed = MissingRecordRanges.coalesce(
+            (*self._failed, *map(MissingRecordRange.from_range, records))
+        ).merge_closest_ranges(MAX_MISSING_RECORD_RANGES)
         after_last_success = failed[-1].start if failed and failed[-1].stop == settled else settled
         if after_last_success > self.finished_inserts:
             self.end = max(self.end, self.record_number_of_insert(after_last_success - 1) + 1)
@@ -108,35 +108,36 @@ class InsertTracker:
             first, first + max(0, end - self.record_number_of_insert(first))
         )
         self._failed = (
-            self._failed | RecordGaps.coalesce(map(RecordGap.from_range, unsent)).clip_to_range(range(end))
-        ).merge_to_max_gap_count(MAX_MISSING_RECORD_RANGES)
+            self._failed
+            | MissingRecordRanges.coalesce(map(MissingRecordRange.from_range, unsent)).clip_to_range(range(end))
+        ).merge_closest_ranges(MAX_MISSING_RECORD_RANGES)
 
     def record_number_of_insert(self, insert: int) -> int:
         """Return the record number that the workload's n-th insert writes, where n is ``insert`` and counts from 0."""
         return self.source.records_written_by_inserts(insert, insert + 1)[0].start
 
-    def exclude_reinserted(self, gaps: RecordGaps) -> RecordGaps:
+    def exclude_reinserted_records(self, gaps: MissingRecordRanges) -> MissingRecordRanges:
         """Return the possibly missing records in ``gaps``, minus those that this run has inserted again.
 
         Inserts that failed again are subtracted too, because this run's failures are tracked separately.
         """
         return gaps.exclude_range(self._finished_records)
 
-    def unacked_ranges_of_this_job(self) -> RecordGaps:
+    def unacked_inserts_of_this_job(self) -> MissingRecordRanges:
         """Return the ranges of records whose inserts failed or had an unknown outcome in this job, as of the last
         ``fetch_insert_results``."""
-        return self.exclude_reinserted(self._previous_source_gaps) | self._failed
+        return self.exclude_reinserted_records(self._previous_source_gaps) | self._failed
 
-    def possibly_missing_records(self) -> RecordGaps:
+    def possibly_missing_records(self) -> MissingRecordRanges:
         """Return all records that may be missing, because their inserts are still in flight, or failed in this run or
         an earlier one."""
         self.fetch_insert_results()
         return (
-            self.exclude_reinserted(self.earlier_gaps)
-            | self.unacked_ranges_of_this_job()
+            self.exclude_reinserted_records(self.earlier_gaps)
+            | self.unacked_inserts_of_this_job()
             | self._in_flight_insert_ranges()
         )
 
-    def _in_flight_insert_ranges(self) -> RecordGaps:
+    def _in_flight_insert_ranges(self) -> MissingRecordRanges:
         records = self.source.records_written_by_inserts(self.finished_inserts, self.source.issued_insert_count)
-        return RecordGaps.coalesce(RecordGap.from_range(part, is_exact=False) for part in records)
+        return MissingRecordRanges.coalesce(MissingRecordRange.from_range(part, is_exact=False) for part in records)

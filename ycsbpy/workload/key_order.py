@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.ops import Operation
 
-__all__ = ["KeyOrder", "SameKeyWaitHandle"]
+__all__ = ["PerKeySequencer", "SameKeyWaitHandle"]
 
 _READ_KINDS = frozenset((OpKind.READ, OpKind.SCAN))
 _POLL_INTERVAL_S = 0.1
@@ -36,7 +36,7 @@ class _SameKeyOperationGroup:
         self.waiters: list[Callable[[], None]] = []
 
 
-class KeyOrder:
+class PerKeySequencer:
     """Preserves the order of operations on each key across concurrent clients, with one queue per active key."""
 
     def __init__(self) -> None:
@@ -56,7 +56,7 @@ class SameKeyWaitHandle:
     ``finish_operation``.
     """
 
-    def __init__(self, order: KeyOrder) -> None:
+    def __init__(self, order: PerKeySequencer) -> None:
         self._order = order
         self._entry: _SameKeyOperationGroup | None = None
 

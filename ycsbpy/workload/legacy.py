@@ -16,15 +16,15 @@ from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.ops import Phase
 from ycsbpy.plugin_members import has_attribute_of_type, overrides_method
 from ycsbpy.workload.base import Workload
-from ycsbpy.workload.key_order import KeyOrder
-from ycsbpy.workload.table_override import copy_table_override
+from ycsbpy.workload.key_order import PerKeySequencer
+from ycsbpy.workload.table_override import copy_user_chosen_table_name
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
 __all__ = ["adapt_legacy_workload_plugin", "settings_of"]
 
-_ORIGINAL_WORKLOAD_API_NAMES = {
+_API_MEMBERS_IN_FIRST_RELEASE = {
     "table",
     "warnings",
     "batches",
@@ -42,7 +42,7 @@ _WORKLOAD_ATTRIBUTE_TYPES: Mapping[str, Any] = {
     "seed": Integral | None,
     "absent_share": Real,
     "kind_names": tuple | list,
-    "key_order": KeyOrder | None,
+    "key_order": PerKeySequencer | None,
     "native_source": OperationSource | None,
     "strict_data": IntegrityChecker | None,
 }
@@ -69,13 +69,11 @@ def adapt_legacy_workload_plugin(workload: Workload) -> Workload:
         return workload
     overridden = {name for name in _WORKLOAD_MEMBERS if getattr_static(workload, name) is not vars(Workload)[name]}
     usable = {
-        name
-        for name in overridden
-        if name in _ORIGINAL_WORKLOAD_API_NAMES or _member_matches_base_class_type(workload, name)
+        name for name in overridden if name in _API_MEMBERS_IN_FIRST_RELEASE or _is_compatible_override(workload, name)
     }
     if usable == overridden:
         return workload
-    forwarded = {name: _forwarding_property(workload, name) for name in usable}
+    forwarded = {name: _make_proxy_property(workload, name) for name in usable}
     proxy: Workload = type(type(workload).__name__, (Workload,), {**forwarded, "__module__": __name__})()
     return proxy
 
@@ -88,7 +86,7 @@ def settings_of(workload: Workload) -> WorkloadSettings | None:
     return settings
 
 
-def _member_matches_base_class_type(workload: Workload, name: str) -> bool:
+def _is_compatible_override(workload: Workload, name: str) -> bool:
     if name in _WORKLOAD_ATTRIBUTE_TYPES:
         return has_attribute_of_type(workload, name, _WORKLOAD_ATTRIBUTE_TYPES[name])
     if not overrides_method(workload, Workload, name):
@@ -104,9 +102,9 @@ def _is_defined_by_ycsbpy(defined: object) -> bool:
     return str(getattr(defined, "__module__", "")).startswith("ycsbpy.")
 
 
-def _forwarding_property(workload: Workload, name: str) -> property:
+def _make_proxy_property(workload: Workload, name: str) -> property:
     def copying(*arguments: int) -> Workload:
         method: Callable[..., Workload] = getattr(workload, name)
-        return adapt_legacy_workload_plugin(copy_table_override(workload, method(*arguments)))
+        return adapt_legacy_workload_plugin(copy_user_chosen_table_name(workload, method(*arguments)))
 
     return property(lambda _: copying if name in _METHODS_RETURNING_COPIES else getattr(workload, name))

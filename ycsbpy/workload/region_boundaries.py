@@ -16,7 +16,7 @@ __all__ = [
     "SCATTER_TIMEOUT_S",
     "check_supports_presplit",
     "region_boundaries",
-    "regions_for_size",
+    "region_count_for_table_size",
     "suggested_region_count",
 ]
 
@@ -38,10 +38,10 @@ def check_supports_presplit(workload: Workload) -> None:
 def suggested_region_count(workload: Workload, stores: int) -> int:
     """Return how many Regions to pre-split a table into: as many as its data would fill, but at least a few per
     store."""
-    return regions_for_size(workload.load_bytes(), stores)
+    return region_count_for_table_size(workload.load_bytes(), stores)
 
 
-def regions_for_size(table_bytes: int, stores: int) -> int:
+def region_count_for_table_size(table_bytes: int, stores: int) -> int:
     """Return how many Regions a table of this size would fill, but at least a few for each store."""
     size = -(-table_bytes // (OLD_TIKV_REGION_SIZE_MIB << 20))
     return min(MAX_PRE_SPLIT_REGIONS, max(size, _MIN_REGIONS_PER_STORE * stores))

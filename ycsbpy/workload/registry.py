@@ -29,10 +29,16 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Command
 
-__all__ = ["CLOSED_ECONOMY", "CORE_WORKLOAD_NAMES", "ConfigWithWorkload", "make_workload", "workload_names"]
+__all__ = [
+    "BANK_TRANSFER_WORKLOAD_NAME",
+    "CORE_WORKLOAD_NAMES",
+    "ConfigWithWorkload",
+    "make_workload",
+    "workload_names",
+]
 
 CORE_WORKLOAD_NAMES = ("core", "site.ycsb.workloads.CoreWorkload", "com.yahoo.ycsb.workloads.CoreWorkload")
-CLOSED_ECONOMY = "closedeconomy"
+BANK_TRANSFER_WORKLOAD_NAME = "closedeconomy"
 ENTRY_POINT_GROUP = "ycsbpy.workloads"
 
 
@@ -43,7 +49,7 @@ class ConfigWithWorkload(Config, ABC):
     def make_workload(self, seed: int) -> Workload: ...
 
     @abstractmethod
-    def table_properties(self) -> Sequence[str]:
+    def params_affecting_loaded_data(self) -> Sequence[str]:
         """Return the workload's parameters that determine what a load writes."""
 
     @abstractmethod
@@ -56,7 +62,7 @@ class ConfigWithWorkload(Config, ABC):
         ycsbpy versions."""
 
     @abstractmethod
-    def params_selecting_data_subset(self) -> Collection[str]:
+    def params_reducible_after_load(self) -> Collection[str]:
         """Return the workload's parameters that may be lower in a run than in the load, such as a number of
         warehouses."""
 
@@ -66,7 +72,7 @@ class ConfigWithWorkload(Config, ABC):
         them."""
 
     @abstractmethod
-    def list_load_and_unused_params(self) -> Mapping[str, list[str]]:
+    def group_params_by_usage(self) -> Mapping[str, list[str]]:
         """Classify the workload's parameters, so that reports can show which runs are comparable.
 
         The key ``load_parameters`` lists those that determine the loaded records, and ``unused_parameters`` those that
@@ -74,13 +80,13 @@ class ConfigWithWorkload(Config, ABC):
         """
 
     @abstractmethod
-    def for_command(self, command: Command) -> Config:
+    def with_defaults_for_command(self, command: Command) -> Config:
         """Return the configuration with the defaults for ``load`` or ``run`` applied."""
 
 
 def workload_names() -> list[str]:
     """Return the values accepted by the ``workload`` property, excluding YCSB's Java class names."""
-    return ["core", CLOSED_ECONOMY, *sorted(point.name for point in entry_points(group=ENTRY_POINT_GROUP))]
+    return ["core", BANK_TRANSFER_WORKLOAD_NAME, *sorted(point.name for point in entry_points(group=ENTRY_POINT_GROUP))]
 
 
 def make_workload(config: Config, seed: int) -> Workload:
@@ -93,7 +99,7 @@ def make_workload(config: Config, seed: int) -> Workload:
         from ycsbpy.workload.core import CoreWorkload
 
         return CoreWorkload.from_config(config, seed)
-    if name == CLOSED_ECONOMY:
+    if name == BANK_TRANSFER_WORKLOAD_NAME:
         from ycsbpy.workload.closed_economy import BankTransferWorkload
 
         return BankTransferWorkload.from_config(config, seed)

@@ -22,22 +22,28 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
 
-__all__ = ["copy_table_override", "instantiate_workload", "override_table", "table_warnings", "with_default_table"]
+__all__ = [
+    "copy_user_chosen_table_name",
+    "instantiate_workload",
+    "override_table",
+    "warnings_if_table_option_ignored",
+    "with_default_table",
+]
 
 _TABLE_OVERRIDE_ATTRIBUTE = "_ycsbpy_given_table"
 """The name of the attribute in which a workload object remembers the table that the user chose, as with ``--table``."""
 
 
 @dataclass(slots=True)
-class _SavedWorkloadTableName:
+class _TableNameOverride:
     """A reference-counted, temporary override of ``workload.table``. The original name is restored when the last
     benchmark that uses the workload ends."""
 
     original_table: str
-    active_calls: int = 0
+    reference_count: int = 0
 
 
-_workloads_in_use: dict[int, _SavedWorkloadTableName] = {}
+_overrides_by_workload_id: dict[int, _TableNameOverride] = {}
 """The table names to restore when the running benchmarks end, keyed by ``id(workload)``."""
 
 
@@ -48,8 +54,8 @@ def instantiate_workload(workload_class: type[Workload], config: Config, seed: i
     """
     workload = workload_class.from_config(config, seed)
     table = _effective_table(workload.table, config)
-    if table != workload.table and not _derives_table_from_config(workload_class, workload.table, config, seed):
-        _change_table(workload, table)
+    if table != workload.table and not _reads_table_name_from_config(workload_class, workload.table, config, seed):
+        _set_table_name(workload, table)
     return workload
 
 
@@ -59,30 +65,30 @@ def override_table(workload: Workload, config: Config) -> Iterator[None]:
 
     Raises ``UsageError`` if a concurrent call is using the object with another table.
     """
-    usage = _workloads_in_use.get(id(workload)) or _SavedWorkloadTableName(workload.table)
+    usage = _overrides_by_workload_id.get(id(workload)) or _TableNameOverride(workload.table)
     table = _effective_table(usage.original_table, config)
     if table != workload.table and not _is_table_attribute_read_only(workload):
-        if usage.active_calls:
+        if usage.reference_count:
             in_use = f"this {type(workload).__name__} runs on the table {printable(workload.table)} now"
             raise UsageError(f"workload: {in_use}; make another object for {printable(table)}")
-        _change_table(workload, table)
-    _workloads_in_use[id(workload)] = usage
-    usage.active_calls += 1
+        _set_table_name(workload, table)
+    _overrides_by_workload_id[id(workload)] = usage
+    usage.reference_count += 1
     try:
         yield
     finally:
-        usage.active_calls -= 1
-        if not usage.active_calls:
-            del _workloads_in_use[id(workload)]
+        usage.reference_count -= 1
+        if not usage.reference_count:
+            del _overrides_by_workload_id[id(workload)]
             if vars(workload).pop(_TABLE_OVERRIDE_ATTRIBUTE, None) is not None:
                 object.__setattr__(workload, "table", usage.original_table)
 
 
-def copy_table_override(original: Workload, copy: Workload) -> Workload:
+def copy_user_chosen_table_name(original: Workload, copy: Workload) -> Workload:
     """Point ``copy`` at the same user-chosen table (``--table``) as ``original``, if there is one, and return
     ``copy``."""
     if (table := getattr(original, _TABLE_OVERRIDE_ATTRIBUTE, None)) is not None:
-        _change_table(copy, table)
+        _set_table_name(copy, table)
     return copy
 
 
@@ -98,7 +104,7 @@ def with_default_table(config: Config, table: str, origin: str) -> Config:
     return replace(changed, settings={**changed.settings, "table": Setting(table, origin, Rank.FILE)})
 
 
-def table_warnings(workload: Workload, config: Config) -> list[str]:
+def warnings_if_table_option_ignored(workload: Workload, config: Config) -> list[str]:
     """Return a warning if the workload ignores the table that the user set."""
     if not config.was_set("table") or workload.table == config.text("table"):
         return []
@@ -125,7 +131,7 @@ def _effective_table(original_table: str, config: Config) -> str:
     return original_table
 
 
-def _derives_table_from_config(workload_class: type[Workload], table: str, config: Config, seed: int) -> bool:
+def _reads_table_name_from_config(workload_class: type[Workload], table: str, config: Config, seed: int) -> bool:
     """Whether the workload class derives its table from the ``table`` property, for example by adding a suffix."""
     if getattr_static(workload_class, "from_config") is vars(Workload)["from_config"]:
         return False
@@ -135,8 +141,8 @@ def _derives_table_from_config(workload_class: type[Workload], table: str, confi
         return True
 
 
-def _change_table(workload: Workload, table: str) -> None:
-    """Set the workload's table name. Does nothing if that attribute is read-only; ``table_warnings`` reports this
+def _set_table_name(workload: Workload, table: str) -> None:
+    """Set the workload's table name. Does nothing if that attribute is read-only; ``warnings_if_table_option_ignored`` reports this
     case."""
     with suppress(AttributeError):
         object.__setattr__(workload, "table", table)  # works on frozen dataclasses too

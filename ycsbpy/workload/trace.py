@@ -13,7 +13,7 @@ from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
 from ycsbpy.workload.base import Workload
-from ycsbpy.workload.key_order import KeyOrder
+from ycsbpy.workload.key_order import PerKeySequencer
 from ycsbpy.workload.trace_formats.json_lines import format_trace_line
 from ycsbpy.workload.trace_formats.reader import TraceReader
 from ycsbpy.workload.trace_formats.request import unpack_request_arguments
@@ -86,7 +86,7 @@ class ReplayWorkload(Workload):
     first field.
     """
 
-    key_order: KeyOrder
+    key_order: PerKeySequencer
 
     def __init__(
         self,
@@ -99,7 +99,7 @@ class ReplayWorkload(Workload):
     ) -> None:
         """Prepare the replay. ``as_text`` makes generated values printable, for databases that store only text."""
         self.table = config.text("table")
-        self.key_order = KeyOrder()
+        self.key_order = PerKeySequencer()
         self._store, self._operations, self._count = store, store.operations(), store.operation_count
         self._fields, self._field_length = field_names(config), config.integer("fieldlength")
         self._with_ttls, self._stream = with_ttls, stream
@@ -151,7 +151,7 @@ class ReplayWorkload(Workload):
             )
         return {OpKind.INSERT: lambda op: insert(self.table, op.key, op.values or {}, op.key_number or None)}
 
-    def _ycsbpy_check_driver(self, driver: DriverBase) -> None:
+    def _ycsbpy_check_driver_supported(self, driver: DriverBase) -> None:
         self.own_calls(driver, Phase.RUN)
 
     def _ycsbpy_set_value_seed(self, seed: int) -> None:

@@ -32,7 +32,7 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.report.files import write_whole
 from ycsbpy.report.storage.overwrite_checks import check_no_overwrites, check_outputs_safe_to_write, list_report_files
 from ycsbpy.wording import format_count, format_rate, format_seconds
-from ycsbpy.workload.explain import HOT_KEY_COUNT, OLD_TIKV_REGION_SIZE_MIB, REGION_MIB, Explanation
+from ycsbpy.workload.explain import HOT_KEY_COUNT, OLD_TIKV_REGION_SIZE_MIB, REGION_MIB, WorkloadEstimates
 from ycsbpy.workload.region_boundaries import DEFAULT_STORE_COUNT, region_boundaries, suggested_region_count
 
 if TYPE_CHECKING:
@@ -104,7 +104,7 @@ def print_explanation(jobs: dict[Command, Job | UsageError], arguments: BenchArg
     for warning in dict.fromkeys(line for job in usable for line in job.warnings):
         echo.notify(f"warning: {warning}")
     plan = workload.explanation()
-    if not isinstance(plan, Explanation):
+    if not isinstance(plan, WorkloadEstimates):
         if arguments.json_file:
             raise NotSupportedError("--json: this workload is explained only as text")
         echo.print_result("\n".join(_format_job(name, job) for name, job in jobs.items()))
@@ -148,7 +148,7 @@ def _targets_tikv(job: Job) -> bool:
     return job.database == DATABASE_TIKV or capabilities_of(driver_class(job.database)).needs_tikv
 
 
-def _format_record_sizes(plan: Explanation, *, has_regions: bool) -> list[str]:
+def _format_record_sizes(plan: WorkloadEstimates, *, has_regions: bool) -> list[str]:
     lines = [f"records  {plan.records:,}, first key {plan.key_example or 'none'}"]
     if plan.records:
         record_bytes = plan.key_bytes + plan.row_bytes
@@ -208,7 +208,7 @@ def _format_job(name: str, job: Job | UsageError) -> str:
     return f"{name:<8} {count} by {clients}, {pace}{limit}"
 
 
-def _format_operation_mix(plan: Explanation) -> list[str]:
+def _format_operation_mix(plan: WorkloadEstimates) -> list[str]:
     if not plan.drawn:
         return []
     mix = ", ".join(f"{kind.lower().replace('_', '-')} {fraction:.1%}" for kind, fraction in plan.mix.items())

@@ -24,7 +24,7 @@ from ycsbpy.workload.region_boundaries import (
     SCATTER_TIMEOUT_S,
     check_supports_presplit,
     region_boundaries,
-    regions_for_size,
+    region_count_for_table_size,
     suggested_region_count,
 )
 
@@ -101,7 +101,9 @@ async def _split_scenario_tables(job: Job, driver: MysqlDriver, key_ranges: Mapp
     splits, planned_regions, stores = {}, 0, await _count_stores(driver)
     for table, limits in key_ranges.items():
         keys = math.prod(limits)
-        suggested = min(regions_for_size(keys * _ESTIMATED_ROW_BYTES, stores), MAX_PRE_SPLIT_REGIONS // len(key_ranges))
+        suggested = min(
+            region_count_for_table_size(keys * _ESTIMATED_ROW_BYTES, stores), MAX_PRE_SPLIT_REGIONS // len(key_ranges)
+        )
         parts = min(job.settings.pre_split or suggested, keys)
         points = ", ".join(_nth_primary_key_sql(part * keys // parts, limits) for part in range(1, parts))
         splits[table] = [f"BY {points}"] if points else []

@@ -19,7 +19,7 @@ from ycsbpy.tables.progress.inserts import resolve_unacknowledged_inserts, resto
 from ycsbpy.tables.records.lookup import first_existing_record, first_unused_record, records_exist
 from ycsbpy.wording import format_count
 from ycsbpy.workload.core import CoreWorkload, initial_record_range, possibly_missing_records, with_record_range
-from ycsbpy.workload.gaps import RecordGaps
+from ycsbpy.workload.gaps import MissingRecordRanges
 from ycsbpy.workload.registry import make_workload
 
 if TYPE_CHECKING:
@@ -59,7 +59,9 @@ def _is_record_range_set_by_user(config: Config) -> bool:
     return is_set_by_user(config, "insertstart") or is_set_by_user(config, "insertcount")
 
 
-def _no_records_error(table: Table | None, deleted: DeletedRanges, wanted: range, gaps: RecordGaps) -> RunError:
+def _no_records_error(
+    table: Table | None, deleted: DeletedRanges, wanted: range, gaps: MissingRecordRanges
+) -> RunError:
     if gaps:
         reason = _format_unacknowledged_inserts(gaps)
     elif not deleted:
@@ -71,7 +73,7 @@ def _no_records_error(table: Table | None, deleted: DeletedRanges, wanted: range
     return RunError(f"{table or 'the table'} has none of the records to work on: {reason}; load it first")
 
 
-def _format_unacknowledged_inserts(gaps: RecordGaps) -> str:
+def _format_unacknowledged_inserts(gaps: MissingRecordRanges) -> str:
     """Return a message about the records skipped because of unacknowledged inserts; empty if there are none."""
     if not gaps:
         return ""
@@ -178,7 +180,7 @@ class RecordsToVerify:
     config_per_record_range: Sequence[Config]
     skipped_records_message: str = ""
     suggests_data_loss: bool = False
-    unacknowledged_inserts: RecordGaps = field(default_factory=RecordGaps)
+    unacknowledged_inserts: MissingRecordRanges = field(default_factory=MissingRecordRanges)
 
 
 async def find_records_to_verify(
@@ -205,7 +207,7 @@ async def find_records_to_verify(
             deleted.undeleted_subranges(await _record_range_after_deletes(driver, workload, deleted)),
             deleted.describe_unconfirmed_deletes(),
         )
-    gaps = RecordGaps()
+    gaps = MissingRecordRanges()
     for part in parts:
         gaps |= await resolve_unacknowledged_inserts(driver, workload, part, notify=notify)
     if not (parts := [part for part in parts if gaps.count_records_outside_gaps(part)]):

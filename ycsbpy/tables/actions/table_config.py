@@ -68,7 +68,7 @@ def fill_config_from_interrupted_load(table: Table, config: Config) -> Config:
     created = CreatedObjects.parse(table.metadata.get(CREATED_OBJECTS_KEY, ""), table.name)
     if created is None or not isinstance(config, ConfigWithWorkload):
         return config
-    known = {"recordcount", *config.table_properties()}  # a database must not set other properties
+    known = {"recordcount", *config.params_affecting_loaded_data()}  # a database must not set other properties
     for name, text in created.properties_for_resume.items():
         if name in known and not is_set_by_user(config, name):
             config = config.with_value(name, text, "the interrupted load")

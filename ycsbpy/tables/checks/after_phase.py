@@ -93,7 +93,7 @@ def _count_ops_on_uninserted_records(workload: CoreWorkload) -> int:
     """
     results = insert_tracker(workload)
     results.fetch_insert_results()
-    passed_gaps = results.unacked_ranges_of_this_job().clip_to_range(range(next_record_to_delete(workload)))
+    passed_gaps = results.unacked_inserts_of_this_job().clip_to_range(range(next_record_to_delete(workload)))
     return workload.source.missing_record_access_count + sum(gap.max_missing_record_count for gap in passed_gaps)
 
 

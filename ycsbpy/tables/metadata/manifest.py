@@ -17,7 +17,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import PropertyError
 from ycsbpy.formats import VersionedFormat
 from ycsbpy.version import __version__
-from ycsbpy.workload.registry import CLOSED_ECONOMY, CORE_WORKLOAD_NAMES, ConfigWithWorkload
+from ycsbpy.workload.registry import BANK_TRANSFER_WORKLOAD_NAME, CORE_WORKLOAD_NAMES, ConfigWithWorkload
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping
@@ -74,7 +74,7 @@ _LOAD_ONLY_PROPERTIES = ("minfieldlength", "fieldlengthhistogram", "value.compre
 _KEY_LENGTH_DEFAULTS = {"minkeylength": "0", "maxkeylength": "0", "keylengthdistribution": "uniform"}
 """The key length properties and their defaults. Only non-default values are saved in a table's metadata."""
 
-_BUILT_IN_WORKLOADS = ("", "core", CLOSED_ECONOMY)
+_BUILT_IN_WORKLOADS = ("", "core", BANK_TRANSFER_WORKLOAD_NAME)
 
 
 def manifest_properties(config: Config) -> dict[str, str]:
@@ -107,7 +107,7 @@ def with_legacy_secret_masking(manifest: Mapping[str, str]) -> dict[str, str]:
 
 def _parameters_affecting_load(config: Config) -> list[str]:
     """Return the names of the scenario parameters that affect the load, excluding secrets."""
-    names = config.table_properties() if isinstance(config, ConfigWithWorkload) else ()
+    names = config.params_affecting_loaded_data() if isinstance(config, ConfigWithWorkload) else ()
     everything = config.everything() if names else {}
     return [name for name in sorted(names) if MASK not in everything[name]]
 
@@ -122,7 +122,7 @@ def _parameters_affecting_ddl(config: Config) -> list[str]:
 def _secret_fingerprints(config: Config) -> dict[str, str]:
     """Return a hash of each secret setting that affects the loaded data. The hashes are saved in place of the
     secrets."""
-    parameters = config.table_properties() if isinstance(config, ConfigWithWorkload) else ()
+    parameters = config.params_affecting_loaded_data() if isinstance(config, ConfigWithWorkload) else ()
     everything = config.everything()
     return {
         name: _fingerprint_secret_property(config, name)
@@ -299,7 +299,7 @@ class Manifest:
     def settings_selecting_data_subset(self, config: Config) -> dict[str, str]:
         """Return the size parameters that the user has set below their loaded values, such as ``warehouses=2`` after a
         load of 10. The run then uses only part of the data."""
-        names = config.params_selecting_data_subset() if isinstance(config, ConfigWithWorkload) else ()
+        names = config.params_reducible_after_load() if isinstance(config, ConfigWithWorkload) else ()
         loaded = {name: int(text) for name, text in self.properties.items() if name in names and text.isdecimal()}
         lower = (name for name in loaded if is_set_by_user(config, name) and config.integer(name) < loaded[name])
         return {name: str(config.integer(name)) for name in lower}

@@ -26,7 +26,7 @@ from ycsbpy.tables.heartbeat import call_every_second
 from ycsbpy.tables.metadata.manifest import INSERTS_METADATA_KEY
 from ycsbpy.tables.records.lookup import estimate_missing_fraction, first_unused_record, records_exist
 from ycsbpy.workload.core import CoreWorkload, initial_record_range, insert_tracker, reset_insert_tracking
-from ycsbpy.workload.gaps import RecordGap, RecordGaps
+from ycsbpy.workload.gaps import MissingRecordRange, MissingRecordRanges
 from ycsbpy.workload.insert_tracker import MAX_MISSING_RECORD_RANGES, InsertSequenceSettings
 
 if TYPE_CHECKING:
@@ -78,7 +78,7 @@ class _ShardInsertState(NamedTuple):
     """
 
     shard: int
-    unacknowledged_ranges: RecordGaps
+    unacknowledged_ranges: MissingRecordRanges
     end_of_acknowledged_records: int
     first_pending_insert: _FirstPendingInsert | None
 
@@ -97,7 +97,7 @@ def _serialize_shard_state(entry: _ShardInsertState) -> str:
     be missing.
     """
     gaps, previous_stop = [], 0
-    for gap in entry.unacknowledged_ranges.merge_to_max_gap_count(MAX_MISSING_RECORD_RANGES):
+    for gap in entry.unacknowledged_ranges.merge_closest_ranges(MAX_MISSING_RECORD_RANGES):
         numbers = [gap.start - previous_stop, len(gap.records)]
         gaps.append(numbers if gap.has_only_unacked_inserts else [*numbers, gap.max_missing_record_count])
         previous_stop = gap.stop
@@ -121,9 +121,11 @@ def _parse_shard_state(shard: int, stored: dict[str, Any]) -> _ShardInsertState:
         start = stop + _parse_record_number(distance)
         stop = _parse_record_number(start + _parse_record_number(length))
         if max_missing:
-            gaps.append(RecordGap(start, stop, _parse_record_number(max_missing[0]), has_only_unacked_inserts=False))
+            gaps.append(
+                MissingRecordRange(start, stop, _parse_record_number(max_missing[0]), has_only_unacked_inserts=False)
+            )
         else:
-            gaps.append(RecordGap.from_range(range(start, stop)))
+            gaps.append(MissingRecordRange.from_range(range(start, stop)))
     pending = None
     if (members := stored["rest"]) is not None:
         numbering = InsertSequenceSettings(*(members["numbering"][name] for name in InsertSequenceSettings._fields))
@@ -133,7 +135,7 @@ def _parse_shard_state(shard: int, stored: dict[str, Any]) -> _ShardInsertState:
             bool(members["may_be_sent"]),
             numbering,
         )
-    return _ShardInsertState(shard, RecordGaps.coalesce(gaps), _parse_record_number(stored["end"]), pending)
+    return _ShardInsertState(shard, MissingRecordRanges.coalesce(gaps), _parse_record_number(stored["end"]), pending)
 
 
 def _parse_record_number(value: object) -> int:
@@ -155,19 +157,19 @@ def _read_shard_states(table: Table) -> list[_ShardInsertState]:
 
 def _collect_unacknowledged_ranges(
     entries: Iterable[_ShardInsertState], workload: CoreWorkload, end: int
-) -> RecordGaps:
+) -> MissingRecordRanges:
     """Return the ranges of record numbers below ``end`` whose inserts failed or never finished, combined over all
     processes of earlier runs."""
-    gaps: list[RecordGap] = []
+    gaps: list[MissingRecordRange] = []
     for entry in entries:
         gaps += entry.unacknowledged_ranges
         if entry.first_pending_insert is not None and entry.first_pending_insert.record < end:
             is_exact = not entry.first_pending_insert.may_be_sent
             gaps += (
-                RecordGap.from_range(records, is_exact=is_exact)
+                MissingRecordRange.from_range(records, is_exact=is_exact)
                 for records in _pending_insert_ranges(entry.first_pending_insert, workload, end)
             )
-    return RecordGaps.coalesce(gaps).clip_to_range(range(end))
+    return MissingRecordRanges.coalesce(gaps).clip_to_range(range(end))
 
 
 def _pending_insert_ranges(pending: _FirstPendingInsert, workload: CoreWorkload, end: int) -> list[range]:
@@ -203,7 +205,7 @@ async def restore_insert_tracking_state(
 ) -> None:
     """Make ``workload`` aware of the inserts that earlier runs sent without getting an acknowledgement, so that their
     records are not expected to exist."""
-    reset_insert_tracking(workload, RecordGaps(), 0)
+    reset_insert_tracking(workload, MissingRecordRanges(), 0)
     if table is None or not (entries := _read_shard_states(table)):
         return
     loaded = 0 if table.manifest is None else table.manifest.total_records  # a load has filled the gaps below
@@ -228,7 +230,7 @@ async def resolve_unacknowledged_inserts(
     records: range,
     max_reads: int = MAX_RECORDS_OR_OPERATIONS,
     notify: Callable[[str], None] = lambda _: None,
-) -> RecordGaps:
+) -> MissingRecordRanges:
     """Return the ranges within ``records`` that readers must skip, because their inserts were never acknowledged.
 
     For some ranges, only the number of failed inserts was saved. Those ranges are read to find the missing records. If
@@ -236,7 +238,7 @@ async def resolve_unacknowledged_inserts(
     """
     known = insert_tracker(workload).possibly_missing_records().clip_to_range(records)
     all_reads = min(max_reads, known.record_count - known.gaps_with_no_acked_inserts().record_count)
-    gaps: list[RecordGap] = []
+    gaps: list[MissingRecordRange] = []
     reads, last_progress_s = 0, time.monotonic()
     for gap in known:
         if gap.has_only_unacked_inserts:
@@ -253,12 +255,12 @@ async def resolve_unacknowledged_inserts(
             if time.monotonic() > last_progress_s + _PROGRESS_INTERVAL_S:
                 notify(f"looking for the records in doubt: {reads:,} of {all_reads:,} read")
                 last_progress_s = time.monotonic()
-        gaps.append(RecordGap.from_range(range(gap.start + len(to_read), gap.stop), is_exact=False))
-    return RecordGaps.coalesce(gaps)
+        gaps.append(MissingRecordRange.from_range(range(gap.start + len(to_read), gap.stop), is_exact=False))
+    return MissingRecordRanges.coalesce(gaps)
 
 
-def _add_record_to_gaps(gaps: list[RecordGap], number: int) -> None:
-    gap = RecordGap.from_range(range(number, number + 1))
+def _add_record_to_gaps(gaps: list[MissingRecordRange], number: int) -> None:
+    gap = MissingRecordRange.from_range(range(number, number + 1))
     if gaps and gaps[-1].has_only_unacked_inserts and gaps[-1].stop == number:
         gap = gaps.pop().merge_with(gap)
     gaps.append(gap)
@@ -268,7 +270,7 @@ class _InsertTracker:
     """Saves in the database which of this process's inserts were not acknowledged. The saved list also includes the
     unacknowledged inserts of earlier runs."""
 
-    def __init__(self, table: Table, workload: CoreWorkload, inherited: RecordGaps, end: int) -> None:
+    def __init__(self, table: Table, workload: CoreWorkload, inherited: MissingRecordRanges, end: int) -> None:
         self._table, self._results = table, insert_tracker(workload)
         self._inherited_gaps, self._end = inherited, end
         self._name = _metadata_key(workload.settings.shard)
@@ -276,7 +278,7 @@ class _InsertTracker:
     def _build_shard_state(self, *, has_ended: bool) -> _ShardInsertState:
         results = self._results
         results.fetch_insert_results()
-        self._inherited_gaps = results.exclude_reinserted(self._inherited_gaps)
+        self._inherited_gaps = results.exclude_reinserted_records(self._inherited_gaps)
         may_be_sent = not has_ended or results.finished_inserts < results.source.issued_insert_count
         pending = None
         if may_be_sent or results.numbering.shards > 1:
@@ -288,7 +290,7 @@ class _InsertTracker:
             )
         return _ShardInsertState(
             results.numbering.shard,
-            self._inherited_gaps | results.unacked_ranges_of_this_job(),
+            self._inherited_gaps | results.unacked_inserts_of_this_job(),
             max(self._end, results.end),
             pending,
         )

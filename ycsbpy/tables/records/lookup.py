@@ -22,7 +22,7 @@ from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.ops import Outcome
 from ycsbpy.runner.blocking import run_to_completion
 from ycsbpy.workload.core import CoreWorkload, insert_tracker, possibly_missing_records
-from ycsbpy.workload.gaps import RecordGaps
+from ycsbpy.workload.gaps import MissingRecordRanges
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable
@@ -159,7 +159,9 @@ async def estimate_missing_fraction(
     ``include_gaps`` is set. Raises ``ClusterError`` if a read fails.
     """
     gaps = (
-        RecordGaps() if include_gaps or numbers.step != 1 else possibly_missing_records(workload).clip_to_range(numbers)
+        MissingRecordRanges()
+        if include_gaps or numbers.step != 1
+        else possibly_missing_records(workload).clip_to_range(numbers)
     )
     count = gaps.count_records_outside_gaps(numbers)
     offsets = {(count - 1) * step // (size - 1) for step in range(size) if count}

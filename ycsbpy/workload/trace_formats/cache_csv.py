@@ -60,7 +60,7 @@ _KIND_BY_COMMAND = {
     "delete": int(OpKind.DELETE),
 }
 _MAX_OP_COUNT = 1_000_000
-_MAX_CACHED_CELLS, _MAX_CACHED_CELL_LENGTH = 4096, 32
+_MAX_PARSE_CACHE_ENTRIES, _MAX_CACHED_CELL_LENGTH = 4096, 32
 _Number = TypeVar("_Number")
 _KEY_PADDING_BYTE = b"."
 """The byte that pads a key to the key size given in the trace.
@@ -162,7 +162,7 @@ class _MemoizingColumnParser(dict[str, _Number]):
 
     def __missing__(self, cell: str) -> _Number:
         number = self._parse(cell)
-        if len(self) == _MAX_CACHED_CELLS:
+        if len(self) == _MAX_PARSE_CACHE_ENTRIES:
             self.clear()
         if len(cell) <= _MAX_CACHED_CELL_LENGTH:
             self[cell] = number
