@@ -69,7 +69,7 @@ int main(int count, char** arguments) {
         for (std::size_t i = 0; i != kBlock; i += group) {
             reader.find(std::span(keys).subspan(i, group), holders);
             for (const tikv::CachedRegion* const region : holders) {
-                seen += static_cast<unsigned char>(region->context().back());
+                seen += static_cast<unsigned char>(region->rpc_context().back());
             }
         }
         costs.push_back((cpu_ns() - before) / kBlock);

@@ -288,11 +288,11 @@ cdef class NativeTableAccess:
         copy.operation = kind
         return copy
 
-    def get(self, key, *, to_write=False):
+    def get(self, key, *, for_update=False):
         require_bytes(key, "key")
         return self.send(self.build_get_call(CallKind.get, key))
 
-    def get_many(self, keys, *, to_write=False):
+    def get_many(self, keys, *, for_update=False):
         return self.send(self.build_multi_get_call(CallKind.get, validate_keys(keys), {}))
 
     def scan(self, start, end, count, *, bint reverse=False, bint keys_only=False):
@@ -428,7 +428,7 @@ cdef class Transaction:
     cdef InteractiveTxnState state
     cdef dict writes  # buffered values by key; None deletes the key
     cdef dict locked  # values of the locked keys; None if the key is absent
-    cdef object local_values  # written and locked values as `WriteOverlay`; None until a scan needs them
+    cdef object local_values  # written and locked values as `UncommittedWrites`; None until a scan needs them
     cdef list waiting  # calls queued behind a state-changing call; None if there is no such call
     cdef object failure  # if set, the transaction can only be rolled back
     cdef bint has_ended
@@ -439,14 +439,14 @@ cdef class Transaction:
         self.writes = {}
         self.locked = {}
 
-    def get(self, key, *, bint to_write=False):
+    def get(self, key, *, bint for_update=False):
         self.check_open()
         require_bytes(key, "key")
         if self.is_key_written_or_locked(key):
             return make_completed_call(self.locally_cached_value(key))
-        return self.send(self.access.build_get_call(self.call_kind_for_read(to_write), key))
+        return self.send(self.access.build_get_call(self.call_kind_for_read(for_update), key))
 
-    def get_many(self, keys, *, bint to_write=False):
+    def get_many(self, keys, *, bint for_update=False):
         self.check_open()
         local_values, others = {}, []
         for key in validate_keys(keys):
@@ -454,7 +454,7 @@ cdef class Transaction:
                 others.append(key)
             elif (value := self.locally_cached_value(key)) is not None:
                 local_values[key] = value
-        return self.send(self.access.build_multi_get_call(self.call_kind_for_read(to_write), others, local_values))
+        return self.send(self.access.build_multi_get_call(self.call_kind_for_read(for_update), others, local_values))
 
     def scan(self, start, end, count, *, bint reverse=False, bint keys_only=False):
         if not self.writes and not self.locked:
@@ -463,7 +463,7 @@ cdef class Transaction:
         require_bytes(start, "key")
         require_bytes(end, "key")
         if self.local_values is None:
-            self.local_values = self.access.caller.contract.WriteOverlay()
+            self.local_values = self.access.caller.contract.UncommittedWrites()
             self.local_values.update(self.locked | self.writes)
         return self.local_values.scan(self._scan_on_server, start, end, count, reverse=reverse, keys_only=keys_only)
 
@@ -524,8 +524,8 @@ cdef class Transaction:
     cdef object locally_cached_value(self, key):
         return self.writes[key] if key in self.writes else self.locked[key]
 
-    cdef CallKind call_kind_for_read(self, bint to_write) noexcept:
-        return CallKind.lock if to_write and self.state.is_pessimistic else CallKind.get
+    cdef CallKind call_kind_for_read(self, bint for_update) noexcept:
+        return CallKind.lock if for_update and self.state.is_pessimistic else CallKind.get
 
     cdef release_locks(self):
         if self.state.is_pessimistic:

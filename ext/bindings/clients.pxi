@@ -23,7 +23,7 @@ cdef class OperationDispenserBase:
     cdef object _late_start_ns
 
     def __init__(self, count, schedule, deadline_ns, shard, str catch_up not None):
-        self.count = count
+        self.max_operations = count
         self.shard = shard
         self.schedule = schedule
         self.deadline_ns = deadline_ns

@@ -211,7 +211,7 @@ cdef extern from "common/generators/row_codec.hpp" namespace "ycsbpy::row" nogil
         const unsigned char* data()
         size_t size()
 
-    cdef cppclass RowField "ycsbpy::row::Field":
+    cdef cppclass RowField "ycsbpy::row::DecodedField":
         int64_t column
         ByteSpan value
 

@@ -89,4 +89,4 @@ cdef extern from "common/recording/recorder.hpp" namespace "ycsbpy" nogil:
         void record_unsent_operation(size_t, int64_t, int64_t) except +
         void flush_samples() except +
         unique_ptr[HdrCounts] take_histogram(size_t, size_t, bool)
-        uint64_t recorded()
+        uint64_t operation_count()

@@ -128,11 +128,11 @@ cdef class DbHandleBase:
         self._session = calls
 
     def get(self, key, *, lock=True):
-        return self.track_key_value_call("db.get", self._session.get(key, to_write=lock), VALUE, key, 0)
+        return self.track_key_value_call("db.get", self._session.get(key, for_update=lock), VALUE, key, 0)
 
     def get_many(self, keys, *, lock=True):
         keys = tuple(keys)
-        return self.track_key_value_call("db.get_many", self._session.get_many(keys, to_write=lock), VALUES, keys, 0)
+        return self.track_key_value_call("db.get_many", self._session.get_many(keys, for_update=lock), VALUES, keys, 0)
 
     def put(self, key, value, *, ttl=None):
         return self.track_key_value_call(

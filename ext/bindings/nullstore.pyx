@@ -67,7 +67,9 @@ cdef class FakeTikvStores:
         self.require_native().stop()
 
     def merge_latencies_into(self, recorder):
-        cdef CxxLatencyRecorder* into = <CxxLatencyRecorder*> PyCapsule_GetPointer(recorder._cpp_pointer_capsule(), "ycsbpy.Recorder")
+        cdef CxxLatencyRecorder* into = <CxxLatencyRecorder*> PyCapsule_GetPointer(
+            recorder._cpp_pointer_capsule(), "ycsbpy.Recorder"
+        )
         self.require_native().merge_latencies_into(dereference(into))
 
     def traffic_counters(self):

@@ -65,7 +65,9 @@ cdef class OperationQueue:
         self._is_plain_name, self._unsupported_batch_reason = (
             record_constraints.is_supported_field_name, record_constraints.unsupported_batch_reason
         )
-        self._names_in_values, self._text_values = record_constraints.stores_field_names, record_constraints.needs_utf8_values
+        self._names_in_values, self._text_values = (
+            record_constraints.stores_field_names, record_constraints.needs_utf8_values
+        )
         self._text_keys, self._scans = not limits.any_bytes, limits.scans
         self._record_bytes = limits.record_bytes or 1 << 30
         self._has_ttls, self._due_ns = has_ttls, due_ns

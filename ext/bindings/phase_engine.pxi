@@ -120,13 +120,17 @@ cdef class LoadGeneratorBase:
         return {one.first.decode(): one.second for one in counts}
 
     def merge_latencies_into(self, recorder):
-        cdef CxxLatencyRecorder* into = <CxxLatencyRecorder*> PyCapsule_GetPointer(recorder._cpp_pointer_capsule(), "ycsbpy.Recorder")
+        cdef CxxLatencyRecorder* into = <CxxLatencyRecorder*> PyCapsule_GetPointer(
+            recorder._cpp_pointer_capsule(), "ycsbpy.Recorder"
+        )
         cdef CxxLoadGeneratorBase* engine = self.require_engine()
         with nogil:  # an engine thread may wait for the writer of samples, which needs the GIL
             engine.merge_into(dereference(into))
 
     def merge_rmw_latencies_into(self, recorder):
-        cdef CxxLatencyRecorder* into = <CxxLatencyRecorder*> PyCapsule_GetPointer(recorder._cpp_pointer_capsule(), "ycsbpy.Recorder")
+        cdef CxxLatencyRecorder* into = <CxxLatencyRecorder*> PyCapsule_GetPointer(
+            recorder._cpp_pointer_capsule(), "ycsbpy.Recorder"
+        )
         cdef CxxLoadGeneratorBase* engine = self.require_engine()
         with nogil:
             engine.merge_rmw_latencies_into(dereference(into))

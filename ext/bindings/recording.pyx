@@ -408,4 +408,4 @@ cdef class LatencyRecorder:
 
     @property
     def operation_count(self):
-        return dereference(self._recorder).recorded()
+        return dereference(self._recorder).operation_count()

@@ -19,7 +19,7 @@ cdef extern from "Python.h":
     void PyObject_GC_UnTrack(void*)
 
 
-cdef enum:  # `StatementEffect` in ycsbpy/databases/sql/statements/parsing.py
+cdef enum:  # `SqlStatementCategory` in ycsbpy/databases/sql/statements/parsing.py
     READS
     WRITES
     CONTROLS_TRANSACTION
@@ -156,7 +156,9 @@ cdef class SqlChannel(DatabaseChannel):
             return request.fail(self.errors.make_connection_lost_error("connection_lost", self.problem, True))
         if request.is_done:  # it was cancelled
             return request.fail(request.error)
-        if request.txn_error_state is not None and not codec.reply.is_in_transaction and statement.effect != CONTROLS_TRANSACTION:
+        if (
+            request.txn_error_state is not None and not codec.reply.is_in_transaction and statement.effect != CONTROLS_TRANSACTION
+        ):
             return request.fail(self.errors.make_transaction_ended_error())
         self.current = request
         self.was_in_transaction = codec.reply.is_in_transaction
@@ -165,10 +167,10 @@ cdef class SqlChannel(DatabaseChannel):
         if request.assign_parameter_types():
             return self.send_current_statement()
         self.cannot_commit = True
-        if statement.types is None or statement.types.lookup is None:
+        if statement.parameter_types is None or statement.parameter_types.lookup is None:
             self.look_up_parameter_types()
         else:
-            self.wait_for_type_lookup(statement.types)
+            self.wait_for_type_lookup(statement.parameter_types)
 
     cdef wait_for_type_lookup(self, types):
         """Delay the current statement while another connection asks the server for the SQL types of its parameters."""
@@ -188,7 +190,7 @@ cdef class SqlChannel(DatabaseChannel):
             self.look_up_parameter_types()
 
     cdef look_up_parameter_types(self):
-        types = self.current.statement.types
+        types = self.current.statement.parameter_types
         if types is not None and types.lookup is None:
             self.lookup = types.lookup = self.loop.create_future()
         self.type_queries = self.current.make_type_lookup_queries(self.was_in_transaction)
@@ -197,7 +199,7 @@ cdef class SqlChannel(DatabaseChannel):
     cdef end_type_lookup(self):
         if self.lookup is not None:
             self.lookup.set_result(None)
-            self.lookup = self.current.statement.types.lookup = None
+            self.lookup = self.current.statement.parameter_types.lookup = None
 
     cdef send_current_statement(self):
         cdef StatementCodec* codec = self.codec.get()
@@ -311,7 +313,7 @@ cdef class SqlChannel(DatabaseChannel):
     cdef Rows build_result(self, SqlRequest request, Reply* reply):
         cdef Rows rows = decode_result_rows(reply, request.origin.skips_row_decoding)
         cdef int effect = request.statement.effect
-        if request.statement.returns_changed and reply.rows != 0:  # MariaDB does not count them with RETURNING
+        if request.statement.returns_modified_rows and reply.rows != 0:  # MariaDB does not count them with RETURNING
             rows.changed = reply.rows
         rows._is_query = effect == READS and reply.columns != 0
         rows._bytes_written = request.size if rows.changed != 0 else 0

@@ -21,9 +21,9 @@ cdef enum:  # `ValueKind` in ycsbpy/databases/sql/statements/values.py
     KIND_INTEGER
     KIND_LARGE_INTEGER
     KIND_FLOAT
-    KIND_WHOLE_FLOAT
+    KIND_INTEGER_VALUED_FLOAT
     KIND_DECIMAL
-    KIND_WHOLE_DECIMAL
+    KIND_INTEGER_VALUED_DECIMAL
     KIND_TEXT
     KIND_BYTES
     KIND_DATETIME = 12
@@ -55,10 +55,10 @@ cdef class SqlStatement:
     cdef StatementCounter counts
     cdef uint64_t id
     cdef Py_ssize_t placeholder_count
-    cdef vector[Py_ssize_t] order
-    cdef bint returns_changed
+    cdef vector[Py_ssize_t] parameter_order
+    cdef bint returns_modified_rows
     cdef object plain_value
-    cdef readonly object types
+    cdef readonly object parameter_types
     cdef list chosen_types  # cached `types.chosen`
     cdef vector[Py_ssize_t] origins
     cdef readonly object rewriter
@@ -68,25 +68,25 @@ cdef class SqlStatement:
     cdef object loop  # cached, because asyncio makes a system call to find it
 
     def __cinit__(
-        self, *, bytes text not None, uint64_t id, int effect, order, bint returns_changed, plain_value,
-        StatementCounter counts not None, types=None, origins=(), rewriter=None, bint is_uncached=False,
+        self, *, bytes text not None, uint64_t id, int effect, parameter_order, bint returns_modified_rows, plain_value,
+        StatementCounter counts not None, parameter_types=None, origins=(), rewriter=None, bint is_uncached=False,
     ):
         self.loop = _asyncio.get_running_loop()
         self.counts = counts
         self.text = text
         self.id = id
         self.effect = effect
-        self.order = order
-        self.placeholder_count = max(order, default=-1) + 1
-        self.returns_changed = returns_changed
+        self.parameter_order = parameter_order
+        self.placeholder_count = max(parameter_order, default=-1) + 1
+        self.returns_modified_rows = returns_modified_rows
         self.plain_value = plain_value
-        self.types = types
+        self.parameter_types = parameter_types
         self.origins = origins
         self.rewriter = rewriter
         self.is_uncached = is_uncached
-        if types is not None:
-            self.chosen_types = types.chosen
-            if self.origins.size() != self.order.size():
+        if parameter_types is not None:
+            self.chosen_types = parameter_types.chosen
+            if self.origins.size() != self.parameter_order.size():
                 raise ValueError("each parameter needs an origin")
 
     cdef SqlRequest request(self, tuple values, int64_t timeout_ns, TransactionErrorState txn_error_state):
@@ -115,9 +115,9 @@ cdef class SqlStatement:
         request.txn_error_state = txn_error_state
         request.values = values
         request.size = len(self.text)
-        request.parameters.resize(self.order.size())
-        for position in range(self.order.size()):
-            request.set_parameter(&request.parameters[position], values[self.order[position]])
+        request.parameters.resize(self.parameter_order.size())
+        for position in range(self.parameter_order.size()):
+            request.set_parameter(&request.parameters[position], values[self.parameter_order[position]])
         return request
 
 
@@ -160,7 +160,7 @@ cdef class SqlRequest(_Future):
         elif kind is float:
             parameter.type = Type.real
             parameter.real = value
-            parameter.kind = KIND_WHOLE_FLOAT if is_exact_int64(parameter.real) else KIND_FLOAT
+            parameter.kind = KIND_INTEGER_VALUED_FLOAT if is_exact_int64(parameter.real) else KIND_FLOAT
         elif kind is bool:
             parameter.type = Type.boolean
             parameter.integer = value
@@ -172,7 +172,7 @@ cdef class SqlRequest(_Future):
             self.set_text_parameter(parameter, self.retain_reference(digits))
             parameter.type = Type.decimal
             is_integer = len(digits) <= MAX_INT64_DIGITS and "." not in digits and digits.lstrip("-").isdigit()
-            parameter.kind = KIND_WHOLE_DECIMAL if is_integer else KIND_DECIMAL
+            parameter.kind = KIND_INTEGER_VALUED_DECIMAL if is_integer else KIND_DECIMAL
         elif is_naive_datetime(value):
             self.set_text_parameter(parameter, self.retain_reference(value.isoformat(" ")))
             parameter.kind = KIND_DATETIME
@@ -200,14 +200,16 @@ cdef class SqlRequest(_Future):
         cdef size_t position
         cdef int64_t chosen
         cdef bint is_complete = True
-        for position in range(statement.origins.size() if statement.types is not None else 0):
+        for position in range(statement.origins.size() if statement.parameter_types is not None else 0):
             parameter = &self.parameters[position]
             chosen = statement.chosen_types[statement.origins[position] * KIND_COUNT + parameter.kind]
             if chosen < 0:
                 is_complete = False
                 continue
             parameter.oid = chosen
-            if parameter.kind >= KIND_LIST and (text := statement.types.text_of_list(self.values[position], chosen)):
+            if (
+                parameter.kind >= KIND_LIST and (text := statement.parameter_types.text_of_list(self.values[position], chosen))
+            ):
                 self.set_text_parameter(parameter, self.retain_reference(text))
         return is_complete
 
@@ -233,7 +235,7 @@ cdef class SqlRequest(_Future):
         kinds = [
             (statement.origins[position], self.parameters[position].kind) for position in range(self.parameters.size())
         ]
-        return statement.types.resolve_and_cache_types(kinds, is_in_transaction)
+        return statement.parameter_types.resolve_and_cache_types(kinds, is_in_transaction)
 
     cdef object retain_reference(self, value):
         if self.converted is None:

@@ -70,7 +70,9 @@ cdef class InsertBuffer:
     def try_add(self, text, tuple values not None):
         cdef BufferedInsert insert_statement = self.inserts.get(text)
         cdef Py_ssize_t size = 0
-        if insert_statement is None or not insert_statement.has_table_info or insert_statement.placeholder_count != len(values):
+        if insert_statement is None or not insert_statement.has_table_info or insert_statement.placeholder_count != len(
+            values
+        ):
             return None
         for value in values:
             kind = type(value)
@@ -134,11 +136,14 @@ cdef class InsertBuffer:
         cdef Py_ssize_t position
         for position in range(batch.position + 1, len(self.batches)):
             later = self.batches[position]
-            if later.insert_statement.table is None:  # a trigger or default may read the last inserted id, even another record's
+            # a trigger or default may read the last inserted id, even another record's
+            if later.insert_statement.table is None:
                 return False
             if later.record != self.record:
                 continue
-            if batch.insert_statement.table is None or later.insert_statement.table in batch.insert_statement.prerequisite_tables:
+            if (
+                batch.insert_statement.table is None or later.insert_statement.table in batch.insert_statement.prerequisite_tables
+            ):
                 return False
         return True
 
@@ -180,7 +185,9 @@ def encode_copy_data(InsertBatch batch not None, list fields not None):
     for row in range(batch.rows):
         for field in fields:
             placeholder = field[0]
-            value = field[1] if placeholder < 0 else batch.values[row * batch.insert_statement.placeholder_count + placeholder]
+            value = (
+                field[1] if placeholder < 0 else batch.values[row * batch.insert_statement.placeholder_count + placeholder]
+            )
             if not append_copy_field(data, value, field[2]):
                 return None
             data.push_back(b"\t")

@@ -26,13 +26,13 @@ cdef class SqlSender:
         self.ensure_transaction_begun()
         return self.send(statement, values)
 
-    def begin(self, *, bint pessimistic=False, isolation="", bint is_block=False, is_expected=None):
+    def begin(self, *, bint pessimistic=False, isolation="", bint is_bulk_load=False, is_expected=None):
         cdef SqlTransactionBase transaction, earlier
         if is_expected is not None:
             transaction = self.session_factory.recoverable_transaction_class(self, isolation, is_expected)
         else:
             transaction = (
-                (self.session_factory.batch_transaction_class if is_block else self._transaction_class)(self, isolation)
+                (self.session_factory.batch_transaction_class if is_bulk_load else self._transaction_class)(self, isolation)
             )
         transaction.is_pessimistic = pessimistic
         if self.transactions is None:
@@ -43,7 +43,7 @@ cdef class SqlSender:
 
     def raise_if_transaction_open(self):
         if self._channel is not None and self._channel.codec.get().reply.is_in_transaction:
-            self._refuse_open_transaction()
+            self._raise_uncommitted_txn_error()
 
     def release(self):
         cdef SqlTransactionBase transaction

@@ -138,10 +138,10 @@ def test_scale_in(made: tuple[Backend, FakeSupervisor, list[str]], tmp_path: Pat
     backend, supervisor, said = made
     leaving = backend.instances()[1]
     assert backend.scale_in(leaving) == "tikv will be stop when tombstone"
-    backend.check_processes()
+    backend.handle_process_exits()
     assert len(backend.instances()) == 3
     Pd._state(leaving.store_id, "Tombstone")
-    backend.check_processes()
+    backend.handle_process_exits()
     assert [one.name for one in backend.instances()] == ["pd-0", "tikv-1"]
     assert said[-1] == f"stop tombstone tikv {leaving.address}"
     assert supervisor.children["tikv-0"].returncode == 0
@@ -179,7 +179,7 @@ def test_a_restart_goes_on_removing_a_store(made: tuple[Backend, FakeSupervisor,
     backend, supervisor, said = start_again(tmp_path, before, kv=1)
     assert "tikv-0 is still being removed" in said
     assert [one.leaving for one in backend.instances()] == [False, True, False]
-    backend.check_processes()
+    backend.handle_process_exits()
     assert [one.name for one in backend.instances()] == ["pd-0", "tikv-0", "tikv-1"]  # PD still moves its Regions
     assert supervisor.children["tikv-0"].returncode is None
     Pd._state(leaving.store_id, "Tombstone")
@@ -250,8 +250,8 @@ def test_pd_refuses(made: tuple[Backend, FakeSupervisor, list[str]]) -> None:
 def test_what_ends_is_reported_once(made: tuple[Backend, FakeSupervisor, list[str]]) -> None:
     backend, supervisor, said = made
     supervisor.children["tikv-1"].returncode = -9
-    backend.check_processes()
-    backend.check_processes()
+    backend.handle_process_exits()
+    backend.handle_process_exits()
     assert said.count("tikv-1 quit: signal 9") == 1
     assert [one.ended for one in backend.instances() if one.role is Role.TIKV] == ["", "signal 9"]
 

@@ -77,7 +77,7 @@ def test_a_build_that_is_slower_than_its_baseline_does_not_lack_clients():
     ("cause", "reason", "last"),
     [
         (
-            ProblemCause.FEW_CLIENTS,
+            ProblemCause.TOO_FEW_CLIENTS,
             "the clients are too few: …. Try --threads 9",
             "see the warning about the clients above",
         ),

@@ -171,13 +171,13 @@ std::string requests(std::istream& words) {
 }
 
 std::string classified(const tikv::ClassifiedError& found) {
-    return std::string(found.name) + ' ' + std::to_string(static_cast<int>(found.verdict.apply_certainty));
+    return std::string(found.name) + ' ' + std::to_string(static_cast<int>(found.verdict.write_outcome));
 }
 
 std::string region_meaning(const std::string& message) {
     kvproto::RegionError error;
     CHECK(kvproto::read_region_error(message, error));
-    return classified(tikv::region_error(error));
+    return classified(tikv::classify_region_error(error));
 }
 
 }  // namespace

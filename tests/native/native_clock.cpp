@@ -103,7 +103,7 @@ Ran run_with(World& world, TikvPhasePlan plan, Directory directory, const Worklo
     ran.attempts = worker.attempts().counts();
     ran.worst_lag_ns = worker.worst_lag_ns();
     ran.unresponsive_stores = worker.store_health().unresponsive_stores(ran.ended_ns);
-    ran.recorded = worker.recorder().recorded();
+    ran.recorded = worker.recorder().operation_count();
     worker.recorder().flush_samples();
     for (const SampleQueue::Block& block : queue.take(0)) {
         ran.samples.insert(ran.samples.end(), block.begin(), block.end());
@@ -673,7 +673,8 @@ void nothing_is_sent_after_its_time() {
         tell(shared.regions, by_name(world));
         if (world.now_ns() >= kStart + 2 * kSecond && names_are_slow.exchange(false)) {
             const auto lookup = shared.resolver.look_up(by_name(world), std::make_shared<const loop::Waker>());
-            for (std::vector<loop::Endpoint> found; !lookup->take(found);) {  // the clock stands still meanwhile
+            for (std::vector<loop::Endpoint> found;
+                 !lookup->try_get_endpoints(found);) {  // the clock stands still meanwhile
                 std::this_thread::yield();
             }
         }

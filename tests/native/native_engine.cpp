@@ -104,7 +104,7 @@ Outcomes run(const TikvPhasePlan& plan, const std::string& address, Disturb&& di
     guide.join();
     engine.merge_into(all);
     outcomes.totals = engine.totals();
-    outcomes.moved = all.recorded();
+    outcomes.moved = all.operation_count();
     CHECK(engine.thread_error().empty());
     for (const ThreadCpuUsage& load : engine.thread_cpu_times()) {
         CHECK(load.lifetime_ns > 0 && load.cpu_ns > 0);

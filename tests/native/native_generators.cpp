@@ -188,7 +188,7 @@ void exact_zipf_stays_in_range() {
     for (const std::uint64_t n : {std::uint64_t{1}, std::uint64_t{2}, std::uint64_t{1000}, (std::uint64_t{1} << 31) + 1,
                                   std::uint64_t{1} << 40, kMaxRecords, ~std::uint64_t{0}}) {
         for (int i = 0; i < 10'000; ++i) {
-            const std::uint64_t rank = zipf.rank(rng, n);
+            const std::uint64_t rank = zipf.sample_rank(rng, n);
             CHECK(rank >= 1 && rank <= n);
         }
     }
@@ -220,7 +220,7 @@ void operations_are_well_formed() {
                 CHECK(source.write_row(op, {key.data(), key_size}, row.data()) == row.data() + row.size());
                 row::Reader reader({reinterpret_cast<const unsigned char*>(row.data()), row.size()});
                 for (const FieldValueSpec& plan : op.values) {
-                    const row::Field field = reader.next();
+                    const row::DecodedField field = reader.next();
                     CHECK(field.column == plan.field && field.value.size() == plan.length);
                 }
                 CHECK(reader.done());

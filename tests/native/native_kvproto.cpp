@@ -242,10 +242,10 @@ void test_region_errors() {
 
 void test_verdicts() {
     using enum kvproto::RegionErrorKind;
-    CHECK(tikv::retry_verdict_for(raft_entry_too_large).apply_certainty == tikv::ApplyCertainty::always_rejected);
-    CHECK(tikv::retry_verdict_for(not_leader).apply_certainty == tikv::ApplyCertainty::not_applied);
-    CHECK(tikv::retry_verdict_for(stale_command).apply_certainty == tikv::ApplyCertainty::nothing);
-    CHECK(tikv::retry_verdict_for(undetermined_result).apply_certainty == tikv::ApplyCertainty::nothing);
+    CHECK(tikv::retry_verdict_for(raft_entry_too_large).write_outcome == tikv::WriteOutcome::always_rejected);
+    CHECK(tikv::retry_verdict_for(not_leader).write_outcome == tikv::WriteOutcome::not_applied);
+    CHECK(tikv::retry_verdict_for(stale_command).write_outcome == tikv::WriteOutcome::nothing);
+    CHECK(tikv::retry_verdict_for(undetermined_result).write_outcome == tikv::WriteOutcome::nothing);
     CHECK(tikv::retry_verdict_for(server_is_busy).next == tikv::RetryAction::long_pause);
     CHECK(tikv::classify_store_error("max key size exceeded, size: 9000, limit: 8192").name == "key_too_large");
     CHECK(tikv::classify_store_error("oh").name == "store_error");

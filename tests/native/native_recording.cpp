@@ -110,7 +110,7 @@ void recorders_keep_cells_apart() {
     recorder.record(1, 1, 10, 20, 50);
     recorder.record(1, 1, 10, 20, 60);
     recorder.record(2, 0, 0, 0, 0);
-    CHECK(recorder.recorded() == 3);
+    CHECK(recorder.operation_count() == 3);
     const std::unique_ptr<HdrCounts> service = recorder.take_histogram(1, 1, false);
     const std::unique_ptr<HdrCounts> response = recorder.take_histogram(1, 1, true);
     CHECK(service->total_count() == 2 && service->sum().low == 70 && response->sum().low == 90);

@@ -109,7 +109,7 @@ void keys_of_a_keyspace_are_decoded() {
     CHECK(holder(map, "r...l") == 0 && holder(map, "r...m") == 1);
     CHECK(!map.update_regions({region(2, "r...a", start, 3)}));
     CHECK(holder(map, "r...b") == 0);
-    CHECK(RegionCacheReader(map).find("r...m")->context().ends_with("\xa8\x01\x02\x80\x02\x07"));
+    CHECK(RegionCacheReader(map).find("r...m")->rpc_context().ends_with("\xa8\x01\x02\x80\x02\x07"));
 }
 
 /// A context is stored next to the Region if it is short, and with the keys if its numbers are large.
@@ -119,10 +119,10 @@ void contexts_of_any_size_are_kept() {
     for (const std::uint64_t number : {std::uint64_t{3}, kLarge}) {
         CHECK(map.update_regions({region(number, "", "", number, number, number)}));
         const kvproto::RequestContextFields spec{number, {number, number}, {number * 10, number, {}, false}, 30000};
-        CHECK(RegionCacheReader(map).find("k")->context() == kvproto::encode_context(spec));
+        CHECK(RegionCacheReader(map).find("k")->rpc_context() == kvproto::encode_context(spec));
         CHECK(map.set_leader("k", revision(map, "k"), {5, 6, {}, false}));
         const kvproto::RequestContextFields moved{number, {number, number}, {5, 6, {}, false}, 30000};
-        CHECK(RegionCacheReader(map).find("k")->context() == kvproto::encode_context(moved));
+        CHECK(RegionCacheReader(map).find("k")->rpc_context() == kvproto::encode_context(moved));
     }
 }
 
@@ -233,7 +233,7 @@ void threads_read_while_others_write() {
                     const tikv::CachedRegion* const known = holders[place];
                     if (known != nullptr) {
                         CHECK(known->id == i + place + 1 && known->version == known->store_id);
-                        CHECK(known->start() == keys[place] && !known->context().empty());
+                        CHECK(known->start() == keys[place] && !known->rpc_context().empty());
                     }
                 }
             }

@@ -39,14 +39,14 @@ def test_objects_left_at_exit() -> None:
         """
         import threading
         from op_sources import source
-        from ycsbpy._native.recording import LatencyCounts, Recorder
+        from ycsbpy._native.recording import LatencyCounts, LatencyRecorder
 
         drawn = source(proportions=(1.0,) * 6)
         clone = drawn.clone()
         operations = [drawn.draw(2, number) for number in range(1000)]
         counts = LatencyCounts()
         view = memoryview(counts)
-        recorder = Recorder(6, 4, response=True)
+        recorder = LatencyRecorder(6, 4, response=True)
         recorder.record(1, 1, 1, 2, 3)
 
         class Owner:
@@ -55,7 +55,7 @@ def test_objects_left_at_exit() -> None:
 
         cycle = Owner()
         operations[0].values = {"self": operations[0]}
-        threading.Thread(target=lambda: drawn.hash_operations(2, 0, 300_000), daemon=True).start()
+        threading.Thread(target=lambda: drawn.compute_workload_checksum(2, 0, 300_000), daemon=True).start()
         print("end")
         """
     )
@@ -138,12 +138,12 @@ def test_native_memory_is_given_back() -> None:
         import gc
         from array import array
         from op_sources import source
-        from ycsbpy._native.recording import LatencyCounts, Recorder
+        from ycsbpy._native.recording import LatencyCounts, LatencyRecorder
 
         everything = array("Q", [int(1.0007 ** i) for i in range(41_000)])
 
         def use():
-            recorder = Recorder(6, 4, response=True)
+            recorder = LatencyRecorder(6, 4, response=True)
             for kind in range(6):
                 recorder.record(kind, 0, 1, 2, 3)
             for counts in recorder.take_histograms().values():
@@ -151,7 +151,7 @@ def test_native_memory_is_given_back() -> None:
                 counts.copy().add(counts)
             recorder.record(0, 0, 1, 2, 3)
             drawn = source(fieldnames=[f"f{i}" for i in range(500)], proportions=(0, 0, 1, 0, 0, 0))
-            drawn.clone().hash_operations(1, 0, 3, row=True)
+            drawn.clone().compute_workload_checksum(1, 0, 3, row=True)
             drawn.draw(2, 0)
             drawn.acknowledge(1000, ok=False)
             try:

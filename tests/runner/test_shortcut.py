@@ -13,7 +13,7 @@ from ycsbpy._native.workload import FastCoroutineWrapper
 class Call(asyncio.Future):
     """Stands for a call of the engine."""
 
-    def _resume_with(self, callback, context):
+    def _set_native_done_callback(self, callback, context):
         self.add_done_callback(callback, context=context)
 
 

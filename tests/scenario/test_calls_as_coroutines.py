@@ -27,7 +27,7 @@ def errors_of(function, **more):
 def slow_gets(monkeypatch):
     """A get waits for one pass of the event loop, or for ever. Its answer is a tuple, which StopIteration unpacks."""
 
-    async def get(self, key, *, to_write=False):
+    async def get(self, key, *, for_update=False):
         await (asyncio.Event().wait() if key == b"never" else asyncio.sleep(0))
         return (key, key)
 

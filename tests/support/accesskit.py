@@ -7,7 +7,7 @@ KEYS = [b"", b"\0", b"a", *BOUNDS, b"b\0", b"c", b"c" + b"\xff" * 13, b"e:", b"\
 
 
 async def random_call(calls, model, dice, name=""):
-    keys, value, to_write = (
+    keys, value, for_update = (
         dice.choices(KEYS, k=dice.randrange(7)),
         dice.randbytes(dice.choice([0, 3, 300])),
         dice.random() < 0.5,
@@ -15,9 +15,9 @@ async def random_call(calls, model, dice, name=""):
     key = dice.choice(KEYS)
     match dice.randrange(9):
         case 0:
-            assert await calls.get(key, to_write=to_write) == model.get(key)
+            assert await calls.get(key, for_update=for_update) == model.get(key)
         case 1:
-            assert await calls.get_many(iter(keys), to_write=to_write) == {k: model[k] for k in keys if k in model}
+            assert await calls.get_many(iter(keys), for_update=for_update) == {k: model[k] for k in keys if k in model}
         case 2:
             await calls.put(key, value)
             model[key] = value

@@ -174,8 +174,8 @@ def capacity() -> CapacitySearchResult:
         CapacityPoint(rate, 10, met=rate < 16_000, late=0.001, percentiles_ns={50.0: 10**6, 99.0: round(rate * 300)})
         for rate in (1_000.0, 2_000.0, 4_000.0, 8_000.0, 15_000.0, 16_500.0, 20_000.0)
     ]
-    return CapacitySearchResult(15_400, 15_100, 15_800, CapacityLimitReason.CLUSTER, ("READ.p99 < 5ms",), "READ.p99 < 5ms", "READ",
-                    tuple(points), held=True, clients=64)  # fmt: skip
+    return CapacitySearchResult(15_400, 15_100, 15_800, CapacityLimitReason.CLUSTER, ("READ.p99 < 5ms",),
+                                "READ.p99 < 5ms", "READ", tuple(points), held=True, clients=64)  # fmt: skip
 
 
 def data_of(html: str) -> dict[str, Any]:

@@ -66,8 +66,9 @@ class SqlStatement:
     """A parsed SQL statement that can be executed with different values.
 
     - ``id``: identifies the prepared statement on each connection. 0 means that it must never be prepared.
-    - ``order``: which of the caller's values to send for each parameter. For example, (1, 0) swaps two values.
-    - ``returns_changed``: whether the statement returns the rows that it changed (``RETURNING``).
+    - ``parameter_order``: which of the caller's values to send for each parameter. For example, (1, 0) swaps two
+      values.
+    - ``returns_modified_rows``: whether the statement returns the rows that it changed (``RETURNING``).
     - ``plain_value``: converts a value that the native code cannot encode, or raises ``TypeError``.
     - ``rewriter``: a ``StatementRewriter``, if some values, such as lists, require a different SQL text.
 
@@ -96,11 +97,11 @@ class SqlStatement:
         text: bytes,
         id: int,  # noqa: A002
         effect: int,
-        order: Sequence[int],
-        returns_changed: bool,
+        parameter_order: Sequence[int],
+        returns_modified_rows: bool,
         plain_value: Callable[[object], object],
         counts: StatementCounter,
-        types: object = None,
+        parameter_types: object = None,
         origins: Sequence[int] = (),
         rewriter: object = None,
         is_uncached: bool = False,
@@ -160,7 +161,7 @@ class SqlSender:
 
     - ``_connect_for(request)``: gets a connection if none is idle.
     - ``_stop_connecting()``: cancels the connection attempt.
-    - ``_refuse_open_transaction()``: raises if the operation left a transaction open.
+    - ``_raise_uncommitted_txn_error()``: raises if the operation left a transaction open.
     - ``_transaction_class``: the type that ``begin`` creates.
     """
 
@@ -183,7 +184,7 @@ class SqlSender:
         *,
         pessimistic: bool = False,
         isolation: str = "",
-        is_block: bool = False,
+        is_bulk_load: bool = False,
         is_expected: Callable[[Any], object] | None = None,
     ) -> Transaction: ...
     def raise_if_transaction_open(self) -> None: ...

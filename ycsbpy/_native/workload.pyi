@@ -498,8 +498,8 @@ class ClientLoop:
     async def run(self, same_key_waiter: object) -> None:
         """Run one client, which executes operations one after another until the phase ends.
 
-        ``same_key_waiter`` keeps operations on the same key in order: the client waits on it until the earlier ones have
-        finished. Pass ``None`` if the order does not matter.
+        ``same_key_waiter`` keeps operations on the same key in order: the client waits on it until the earlier ones
+        have finished. Pass ``None`` if the order does not matter.
 
         The client yields after occupying the event loop for a millisecond. This keeps the progress display and Ctrl-C
         working with a driver that never waits for I/O, such as ``memory``.
@@ -525,8 +525,8 @@ class CallCounters:
     statements: Mapping[str, Any]
     """The ``StatementCounter`` of each statement or command, by its text."""
     stats_by_kv_method: Final[dict[str, Any]]
-    """The counters of each key-value method: ``max_operations``, ``failed``, ``sum_ns``, ``max_ns`` and ``places`` (call
-    sites)."""
+    """The counters of each key-value method: ``max_operations``, ``failed``, ``sum_ns``, ``max_ns`` and ``places``
+    (call sites)."""
     def count_retried_statement(self, backoff_ns: int) -> None: ...
 
 @final

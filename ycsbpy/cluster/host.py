@@ -267,7 +267,7 @@ class Host:
             if self._backend_lock.locked():
                 continue
             async with self._backend_lock:
-                await asyncio.to_thread(self._backend.check_processes)
+                await asyncio.to_thread(self._backend.handle_process_exits)
                 try:
                     self._save_topology(data_dir)
                 except ClusterError as error:  # for example a full disk; the cluster itself is not affected

@@ -299,8 +299,8 @@ class _SloViolationCounter(NullObserver):
         Stops the trial once the search has enough data. The warm-up is skipped. So is the trial's last interval, if it
         is shorter than half a second and has no violations.
 
-        ``series`` has the latencies by operation type. ``read_modify_write_steps`` has the separate read and write latencies of
-        read-modify-write operations.
+        ``series`` has the latencies by operation type. ``read_modify_write_steps`` has the separate read and write
+        latencies of read-modify-write operations.
         """
         if (start_ns + end_ns) // 2 < self._begin_ns:
             return

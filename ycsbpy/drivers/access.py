@@ -106,13 +106,13 @@ class KeyValueCalls(Protocol):
     """The key-value calls that are available both inside and outside a transaction."""
 
     @abstractmethod
-    def get(self, key: bytes, *, to_write: bool = False) -> Awaitable[bytes | None]:
-        """Return the key's value, or ``None``. With ``to_write``, a pessimistic transaction locks the key and reads its
-        newest value."""
+    def get(self, key: bytes, *, for_update: bool = False) -> Awaitable[bytes | None]:
+        """Return the key's value, or ``None``. With ``for_update``, a pessimistic transaction locks the key and reads
+        its newest value."""
 
     @abstractmethod
-    def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> Awaitable[dict[bytes, bytes]]:
-        """Return the values of the keys that exist. With ``to_write``, a pessimistic transaction also locks the keys,
+    def get_many(self, keys: Iterable[bytes], *, for_update: bool = False) -> Awaitable[dict[bytes, bytes]]:
+        """Return the values of the keys that exist. With ``for_update``, a pessimistic transaction also locks the keys,
         like ``SELECT … FOR UPDATE``."""
 
     @abstractmethod
@@ -153,7 +153,7 @@ class Transaction(KeyValueCalls, Protocol):
     An optimistic transaction fails with a conflict if it writes a key that another transaction has changed.
 
     A pessimistic transaction waits for locks instead of failing. To prevent others from changing a key that you read,
-    pass ``to_write``, which locks the key. If the transaction loses a lock, its commit fails with a conflict, even if
+    pass ``for_update``, which locks the key. If the transaction loses a lock, its commit fails with a conflict, even if
     it wrote nothing.
     """
 
@@ -221,10 +221,10 @@ class AutoCommitKeyValueApi(KeyValueApi):
             finally:
                 await transaction.rollback()
 
-    async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
+    async def get(self, key: bytes, *, for_update: bool = False) -> bytes | None:
         return await self._run_in_transaction(self._begin_read, lambda calls: calls.get(key))
 
-    async def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> dict[bytes, bytes]:
+    async def get_many(self, keys: Iterable[bytes], *, for_update: bool = False) -> dict[bytes, bytes]:
         listed = list(keys)
         return await self._run_in_transaction(self.begin, lambda calls: calls.get_many(listed))
 

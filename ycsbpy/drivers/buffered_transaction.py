@@ -76,13 +76,13 @@ class BufferedTransaction(Transaction):
     @abstractmethod
     async def _commit(self) -> None: ...
 
-    async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
-        return (await self.get_many([key], to_write=to_write)).get(key)
+    async def get(self, key: bytes, *, for_update: bool = False) -> bytes | None:
+        return (await self.get_many([key], for_update=for_update)).get(key)
 
-    async def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> dict[bytes, bytes]:
+    async def get_many(self, keys: Iterable[bytes], *, for_update: bool = False) -> dict[bytes, bytes]:
         self._check_open()
         wanted, known = validate_and_sort_keys(keys), self._overlay.values
-        if to_write and self._pessimistic and (unlocked := [key for key in wanted if key not in self._locked]):
+        if for_update and self._pessimistic and (unlocked := [key for key in wanted if key not in self._locked]):
             newest = await self._lock(unlocked)
             self._locked.update(unlocked)
             self._overlay.update({key: newest.get(key) for key in unlocked if key not in known})

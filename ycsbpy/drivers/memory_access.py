@@ -83,7 +83,7 @@ class InMemoryKeyValueApi(AutoCommitKeyValueApi):
     def begin(self, *, pessimistic: bool = False) -> Transaction:
         return _Transaction(self._pairs, pessimistic=pessimistic)
 
-    async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
+    async def get(self, key: bytes, *, for_update: bool = False) -> bytes | None:
         return self._pairs.get(key)
 
     async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
@@ -118,13 +118,13 @@ class _Transaction(Transaction):
         if key not in self._overlay.values:
             self._overlay.update({key: old})
 
-    async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
-        if to_write and self._pessimistic:
+    async def get(self, key: bytes, *, for_update: bool = False) -> bytes | None:
+        if for_update and self._pessimistic:
             self._locked.add(key)
         return self._overlay.values.get(key, self._pairs.get(key))
 
-    async def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> dict[bytes, bytes]:
-        return {key: value for key in keys if (value := await self.get(key, to_write=to_write)) is not None}
+    async def get_many(self, keys: Iterable[bytes], *, for_update: bool = False) -> dict[bytes, bytes]:
+        return {key: value for key in keys if (value := await self.get(key, for_update=for_update)) is not None}
 
     async def scan(
         self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False

@@ -48,7 +48,8 @@ __all__ = [
 
 ENTRY_POINT_GROUP = "ycsbpy.drivers"
 DATABASE_TIKV = "tikv"
-"""TiKV's name on the command line, as in ``ycsbpy run tikv``. The property ``tikv_settings.driver`` selects the driver."""
+"""TiKV's name on the command line, as in ``ycsbpy run tikv``. The property ``tikv_settings.driver`` selects the
+driver."""
 
 _BUILT_IN_DRIVERS: Mapping[str, str] = {
     "memory": "ycsbpy.drivers.memory:MemoryDriver",
@@ -83,7 +84,8 @@ class DriverChoice(NamedTuple):
 
 
 def driver_names() -> list[str]:
-    """Return the valid values of the DB argument, sorted: ``tikv_settings`` and all driver names. No driver is imported."""
+    """Return the valid values of the DB argument, sorted: ``tikv_settings`` and all driver names. No driver is
+    imported."""
     return sorted({DATABASE_TIKV, *_BUILT_IN_DRIVERS, *SERVER_DRIVERS, *_entry_points()})
 
 
@@ -130,8 +132,8 @@ def driver_properties(database: str, tikv_driver: str | None = None) -> list[Pro
     """Return the definitions of a database's driver-specific properties, for ``load_config(extra=…)``. This works
     before any configuration is loaded.
 
-    For ``tikv_settings``, only driver plugins add properties. Their names become choices of ``tikv_settings.driver``, and the selected
-    plugin (``tikv_driver``) adds its own properties.
+    For ``tikv_settings``, only driver plugins add properties. Their names become choices of ``tikv_settings.driver``,
+    and the selected plugin (``tikv_driver``) adds its own properties.
 
     Raises the same errors as ``driver_class``.
     """

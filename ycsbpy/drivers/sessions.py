@@ -133,11 +133,11 @@ class Session(KeyValueApi):
         """
         raise self._key_value_unsupported_error()
 
-    def get(self, key: bytes, *, to_write: bool = False) -> Awaitable[bytes | None]:
-        return self._key_value_api().get(key, to_write=to_write)
+    def get(self, key: bytes, *, for_update: bool = False) -> Awaitable[bytes | None]:
+        return self._key_value_api().get(key, for_update=for_update)
 
-    def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> Awaitable[dict[bytes, bytes]]:
-        return self._key_value_api().get_many(keys, to_write=to_write)
+    def get_many(self, keys: Iterable[bytes], *, for_update: bool = False) -> Awaitable[dict[bytes, bytes]]:
+        return self._key_value_api().get_many(keys, for_update=for_update)
 
     def scan(
         self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False

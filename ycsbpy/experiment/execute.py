@@ -159,7 +159,9 @@ class _SweepRunner:
         exit_code = RunError.exit_code if isinstance(error, UsageError) else error.exit_code
         failure = make_problem(ProblemKind.FAILED, str(error), exit_code)
         if isinstance(error, ScriptError):
-            failure = make_problem(ProblemKind.FAILED, error.problems[0].text, exit_code, cause=ProblemCause.MISTAKE)
+            failure = make_problem(
+                ProblemKind.FAILED, error.problems[0].text, exit_code, cause=ProblemCause.SCRIPT_ERROR
+            )
             self._groups_without_script_error.discard(_key_for_grouping_script_errors(run.case))
         self._folder.state.failures[run.report_file_name] = failure
         self._folder.save()

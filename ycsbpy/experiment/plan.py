@@ -270,9 +270,9 @@ class SweepCase:
     @property
     def row_deleting_operations(self) -> list[str]:
         """The names of the workload's operations that delete loaded rows, which later runs would then miss."""
-        declared = (
-            self.config.scenario._traits.operations_that_delete_rows if isinstance(self.config, ScenarioConfig) else ()
-        )  # noqa: SLF001
+        if not isinstance(self.config, ScenarioConfig):
+            return []
+        declared = self.config.scenario._traits.operations_that_delete_rows  # noqa: SLF001
         return [name for name in self.job.workload.operation_names(Phase.RUN) if name in declared]
 
     @cached_property

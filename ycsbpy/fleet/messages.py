@@ -8,7 +8,7 @@
                                      <---------  AtBarrier
     ReleaseBarrier (when all wait) ----------->  connects its clients
                                      <---------  ClientsReady
-    StartAt (when all are ready) ------------->  starts at that time
+    PhaseStartTime (when all are ready) ------>  starts at that time
                                      <---------  ProgressUpdate, each second
     Stop (Ctrl-C) ---------------------------->  ends its operations in flight
                                      <---------  WorkerResult, or WorkerFailed

@@ -156,8 +156,8 @@ class LatencyCollector:
     def _drain_read_modify_write_recorder(self, dropped_operation_waits: HistogramsByKey) -> HistogramsByKey:
         """Collect the newly recorded latencies of the read step and the update step of read-modify-writes.
 
-        ``dropped_operation_waits`` has the waiting times of operations that were still queued when the run ended. A queued
-        read-modify-write delays both of its steps, so its wait is recorded for both.
+        ``dropped_operation_waits`` has the waiting times of operations that were still queued when the run ended. A
+        queued read-modify-write delays both of its steps, so its wait is recorded for both.
         """
         fresh: HistogramsByKey = {}
         if self._inner is None:

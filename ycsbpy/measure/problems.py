@@ -137,21 +137,21 @@ class ProblemKind(StrEnum):
 class ProblemCause(StrEnum):
     """The values of ``Problem.cause``, as stored in reports.
 
-    ``MISTAKE`` means that operations failed because of a bug in the user's scenario. All other members are reasons why
+    ``SCRIPT_ERROR`` means that operations failed because of a bug in the user's scenario. The others are reasons why
     a run missed its target rate.
     """
 
     LOAD_GENERATOR = auto()
-    NO_ANSWERS = auto()
-    PYTHON = auto()
+    NO_SERVER_RESPONSES = "no_answers"
+    PYTHON_TOO_SLOW = "python"
     CLIENT_CPU = auto()
     SENT_LATE = auto()
     CONTENTION = auto()
     POPULAR_KEYS = auto()
-    FEW_CLIENTS = auto()
+    TOO_FEW_CLIENTS = "few_clients"
     CLUSTER = auto()
     UNKNOWN = auto()
-    MISTAKE = auto()
+    SCRIPT_ERROR = "mistake"
 
 
 PROBLEM_KIND_BY_RULE = {

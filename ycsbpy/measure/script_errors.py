@@ -125,13 +125,13 @@ def describe_script_errors(summary: Summary, names: Iterable[str]) -> list[Probl
         if error is not None and error.example not in problems:
             text = _ScriptErrorDetails.from_summary(summary, error).text
             kind = ProblemKind.OPERATIONS_FAILED if summary.accounting.failed else ProblemKind.OUTCOME_UNKNOWN
-            problems[error.example] = make_problem(kind, text, RunError.exit_code, cause=ProblemCause.MISTAKE)
+            problems[error.example] = make_problem(kind, text, RunError.exit_code, cause=ProblemCause.SCRIPT_ERROR)
     return list(problems.values())
 
 
 def keep_only_script_errors(problems: Iterable[Problem]) -> list[Problem]:
     """Return only the errors that were caused by bugs in the user's scenario."""
-    return [problem for problem in problems if problem.cause == ProblemCause.MISTAKE]
+    return [problem for problem in problems if problem.cause == ProblemCause.SCRIPT_ERROR]
 
 
 def format_rejected_statements(errors: Iterable[ErrorCount], calls: Mapping[str, CallCounts], *, is_load: bool) -> str:

@@ -31,8 +31,8 @@ class HistogramSink(Protocol):
     ) -> None:
         """Called at the end of each time window with its latency histograms.
 
-        Times are in nanoseconds since the phase began. ``read_modify_write_steps`` has the latencies of the reads and updates inside
-        read-modify-writes.
+        Times are in nanoseconds since the phase began. ``read_modify_write_steps`` has the latencies of the reads and
+        updates inside read-modify-writes.
         """
 
 

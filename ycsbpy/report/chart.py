@@ -82,7 +82,8 @@ class ChartPanel:
     - ``unit``: ``count``, ``us`` (microseconds), ``change`` (percent) or ``factor``.
     - ``stepped``: hold each value until the next one, as for counts.
     - ``log_scale``: use a logarithmic y axis.
-    - ``show_point_markers``, ``bars``: draw each point as a dot or as a bar. The bars at one x value share ``BARS_WIDTH``.
+    - ``show_point_markers``, ``bars``: draw each point as a dot or as a bar. The bars at one x value share
+      ``BARS_WIDTH``.
     - ``fill_below_line``: fill the area below the first line.
     - ``allow_unsorted_points``: allow lines whose points are not sorted by x.
     - ``stacked``: draw the lines as stacked areas. All must have the same x values.
@@ -184,8 +185,16 @@ def render_chart(
 
 def _panel_to_json(panel: ChartPanel, axes: _SharedXCoordinates) -> dict[str, Any]:
     data: dict[str, Any] = {"title": panel.title, "unit": panel.unit}
-    flags = ("stepped", "log", "dots", "filled", "bars", "unordered", "stacked")
-    data |= {name: True for name in flags if getattr(panel, name)}
+    flags = {
+        "stepped": panel.stepped,
+        "log": panel.log_scale,
+        "dots": panel.show_point_markers,
+        "filled": panel.fill_below_line,
+        "bars": panel.bars,
+        "unordered": panel.allow_unsorted_points,
+        "stacked": panel.stacked,
+    }
+    data |= {name: True for name, is_set in flags.items() if is_set}
     if panel.reference_lines:
         data["levels"] = [[_rounded_value(level.value), level.text] for level in panel.reference_lines]
     data["lines"] = [_line_to_json(line, panel, axes) for line in panel.lines if line.points]

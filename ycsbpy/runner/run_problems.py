@@ -139,7 +139,7 @@ def find_problems(plan: PhasePlan, summary: Summary, live_problems: Sequence[Pro
         others = (_wrong_data_problem(summary), _early_stop_problem(plan, summary, live_problems), *live_problems)
         return worst_first([*script_errors, *filter(None, others)])
     stall, missed = stall_warning(summary), _detect_missed_target_rate(summary, live_problems)
-    if stall is not None and missed is not None and missed.cause == ProblemCause.NO_ANSWERS:
+    if stall is not None and missed is not None and missed.cause == ProblemCause.NO_SERVER_RESPONSES:
         stall = None
     problems = (
         *(problem for problem in summary.problems if problem.kind == ProblemKind.DELAYED_BY_PYTHON),
@@ -419,7 +419,9 @@ def replace_client_count_advice(summary: Summary, reason: str) -> Summary:
     """Return the summary without its "too few clients" advice. If the target rate was missed, ``reason`` becomes the
     explanation instead."""
     problems = tuple(
-        missed_target_problem(summary, ProblemCause.CLUSTER, reason) if one.cause == ProblemCause.FEW_CLIENTS else one
+        missed_target_problem(summary, ProblemCause.CLUSTER, reason)
+        if one.cause == ProblemCause.TOO_FEW_CLIENTS
+        else one
         for one in summary.problems
     )
     diagnosis = summary.diagnosis
@@ -430,9 +432,9 @@ def replace_client_count_advice(summary: Summary, reason: str) -> Summary:
 
 def mention_too_few_clients_warning(missed: Problem, summary: Summary) -> Problem:
     """Reword a "target missed" problem so that it refers to the earlier warning about too few clients."""
-    if missed.cause == ProblemCause.FEW_CLIENTS:
+    if missed.cause == ProblemCause.TOO_FEW_CLIENTS:
         reason = f"see the warning about the clients above{_format_cpu_wait_notice(summary)}"
-        return missed_target_problem(summary, ProblemCause.FEW_CLIENTS, reason)
+        return missed_target_problem(summary, ProblemCause.TOO_FEW_CLIENTS, reason)
     return replace(missed, text=f"{missed.text}; this replaces the warning about the clients above")
 
 
@@ -514,10 +516,10 @@ def _is_delayed_by_python(summary: Summary) -> bool:
 def _explain_missed_target(summary: Summary, late_ns: float) -> tuple[ProblemCause, str]:
     """Return why the clients fell behind: too little CPU time, contention, too few clients, or the cluster."""
     if total_stall_ns(summary) >= min(late_ns, summary.elapsed_ns) / 4 and (stall := stall_warning(summary)):
-        return ProblemCause.NO_ANSWERS, f"the cluster was the bottleneck: {stall.text}"
+        return ProblemCause.NO_SERVER_RESPONSES, f"the cluster was the bottleneck: {stall.text}"
     has_measured_cause = bool(summary.findings) and summary.findings[0].rule in (*STATEMENT_LEVEL_RULES, "conflicts")
     if _is_delayed_by_python(summary) and not has_measured_cause:
-        return ProblemCause.PYTHON, "Python was the bottleneck"
+        return ProblemCause.PYTHON_TOO_SLOW, "Python was the bottleneck"
     latencies = [series.service for name, series in summary.series.items() if name != TOTAL]
     all_ns = sum(counts.sum_ns for counts in latencies)
     late_by_themselves = all_ns / summary.clients < late_ns / 2  # the lag far exceeds the time spent on requests
@@ -547,7 +549,7 @@ def _diagnose_low_throughput(summary: Summary, latencies: Sequence[LatencyCounts
         advice = diagnose_too_few_clients(summary)
     if advice is not None:
         reason = f"the clients are too few: {advice.evidence}. {advice.advice}{_format_cpu_wait_notice(summary)}"
-        return ProblemCause.FEW_CLIENTS, reason
+        return ProblemCause.TOO_FEW_CLIENTS, reason
     if summary.findings and summary.findings[0].rule in STATEMENT_LEVEL_RULES:
         return ProblemCause.CLUSTER, f'the calls were the bottleneck: see "{summary.findings[0].title}" under "Why"'
     mean = format_latency(sum(counts.sum_ns for counts in latencies) / sum(counts.total for counts in latencies))

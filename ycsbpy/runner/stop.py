@@ -31,9 +31,13 @@ MISSED_OBJECTIVE = "a missed objective"
 LOW_DISK = "low disk space"
 TABLE_LOST = "the loss of its table"
 REFUSED_CALL = "a refused call"
+"""The stop reason when a resumed load rejected a database call as unsafe to repeat."""
 INCOMPLETE_STEP = "an incomplete step"
+"""The stop reason when one stage of a data load did not finish, so that later stages cannot start."""
 MISSING_RECORDS = "missing records"
+"""The stop reason when the table appears to be empty."""
 MISTAKE = "a mistake in the scenario"
+"""The stop reason when operations fail because of a bug in the workload script."""
 
 
 class StopSignal:

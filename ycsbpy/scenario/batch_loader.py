@@ -160,7 +160,7 @@ class BatchLoader:
                 raise_unhandled_errors(db)
 
         if table.has_session_per_client and table.backend.supports_multi_row_inserts:
-            mode = {**table.transaction_options(step.transaction or True), "is_block": True}
+            mode = {**table.transaction_options(step.transaction or True), "is_bulk_load": True}
             load_batch: AsyncUserFunction = in_transactions
         else:
             load_batch = _with_merged_inserts(one_by_one)

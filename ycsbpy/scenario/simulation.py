@@ -224,7 +224,7 @@ class _CallRecordingProxy:
         if name.endswith("_many"):
             arguments = (dict(arguments[0].items()) if name == "put_many" else list(arguments[0]),)
         response = await getattr(self.wrapped_backend, name)(*arguments, **options)
-        options["lock"] = options.pop("to_write", False) and self.is_pessimistic
+        options["lock"] = options.pop("for_update", False) and self.is_pessimistic
         self.calls.append(
             RecordedCall(name, arguments, options, response.copy() if isinstance(response, dict | list) else response)
         )

@@ -78,8 +78,8 @@ class RunToRunStddevPrior:
     def stddev_prior_from_other_benchmarks(self, indexes: Collection[int]) -> list[float]:
         """Predict how noisy the benchmarks at ``indexes`` are, using only the results of the other benchmarks.
 
-        Return one probability for each noise level in ``STDDEV_SCALE_CANDIDATES``. This serves as a Bayesian prior for those
-        benchmarks, and so must not depend on their own results.
+        Return one probability for each noise level in ``STDDEV_SCALE_CANDIDATES``. This serves as a Bayesian prior for
+        those benchmarks, and so must not depend on their own results.
         """
         terms = zip(self._total, *(self._evidence[index] for index in indexes), strict=True)
         weights = normalize_log_weights(total - sum(excluded) for total, *excluded in terms)

@@ -142,8 +142,8 @@ def _reads_table_name_from_config(workload_class: type[Workload], table: str, co
 
 
 def _set_table_name(workload: Workload, table: str) -> None:
-    """Set the workload's table name. Does nothing if that attribute is read-only; ``warnings_if_table_option_ignored`` reports this
-    case."""
+    """Set the workload's table name. Does nothing if that attribute is read-only; ``warnings_if_table_option_ignored``
+    reports this case."""
     with suppress(AttributeError):
         object.__setattr__(workload, "table", table)  # works on frozen dataclasses too
         vars(workload)[_TABLE_OVERRIDE_ATTRIBUTE] = table

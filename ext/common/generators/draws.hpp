@@ -55,7 +55,7 @@ class PerOperationRng {
     }
 
     [[nodiscard]] std::uint64_t zipfian(ZipfCache& cache, std::uint64_t n, double exponent, bool scattered) noexcept {
-        const std::uint64_t rank = cache.get_or_create(n, exponent).rank(_rng) - 1;
+        const std::uint64_t rank = cache.get_or_create(n, exponent).sample_rank(_rng) - 1;
         return scattered ? Permutation(n).permute(rank) : rank;
     }
 

@@ -86,7 +86,7 @@ class KeyChooser {
             case RequestDistribution::zipfian_exact:
                 return sample_exact_zipfian(rng, live);
             case RequestDistribution::latest:
-                return live.limit - _exact_zipf.rank(rng, live.size());
+                return live.limit - _exact_zipf.sample_rank(rng, live.size());
             case RequestDistribution::hotspot:
                 return sample_hotspot_record(rng, restrict_to_loaded_records(live));
             case RequestDistribution::exponential:
@@ -110,8 +110,8 @@ class KeyChooser {
     /// Choose a record as YCSB's ScrambledZipfianGenerator does: sample a popularity rank, and hash it.
     [[nodiscard]] std::uint64_t sample_scrambled_zipfian(SplitMix64& rng, ExistingRecords::Range live) noexcept {
         resize_key_space(live);
-        return sample_existing_record(live,
-                                      [&] { return _slot_modulo.remainder(fnv64(_ycsb_zipfian.rank(rng.next()))); });
+        return sample_existing_record(
+            live, [&] { return _slot_modulo.remainder(fnv64(_ycsb_zipfian.sample_rank(rng.next()))); });
     }
 
     /// Choose a record with exact Zipf probabilities. Popularity ranks are permuted instead of hashed, so no two ranks
@@ -119,7 +119,7 @@ class KeyChooser {
     [[nodiscard]] std::uint64_t sample_exact_zipfian(SplitMix64& rng, ExistingRecords::Range live) noexcept {
         resize_key_space(live);
         return sample_existing_record(live, [&] {
-            const std::uint64_t rank = _exact_zipf.rank(rng, _slots.key_count()) - 1;
+            const std::uint64_t rank = _exact_zipf.sample_rank(rng, _slots.key_count()) - 1;
             return rank < key_permutation_size() ? _permutation.permute(rank) : rank;
         });
     }

@@ -35,7 +35,7 @@ class KeyPadder {
     [[nodiscard]] std::size_t append(std::uint64_t record, char* key, std::size_t size) const noexcept {
         SplitMix64 rng(mix64(record & ~kAbsentKeyFlag), kGoldenGamma);
         const std::size_t length =
-            _min + (_is_zipfian ? _zipf.rank(rng) - 1 : scale_to_range(rng.next(), _zipf.item_count()));
+            _min + (_is_zipfian ? _zipf.sample_rank(rng) - 1 : scale_to_range(rng.next(), _zipf.item_count()));
         for (std::size_t at = size; at < length; at += 8) {
             bytes::store64(key + at, (rng.next() & 0x0F0F0F0F0F0F0F0F) + 0x6161616161616161);  // a to p
         }

@@ -23,7 +23,7 @@ class ScanLengthSampler {
         if (_count == 1) {
             return _min;
         }
-        return _zipfian ? _min - 1 + _zipf.rank(rng, _count) : _min + scale_to_range(rng.next(), _count);
+        return _zipfian ? _min - 1 + _zipf.sample_rank(rng, _count) : _min + scale_to_range(rng.next(), _count);
     }
 
   private:
@@ -60,7 +60,7 @@ class FieldLengthSampler {
             case LengthDistribution::uniform:
                 return _min + static_cast<std::uint32_t>(scale_to_range(rng.next(), _count));
             case LengthDistribution::zipfian:
-                return _min - 1 + static_cast<std::uint32_t>(_zipf.rank(rng, _count));
+                return _min - 1 + static_cast<std::uint32_t>(_zipf.sample_rank(rng, _count));
             case LengthDistribution::histogram: {
                 const std::uint64_t x = scale_to_range(rng.next(), _cumulative.back());
                 const auto bucket = std::upper_bound(_cumulative.begin(), _cumulative.end(), x) - _cumulative.begin();

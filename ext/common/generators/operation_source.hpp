@@ -193,7 +193,7 @@ class OperationSource {
             return;
         }
         op.kind = kind;
-        op.gamma = rng.gamma();
+        op.gamma = rng.state_increment();
         op.scan_length = 0;
         op.reads = false;
         if (kind == OpKind::remove) {
@@ -218,7 +218,7 @@ class OperationSource {
     void generate_insert(SplitMix64& rng, std::uint64_t record, Operation& op) {
         op.kind = OpKind::insert;
         op.record = record;
-        op.gamma = rng.gamma();
+        op.gamma = rng.state_increment();
         op.scan_length = 0;
         op.reads = false;
         choose_fields_and_lengths(rng, true, op);
@@ -234,7 +234,7 @@ class OperationSource {
         op.values.resize(last - first);
         if (_field_lengths.is_constant()) [[likely]] {
             const std::uint32_t length = _field_lengths.constant_length();
-            const std::uint64_t step = rng.gamma() * values::uint64_count_for_bytes(length);
+            const std::uint64_t step = rng.state_increment() * values::uint64_count_for_bytes(length);
             std::uint64_t state = rng.state();
             for (FieldValueSpec& plan : op.values) {
                 plan = {state, first++, length};

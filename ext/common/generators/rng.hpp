@@ -81,7 +81,7 @@ class SplitMix64 {
     constexpr void skip(std::uint64_t output_count) noexcept { _state += _gamma * output_count; }
 
     [[nodiscard]] constexpr std::uint64_t state() const noexcept { return _state; }
-    [[nodiscard]] constexpr std::uint64_t gamma() const noexcept { return _gamma; }
+    [[nodiscard]] constexpr std::uint64_t state_increment() const noexcept { return _gamma; }
 
   private:
     std::uint64_t _state;

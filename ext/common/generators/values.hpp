@@ -25,7 +25,7 @@ namespace ycsbpy::values {
 /// Write exactly `length` random bytes from `rng` to `out`, and return a pointer past them.
 [[gnu::always_inline]] inline char* fill_random(SplitMix64 rng, char* out, std::size_t length) noexcept {
     static const auto best = select_fill_function();
-    return best(rng.state(), rng.gamma(), out, length);
+    return best(rng.state(), rng.state_increment(), out, length);
 }
 
 /// Write a verifiable field value of `length` bytes (`dataintegrity`), and return a pointer past it. The value depends

@@ -29,7 +29,7 @@ class YcsbZipfian {
         : _zeta2(1 + portable::exp(kYcsbZipfExponent * portable::log(0.5))),
           _eta((1 - portable::exp((1 - kYcsbZipfExponent) * portable::log(2 / kItemCount))) / (1 - _zeta2 / kZetaN)) {}
 
-    [[nodiscard]] std::uint64_t rank(std::uint64_t random_bits) const noexcept {
+    [[nodiscard]] std::uint64_t sample_rank(std::uint64_t random_bits) const noexcept {
         const double u = to_unit_interval(random_bits);
         const double uz = u * kZetaN;
         if (uz < 1) {
@@ -71,15 +71,15 @@ class ExactZipf {
 
     /// Sample a Zipf-distributed integer in [1, n], where 1 is the most frequent; n > 0. May advance `rng` several
     /// times.
-    [[nodiscard]] std::uint64_t rank(SplitMix64& rng, std::uint64_t n) noexcept {
+    [[nodiscard]] std::uint64_t sample_rank(SplitMix64& rng, std::uint64_t n) noexcept {
         if (n != _n) {
             set_item_count(n);
         }
-        return rank(rng);
+        return sample_rank(rng);
     }
 
     /// Sample a Zipf-distributed integer from 1 to the n that was last set; 1 is the most frequent.
-    [[nodiscard]] std::uint64_t rank(SplitMix64& rng) const noexcept {
+    [[nodiscard]] std::uint64_t sample_rank(SplitMix64& rng) const noexcept {
         for (;;) {
             const double y = _right + to_unit_interval(rng.next()) * (_left - _right);
             const double t = inverse_density_integral(y);

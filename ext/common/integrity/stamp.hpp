@@ -90,7 +90,7 @@ namespace detail {
     if (reader.done()) {
         return nullptr;
     }
-    const row::Field first = reader.next();
+    const row::DecodedField first = reader.next();
     return first.value.size() < kIntegrityHeaderBytes ? nullptr : reinterpret_cast<const char*>(first.value.data());
 }
 

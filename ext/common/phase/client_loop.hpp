@@ -40,7 +40,7 @@ namespace ycsbpy::engine {
 ///
 /// - `begin_operation`: send the first request, and call `end_operation` later.
 /// - `on_operation_timeout`: end the operation, or restart its timeout.
-/// - `interrupt`: end the operation.
+/// - `abort_operation`: end the operation.
 /// - `process_events_and_timers`: handle I/O events, call `run_timers`, and send.
 /// - `flush_all`: send buffered requests.
 /// - `next_poll_ns`: return the latest time for the next loop iteration.
@@ -249,7 +249,7 @@ class ClientLoop : public LoopThread {
         for (std::uint32_t index = 0; index < _clients.size(); ++index) {
             Client& client = _clients[index];
             if (client.wait != Wait::nothing && client.wait != Wait::due) {
-                self().interrupt(client, index, now);
+                self().abort_operation(client, index, now);
             }
         }
     }

@@ -122,7 +122,7 @@ PhaseTotals LoadGeneratorBase::totals() {
         all.begun += one.started_operation_count();
         all.dropped += one.dropped_operation_count();
         all.requests += one.sent_request_count();
-        all.recorded += one.recorder().recorded();
+        all.recorded += one.recorder().operation_count();
         all.errors += one.errors().total();
         if (all.violations == 0) {
             all.violation = one.integrity_violations().first;

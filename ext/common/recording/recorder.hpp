@@ -68,7 +68,7 @@ class LatencyRecorder {
     }
 
     /// Swap all histograms with another recorder, which must have the same numbers of operation types and outcomes. The
-    /// lifetime counter `recorded()` is not swapped.
+    /// lifetime counter `operation_count()` is not swapped.
     void swap(LatencyRecorder& other) noexcept { _histograms.swap(other._histograms); }
 
     /// Merge another recorder's histograms into this one. Both must distinguish the same outcomes (success, failure and
@@ -87,7 +87,7 @@ class LatencyRecorder {
 
     [[nodiscard]] std::size_t operation_kind_count() const noexcept { return _kinds; }
     [[nodiscard]] std::size_t outcome_type_count() const noexcept { return _outcomes; }
-    [[nodiscard]] std::uint64_t recorded() const noexcept { return _recorded; }
+    [[nodiscard]] std::uint64_t operation_count() const noexcept { return _recorded; }
 
   private:
     void buffer_sample(const Sample& sample) {

@@ -19,7 +19,9 @@ class Reactor {
     static constexpr std::size_t kMaxEvents = 64;
 
     void add(int fd, std::uint32_t events, std::uint64_t id) { _poller.add(fd, events, id); }
-    void change(int fd, std::uint32_t events, std::uint64_t id) { _poller.change(fd, events, id); }
+    void set_watched_events(int fd, std::uint32_t events, std::uint64_t id) {
+        _poller.set_watched_events(fd, events, id);
+    }
     void remove(int fd) noexcept { _poller.remove(fd); }
 
     /// Wait for events until `deadline_ns` (-1: no limit). Does not wait if the deadline has passed.

@@ -37,7 +37,7 @@ class Lookup {
     }
 
     /// Returns whether the lookup has finished. If so, `endpoints` is set to its result.
-    [[nodiscard]] bool take(std::vector<Endpoint>& endpoints) {
+    [[nodiscard]] bool try_get_endpoints(std::vector<Endpoint>& endpoints) {
         const std::lock_guard lock(_mutex);
         if (_is_done) {
             endpoints = _endpoints;

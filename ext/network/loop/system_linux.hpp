@@ -38,7 +38,9 @@ class Poller {
     }
 
     void add(int fd, std::uint32_t events, std::uint64_t id) { call_epoll_ctl(EPOLL_CTL_ADD, fd, events, id); }
-    void change(int fd, std::uint32_t events, std::uint64_t id) { call_epoll_ctl(EPOLL_CTL_MOD, fd, events, id); }
+    void set_watched_events(int fd, std::uint32_t events, std::uint64_t id) {
+        call_epoll_ctl(EPOLL_CTL_MOD, fd, events, id);
+    }
     void remove(int fd) noexcept { epoll_ctl(_fd.get(), EPOLL_CTL_DEL, fd, nullptr); }
 
     /// Wait up to `timeout_ns` (-1: no limit) for socket events, write them to `buffer`, and return their number. May

@@ -46,7 +46,7 @@ class Poller {
             _sockets[static_cast<std::size_t>(entry - _ids.begin())] = make_pollfd(fd, events);
         }
     }
-    void change(int fd, std::uint32_t events, std::uint64_t id) { add(fd, events, id); }
+    void set_watched_events(int fd, std::uint32_t events, std::uint64_t id) { add(fd, events, id); }
     void remove(int fd) noexcept {
         const auto entry = std::ranges::find(_sockets, fd, &pollfd::fd);
         if (entry != _sockets.end()) {

@@ -38,7 +38,7 @@ class Session {
 
     /// Start a database operation by writing its first request to the output buffer. Further requests may follow.
     ///
-    /// `call` stays valid until the session reports completion with `end(call)`.
+    /// `call` stays valid until the session reports completion with `end_call(call)`.
     virtual void begin_call(Call& call) = 0;
 
     /// Parse the complete messages in `bytes`, and return the bytes consumed. The remainder is passed again with the

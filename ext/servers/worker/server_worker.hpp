@@ -151,7 +151,7 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
         for (const auto& connection : _connections) {
             if (connection != nullptr && !connection->is_closed) {
                 with_connection(*connection, [&] {
-                    connection->session().tick(now);
+                    connection->session().on_periodic_timer(now);
                     const bool is_useless = connection->calls == 0 && !connection->session().accepts_call();
                     if (is_useless && now - connection->opening_ns > _plan.timeout_ns) {
                         throw ConnectionLost("it does not get ready");
@@ -252,7 +252,8 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
     void send(Connection& connection) {
         const bool is_blocked = connection.send();
         if (std::exchange(connection.is_blocked, is_blocked) != is_blocked) {
-            _reactor.change(connection.fd(), loop::kReadable | (is_blocked ? loop::kWritable : 0), connection.id);
+            _reactor.set_watched_events(connection.fd(), loop::kReadable | (is_blocked ? loop::kWritable : 0),
+                                        connection.id);
         }
     }
 
@@ -470,7 +471,7 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
         }
     }
 
-    void interrupt(Client& client, std::uint32_t index, std::int64_t now) {
+    void abort_operation(Client& client, std::uint32_t index, std::int64_t now) {
         if (client.wait == Wait::response) {
             close(*client.connection, "interrupted", {});
         } else {

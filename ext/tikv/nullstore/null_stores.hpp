@@ -158,8 +158,8 @@ class FakeTikvStores {
             _free.push_back(index);
         } else if (session->wants_write() != watches_write) {
             watches_write = session->wants_write();
-            _reactor.change(session->fd(), loop::kReadable | (watches_write ? loop::kWritable : 0U),
-                            index + _listeners.size());
+            _reactor.set_watched_events(session->fd(), loop::kReadable | (watches_write ? loop::kWritable : 0U),
+                                        index + _listeners.size());
         }
     }
 

@@ -70,7 +70,7 @@ struct alignas(64) CachedRegion {
     /// Exclusive end key; empty if the Region is unbounded.
     [[nodiscard]] std::string_view end() const noexcept { return {text + start_size, end_size}; }
     /// An encoded kvrpcpb.Context that addresses the leader.
-    [[nodiscard]] std::string_view context() const noexcept {
+    [[nodiscard]] std::string_view rpc_context() const noexcept {
         const bool is_short = context_size <= short_context.size();
         return {is_short ? short_context.data() : text + start_size + end_size, context_size};
     }
@@ -389,7 +389,7 @@ class RegionMap {
     }
 
     [[nodiscard]] static bool has_same_route(const CachedRegion& one, const CachedRegion& other) noexcept {
-        return one.start() == other.start() && one.end() == other.end() && one.context() == other.context();
+        return one.start() == other.start() && one.end() == other.end() && one.rpc_context() == other.rpc_context();
     }
 
     /// Whether a snapshot already has this Region with this leader.
@@ -397,7 +397,7 @@ class RegionMap {
         const auto& [region, leader] = reported;
         const CachedRegion* const known = snapshot.find(region.start);
         return known != nullptr && known->start() == region.start && known->end() == region.end &&
-               known->context() == context_of(region.id, region.epoch, leader);
+               known->rpc_context() == context_of(region.id, region.epoch, leader);
     }
 
     /// Sort the Regions, and keep only the newest of those that overlap.

@@ -14,7 +14,7 @@
 namespace ycsbpy::tikv {
 
 /// What an error guarantees about whether the request was applied.
-enum class ApplyCertainty : std::uint8_t {
+enum class WriteOutcome : std::uint8_t {
     nothing,          ///< the request may have been applied, or may still be applied
     not_applied,      ///< this attempt was not applied and never will be
     always_rejected,  ///< no attempt of the same request will ever be applied
@@ -30,7 +30,7 @@ enum class RetryAction : std::uint8_t {
 };
 
 struct RetryVerdict {
-    ApplyCertainty apply_certainty;
+    WriteOutcome write_outcome;
     RetryAction next;
 };
 
@@ -39,38 +39,38 @@ struct RetryVerdict {
     switch (kind) {
         case not_leader:
         case epoch_not_match:
-            return {ApplyCertainty::not_applied,
+            return {WriteOutcome::not_applied,
                     RetryAction::at_once};  // if the error has newer Region information; otherwise the caller relocates
         case key_not_in_region:
         case store_not_match:
         case mismatch_peer_id:
         case is_witness:
         case recovery_in_progress:
-            return {ApplyCertainty::not_applied, RetryAction::relocate};
+            return {WriteOutcome::not_applied, RetryAction::relocate};
         case server_is_busy:
         case disk_full:
-            return {ApplyCertainty::not_applied, RetryAction::long_pause};
+            return {WriteOutcome::not_applied, RetryAction::long_pause};
         case region_not_initialized:
         case max_timestamp_not_synced:
         case proposal_in_merging_mode:
         case flashback_in_progress:
         case flashback_not_prepared:
-            return {ApplyCertainty::not_applied, RetryAction::pause};
+            return {WriteOutcome::not_applied, RetryAction::pause};
         case raft_entry_too_large:
-            return {ApplyCertainty::always_rejected, RetryAction::give_up};
+            return {WriteOutcome::always_rejected, RetryAction::give_up};
         // Stores also return these errors for requests that were proposed before the peer lost its leadership or was
         // removed. The new leader may still commit such a request.
         case region_not_found:
-            return {ApplyCertainty::nothing, RetryAction::relocate};
+            return {WriteOutcome::nothing, RetryAction::relocate};
         case stale_command:
         case read_index_not_ready:
         case data_is_not_ready:
         case bucket_version_not_match:
         case undetermined_result:
         case message_only:
-            return {ApplyCertainty::nothing, RetryAction::pause};
+            return {WriteOutcome::nothing, RetryAction::pause};
     }
-    return {ApplyCertainty::nothing, RetryAction::pause};
+    return {WriteOutcome::nothing, RetryAction::pause};
 }
 
 /// A classified error: its stable name, whether the request may have been applied, and how to retry.
@@ -112,7 +112,7 @@ struct ErrorPattern {
 /// and so was not applied. With any other message, such as a disk error, an engine error or a dropped callback, the
 /// request may have been applied.
 [[nodiscard]] inline ClassifiedError classify_region_error(const kvproto::RegionError& error) noexcept {
-    static constexpr RetryVerdict kNotProposed{ApplyCertainty::not_applied, RetryAction::pause};
+    static constexpr RetryVerdict kNotProposed{WriteOutcome::not_applied, RetryAction::pause};
     static constexpr std::array<detail::ErrorPattern, 3> kMessages{{
         {"raft: proposal dropped", {"proposal_dropped", kNotProposed}},  // usually during a leader transfer
         {"discard due to", {"request_discarded", kNotProposed}},         // the Region's queue was closed
@@ -125,7 +125,7 @@ struct ErrorPattern {
     }
     // Requests that still waited when the peer was removed. Others have the message "region N not found".
     if (error.kind == kvproto::RegionErrorKind::region_not_found && error.message == "region is not found") {
-        return {"region_not_found", {ApplyCertainty::not_applied, RetryAction::relocate}};
+        return {"region_not_found", {WriteOutcome::not_applied, RetryAction::relocate}};
     }
     return {kvproto::kRegionErrorNames[static_cast<std::size_t>(error.kind)], retry_verdict_for(error.kind)};
 }
@@ -133,7 +133,7 @@ struct ErrorPattern {
 /// Classify the `error` text of a TiKV response. Known validation errors, such as a key that is too large, prove that
 /// the request was not applied. After any other error, it may have been.
 [[nodiscard]] inline ClassifiedError classify_store_error(std::string_view text) noexcept {
-    static constexpr RetryVerdict kRejected{ApplyCertainty::always_rejected, RetryAction::give_up};
+    static constexpr RetryVerdict kRejected{WriteOutcome::always_rejected, RetryAction::give_up};
     static constexpr std::array<detail::ErrorPattern, 12> kTexts{{
         {"max key size exceeded", {"key_too_large", kRejected}},
         {"keytoolarge", {"key_too_large", kRejected}},
@@ -149,7 +149,7 @@ struct ErrorPattern {
         {"invalidkeyrangemode", {"invalid_key_mode", kRejected}},
     }};
     const ClassifiedError* const known = detail::match_error_text(text, kTexts);
-    return known != nullptr ? *known : ClassifiedError{"store_error", {ApplyCertainty::nothing, RetryAction::give_up}};
+    return known != nullptr ? *known : ClassifiedError{"store_error", {WriteOutcome::nothing, RetryAction::give_up}};
 }
 
 }  // namespace ycsbpy::tikv

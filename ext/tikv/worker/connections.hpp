@@ -232,7 +232,7 @@ class ConnectionPools {
         _dns_waker->clear_notifications();
         std::erase_if(_lookups, [this](const auto& one) {
             std::vector<loop::Endpoint> endpoints;
-            const bool is_done = one.second->take(endpoints);
+            const bool is_done = one.second->try_get_endpoints(endpoints);
             if (is_done) {
                 _by_number[one.first]->dial(std::move(endpoints));
                 mark_for_flush(one.first);
@@ -260,8 +260,8 @@ class ConnectionPools {
         }
         if (wants != state.watches_write) {
             state.watches_write = wants;
-            _reactor.change(connection.fd(), loop::kReadable | (wants ? loop::kWritable : 0U),
-                            _first_id + connection_id);
+            _reactor.set_watched_events(connection.fd(), loop::kReadable | (wants ? loop::kWritable : 0U),
+                                        _first_id + connection_id);
         }
     }
 

@@ -62,7 +62,7 @@ class PessimisticLocks {
                                            compute_lock_ttl_ms(client.sent_ns - client.start_ns),
                                            call.transaction.last_locked.empty() && call.count == 1,
                                            call.kind == CallKind::lock};
-        kvproto::commands::kv_lock(out, region.context(), locking, txn.locking, [&](std::size_t i) {
+        kvproto::commands::kv_lock(out, region.rpc_context(), locking, txn.locking, [&](std::size_t i) {
             return std::string_view(call.row_buffer[client.rows[i]].key);
         });
     }

@@ -61,7 +61,7 @@ class RegionLookup {
             const std::string_view problem = (*response)->problem;
             worker().on_attempt_failed(client, index, "no_region",
                                        problem.empty() ? "PD knows no leader of the Region" : problem,
-                                       {tikv::ApplyCertainty::not_applied, tikv::RetryAction::pause}, now);
+                                       {tikv::WriteOutcome::not_applied, tikv::RetryAction::pause}, now);
         }
     }
 
@@ -69,14 +69,14 @@ class RegionLookup {
         kvproto::RegionError error;
         if (!kvproto::read_region_error(response.region_error, error)) {
             worker().on_attempt_failed(client, index, "region_error", "it cannot be read",
-                                       {tikv::ApplyCertainty::nothing, tikv::RetryAction::relocate}, now);
+                                       {tikv::WriteOutcome::nothing, tikv::RetryAction::relocate}, now);
             return;
         }
         if (error.kind == kvproto::RegionErrorKind::store_not_match) {  // another store has this address by now
             worker()._shared.pd_queries.poll_pd_about_store(client.store_id);
             worker()._connections.at(client.connection).close_when_idle();
         }
-        auto [name, verdict] = tikv::region_error(error);
+        auto [name, verdict] = tikv::classify_region_error(error);
         if (verdict.next == tikv::RetryAction::at_once && !update_regions(client, error)) {
             verdict.next = tikv::RetryAction::relocate;
             if (error.kind == kvproto::RegionErrorKind::not_leader) {

@@ -130,11 +130,11 @@ class RequestQueue {
         if (is_transactional) {
             worker().encode_transactional_request(client, commands, *region);
         } else if (client.call != nullptr) {
-            write_raw_call(client, commands, region->context(), worker()._plan.column_family);
+            write_raw_call(client, commands, region->rpc_context(), worker()._plan.column_family);
         } else if (client.is_sub_batch()) {
-            worker()._writer.write_sub_batch(client, worker().parent_batch_of(client), commands, region->context());
+            worker()._writer.write_sub_batch(client, worker().parent_batch_of(client), commands, region->rpc_context());
         } else {
-            worker()._writer.write(client, commands, region->context());
+            worker()._writer.write(client, commands, region->rpc_context());
         }
         if (rest != kNoClient) {
             queue_request(rest);  // the rows that did not fit in this request

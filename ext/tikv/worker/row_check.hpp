@@ -31,7 +31,7 @@ namespace ycsbpy::engine {
     std::map<std::int64_t, std::string_view> fields;
     row::Reader reader(as_byte_span(value));
     while (!reader.done()) {
-        const row::Field field = reader.next();
+        const row::DecodedField field = reader.next();
         fields[field.column] = {reinterpret_cast<const char*>(field.value.data()), field.value.size()};
     }
     std::string expected(spec.fieldlength, '\0');

@@ -75,7 +75,7 @@ class RowLayout {
         bool is_comparable = !reader.done();
         for (std::int64_t last_column = -1; !reader.done();) {
             const std::size_t begin = reader.position();
-            const row::Field field = reader.next();
+            const row::DecodedField field = reader.next();
             FieldLocation location{field.column, begin, reader.position(), 0, 0};
             const std::size_t header_size = location.end - begin - field.value.size();
             if (header_size < kWordBytes && begin + kWordBytes <= row.size()) {

@@ -108,7 +108,7 @@ class RowUpdate {
         _output_fields.reserve(kTypicalFieldCount);
         row::Reader reader(as_byte_span(row));
         while (!reader.done()) {
-            const row::Field field = reader.next();
+            const row::DecodedField field = reader.next();
             _output_fields.push_back({field.column, field.value, nullptr});
         }
         for (const FieldValueSpec& change : changes) {

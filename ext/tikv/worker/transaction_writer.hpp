@@ -51,7 +51,7 @@ class TxnRequestEncoder {
     /// Encode the read, scan or prewrite of an operation that is not a batch.
     void write(const Client& client, Transaction& txn, http2::Buffer& out, const tikv::CachedRegion& region) {
         namespace commands = kvproto::commands;
-        const std::string_view context = context_with_resolved_locks(region.context(), txn);
+        const std::string_view context = context_with_resolved_locks(region.rpc_context(), txn);
         const kvproto::KeyWithTablePrefix key{_plan.key_prefix, client.key};
         switch (client.stage) {
             case RequestType::read:

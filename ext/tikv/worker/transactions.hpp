@@ -106,13 +106,13 @@ class TransactionRunner {
     void encode_transactional_request(const Client& client, http2::Buffer& out, const tikv::CachedRegion& region) {
         Transaction& txn = transaction_of(client);
         if (client.stage == RequestType::commit) {
-            TxnRequestEncoder::encode_txn_control_request(txn, out, region.context());
+            TxnRequestEncoder::encode_txn_control_request(txn, out, region.rpc_context());
         } else if (client.stage == RequestType::lock) {
             worker().write_lock_request(client, out, region);
         } else if (client.is_sub_batch()) {
             worker()._txn_request_encoder.write_sub_batch(client, worker().parent_batch_of(client), txn,
                                                           worker()._clients[client.owner].start_ns, out,
-                                                          region.context());
+                                                          region.rpc_context());
         } else {
             worker()._txn_request_encoder.write(client, txn, out, region);
         }
@@ -498,7 +498,7 @@ class TransactionRunner {
         }
         if (error.kind == kvproto::KeyErrorKind::abort) {
             const tikv::ClassifiedError classified = tikv::classify_store_error(error.body);
-            name = classified.verdict.apply_certainty == tikv::ApplyCertainty::always_rejected ? classified.name : name;
+            name = classified.verdict.write_outcome == tikv::WriteOutcome::always_rejected ? classified.name : name;
             if (error.body.find("PessimisticLockNotFound") != std::string_view::npos) {
                 name = "lock_lost";
                 detail = "a store has lost a lock of the transaction, and another one has used the key";

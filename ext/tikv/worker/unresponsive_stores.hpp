@@ -91,7 +91,7 @@ class UnresponsiveStores {
                 const bool is_unapplied = unsent || !connection->is_ready();
                 worker().on_attempt_failed(
                     worker()._clients[index], index, name, connection->disconnect_message(),
-                    {is_unapplied ? tikv::ApplyCertainty::not_applied : tikv::ApplyCertainty::nothing,
+                    {is_unapplied ? tikv::WriteOutcome::not_applied : tikv::WriteOutcome::nothing,
                      tikv::RetryAction::pause},
                     now);
             }
@@ -111,7 +111,7 @@ class UnresponsiveStores {
         ++client.attempts;
         const auto [name, detail] = _stores.last_connection_error(client.store_id);
         worker().on_attempt_failed(client, index, name, detail,
-                                   {tikv::ApplyCertainty::not_applied, tikv::RetryAction::pause}, now);
+                                   {tikv::WriteOutcome::not_applied, tikv::RetryAction::pause}, now);
     }
 
   private:
@@ -156,7 +156,7 @@ class UnresponsiveStores {
             const bool may_be_sent = connection.abandon_command(client.slot);
             worker().on_attempt_failed(client, index, "store_silent",
                                        "the store did not respond, and another one is now the leader",
-                                       {may_be_sent ? tikv::ApplyCertainty::nothing : tikv::ApplyCertainty::not_applied,
+                                       {may_be_sent ? tikv::WriteOutcome::nothing : tikv::WriteOutcome::not_applied,
                                         tikv::RetryAction::at_once},
                                        now);
         }

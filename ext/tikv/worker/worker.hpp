@@ -119,10 +119,10 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
 
     /// Handle a unary call that failed although its connection is still open.
     void on_unary_rpc_failed(std::uint32_t index, std::string_view detail, bool is_unapplied) {
-        on_attempt_failed(_clients[index], index, "call_failed", detail,
-                          {is_unapplied ? tikv::ApplyCertainty::not_applied : tikv::ApplyCertainty::nothing,
-                           tikv::RetryAction::pause},
-                          loop::now_ns());
+        on_attempt_failed(
+            _clients[index], index, "call_failed", detail,
+            {is_unapplied ? tikv::WriteOutcome::not_applied : tikv::WriteOutcome::nothing, tikv::RetryAction::pause},
+            loop::now_ns());
     }
 
     void on_response(std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
@@ -131,7 +131,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
         _times.on_response(client.times, response, sent_ns, now);
         if (response.command == 0) {
             on_attempt_failed(client, index, "not_supported", "the store does not know this command",
-                              {tikv::ApplyCertainty::not_applied, tikv::RetryAction::give_up}, now);
+                              {tikv::WriteOutcome::not_applied, tikv::RetryAction::give_up}, now);
         } else if (response.has_region_error) {
             handle_region_error(client, index, response, now);
         } else if (_plan.transactions.enabled) {
@@ -257,7 +257,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
         }
     }
 
-    void interrupt(Client& client, std::uint32_t index, std::int64_t now) {
+    void abort_operation(Client& client, std::uint32_t index, std::int64_t now) {
         if (client.wait != Wait::parts) {
             abandon_attempt(client);
             finish(client, index, outcome_without_response(client), "interrupted", {}, now);
@@ -380,12 +380,12 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
         _times.record_failed_attempt(client.times, client.sent_ns);
         client.last_error = name;
         client.last_detail = detail;
-        if (client.is_write_request() && verdict.apply_certainty == tikv::ApplyCertainty::nothing) {
+        if (client.is_write_request() && verdict.write_outcome == tikv::WriteOutcome::nothing) {
             client.uncertain = true;
         }
         if (verdict.next == tikv::RetryAction::give_up || (client.uncertain && !is_safe_to_resend(client))) {
             const bool certain = !client.is_write_request() || !client.uncertain ||
-                                 verdict.apply_certainty == tikv::ApplyCertainty::always_rejected;
+                                 verdict.write_outcome == tikv::WriteOutcome::always_rejected;
             finish(client, index, certain ? Outcome::failed : Outcome::unknown, name, detail, now);
             return;
         }

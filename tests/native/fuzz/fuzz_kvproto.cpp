@@ -28,7 +28,7 @@ void check_known(const tikv::RegionMap& map, const kvproto::Region& region, cons
     const tikv::CachedRegion* const known = reader.find(region.start);
     CHECK(known != nullptr && known->id == region.id && known->store_id == leader.store_id);
     CHECK(known->start() == region.start && known->end() == region.end);
-    kvproto::Reader context(known->context());
+    kvproto::Reader context(known->rpc_context());
     for (kvproto::Field field; context.next(field);) {
     }
     CHECK(context.good());
@@ -41,7 +41,7 @@ void region_error(std::string_view bytes, tikv::RegionMap& map) {
         return;
     }
     CHECK(static_cast<std::size_t>(error.kind) < kvproto::kRegionErrorNames.size());
-    static_cast<void>(tikv::region_error(error));
+    static_cast<void>(tikv::classify_region_error(error));
     for (const kvproto::Region& region : error.current) {
         std::string key;
         CHECK(!tikv::decode_memcomparable(region.start, key) || tikv::encode_memcomparable(key) == region.start);

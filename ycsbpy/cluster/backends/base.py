@@ -2,8 +2,8 @@
 
 - A backend's methods block, and are called one at a time. The exception is ``stop``, which may interrupt another method
   and make that method fail.
-- A backend must start all processes through the supervisor in its ``ClusterLaunchContext``, so that no process outlives the
-  playground.
+- A backend must start all processes through the supervisor in its ``ClusterLaunchContext``, so that no process outlives
+  the playground.
 - A backend does not check the cluster's health. Health checks query PD, so they work for any cluster.
 """
 
@@ -130,7 +130,7 @@ class Backend(Protocol):
     def instances(self) -> Sequence[Instance]:
         """Return the cluster's current processes, PD first."""
 
-    def check_processes(self) -> None:
+    def handle_process_exits(self) -> None:
         """Report processes that have exited, and stop stores that PD has removed (Tombstone). Called about once a
         second."""
 

@@ -177,7 +177,7 @@ class ProcessBackend(ABC):
     def instances(self) -> Sequence[Instance]:
         return [_instance_with_exit_status(running) for running in self._processes()]
 
-    def check_processes(self) -> None:
+    def handle_process_exits(self) -> None:
         for running in self._processes():
             status = running.child.returncode
             if status is not None and not running.exit_reported:

@@ -242,7 +242,7 @@ class TiupBackend:
         )
         return [replace(instance, ended=instance.ended or ended) for instance in ordered]
 
-    def check_processes(self) -> None:
+    def handle_process_exits(self) -> None:
         status = self._exit_status()
         if status is None:
             answer_or(self._refresh_instances, None)

@@ -164,10 +164,10 @@ class EtcdKeyValueApi(AutoCommitKeyValueApi):
     def begin(self, *, pessimistic: bool = False) -> Transaction:
         return _Transaction(self._table, pessimistic=pessimistic)
 
-    async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
+    async def get(self, key: bytes, *, for_update: bool = False) -> bytes | None:
         return (await self.get_many([key])).get(key)
 
-    async def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> dict[bytes, bytes]:
+    async def get_many(self, keys: Iterable[bytes], *, for_update: bool = False) -> dict[bytes, bytes]:
         return (
             await self._table.read(validate_and_sort_keys(keys), 0, may_be_stale=self._uses_serializable_reads)
         ).values

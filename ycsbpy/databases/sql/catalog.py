@@ -352,8 +352,8 @@ class SqlCatalog(Catalog):
         return await self._calls.run_admin_call(self._clients, work, seconds=UNMEASURED_S)
 
     async def run_admin_call(self, work: Callable[[SqlConnection], Awaitable[T]], *expected_errors: str) -> T | Result:
-        """Run ``work`` on the catalog's dedicated connection. Errors named in ``expected_errors`` are returned instead of
-        raised."""
+        """Run ``work`` on the catalog's dedicated connection. Errors named in ``expected_errors`` are returned instead
+        of raised."""
 
         async def attempt(connection: SqlConnection) -> T | Result:
             try:

@@ -57,11 +57,11 @@ class SqlKeyValueApi(AutoCommitKeyValueApi):
             return _PessimisticTransaction(self._session, self._table)
         return _OptimisticTransaction(self._session, self._table, pessimistic=False)
 
-    async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
+    async def get(self, key: bytes, *, for_update: bool = False) -> bytes | None:
         validate_and_sort_keys([key])
         return await self._retry_on_conflict(lambda: self._table.get_value(self._session, key))
 
-    async def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> dict[bytes, bytes]:
+    async def get_many(self, keys: Iterable[bytes], *, for_update: bool = False) -> dict[bytes, bytes]:
         wanted = validate_and_sort_keys(keys)
         if not fits_one_statement(dict.fromkeys(wanted)):
             return await super().get_many(wanted)

@@ -139,7 +139,9 @@ class MergeableInsert(BufferedInsert):
         fields = _parse_values_row_for_pg_copy(self.parts.row, columns)
         if fields and (self.parts.columns is None or len(fields) == len(columns)):
             names = ", ".join('"' + column.name.replace('"', '""') + '"' for column in columns[: len(fields)])
-            statement = self._build_statement(f"COPY {self.parts.table} ({names}) FROM STDIN".encode(), id=0, order=[0])
+            statement = self._build_statement(
+                f"COPY {self.parts.table} ({names}) FROM STDIN".encode(), id=0, parameter_order=[0]
+            )
             self._copy = statement, [(field.parameter_index, field.constant, field.encoders) for field in fields]
 
     def statements_for(self, batch: InsertBatch) -> Iterator[StatementWithValues]:
@@ -161,17 +163,17 @@ class MergeableInsert(BufferedInsert):
             sent += rows
 
     def _build_insert_with_literals(self, batch: InsertBatch, first_row: int) -> tuple[StatementWithValues, int] | None:
-        """Build a MySQL multi-row INSERT for the batch's rows, starting at index ``first_row``. Return the statement and
-        its row count, or ``None`` if the starting row must be sent alone."""
+        """Build a MySQL multi-row INSERT for the batch's rows, starting at index ``first_row``. Return the statement
+        and its row count, or ``None`` if the starting row must be sent alone."""
         max_bytes = self._dialect.max_statement_bytes - _PACKET_OVERHEAD_BYTES
         text, rows = build_multirow_insert(
             batch, first_row, self.single_row_statement, self.parts.head.encode(), max_bytes
         )
-        return ((self._build_statement(text, id=0, order=()), ()), rows) if rows else None
+        return ((self._build_statement(text, id=0, parameter_order=()), ()), rows) if rows else None
 
     def _build_insert_with_parameters(self, batch: InsertBatch, first_row: int) -> tuple[StatementWithValues, int]:
-        """Build a PostgreSQL multi-row INSERT for the batch's rows, starting at index ``first_row``. Return the statement
-        and its row count.
+        """Build a PostgreSQL multi-row INSERT for the batch's rows, starting at index ``first_row``. Return the
+        statement and its row count.
 
         Each row reuses the parameter types of the original single-row INSERT.
         """
@@ -181,8 +183,8 @@ class MergeableInsert(BufferedInsert):
             self.parts.head.encode() + _repeat_values_row(self.parts.row, placeholder_count, rows),
             id=1,
             is_uncached=True,
-            order=range(rows * placeholder_count),
-            types=self.single_row_statement.parameter_types,
+            parameter_order=range(rows * placeholder_count),
+            parameter_types=self.single_row_statement.parameter_types,
             origins=[*range(placeholder_count)] * rows,
         )
         return (statement, self._parameters_for_rows(batch, first_row, rows)), rows
@@ -192,7 +194,7 @@ class MergeableInsert(BufferedInsert):
 
     def _build_statement(self, text: bytes, **options: Any) -> SqlStatement:
         options |= {"plain_value": self._dialect.syntax.encode_parameter, "counts": self._counts}
-        return SqlStatement(text=text, effect=SqlStatementCategory.WRITES, returns_changed=False, **options)
+        return SqlStatement(text=text, effect=SqlStatementCategory.WRITES, returns_modified_rows=False, **options)
 
 
 @lru_cache(maxsize=16)

@@ -222,7 +222,7 @@ class SqlSessionFactory(SessionFactory):
         parsed = parse(text, syntax)
         if self.only_reads and parsed.effect in (SqlStatementCategory.WRITES, SqlStatementCategory.UNKNOWN):
             raise UsageError(READ_ONLY_HOOK_MESSAGE)
-        if self._inlines_parameters and parsed.order:
+        if self._inlines_parameters and parsed.parameter_order:
             reject_backslash_quotes(text)
         if len(self.known) >= parse_cache_capacity(text):
             self.known.clear()
@@ -276,7 +276,7 @@ class SqlSession(SqlSender, Session):
 
     # -- called by the native part
 
-    def _refuse_open_transaction(self) -> None:
+    def _raise_uncommitted_txn_error(self) -> None:
         raise UsageError("its transaction was not committed; write transaction=True instead of BEGIN")
 
     def _connect_for(self, request: SqlRequest) -> None:

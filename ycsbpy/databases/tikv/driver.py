@@ -303,7 +303,7 @@ class TikvDriver(Driver):
 
     async def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
         async def update(calls: KeyValueCalls) -> Result:
-            old = await calls.get(key, to_write=True)
+            old = await calls.get(key, for_update=True)
             return _NOT_FOUND_RESULT if old is None else await self._merge_and_put(calls, key, old, values)
 
         return await self._run_operation(table, _UPDATE, update)
@@ -318,7 +318,7 @@ class TikvDriver(Driver):
             return await super().read_modify_write(table, key, fields, values)
 
         async def modify(calls: KeyValueCalls) -> Result:
-            old = await calls.get(key, to_write=True)
+            old = await calls.get(key, for_update=True)
             read = self._decode_read(old, fields)
             if old is None or read.outcome is not _OK:
                 return read
@@ -333,7 +333,7 @@ class TikvDriver(Driver):
         back. This is atomic only with ``tikv.type=txn``."""
 
         async def work(calls: KeyValueCalls) -> Result:
-            stored = await calls.get_many(keys, to_write=True)
+            stored = await calls.get_many(keys, for_update=True)
             if any(key not in stored for key in keys):
                 return _NOT_FOUND_RESULT
             try:
@@ -365,7 +365,7 @@ class TikvDriver(Driver):
 
         async def update(calls: KeyValueCalls) -> list[Result]:
             return await self._merge_and_put_batch(
-                calls, rows, await calls.get_many([row.key for row in rows], to_write=True)
+                calls, rows, await calls.get_many([row.key for row in rows], for_update=True)
             )
 
         return await self._run_batch_operation(table, OpKind.BATCH_UPDATE, update, len(rows))
@@ -383,7 +383,7 @@ class TikvDriver(Driver):
             return await super().batch_read_modify_write(table, rows)
 
         async def modify(calls: KeyValueCalls) -> list[Result]:
-            stored = await calls.get_many([row.key for row in rows], to_write=True)
+            stored = await calls.get_many([row.key for row in rows], for_update=True)
             reads = [self._decode_read(stored.get(row.key), row.fields) for row in rows]
             existing = [row for row, read in zip(rows, reads, strict=True) if read.outcome is _OK]
             return modified(reads, await self._merge_and_put_batch(calls, existing, stored))

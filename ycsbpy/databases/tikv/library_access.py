@@ -98,10 +98,10 @@ class RawKeyValueApi(KeyValueApi):
     def _deadline(self) -> float:
         return asyncio.get_running_loop().time() + self._seconds
 
-    async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
+    async def get(self, key: bytes, *, for_update: bool = False) -> bytes | None:
         return await _await_and_convert_error(self._library.get(self._table.prefix + key, self._deadline()))
 
-    async def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> dict[bytes, bytes]:
+    async def get_many(self, keys: Iterable[bytes], *, for_update: bool = False) -> dict[bytes, bytes]:
         found = await _await_and_convert_error(
             self._library.get_many(self._table.prefixed_keys(keys), self._deadline())
         )
@@ -208,13 +208,13 @@ class _Transaction(Transaction):
                 error.is_conflict = result.outcome is Outcome.FAILED and result.error in self._access.conflicts
                 raise error from None
 
-    async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
+    async def get(self, key: bytes, *, for_update: bool = False) -> bytes | None:
         async with self._acquire_inner_transaction() as inner:
-            return await (inner.get_for_update if to_write else inner.get)(self._table.prefix + key)
+            return await (inner.get_for_update if for_update else inner.get)(self._table.prefix + key)
 
-    async def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> dict[bytes, bytes]:
+    async def get_many(self, keys: Iterable[bytes], *, for_update: bool = False) -> dict[bytes, bytes]:
         async with self._acquire_inner_transaction() as inner:
-            found = await (inner.get_many_for_update if to_write else inner.get_many)(self._table.prefixed_keys(keys))
+            found = await (inner.get_many_for_update if for_update else inner.get_many)(self._table.prefixed_keys(keys))
         return dict(self._table.strip_prefix(found.items()))
 
     async def scan(

@@ -65,8 +65,8 @@ class LockResolver(Protocol):
         removed if its owner has ended or expired.
 
         - A blocked write (``is_write``) needs the lock to be gone, so the result is ``REMOVED`` or ``ALIVE``.
-        - A blocked read can bypass the lock, so the result may also be ``READER_MAY_BYPASS`` or ``COMMITTED``. Any removal then
-          happens in the background.
+        - A blocked read can bypass the lock, so the result may also be ``READER_MAY_BYPASS`` or ``COMMITTED``. Any
+          removal then happens in the background.
         """
         ...
 

@@ -36,8 +36,8 @@ def percentile_chart(name: str, summary: Summary) -> str:
     if not lines:
         return ""
     end = max(line.last_x for line in lines)
-    return render_chart(name, "Latency spectrum", [ChartPanel("Latency", lines, unit="us", log_scale=True)], begin=0, end=end,
-                  axis="percentile")  # fmt: skip
+    panel = ChartPanel("Latency", lines, unit="us", log_scale=True)
+    return render_chart(name, "Latency spectrum", [panel], begin=0, end=end, axis="percentile")
 
 
 def percentile_points(counts: LatencyCounts) -> list[tuple[float, float]]:

@@ -49,7 +49,8 @@ __all__ = [
 class ServerComparison(NamedTuple):
     """The comparison of one metric between two servers that ran with otherwise equal settings.
 
-    - ``varied_setting``: the name of the sweep setting in which ``old_server_results`` and ``new_server_results`` differ.
+    - ``varied_setting``: the name of the sweep setting in which ``old_server_results`` and ``new_server_results``
+      differ.
     - ``metric_change``: the measured change; ``None`` if the runs cannot be compared.
     - ``verdict``: the conclusion in words, or the reason why the runs cannot be compared.
     """

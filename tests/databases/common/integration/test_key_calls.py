@@ -106,7 +106,7 @@ def test_a_transaction_reads_a_snapshot_and_ignores_changes_of_other_keys(with_a
         await access.put_many({b"a": b"new", b"b": b"new", b"d": b"new"})
         await access.delete(b"c")
         assert await transaction.get_many([b"b", b"c", b"d"]) == {b"b": b"old", b"c": b"old"}
-        assert await transaction.get(b"e", to_write=True) is None
+        assert await transaction.get(b"e", for_update=True) is None
         await transaction.put(b"e", b"mine")
         assert await transaction.scan(b"b", b"", 9) == [(b"b", b"old"), (b"c", b"old"), (b"e", b"mine")]
         assert not await has_conflict(transaction)
@@ -119,7 +119,7 @@ def test_pessimistic_transactions_wait_for_each_other_also_for_an_absent_key(wit
     async def count(access, lock):
         """Only the lock keeps the counter right. None of these transactions is repeated."""
         transaction = access.begin(pessimistic=True)
-        await transaction.get(lock, to_write=True)
+        await transaction.get(lock, for_update=True)
         await transaction.put(b"counter", await transaction.get(b"counter") + b"|")
         return await has_conflict(transaction)
 
@@ -132,7 +132,7 @@ def test_pessimistic_transactions_wait_for_each_other_also_for_an_absent_key(wit
         transaction = access.begin(pessimistic=True)
         assert await transaction.get(b"present") == b""
         await access.put(b"present", b"newest")
-        assert await transaction.get(b"present", to_write=True) == b"newest"
+        assert await transaction.get(b"present", for_update=True) == b"newest"
         await transaction.put(b"present", b"mine")
         assert not await has_conflict(transaction)
 
@@ -177,7 +177,7 @@ def test_a_transaction_whose_snapshot_was_compacted_has_a_conflict(with_access, 
 def test_without_locks_a_pessimistic_transaction_has_a_conflict_even_if_it_writes_nothing(with_access):
     async def test(access):
         transaction = access.begin(pessimistic=True)
-        assert await transaction.get(b"absent", to_write=True) is None
+        assert await transaction.get(b"absent", for_update=True) is None
         await access.put(b"absent", b"other")
         assert await has_conflict(transaction)
 

@@ -114,7 +114,7 @@ def test_the_later_of_two_optimistic_transactions_has_a_conflict(table):
 def test_pessimistic_transactions_wait_for_each_other(table):
     async def count(access):
         transaction = access.begin(pessimistic=True)
-        first, second = await asyncio.gather(*(transaction.get(key, to_write=True) for key in (b"a", b"e")))
+        first, second = await asyncio.gather(*(transaction.get(key, for_update=True) for key in (b"a", b"e")))
         assert await transaction.get(b"a") == first == second
         await transaction.put_many({b"a": first + b"|", b"e": second + b"|"})
         await transaction.commit()
@@ -133,7 +133,7 @@ def test_a_deadlock_is_a_conflict_for_one_transaction(table):
     async def test():
         async with table("txn") as access:
             up, down = access.begin(pessimistic=True), access.begin(pessimistic=True)
-            await asyncio.gather(up.get(b"a", to_write=True), down.get(b"e", to_write=True))
+            await asyncio.gather(up.get(b"a", for_update=True), down.get(b"e", for_update=True))
             await asyncio.gather(up.put(b"e", b"up"), down.put(b"a", b"down"))
             ends = await asyncio.gather(up.commit(), down.commit(), return_exceptions=True)
             (lost,) = filter(None, ends)  # TiKV chooses the one that came later
@@ -158,7 +158,7 @@ def test_a_transaction_whose_lock_was_lost_with_its_store_has_a_conflict(table, 
                 await driver.open()
                 stack.push_async_callback(driver.close)
                 key, audit = f"a-{name}-{writes}".encode(), driver.access("t").begin(pessimistic=True)
-                assert await audit.get(key, to_write=True) is None
+                assert await audit.get(key, for_update=True) is None
                 if writes:
                     await audit.put(key, b"audit")
                 audits[key] = audit

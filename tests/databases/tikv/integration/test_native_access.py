@@ -145,7 +145,7 @@ def test_a_lone_read_takes_a_timestamp_only_after_it_has_met_a_lock():
 async def pessimistic(db):
     """The primary is b, which is not written."""
     transaction = db.begin(pessimistic=True)
-    assert await transaction.get(b"b", to_write=True) == ROW
+    assert await transaction.get(b"b", for_update=True) == ROW
     await transaction.delete(b"c")
     await transaction.put(b"a", b"v")
     await transaction.commit()
@@ -197,9 +197,9 @@ def test_a_transaction_that_could_not_lock_cannot_commit_and_leaves_no_lock():
         async with table(cluster := ScriptedTransactions()) as db:
             cluster.answer("PessimisticLock", None, kvrpcpb.PessimisticLockResponse(errors=[{"deadlock": {}}]))
             transaction = db.begin(pessimistic=True)
-            await transaction.get(b"a", to_write=True)
+            await transaction.get(b"a", for_update=True)
             await transaction.put(b"a", b"v")
-            for call in (transaction.get(b"b", to_write=True), transaction.commit()):
+            for call in (transaction.get(b"b", for_update=True), transaction.commit()):
                 with pytest.raises(DatabaseCallError, match="deadlock") as caught:
                     await call
                 assert caught.value.is_conflict
@@ -215,7 +215,7 @@ def test_a_rollback_removes_a_lock_that_was_still_on_its_way():
     async def test():
         async with table(cluster := ScriptedTransactions()) as db:
             transaction = db.begin(pessimistic=True)
-            locking = transaction.get(b"a", to_write=True)
+            locking = transaction.get(b"a", for_update=True)
             await transaction.rollback()
             await locking
         assert [one.keys for one in cluster.sent(kvrpcpb.PessimisticRollbackRequest)] == [[b"t:a"]]
@@ -232,7 +232,7 @@ def test_null_stores_answer_all_calls_and_no_call_is_kept(kind):
             assert (await db.compare_and_swap(b"a", None, b""))[0]
             return
         transaction = db.begin(pessimistic=True)
-        await transaction.put_many(await transaction.get_many([b"a", b"b"], to_write=True))
+        await transaction.put_many(await transaction.get_many([b"a", b"b"], for_update=True))
         await transaction.commit()
 
     async def test(pd):

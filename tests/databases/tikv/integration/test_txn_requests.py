@@ -42,7 +42,7 @@ def test_all_locked_keys_are_prewritten_and_a_lost_lock_is_a_conflict(name, writ
             cluster.answer("Prewrite", kvrpcpb.PrewriteResponse(errors=[{"abort": LOST}]))
             transaction = db.begin(pessimistic=True)
             for key in (b"a", b"b", b"c"):
-                await transaction.get(key, to_write=True)
+                await transaction.get(key, for_update=True)
             if writes:
                 await transaction.put(b"c", b"v")
             with pytest.raises(DatabaseCallError) as caught:
@@ -72,7 +72,7 @@ def test_locks_last_twenty_seconds_and_are_renewed_until_the_end(name, monkeypat
     monkeypatch.setattr(access, "LOCK_HEARTBEAT_INTERVAL_S", 0.02)
 
     async def hold(cluster, transaction, key):
-        await transaction.get(key, to_write=True)
+        await transaction.get(key, for_update=True)
         while sum(one.primary_lock == b"t:" + key for one in cluster.sent(kvrpcpb.TxnHeartBeatRequest)) < 3:  # noqa: ASYNC110
             await asyncio.sleep(0.01)
 

@@ -104,8 +104,8 @@ class ScriptSession(SqlSession):
             text=statement.source.text.encode(),
             id=0,
             effect=SqlStatementCategory.UNKNOWN,
-            order=(),
-            returns_changed=False,
+            parameter_order=(),
+            returns_modified_rows=False,
             plain_value=self.session_factory.dialect.syntax.encode_parameter,
             counts=self.session_factory.statement_counters.counter_for_statement("a script"),
         )

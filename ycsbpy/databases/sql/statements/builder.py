@@ -38,7 +38,7 @@ def validate_sql_call(syntax: Syntax, text: str, values: Sequence[object]) -> li
         for step in steps:
             reject_unsupported_sql(step.text, syntax)
         return [step.text for step in steps]
-    placeholders = len(set(parse(text, syntax).order))
+    placeholders = len(set(parse(text, syntax).parameter_order))
     if placeholders != len(values):
         raise TypeError(
             f"the statement has {format_count(placeholders, 'placeholder')}, "
@@ -94,13 +94,13 @@ class StatementBuilder:
             plain_value=self._syntax.encode_parameter,
             counts=self._counts,
             parameter_types=types,
-            origins=source_parameter_indexes or parsed.order,
+            origins=source_parameter_indexes or parsed.parameter_order,
             rewriter=rewriter,
         )
 
     def _parameter_types(self, text: str) -> ParameterTypes | None:
         parsed = parse(text, self._syntax)
-        if self._syntax.is_mysql or not parsed.order:
+        if self._syntax.is_mysql or not parsed.parameter_order:
             return None
         if text in self._known_types:
             return self._known_types[text]
@@ -109,13 +109,15 @@ class StatementBuilder:
             for placeholder in find_placeholders(text, self._syntax)
             if placeholder.context not in _COMPARISON_CONTEXTS
         }
-        compared = set(parsed.order) - elsewhere
-        types = ParameterTypes(parsed.text, len(parsed.order), compared=compared, is_insert_only=self._is_insert_only)
+        compared = set(parsed.parameter_order) - elsewhere
+        types = ParameterTypes(
+            parsed.text, len(parsed.parameter_order), compared=compared, is_insert_only=self._is_insert_only
+        )
         self._known_types[text] = types
         return types
 
     def _make_rewriter(self, text: str) -> StatementRewriter | None:
-        placeholders = find_placeholders(text, self._syntax) if parse(text, self._syntax).order else []
+        placeholders = find_placeholders(text, self._syntax) if parse(text, self._syntax).parameter_order else []
         if not any(self._syntax.is_mysql or placeholder.in_clause_column_count for placeholder in placeholders):
             return None
         return StatementRewriter(text, placeholders, self._syntax, self._build_rewritten_statement)

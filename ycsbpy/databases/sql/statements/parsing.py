@@ -66,15 +66,16 @@ class ParsedStatement(NamedTuple):
     """A parsed SQL statement, from which the native ``SqlStatement`` is built.
 
     - ``id``: identifies the prepared statement; 0 if it is not prepared.
-    - ``order``: the indexes of the values to send. On MySQL, ``$2, $1`` becomes ``?, ?`` with the order ``(1, 0)``.
-    - ``returns_changed``: whether each returned row stands for a changed row, as with ``UPDATE … RETURNING``.
+    - ``parameter_order``: the indexes of the values to send. On MySQL, ``$2, $1`` becomes ``?, ?`` with the order ``(1,
+      0)``.
+    - ``returns_modified_rows``: whether each returned row stands for a changed row, as with ``UPDATE … RETURNING``.
     """
 
     text: bytes
     id: int
     effect: SqlStatementCategory
-    order: tuple[int, ...]
-    returns_changed: bool
+    parameter_order: tuple[int, ...]
+    returns_modified_rows: bool
 
 
 class PlaceholderSyntaxRole(Enum):
@@ -178,9 +179,9 @@ def _parse(text: str, syntax: Syntax) -> ParsedStatement:
         or words[:2] in _TABLE_CHECK_COMMANDS
     )
     is_plain = may_be_plain and not order and not any(token["end"] for token in tokens)
-    returns_changed = effect is SqlStatementCategory.WRITES and words[0] != "with"
+    returns_modified_rows = effect is SqlStatementCategory.WRITES and words[0] != "with"
     return ParsedStatement(
-        text.encode(), 0 if is_plain else next(_statement_ids), effect, tuple(order), returns_changed
+        text.encode(), 0 if is_plain else next(_statement_ids), effect, tuple(order), returns_modified_rows
     )
 
 
