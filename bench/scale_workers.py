@@ -98,10 +98,7 @@ def _merged_window(crew: WorkerPool, order: PhaseRequest, stores: int, *, is_out
     live = CombinedProgress(order, crew._workers)
     for member in crew._workers:
         series = _timeouts() if is_outage else _successes()
-        served = {
-            store + 1: StoreWindow(_series(2e6, 2 * RATE // stores).service.to_low_resolution())
-            for store in range(stores)
-        }
+        served = {store + 1: StoreWindow(_series(2e6, 2 * RATE // stores).service.coarse()) for store in range(stores)}
         progress = PhaseProgress(Phase.RUN, window=make_window(0, NS_PER_SECOND, series, {} if is_outage else served))
         live.add_worker_measurements(
             member,

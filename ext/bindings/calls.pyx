@@ -207,7 +207,7 @@ cdef class TikvCallSender:
         self.in_flight -= is_awaited_by_caller(call)
         error = None
         if call.outcome != 0:
-            error = self.contract.DatabaseCallError(
+            error = self.contract.AccessError(
                 call.outcome, call.error.decode(), call.detail.decode("utf-8", "replace")
             )
         if not pending.is_done:
@@ -224,7 +224,7 @@ cdef class TikvCallSender:
         cdef KeyValueCall* call = pending.call
         if self.problem is not None:
             return self.complete_without_sending(
-                pending, self.contract.DatabaseCallError(FAILED, "closed", self.problem)
+                pending, self.contract.AccessError(FAILED, "closed", self.problem)
             )
         while <size_t> len(self.running) <= call.number:
             self.running.append(None)
@@ -275,7 +275,7 @@ cdef class NativeTableAccess:
         self.ttl = ttl
         self.operation = UINT32_MAX  # not counted under any kind of operation
 
-    def copy_for_operation_type(self, uint16_t kind):
+    def counted_as(self, uint16_t kind):
         cdef NativeTableAccess copy = NativeTableAccess(
             self.caller,
             self.prefix,
@@ -567,7 +567,7 @@ cdef class Transaction:
     cdef bint has_failed(self) except -1:
         cdef TikvCallSender caller = self.access.caller
         if self.failure is None and self.state.began_ns != 0 and now_ns() - self.state.began_ns > caller.timeout_ns:
-            self.failure = caller.contract.DatabaseCallError(
+            self.failure = caller.contract.AccessError(
                 FAILED, "timeout", "the transaction is older than tikv.timeout"
             )
         return self.failure is not None

@@ -207,7 +207,7 @@ cdef class LatencyCounts:
                 used.push_back(counts[index] << INDEX_BITS | index)
         return (<const char*> used.data())[:used.size() * sizeof(uint64_t)] if used.size() else b""
 
-    def to_low_resolution(self):
+    def coarse(self):
         cdef CxxCoarseHistogram joined
         joined.add(dereference(self._counts))
         return histogram_from_bytes(joined.pack())

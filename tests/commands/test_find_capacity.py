@@ -250,9 +250,9 @@ def test_the_latencies_are_those_of_the_objective_that_limits_the_rate() -> None
     found, _ = search("READ.p50 < 900ms", "TOTAL.p99 < 10ms")
     capacity = found.capacity
     assert capacity is not None
-    assert (capacity.kind, str(capacity.charted_latency_slo)) == ("TOTAL", "p99 < 10ms")
+    assert (capacity.kind, str(capacity.shown_objective)) == ("TOTAL", "p99 < 10ms")
     errors = replace(capacity, objective="errors < 1%")
-    assert str(errors.charted_latency_slo) == "READ.p50 < 900ms"
+    assert str(errors.shown_objective) == "READ.p50 < 900ms"
 
 
 def test_an_interruption_before_the_limit_was_narrowed_down() -> None:

@@ -69,7 +69,7 @@ def test_a_workload_of_which_nothing_succeeded_has_no_latency() -> None:
 def test_a_second_in_which_nothing_succeeded_has_a_rate_and_no_latency() -> None:
     reads = LatencyCounts()
     reads.record(10**6, 10)
-    series = {"READ": WindowSeries(reads.to_low_resolution())}
+    series = {"READ": WindowSeries(reads.coarse())}
     windows = (Window(0, 10**9, series), Window(10**9, 2 * 10**9), Window(2 * 10**9, 3 * 10**9, series))
     facts = during(windows, planned=20, ok=20)
     assert [(one["at_s"], one["per_second"]) for one in facts["seconds"]] == [(6.0, 10.0), (7.0, 0.0), (8.0, 10.0)]
@@ -92,7 +92,7 @@ def test_the_chart_of_regions_is_shown_once(windows: tuple[Window, ...]) -> None
 def test_the_part_of_a_second_at_the_end_stands_beside_no_whole_second() -> None:
     reads = LatencyCounts()
     reads.record(10**6, 10)
-    series = {"READ": WindowSeries(reads.to_low_resolution())}
+    series = {"READ": WindowSeries(reads.coarse())}
     ends = (0, 1_000_000_000, 2_000_000_000, 2_100_000_000)
     windows = tuple(Window(start, end, series) for start, end in pairwise(ends))
     facts = during(windows, planned=30, ok=30)

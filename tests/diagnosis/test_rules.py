@@ -38,9 +38,7 @@ def rules(parts=None, every=None, first=None, *, shares=(1, 1, 1), slower=1, deb
         config = {pool.size_setting: "4" for pool in THREAD_POOLS.values()}
         points = tuple(StoreMetricsSample(0, None, None, gib << 30) for gib in debts)
         stores.append(replace(store, config=config, points=points, figures={k: v * SECONDS for k, v in rates.items()}))
-        served[number] = StoreWindow(
-            counts((service * (slower if number == 1 else 1), rate * SECONDS)).to_low_resolution()
-        )
+        served[number] = StoreWindow(counts((service * (slower if number == 1 else 1), rate * SECONDS)).coarse())
     done, series = Accounting(count, count), {"READ": Series(counts((0.3, 1), (service, count - 1)))}
     summary = Summary("run", 0, SECONDS * 10**9, 0, 1000, RATE, done, {"READ": done}, series, attempts=Attempts(count))
     summary = replace(summary, windows=[Window(0, summary.elapsed_ns, {}, served)], **more)

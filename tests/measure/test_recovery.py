@@ -25,7 +25,7 @@ def window(second: int, good: int, failed: int = 0, unknown: int = 0) -> Window:
         counts = LatencyCounts()
         counts.record(1000, count)
         if count:
-            series[name] = WindowSeries(counts.to_low_resolution())
+            series[name] = WindowSeries(counts.coarse())
     return Window(second * SECOND, (second + 1) * SECOND, series)
 
 

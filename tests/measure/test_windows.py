@@ -27,7 +27,7 @@ def counted(*values_ns: int) -> LatencyCounts:
 
 
 def reads(number: int) -> dict[str, WindowSeries]:
-    return {"READ": WindowSeries(counted(*[1000] * number).to_low_resolution())}
+    return {"READ": WindowSeries(counted(*[1000] * number).coarse())}
 
 
 def test_a_window_tells_its_figures() -> None:
@@ -35,10 +35,10 @@ def test_a_window_tells_its_figures() -> None:
         0,
         2 * SECOND,
         {
-            "READ": WindowSeries(counted(1000, 3000).to_low_resolution(), counted(5000, 7000).to_low_resolution()),
-            "UPDATE": WindowSeries(counted(2000).to_low_resolution(), counted(9000).to_low_resolution()),
-            "UPDATE-FAILED": WindowSeries(counted(10**9).to_low_resolution(), counted(10**9).to_low_resolution()),
-            "READ-NOT_FOUND": WindowSeries(counted(10).to_low_resolution(), counted(10).to_low_resolution()),
+            "READ": WindowSeries(counted(1000, 3000).coarse(), counted(5000, 7000).coarse()),
+            "UPDATE": WindowSeries(counted(2000).coarse(), counted(9000).coarse()),
+            "UPDATE-FAILED": WindowSeries(counted(10**9).coarse(), counted(10**9).coarse()),
+            "READ-NOT_FOUND": WindowSeries(counted(10).coarse(), counted(10).coarse()),
         },
     )
     total, served = window.glance(), window.glance("READ", service=True)
@@ -119,8 +119,8 @@ def test_stores_are_merged_too() -> None:
         0,
         SECOND,
         {},
-        {1: StoreWindow(counted(5).to_low_resolution(), 1), 2: StoreWindow(counted(6).to_low_resolution())},
+        {1: StoreWindow(counted(5).coarse(), 1), 2: StoreWindow(counted(6).coarse())},
     )
-    theirs = Window(0, SECOND, {}, {1: StoreWindow(counted(7).to_low_resolution(), 2)})
+    theirs = Window(0, SECOND, {}, {1: StoreWindow(counted(7).coarse(), 2)})
     [merged] = merged_windows([ours], [theirs])
     assert {store: (part.service.total, part.failed) for store, part in merged.stores.items()} == {1: (2, 3), 2: (1, 0)}

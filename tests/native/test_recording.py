@@ -257,8 +257,8 @@ def test_what_a_recorder_refuses() -> None:
 @given(st.lists(values_ns, max_size=50), st.lists(values_ns, max_size=50))
 def test_coarse_counts_keep_totals_and_come_close_to_percentiles(values: list[int], more: list[int]) -> None:
     exact = counted(values + more)
-    coarse = counted(values).to_low_resolution() + counted(more).to_low_resolution()
-    assert coarse == exact.to_low_resolution() == CoarseCounts.decode(coarse.encode())
+    coarse = counted(values).coarse() + counted(more).coarse()
+    assert coarse == exact.coarse() == CoarseCounts.decode(coarse.encode())
     assert (coarse.total, coarse.sum_ns, coarse.max_ns) == (exact.total, exact.sum_ns, exact.max_ns)
     for percentile in PERCENTILES:
         assert coarse.value_at_percentile(percentile) == pytest.approx(
@@ -271,7 +271,7 @@ def test_coarse_counts_interpolate() -> None:
     counts = LatencyCounts()
     for value in range(1_000_000, 2_000_000, 100):
         counts.record(value)
-    coarse = counts.to_low_resolution()
+    coarse = counts.coarse()
     assert coarse.value_at_percentile(50) == pytest.approx(1_500_000, rel=0.002)
     assert coarse.at_or_below(1_250_000) == pytest.approx(2500, rel=0.01)
 

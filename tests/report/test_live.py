@@ -31,7 +31,7 @@ class Terminal(io.StringIO):
 def progress(ended: int = 500, planned: int | None = 2000, seconds: float | None = None) -> PhaseProgress:
     reads = LatencyCounts()
     reads.record(1_200_000, 400)
-    window = Window(SECOND, 2 * SECOND, {"READ": WindowSeries(reads.to_low_resolution())})
+    window = Window(SECOND, 2 * SECOND, {"READ": WindowSeries(reads.coarse())})
     return PhaseProgress(Phase.RUN, ended, planned, 2 * SECOND, seconds, 1, window)
 
 
@@ -54,8 +54,8 @@ def test_stores_are_shown_with_the_slowest_first() -> None:
     slow.record(20_000_000, 10)
     fast.record(1_200_000, 1340)
     stores = {
-        1: StoreWindow(fast.to_low_resolution()),
-        4: StoreWindow(slow.to_low_resolution(), 3),
+        1: StoreWindow(fast.coarse()),
+        4: StoreWindow(slow.coarse(), 3),
         5: StoreWindow(CoarseCounts(), 7),
     }
     window = Window(0, SECOND, {}, stores)

@@ -37,7 +37,7 @@ def coarse(*latencies_ms: float) -> CoarseCounts:
     counts = LatencyCounts()
     for latency in latencies_ms:
         counts.record(round(latency * MS))
-    return counts.to_low_resolution()
+    return counts.coarse()
 
 
 def progress(second: int, phase: Phase = Phase.RUN) -> PhaseProgress:

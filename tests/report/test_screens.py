@@ -73,7 +73,7 @@ def windows(stall: int | None) -> tuple[Window, ...]:
         counts = LatencyCounts()
         counts.record(int(median), 98)
         counts.record(p99, 2)
-        return WindowSeries(counts.to_low_resolution())
+        return WindowSeries(counts.coarse())
 
     return tuple(
         Window(

@@ -9,7 +9,7 @@ from click.testing import CliRunner
 import ycsbpy
 from ycsbpy import Rollback, Scenario
 from ycsbpy.cli.app import app
-from ycsbpy.drivers.access import DatabaseCallError
+from ycsbpy.drivers.access import AccessError
 from ycsbpy.drivers.memory_access import InMemoryKeyValueApi
 from ycsbpy.errors import UsageError
 from ycsbpy.ops import Outcome
@@ -102,9 +102,9 @@ def test_an_expected_conflict_is_not_repeated():
 @pytest.mark.parametrize(
     ("error", "result"),
     [
-        (DatabaseCallError(Outcome.FAILED, "unique_violation"), (1, [], {"duplicate_key": 1})),
-        (DatabaseCallError(Outcome.UNKNOWN, "unique_violation"), (0, ["unique_violation"], {})),
-        (DatabaseCallError(Outcome.FAILED, "check_violation"), (0, ["check_violation"], {})),
+        (AccessError(Outcome.FAILED, "unique_violation"), (1, [], {"duplicate_key": 1})),
+        (AccessError(Outcome.UNKNOWN, "unique_violation"), (0, ["unique_violation"], {})),
+        (AccessError(Outcome.FAILED, "check_violation"), (0, ["check_violation"], {})),
     ],
 )
 def test_only_a_named_refusal_that_has_written_nothing_is_expected(monkeypatch, error, result):

@@ -12,7 +12,7 @@ from click.testing import CliRunner
 import ycsbpy
 from ycsbpy import Outcome, Phase, Result, Scenario
 from ycsbpy.cli.app import app
-from ycsbpy.drivers.access import DatabaseCallError
+from ycsbpy.drivers.access import AccessError
 from ycsbpy.drivers.memory_access import InMemoryKeyValueApi
 from ycsbpy.errors import DataIntegrityError, RunError, UsageError
 from ycsbpy.runner.phases import run_phase
@@ -112,7 +112,7 @@ def test_an_exception_rolls_a_transaction_back():
 )
 def test_a_failed_call_counts_even_if_it_is_caught(monkeypatch, writes_first, call, outcome):
     async def fail(*_):
-        raise DatabaseCallError(call, "timeout")
+        raise AccessError(call, "timeout")
 
     async def careless(db, draw):
         if writes_first:

@@ -89,14 +89,13 @@ def summary(seconds: int = 120) -> Summary:
     for second, series in enumerate(all_seconds):
         stores = {
             store: StoreWindow(
-                added(parts[store - 1] for name, (parts, _) in series.items() if "-" not in name).to_low_resolution(),
+                added(parts[store - 1] for name, (parts, _) in series.items() if "-" not in name).coarse(),
                 sum(parts[store - 1].total for name, (parts, _) in series.items() if "-" in name),
             )
             for store in STORES
         }
         figures = {
-            name: WindowSeries(added(parts).to_low_resolution(), response.to_low_resolution())
-            for name, (parts, response) in series.items()
+            name: WindowSeries(added(parts).coarse(), response.coarse()) for name, (parts, response) in series.items()
         }
         windows.append(Window(second * SECOND, (second + 1) * SECOND, figures, stores))
     names = sorted({name for series in all_seconds for name in series})

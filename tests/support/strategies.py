@@ -25,7 +25,7 @@ def counted(draw: st.DrawFn, min_size: int = 0) -> LatencyCounts:
 @st.composite
 def windows(draw: st.DrawFn) -> tuple[Window, ...]:
     """Windows of a second, without gaps. Some are late."""
-    coarse = counted().map(LatencyCounts.to_low_resolution)
+    coarse = counted().map(LatencyCounts.coarse)
     lengths = draw(st.lists(st.floats(0.9, 2.2), max_size=6))
     ends = [round(10**9 * end) for end in itertools.accumulate(lengths, initial=0)]
     series = st.dictionaries(st.sampled_from(["READ", "UPDATE-FAILED"]), st.builds(WindowSeries, coarse, coarse))

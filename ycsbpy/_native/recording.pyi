@@ -42,7 +42,7 @@ class LatencyCounts:
     def serialise_nonempty_buckets(self) -> bytes:
         """Serialise the non-empty buckets in native byte order. ``add_sparse_histogram`` reads the result."""
 
-    def to_low_resolution(self) -> CoarseCounts:
+    def coarse(self) -> CoarseCounts:
         """Return a copy of the histogram with fewer, wider buckets."""
 
     def value_at_percentile(self, percentile: float) -> int:
@@ -78,7 +78,7 @@ class CoarseCounts:
 
     Each bucket spans 3 to 6 % of its value, and percentiles are interpolated. The count, the sum and the maximum are
     exact. ``+`` merges two histograms without loss of precision. The constructor creates an empty histogram;
-    ``LatencyCounts.to_low_resolution`` converts a full-resolution one.
+    ``LatencyCounts.coarse`` converts a full-resolution one.
     """
 
     def __init__(self) -> None: ...

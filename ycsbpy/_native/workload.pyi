@@ -633,5 +633,5 @@ class DbHandleBase:
     async def _run_transaction(
         self, work: Callable[..., Awaitable[_Item]], arguments: tuple[object, ...], mode: dict[str, object]
     ) -> _Item:
-        """Run ``work`` in a transaction, retrying after conflicts. Raises ``DatabaseCallError`` if a call or the commit
+        """Run ``work`` in a transaction, retrying after conflicts. Raises ``AccessError`` if a call or the commit
         fails."""

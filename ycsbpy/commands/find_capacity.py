@@ -649,7 +649,7 @@ def _choose_slo_to_display(slos: Sequence[Objective], limiting_index: int = 0) -
     """Choose the latency SLO whose percentile, such as p99, is shown in the output of a capacity search.
 
     This is normally the SLO that limits the capacity, ``slos[limiting_index]``. If that SLO is about errors rather than
-    latency, the first latency SLO is chosen. Keep this rule in sync with ``CapacitySearchResult.charted_latency_slo``.
+    latency, the first latency SLO is chosen. Keep this rule in sync with ``CapacitySearchResult.shown_objective``.
     """
     return next(each for each in (slos[limiting_index], *slos) if each.figure != "errors")
 

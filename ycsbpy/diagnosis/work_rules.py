@@ -493,8 +493,7 @@ def _describe_stalls(server: ServerMetrics, operation: Breakdown) -> str:
     if series is None:
         return ""
     share = (
-        sum_stall_latencies_ns(series.service.to_low_resolution(), series.service.value_at_percentile(10))
-        / series.service.sum_ns
+        sum_stall_latencies_ns(series.service.coarse(), series.service.value_at_percentile(10)) / series.service.sum_ns
     )
     text = (
         f"{operation.operation} stalls for up to {format_latency(series.service.max_ns)}, "

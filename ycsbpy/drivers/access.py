@@ -3,7 +3,7 @@
 Keys and values are ``bytes``. Keys do not include the table's prefix, and no call reaches outside the table. A missing
 key is not an error. Calls may run concurrently, even within one transaction.
 
-A failed call raises ``DatabaseCallError``. An unsupported call, such as a transaction with ``tikv.type=raw``, raises
+A failed call raises ``AccessError``. An unsupported call, such as a transaction with ``tikv.type=raw``, raises
 ``NotSupportedError``.
 
 Each call has the timeout ``tikv.timeout``. A transaction that is older than the timeout fails at its next call.
@@ -27,8 +27,8 @@ __all__ = [
     "ISOLATION_LEVELS",
     "MAX_BACKOFFS_MS",
     "WRITE_CONFLICT",
+    "AccessError",
     "AutoCommitKeyValueApi",
-    "DatabaseCallError",
     "KeyValueApi",
     "KeyValueCalls",
     "Pair",
@@ -66,14 +66,14 @@ _UNSUPPORTED_MESSAGES = {
 }
 
 
-class DatabaseCallError(Exception):
+class AccessError(Exception):
     """A database call has failed.
 
     ``result`` is ``FAILED`` if nothing was written, otherwise ``UNKNOWN``. If ``is_conflict`` is true, the transaction
     conflicted with another one and can be retried from its beginning.
     """
 
-    more_errors_from_same_call: Sequence[DatabaseCallError] = ()
+    more_errors_from_same_call: Sequence[AccessError] = ()
     """Additional errors from the same call, for example from other commands in a pipeline."""
     ends_transaction = True
     """Whether the transaction must be rolled back after this error."""
@@ -90,7 +90,7 @@ class DatabaseCallError(Exception):
         return ": ".join(filter(None, (self.result.error, self.result.detail)))
 
 
-def aborted_transaction_error(error: DatabaseCallError) -> UsageError:
+def aborted_transaction_error(error: AccessError) -> UsageError:
     """Build the exception for user code that has caught the database error ``error``, and then keeps using the aborted
     transaction."""
     name = error.result.error
@@ -187,7 +187,7 @@ class KeyValueApi(KeyValueCalls, Protocol):
     def begin(self, *, pessimistic: bool = False) -> Transaction:
         """Begin a transaction. Nothing is sent yet."""
 
-    def copy_for_operation_type(self, kind: int) -> KeyValueApi:
+    def counted_as(self, kind: int) -> KeyValueApi:
         """Return a handle to the same table that attributes its calls to the operation type ``kind``, so that each type
         can be timed separately. By default, return ``self``."""
         return self
@@ -213,7 +213,7 @@ class AutoCommitKeyValueApi(KeyValueApi):
             try:
                 result = await call(transaction)
                 await transaction.commit()
-            except DatabaseCallError as error:
+            except AccessError as error:
                 if not error.is_conflict or time.monotonic() >= deadline:
                     raise
             else:

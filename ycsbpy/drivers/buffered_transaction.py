@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.access import (
     WRITE_CONFLICT,
-    DatabaseCallError,
+    AccessError,
     Transaction,
     UncommittedWrites,
     unsupported_call_error,
@@ -33,8 +33,8 @@ def validate_and_sort_pairs(pairs: Mapping[bytes, bytes]) -> dict[bytes, bytes]:
     return {key: _require_bytes(pairs[key], "value") for key in validate_and_sort_keys(pairs)}
 
 
-def write_conflict_error() -> DatabaseCallError:
-    return DatabaseCallError(Outcome.FAILED, WRITE_CONFLICT, "another transaction has changed one of its keys")
+def write_conflict_error() -> AccessError:
+    return AccessError(Outcome.FAILED, WRITE_CONFLICT, "another transaction has changed one of its keys")
 
 
 def _require_bytes(data: object, noun: str) -> bytes:

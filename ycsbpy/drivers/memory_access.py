@@ -12,8 +12,8 @@ from itertools import islice, takewhile
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.access import (
+    AccessError,
     AutoCommitKeyValueApi,
-    DatabaseCallError,
     Transaction,
     UncommittedWrites,
     unsupported_call_error,
@@ -159,7 +159,7 @@ class _Transaction(Transaction):
     async def commit(self) -> None:
         await self.rollback()
         if not self._changed.isdisjoint((*self._writes, *self._locked)):
-            raise DatabaseCallError(Outcome.FAILED, "write_conflict")
+            raise AccessError(Outcome.FAILED, "write_conflict")
         for key, value in self._writes.items():
             self._pairs.write(key, value)
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Self
 
 from ycsbpy._native.channels import StatementCounter
 from ycsbpy.config.masking import make_record_text_printable
-from ycsbpy.drivers.access import DatabaseCallError, KeyValueApi
+from ycsbpy.drivers.access import AccessError, KeyValueApi
 from ycsbpy.drivers.call_sites import MAX_CALL_SITE_SAMPLES, record_call_site
 from ycsbpy.drivers.catalog import UNMEASURED_S
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
@@ -49,7 +49,7 @@ MAX_RESULT_BYTES = 256 << 20
 _MAX_TRACKED_SQL_PATTERNS, _MAX_STATEMENTS = 200, 25_000
 
 
-class StatementError(DatabaseCallError):
+class StatementError(AccessError):
     """A scenario's statement or command has failed.
 
     ``is_script_error`` marks a bug in the user's code, such as invalid SQL. The report then shows the source line.
@@ -195,7 +195,7 @@ class SessionFactory(ABC):
         ``Session.begin``). This is called before a job writes anything."""
 
     @abstractmethod
-    def copy_for_operation_type(self, kind: int) -> Self:
+    def counted_as(self, kind: int) -> Self:
         """Return a copy of this factory that shares the connections, but has its own statement statistics. Each
         operation type, such as TPC-C's payment, gets one copy."""
 

@@ -78,7 +78,7 @@ class CapacitySearchResult:
     client_rate: float = 0.0
 
     @property
-    def charted_latency_slo(self) -> Objective:
+    def shown_objective(self) -> Objective:
         """The latency SLO to draw in the chart of latency against throughput.
 
         The SLO that limited the throughput is preferred. An error rate SLO cannot be drawn, so the user's first latency

@@ -301,9 +301,7 @@ def make_window(
 ) -> Window:
     """Build one entry of a phase's time series. Its histograms get a lower resolution, to save space."""
     coarse = {
-        name: WindowSeries(
-            part.service.to_low_resolution(), None if part.response is None else part.response.to_low_resolution()
-        )
+        name: WindowSeries(part.service.coarse(), None if part.response is None else part.response.coarse())
         for name, part in series.items()
         if name != TOTAL
     }

@@ -154,7 +154,7 @@ class SweepResult:
             notes += filter(
                 None, [describe_largest_change([_sum_database_calls(row) for row in self.rows], min_factor=1.5)]
             )
-        runs = [count for row in self.rows if (count := len(row.metric_estimates_per_run(THROUGHPUT_METRIC_KEY)))]
+        runs = [count for row in self.rows if (count := len(row.estimates(THROUGHPUT_METRIC_KEY)))]
         if runs and (detectable := self._describe_min_detectable_regression(min(runs))):
             notes.append(detectable)
         if runs and (assumed := too_few_runs_warning(min(runs))):

@@ -14,7 +14,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ycsbpy._native.workload import DbHandleBase
-from ycsbpy.drivers.access import ISOLATION_LEVELS, MAX_BACKOFFS_MS, DatabaseCallError, aborted_transaction_error
+from ycsbpy.drivers.access import ISOLATION_LEVELS, MAX_BACKOFFS_MS, AccessError, aborted_transaction_error
 from ycsbpy.drivers.call_sites import MAX_CALL_SITE_SAMPLES, record_call_site
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Outcome, Result
@@ -115,7 +115,7 @@ class Db(DbHandleBase):
 
     __slots__ = ()
     _table: TableHandle
-    _unhandled_db_error: DatabaseCallError | None
+    _unhandled_db_error: AccessError | None
     """The first database error in the current operation, if any.
 
     Errors that the operation declares with ``expect=`` are ignored, unless they abort its transaction.
@@ -247,14 +247,12 @@ class Db(DbHandleBase):
 
     def _record_failure(self, error: BaseException, writes: int) -> None:
         if isinstance(error, asyncio.CancelledError):
-            error = DatabaseCallError(Outcome.FAILED, "cancelled", "the scenario gave up a call")
+            error = AccessError(Outcome.FAILED, "cancelled", "the scenario gave up a call")
             if self._table.has_session_per_client:
                 self._session.abandon_call()
-        elif isinstance(error, Rollback) or (
-            isinstance(error, DatabaseCallError) and error.result.outcome is Outcome.FAILED
-        ):
+        elif isinstance(error, Rollback) or (isinstance(error, AccessError) and error.result.outcome is Outcome.FAILED):
             self._writes_possibly_applied -= writes
-        if not isinstance(error, DatabaseCallError):
+        if not isinstance(error, AccessError):
             return
         if not _is_expected_error(self, error):
             self._unhandled_db_error = _get_unexpected_db_error(self) or error
@@ -286,12 +284,12 @@ class Db(DbHandleBase):
                 _count_expected_error(self, leaf)
             raise error
         failure = _get_unexpected_db_error(self) or error  # the function may have wrapped it, as a TaskGroup does
-        if not isinstance(failure, DatabaseCallError):
+        if not isinstance(failure, AccessError):
             raise error
         if not await _back_off(self._table, failure, conflicts, elapsed_s):
             raise failure from None
 
-    async def _retry_statement(self, error: DatabaseCallError, text: str, values: tuple[object, ...]) -> object:
+    async def _retry_statement(self, error: AccessError, text: str, values: tuple[object, ...]) -> object:
         """Retry an autocommit statement after a conflict. This is safe, because the failed attempt changed nothing."""
         assert self._call_counters is not None
         began_s, conflicts = time.monotonic(), 0
@@ -302,11 +300,11 @@ class Db(DbHandleBase):
             self._call_counters.count_retried_statement(time.monotonic_ns() - failed_ns)
             try:
                 return await self._session.sql(text, values)
-            except DatabaseCallError as next_error:
+            except AccessError as next_error:
                 error, conflicts = next_error, conflicts + 1
 
 
-async def _back_off(table: TableHandle, error: DatabaseCallError, conflicts: int, elapsed_s: float) -> bool:
+async def _back_off(table: TableHandle, error: AccessError, conflicts: int, elapsed_s: float) -> bool:
     """Return whether to retry a failed transaction. If so, first sleep for a random backoff.
 
     Only conflicts are retried, and only within ``table.max_retries`` and ``table.timeout_s``. ``conflicts`` is the
@@ -360,7 +358,7 @@ def _is_expected_error(db: Db, error: BaseException) -> bool:
     return bool(match_expected_error(error, db._table.expected_errors))
 
 
-def _get_unexpected_db_error(db: Db) -> DatabaseCallError | None:
+def _get_unexpected_db_error(db: Db) -> AccessError | None:
     return (
         None
         if db._unhandled_db_error is None or _is_expected_error(db, db._unhandled_db_error)
@@ -371,7 +369,7 @@ def _get_unexpected_db_error(db: Db) -> DatabaseCallError | None:
 def _count_expected_error(db: Db, error: BaseException) -> None:
     """Count a deliberate rollback, or a database error that the script has declared harmless with ``expect=``. An error
     counts once, even as it propagates through enclosing calls."""
-    if isinstance(error, DatabaseCallError):
+    if isinstance(error, AccessError):
         if error.is_already_counted_in_stats:
             return
         error.is_already_counted_in_stats = True
@@ -396,7 +394,7 @@ async def _run_body_without_transaction(work: Awaitable[ResultT]) -> ResultT:
         raise UsageError(NOTHING_TO_ROLL_BACK_MESSAGE) from None
 
 
-def db_error_as_operation_result(db: Db, error: DatabaseCallError | None = None) -> Result | None:
+def db_error_as_operation_result(db: Db, error: AccessError | None = None) -> Result | None:
     """Return the result to record for an operation whose database call failed, or ``None`` if no call failed.
 
     The result describes ``error`` if given, or else the first error on ``db``. Its outcome is ``UNKNOWN`` if any of the
@@ -409,7 +407,7 @@ def db_error_as_operation_result(db: Db, error: DatabaseCallError | None = None)
     return failure.result._replace(outcome=Outcome.UNKNOWN) if has_written else failure.result
 
 
-def is_script_error(db: Db, error: DatabaseCallError | None = None) -> bool:
+def is_script_error(db: Db, error: AccessError | None = None) -> bool:
     """Whether the operation failed on an invalid statement or command, which the user must fix."""
     return bool(getattr(error or db._unhandled_db_error, "is_script_error", False))
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.access import DatabaseCallError
+from ycsbpy.drivers.access import AccessError
 from ycsbpy.errors import UsageError
 from ycsbpy.ops import Outcome, is_error_from_python_exception
 
@@ -79,7 +79,7 @@ def match_expected_error(error: BaseException, expected: Collection[str]) -> str
     """Return the name in ``expected`` that matches an exception, or an empty string if the exception is unexpected."""
     if isinstance(error, Rollback):
         return ROLLBACK_COUNTER_NAME if error._was_rolled_back and ROLLBACK_COUNTER_NAME in expected else ""  # noqa: SLF001  hidden from users
-    if not isinstance(error, DatabaseCallError) or error.result.outcome is not Outcome.FAILED:
+    if not isinstance(error, AccessError) or error.result.outcome is not Outcome.FAILED:
         return ""
     if not all(match_expected_error(other, expected) for other in error.more_errors_from_same_call):
         return ""

@@ -285,7 +285,7 @@ class ScenarioDataLoader(ScenarioWorkload):
             table = RetrySafeTableHandle.from_table(table, self._is_idempotent)
         calls: dict[int, Callable[[Operation], Awaitable[Result]]] = {}
         for task in self._tasks:
-            counted = replace(table, backend=table.backend.copy_for_operation_type(task.operation_kind))
+            counted = replace(table, backend=table.backend.counted_as(task.operation_kind))
             function = bind_parameters(task.step, self.scenario, self.config)
             seed = self.scenario._step_seed(task.step, self.seed)  # noqa: SLF001  hidden from users
             if self.scenario.loads_in_blocks:

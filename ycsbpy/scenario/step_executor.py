@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.workload import Draw, OperationRngFactory, ScenarioFunctionCaller
-from ycsbpy.drivers.access import DatabaseCallError
+from ycsbpy.drivers.access import AccessError
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.sessions import SessionFactory, StatementError
@@ -165,7 +165,7 @@ class UserFunctionExecutor(ScenarioFunctionCaller):
         """Convert an exception from a scenario's function to the operation's result. Called from Cython."""
         if is_expected_outcome(db, error):
             return _OK_RESULT
-        transaction_error = error if self._is_transaction and isinstance(error, DatabaseCallError) else None
+        transaction_error = error if self._is_transaction and isinstance(error, AccessError) else None
         failure = db_error_as_operation_result(db, transaction_error)
         if failure is None:
             return result_of_exception(self._step, error)
@@ -197,7 +197,7 @@ def exception_text(step: RegisteredFunction, error: BaseException) -> str:
         return format_error_with_location(error, source_file_of(step.function), NOTHING_TO_ROLL_BACK_MESSAGE)
     if isinstance(error, StatementError) and error.line is not None:
         return f"{_format_location(*error.line)}: {error.result.detail}"
-    if isinstance(error, DatabaseCallError):
+    if isinstance(error, AccessError):
         return format_error_with_location(error, source_file_of(step.function), error.result.detail)
     return format_error_with_location(error, source_file_of(step.function), _unknown_method_message(error))
 

@@ -88,7 +88,7 @@ class ScenarioWorkload(OperationChooser, Workload):
         table = make_table_handle(self.scenario, self.config, driver)
         calls = {}
         for kind, step in enumerate(self.scenario.operations.values(), _FIRST_CUSTOM_OPERATION_KIND):
-            counted = replace(table, backend=table.backend.copy_for_operation_type(kind))
+            counted = replace(table, backend=table.backend.counted_as(kind))
             if table.has_session_per_client:
                 counted.backend.skips_row_decoding = self._identity in SCENARIOS_THAT_ONLY_COUNT_ROWS
             function = bind_parameters(step, self.scenario, self.config, self._before_run_results)

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ycsbpy.databases.common.calls import READ_OUTCOME_IF_NO_RESPONSE, WRITE_OUTCOME_IF_NO_RESPONSE
 from ycsbpy.databases.etcd.catalog import MAX_TXN_REQUESTS, split_into_transactions
 from ycsbpy.databases.etcd.members import Channel
-from ycsbpy.drivers.access import WRITE_CONFLICT, AutoCommitKeyValueApi, DatabaseCallError, unsupported_call_error
+from ycsbpy.drivers.access import WRITE_CONFLICT, AccessError, AutoCommitKeyValueApi, unsupported_call_error
 from ycsbpy.drivers.buffered_transaction import (
     BufferedTransaction,
     validate_and_sort_keys,
@@ -82,14 +82,14 @@ class _TableClient:
         self.prefix, self._end = table_range(name, b"")
 
     async def send_request(self, outcome_if_no_response: Outcome, request: object) -> Any:
-        """Send one request and return the response. Raises ``DatabaseCallError``."""
+        """Send one request and return the response. Raises ``AccessError``."""
         response = await self._calls.run(self._members, outcome_if_no_response, Channel.call, request)
         if not isinstance(response, Result):
             return response
         if response.detail == _REVISION_COMPACTED_MESSAGE:  # another attempt gets a new snapshot
-            raise DatabaseCallError(Outcome.FAILED, WRITE_CONFLICT, response.detail)
+            raise AccessError(Outcome.FAILED, WRITE_CONFLICT, response.detail)
         advice = _ADVICE_BY_ERROR.get(response.detail)
-        raise DatabaseCallError(
+        raise AccessError(
             response.outcome, response.error, f"{response.detail}; {advice}" if advice else response.detail
         )
 
@@ -217,9 +217,9 @@ class EtcdKeyValueApi(AutoCommitKeyValueApi):
         for number, part in enumerate(parts):
             try:
                 await self._table.send_request(WRITE_OUTCOME_IF_NO_RESPONSE, TxnRequest(success=part))
-            except DatabaseCallError as error:
+            except AccessError as error:
                 outcome = Outcome.UNKNOWN if number else error.result.outcome
-                raise DatabaseCallError(outcome, error.result.error, error.result.detail) from None
+                raise AccessError(outcome, error.result.error, error.result.detail) from None
 
     async def _lease_id_for(self, ttl: int | None) -> int:
         """Return the ID of a lease for a put with this TTL, or 0 if there is no TTL."""

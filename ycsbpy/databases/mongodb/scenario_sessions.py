@@ -96,13 +96,13 @@ class MongoSessions(SessionFactory):
     def session(self) -> _MongoSession:
         return _MongoSession(self, self.shared.pool)
 
-    def copy_for_operation_type(self, kind: int) -> Self:
+    def counted_as(self, kind: int) -> Self:
         other = copy.copy(self)
         other.statement_counters = StatementCountersByText()
         return other
 
     def copy_for_setup_and_checks(self, *, only_reads: bool) -> Self:
-        other = self.copy_for_operation_type(0)
+        other = self.counted_as(0)
         other.calls, other.call_timeout_s = self.shared.unmeasured_calls, self.shared.unmeasured_calls.timeout_s
         other.database, other.only_reads = self._table_database.primary_handle, only_reads
         other.resumes_load = False

@@ -129,13 +129,13 @@ class RedisSessions(SessionFactory):
     def check_isolation_supported(self, isolation: str) -> None:
         raise NotSupportedError(NO_TRANSACTIONS_MESSAGE)
 
-    def copy_for_operation_type(self, kind: int) -> Self:
+    def counted_as(self, kind: int) -> Self:
         other = copy.copy(self)
         other.statement_counters, other.command_cache, other.multi_exec_cache = StatementCountersByText(), {}, {}
         return other
 
     def copy_for_setup_and_checks(self, *, only_reads: bool) -> Self:
-        other = self.copy_for_operation_type(0)
+        other = self.counted_as(0)
         other.call_timeout_s, other.only_reads = max(self.call_timeout_s, UNMEASURED_S), only_reads
         other.connection_sets, other.idle_connection_sets = [self._unmeasured_connections], []
         if (guard := CURRENT_SCHEMA_GUARD.get()) is not None and not guard.permissions.may_remove_user_objects:

@@ -22,7 +22,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, TypeVar, cast
 
 from ycsbpy.databases.sql.key_value_table import fits_one_statement
-from ycsbpy.drivers.access import AutoCommitKeyValueApi, DatabaseCallError, unsupported_call_error
+from ycsbpy.drivers.access import AccessError, AutoCommitKeyValueApi, unsupported_call_error
 from ycsbpy.drivers.buffered_transaction import (
     BufferedTransaction,
     validate_and_sort_keys,
@@ -117,7 +117,7 @@ class SqlKeyValueApi(AutoCommitKeyValueApi):
         while True:
             try:
                 return await call()
-            except DatabaseCallError as error:
+            except AccessError as error:
                 if not error.is_conflict or time.monotonic() >= deadline:
                     raise
 
@@ -145,7 +145,7 @@ class _SnapshotTransaction(BufferedTransaction):
 
     async def _end_snapshot(self) -> None:
         """End the read-only snapshot transaction. Errors are ignored, because its reads remain valid."""
-        with suppress(DatabaseCallError):
+        with suppress(AccessError):
             await self._snapshot.commit()
         await self._snapshot.rollback()
 

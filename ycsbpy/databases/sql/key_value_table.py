@@ -18,7 +18,7 @@ from ycsbpy._native.channels import Rows
 from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.layout import VERSION_COLUMN
 from ycsbpy.databases.sql.statements.parsing import MYSQL_SYNTAX, POSTGRES_SYNTAX
-from ycsbpy.drivers.access import DatabaseCallError
+from ycsbpy.drivers.access import AccessError
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.ops import Outcome
 
@@ -100,7 +100,7 @@ class KeyValueTable:
         try:
             await asyncio.shield(self._create_task)
         except ClusterError as error:
-            raise DatabaseCallError(Outcome.FAILED, "no_such_table", f"the table cannot be created: {error}") from None
+            raise AccessError(Outcome.FAILED, "no_such_table", f"the table cannot be created: {error}") from None
         return True
 
     async def _send_statement(
@@ -156,7 +156,7 @@ class KeyValueTable:
         """Add rows. Returns False if one of the keys exists; a transaction can then only be rolled back."""
         try:
             await self._insert(session, values, "")
-        except DatabaseCallError as error:
+        except AccessError as error:
             if error.result.error not in _DUPLICATE_KEY_ERRORS:
                 raise
             return False
@@ -181,7 +181,7 @@ class KeyValueTable:
     async def _insert(self, session: SqlSession, values: Mapping[bytes, bytes | None], on_conflict: str) -> None:
         if (longest := max(map(len, values), default=0)) > _MAX_KEY_BYTES:
             detail = f"a key has {longest:,} bytes, but the limit on an SQL server is {_MAX_KEY_BYTES:,}"
-            raise DatabaseCallError(Outcome.FAILED, "key_too_large", detail)
+            raise AccessError(Outcome.FAILED, "key_too_large", detail)
         text = f"INSERT INTO {{table}} (k, v, {VERSION_COLUMN}) VALUES {{marks}} {on_conflict}"
         version = _random_row_version()
         for keys in _chunk_keys(values):

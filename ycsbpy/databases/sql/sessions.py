@@ -23,7 +23,7 @@ from ycsbpy.databases.sql.statements.mysql_literals import (
 )
 from ycsbpy.databases.sql.statements.parsing import SqlStatementCategory, parse, parse_cache_capacity
 from ycsbpy.databases.sql.statements.session_changes import modifies_session_state, restarts_transaction
-from ycsbpy.drivers.access import ISOLATION_LEVELS, DatabaseCallError, unsupported_call_error
+from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError, unsupported_call_error
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.drivers.sessions import (
     NO_KEY_VALUE_API_MESSAGE,
@@ -119,7 +119,7 @@ class SqlSessionFactory(SessionFactory):
     def session(self) -> SqlSession:
         return self.script_session_class(self) if self.takes_scripts else SqlSession(self)
 
-    def copy_for_operation_type(self, kind: int) -> Self:
+    def counted_as(self, kind: int) -> Self:
         other = copy.copy(self)
         other.statement_counters, other.known, other.mergeable_inserts, other.insert_targets = (
             StatementCountersByText(),
@@ -131,7 +131,7 @@ class SqlSessionFactory(SessionFactory):
         return other
 
     def copy_for_setup_and_checks(self, *, only_reads: bool) -> Self:
-        other = self.copy_for_operation_type(0)
+        other = self.counted_as(0)
         other.call_timeout_s, other.only_reads = max(self.call_timeout_s, UNMEASURED_S), only_reads
         other.takes_scripts = not only_reads
         other.parameter_types = {}
@@ -150,7 +150,7 @@ class SqlSessionFactory(SessionFactory):
         return cast("SqlChannelConnector", self.pool.connector)
 
     def set_on_connect(self, function: Callable[[Session], Awaitable[None]] | None) -> None:
-        set_up = None if function is None else OnConnectHook(function, self.copy_for_operation_type(0))
+        set_up = None if function is None else OnConnectHook(function, self.counted_as(0))
         if set_up != self._channel_connector.on_connect:
             self._channel_connector.on_connect = set_up
             self.parameter_types.clear()
@@ -165,7 +165,7 @@ class SqlSessionFactory(SessionFactory):
         await self.pool.fill(self.dialect.connection_count_for(clients))
         self.pool.size = max(self.pool.size, 2 * clients)  # an operation may use a transaction beside its own calls
         if self._inlines_parameters:
-            with self.copy_for_operation_type(0)._idle_sessions() as sessions, suppress(StatementError):
+            with self.counted_as(0)._idle_sessions() as sessions, suppress(StatementError):
                 for session in sessions[:1]:
                     check_character_sets(*(await session.sql(CHARACTER_SETS_QUERY))[0])
 
@@ -371,7 +371,7 @@ class SqlTransaction(SqlTransactionBase, SqlSession):
             if self._key_value_transaction is not None:
                 await self._key_value_transaction.rollback()
             elif channel is not None and channel.is_open and not channel.is_busy and channel.is_in_transaction:
-                with suppress(DatabaseCallError):
+                with suppress(AccessError):
                     await self._send_transaction_control("ROLLBACK")
                     if self._must_read_rollback_warnings and self.session_factory.dialect.syntax.is_mysql:
                         await self._read_warnings_of_rollback()

@@ -33,7 +33,7 @@ from ycsbpy.databases.tikv.errors import Failure, WriteOutcome, snake_case
 from ycsbpy.databases.tikv.keyspace import DEFAULT_KEYSPACE, KeyCodec
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
 from ycsbpy.databases.tikv.storage_api import check_api_version
-from ycsbpy.drivers.access import DatabaseCallError, KeyValueApi, KeyValueCalls
+from ycsbpy.drivers.access import AccessError, KeyValueApi, KeyValueCalls
 from ycsbpy.drivers.base import Driver, modified
 from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.drivers.rowcodec import RowCodec, field_names, record_key, table_prefix
@@ -63,7 +63,7 @@ _NOT_FOUND_RESULT = Result(Outcome.NOT_FOUND)
 _OK = Outcome.OK
 _OK_RESULT = Result(_OK)
 _READ, _UPDATE, _INSERT = OpKind.READ, OpKind.UPDATE, OpKind.INSERT  # enum lookups are slow
-_OPERATION_ERRORS = (DatabaseCallError, DriverError, TypeError)
+_OPERATION_ERRORS = (AccessError, DriverError, TypeError)
 """The exceptions that become a failed ``Result``.
 
 ``DriverError`` (closed driver) and ``TypeError`` (key or value is not ``bytes``) are raised before anything is sent.
@@ -122,7 +122,7 @@ class TikvDriver(Driver):
             fields, found=_OK_RESULT, missing=_NOT_FOUND_RESULT, bad_row=_bad_row_result
         ).to_result
         self._is_txn = settings.type == "txn"
-        self._access = lru_cache(maxsize=256)(lambda table, kind: self.access(table).copy_for_operation_type(kind))
+        self._access = lru_cache(maxsize=256)(lambda table, kind: self.access(table).counted_as(kind))
         self._clock = SystemClock() if clock is None else clock
         self.codec = KeyCodec(is_txn=self._is_txn)
         self._notify: Callable[[str], None] = lambda _: None
@@ -415,7 +415,7 @@ class TikvDriver(Driver):
         if changed:
             try:
                 await calls.put_many(changed)
-            except DatabaseCallError as error:
+            except AccessError as error:
                 if self._is_txn:
                     raise
                 return _results_of_failed_write(results, error)
@@ -454,7 +454,7 @@ class TikvDriver(Driver):
             try:
                 results = await work(transaction)
                 await transaction.commit()
-            except DatabaseCallError as error:
+            except AccessError as error:
                 if not (error.is_conflict and retries and time.monotonic() < deadline):
                     return _results_of_failed_write(results, error)
                 retries -= 1
@@ -469,7 +469,7 @@ def _bad_row_result(error: ValueError) -> Result:
 
 
 def _result_of_error(error: Exception) -> Result:
-    if isinstance(error, DatabaseCallError):
+    if isinstance(error, AccessError):
         return error.result
     return Result(Outcome.FAILED, error=snake_case(type(error).__name__), detail=str(error))
 
@@ -483,7 +483,7 @@ async def _result_of_write(call: Awaitable[None]) -> Result:
     return _OK_RESULT
 
 
-def _results_of_failed_write(results: Sequence[Result], error: DatabaseCallError) -> list[Result]:
+def _results_of_failed_write(results: Sequence[Result], error: AccessError) -> list[Result]:
     """Return the result of each record in a batch whose write failed with ``error``.
 
     ``results`` are the results that a successful write would have given. Each success is replaced by the error. Other

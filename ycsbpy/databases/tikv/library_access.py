@@ -14,8 +14,8 @@ from ycsbpy.databases.tikv.errors import Failure, WriteOutcome, result_from_fail
 from ycsbpy.databases.tikv.region_client import CallFailed
 from ycsbpy.drivers.access import (
     CONFLICT_ERRORS,
+    AccessError,
     AutoCommitKeyValueApi,
-    DatabaseCallError,
     KeyValueApi,
     Pair,
     Transaction,
@@ -267,9 +267,9 @@ def _require_bytes(value: object) -> bytes:
     return value
 
 
-def _to_access_error(failures: Sequence[Failure], *, write: bool) -> DatabaseCallError:
+def _to_access_error(failures: Sequence[Failure], *, write: bool) -> AccessError:
     result = result_from_failures(failures, write=write)
-    return DatabaseCallError(result.outcome, result.error, result.detail)
+    return AccessError(result.outcome, result.error, result.detail)
 
 
 async def _await_and_convert_error(call: Awaitable[ResultT], *, write: bool = False) -> ResultT:
@@ -280,7 +280,7 @@ async def _await_and_convert_error(call: Awaitable[ResultT], *, write: bool = Fa
 
 
 async def _await_batch_write(call: Awaitable[None]) -> None:
-    """Await a raw multi-key write, and convert a failure to ``DatabaseCallError``.
+    """Await a raw multi-key write, and convert a failure to ``AccessError``.
 
     One Region may fail while others apply their keys, so the outcome is normally ``UNKNOWN``. It is ``FAILED`` only for
     errors that every Region would return, such as an invalid column family.

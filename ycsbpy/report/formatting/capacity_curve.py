@@ -100,7 +100,7 @@ def explain_rejected_higher_rate(capacity: CapacitySearchResult) -> list[str]:
 
 def _draw_latency_curve(capacity: CapacitySearchResult) -> list[str]:
     """Draw a bar chart of the latency at each rate, on a logarithmic scale with a marker at the SLO's limit."""
-    objective = capacity.charted_latency_slo
+    objective = capacity.shown_objective
     percentile = float(objective.figure[1:])
     shown = [point for point in capacity.points if point.percentiles_ns[percentile]]
     if not shown:

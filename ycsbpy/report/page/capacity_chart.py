@@ -34,9 +34,9 @@ def render_capacity_section(capacity: CapacitySearchResult) -> str:
 
 def render_capacity_curves(searches: Sequence[tuple[str, int, CapacitySearchResult]]) -> str:
     """Chart the latency curves of several (name, colour, capacity) results. Empty if no operation succeeded."""
-    lines, objectives = [], dict.fromkeys(capacity.charted_latency_slo for _, _, capacity in searches)
+    lines, objectives = [], dict.fromkeys(capacity.shown_objective for _, _, capacity in searches)
     for name, colour, capacity in searches:
-        rank = float(capacity.charted_latency_slo.figure[1:])
+        rank = float(capacity.shown_objective.figure[1:])
         if points := [point for point in capacity.points if point.percentiles_ns.get(rank)]:
             values = [(point.rate, point.percentiles_ns[rank] / 1e3) for point in points]
             lines.append(ChartLine(name, values, colour, is_point_hollow=[not point.met for point in points]))
@@ -54,7 +54,7 @@ def _render_capacity_chart(capacity: CapacitySearchResult) -> str:
 
     Rates that missed an SLO are hollow dots. The SLO's limit is a line, and the capacity's interval is a band.
     """
-    objective = capacity.charted_latency_slo
+    objective = capacity.shown_objective
     points = [point for point in capacity.points if point.percentiles_ns.get(50.0)]
     if not points:
         return ""

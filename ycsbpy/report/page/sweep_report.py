@@ -176,7 +176,7 @@ def _render_metric_vs_setting_charts(variants: Sequence[SweepVariant]) -> list[s
         notes = [] if charts else [_CONFIDENCE_INTERVALS_CAPTION]
         if not charts and any(variant.failures and variant.figures for variant in variants):
             notes.append(f"A hollow {'bar' if has_bars else 'dot'} has a failed run.")
-        if any(run.at_least for variant in variants for run in variant.metric_estimates_per_run(name)):
+        if any(run.at_least for variant in variants for run in variant.estimates(name)):
             notes.append("A lower bound has no interval.")
         if panel.log_scale and name == THROUGHPUT_METRIC_KEY:
             notes.append("The scale is logarithmic.")

@@ -140,7 +140,7 @@ def estimate_run_to_run_variance(variants: Sequence[SweepVariant], metric: str) 
     for variant in variants:
         rows.setdefault(variant_name({**variant.values, variable: ""}), []).append(variant)
     return PooledRunToRunVariance(
-        [each.metric_estimates_per_run(metric) for each in row if not each.failures] for row in rows.values()
+        [each.estimates(metric) for each in row if not each.failures] for row in rows.values()
     )
 
 

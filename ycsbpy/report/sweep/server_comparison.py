@@ -99,7 +99,7 @@ def _compare_variants(
     if find_equivalent_variants([old, new]):
         return None, "no effect"
     sides, limited = (
-        [old.metric_estimates_per_run(metric), new.metric_estimates_per_run(metric)],
+        [old.estimates(metric), new.estimates(metric)],
         select_client_limited_variants([old, new]),
     )
     if not new.points[0].capacity:  # a client-limited run gets a closed interval too, and its own verdict below

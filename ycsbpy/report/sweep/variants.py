@@ -201,17 +201,13 @@ class SweepVariant:
         """
         names = dict.fromkeys(name for point in self.points for name in point.figures)
         partial = {
-            name
-            for name in THROUGHPUT_TITLES
-            if len(self.metric_estimates_per_run(name)) < len(self.metric_estimates_per_run(THROUGHPUT_METRIC_KEY))
+            name for name in THROUGHPUT_TITLES if len(self.estimates(name)) < len(self.estimates(THROUGHPUT_METRIC_KEY))
         }  # old reports
         return {
-            name: combine_estimates(self.metric_estimates_per_run(name), SIGNIFICANCE_LEVEL)
-            for name in names
-            if name not in partial
+            name: combine_estimates(self.estimates(name), SIGNIFICANCE_LEVEL) for name in names if name not in partial
         }
 
-    def metric_estimates_per_run(self, name: str) -> list[Estimate]:
+    def estimates(self, name: str) -> list[Estimate]:
         """Return the named metric of each run that has it."""
         return [point.figures[name] for point in self.points if name in point.figures]
 

@@ -122,13 +122,13 @@ def _pick_fastest_variant(
             )
         text = f"the client limited {len(limited)} of {len(candidates)} variants, whose {title} is {bound}"
         return WinnerDecision(None, f"No best {subject}: {text}", format_truncated_list(map(name, limited)))
-    if unbounded := [each for each in others if any(run.at_least for run in each.metric_estimates_per_run(metric))]:
+    if unbounded := [each for each in others if any(run.at_least for run in each.estimates(metric))]:
         text = f"a search that ends below the database's limit gives {bound}"
         return WinnerDecision(None, f"No best {subject}: {text}", format_truncated_list(map(name, unbounded)))
     changes = [
         compare(
-            each.metric_estimates_per_run(metric),
-            first.metric_estimates_per_run(metric),
+            each.estimates(metric),
+            first.estimates(metric),
             level,
             more_is_faster=by_rate,
             shared=noise,

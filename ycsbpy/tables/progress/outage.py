@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.config.outages import outage_timeout_s_for_load, retry_delays_for_load
-from ycsbpy.drivers.access import DatabaseCallError
+from ycsbpy.drivers.access import AccessError
 from ycsbpy.drivers.transient_errors import TRANSIENT_ERRORS
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.statement_progress import report_elapsed_time
@@ -42,7 +42,7 @@ async def retry_after_outage(
         try:
             return await call()
         except ClusterError as error:
-            if isinstance(cause := error.__cause__, DatabaseCallError):
+            if isinstance(cause := error.__cause__, AccessError):
                 is_transient = cause.result.error in TRANSIENT_ERRORS
             else:
                 unclassified += 1

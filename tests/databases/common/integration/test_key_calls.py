@@ -13,7 +13,7 @@ from serverkit import driver_for, said
 from servers import Etcd, MariaDB, PostgreSQL
 from shared_servers import on
 
-from ycsbpy.drivers.access import DatabaseCallError
+from ycsbpy.drivers.access import AccessError
 from ycsbpy.drivers.sessions import SessionFactory
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Outcome
@@ -45,7 +45,7 @@ def with_access(server, table):
 async def has_conflict(transaction):
     try:
         await transaction.commit()
-    except DatabaseCallError as error:
+    except AccessError as error:
         await transaction.rollback()
         assert error.is_conflict, error  # noqa: PT017
         return True
@@ -150,7 +150,7 @@ def test_a_read_whose_connection_is_lost_has_failed_and_is_not_unknown(with_acce
         waiting = f"SELECT pg_terminate_backend(pid) FROM pg_locks WHERE NOT granted AND relation = '{table}'::regclass"
         while not await other.sql(waiting) and not read.done():  # noqa: ASYNC110  only the server knows
             await asyncio.sleep(0.01)
-        with pytest.raises(DatabaseCallError, match="connection_lost") as caught:
+        with pytest.raises(AccessError, match="connection_lost") as caught:
             await read
         other.release()
         assert (caught.value.result.outcome, access.has_committed) == (Outcome.FAILED, False)
@@ -166,7 +166,7 @@ def test_a_transaction_whose_snapshot_was_compacted_has_a_conflict(with_access, 
         await access.put(b"b", b"newer")
         revision = json.loads(server.cli("get", "any", "--write-out", "json"))["header"]["revision"]
         server.cli("compact", revision)
-        with pytest.raises(DatabaseCallError, match="compacted") as caught:
+        with pytest.raises(AccessError, match="compacted") as caught:
             await transaction.get(b"b")
         assert caught.value.is_conflict
 
@@ -219,10 +219,10 @@ def test_a_wrong_call_writes_nothing(with_access, server):
     ]
     if server.database == "etcd":
         many = {b"%d" % number: b"" for number in range(129)}
-        calls.append((lambda db: db.put_many(many), DatabaseCallError, "too many operations.*--max-txn-ops"))
+        calls.append((lambda db: db.put_many(many), AccessError, "too many operations.*--max-txn-ops"))
     else:
         calls.append((lambda db: db.put(b"a", b"", ttl=5), NotSupportedError, "no time to live; leave out ttl"))
-        calls.append((lambda db: db.put_many({b"a": b"", b"e" * 2049: b""}), DatabaseCallError, "key_too_large"))
+        calls.append((lambda db: db.put_many({b"a": b"", b"e" * 2049: b""}), AccessError, "key_too_large"))
 
     async def test(access):
         for call, error, text in calls:

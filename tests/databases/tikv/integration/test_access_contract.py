@@ -14,7 +14,7 @@ from pdhelp import pd_get
 from scripted_cluster import run
 
 import ycsbpy
-from ycsbpy.drivers.access import DatabaseCallError
+from ycsbpy.drivers.access import AccessError
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Operation, OpKind
 from ycsbpy.proto.memcomparable import memcomparable
@@ -101,7 +101,7 @@ def test_the_later_of_two_optimistic_transactions_has_a_conflict(table):
             await access.put_many({b"a": b"other", b"c": b"other"})
             assert await transaction.get(b"c") is None
             await transaction.put_many({b"a": b"mine", b"e": b"mine"})
-            with pytest.raises(DatabaseCallError, match="write_conflict") as caught:
+            with pytest.raises(AccessError, match="write_conflict") as caught:
                 await transaction.commit()
             assert caught.value.is_conflict
             assert await access.get_many([b"a", b"e"]) == {b"a": b"other"}
@@ -168,7 +168,7 @@ def test_a_transaction_whose_lock_was_lost_with_its_store_has_a_conflict(table, 
             cluster.restart_store(place)
             await access.put_many(dict.fromkeys(audits, b"moved"))
             for audit in audits.values():
-                with pytest.raises(DatabaseCallError, match="lock_lost") as caught:
+                with pytest.raises(AccessError, match="lock_lost") as caught:
                     await audit.commit()
                 assert caught.value.is_conflict
             assert await access.get_many(audits) == dict.fromkeys(audits, b"moved")
@@ -269,7 +269,7 @@ def test_a_scan_continues_after_a_full_answer(table):
         ("raw", lambda db: db.put(b"a", b"", ttl=-1), ValueError, "-1"),
         ("raw", lambda db: db.get("a"), TypeError, "bytes"),
         ("txn", lambda db: db.put_many({b"a": b"", b"b": None}), TypeError, "a value must be bytes, not NoneType"),
-        ("txn", lambda db: db.put_many({b"a": b"", b"e" * 7278: b""}), DatabaseCallError, "key_too_large"),
+        ("txn", lambda db: db.put_many({b"a": b"", b"e" * 7278: b""}), AccessError, "key_too_large"),
     ],
 )
 def test_a_wrong_call_writes_nothing(table, kind, call, error, text):

@@ -10,7 +10,7 @@ from driverkit import made
 from scripted_cluster import ScriptedCluster, run
 from scripted_transactions import ROW, ScriptedTransactions, Settled, locked
 
-from ycsbpy.drivers.access import DatabaseCallError
+from ycsbpy.drivers.access import AccessError
 from ycsbpy.minicluster import NullCluster
 from ycsbpy.ops import Outcome
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
@@ -40,7 +40,7 @@ async def table(cluster, resolver=None, **properties):
 async def outcome_of(call):
     try:
         await call
-    except DatabaseCallError as error:
+    except AccessError as error:
         return error.result.outcome
     return OK
 
@@ -200,7 +200,7 @@ def test_a_transaction_that_could_not_lock_cannot_commit_and_leaves_no_lock():
             await transaction.get(b"a", for_update=True)
             await transaction.put(b"a", b"v")
             for call in (transaction.get(b"b", for_update=True), transaction.commit()):
-                with pytest.raises(DatabaseCallError, match="deadlock") as caught:
+                with pytest.raises(AccessError, match="deadlock") as caught:
                     await call
                 assert caught.value.is_conflict
         assert [(type(one), one.keys) for one in cluster.seen[2:]] == [

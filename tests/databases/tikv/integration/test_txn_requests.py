@@ -10,7 +10,7 @@ from scripted_transactions import ROW, ScriptedTransactions
 
 import ycsbpy
 from ycsbpy.drivers import access
-from ycsbpy.drivers.access import DatabaseCallError
+from ycsbpy.drivers.access import AccessError
 from ycsbpy.ops import Outcome
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
@@ -45,7 +45,7 @@ def test_all_locked_keys_are_prewritten_and_a_lost_lock_is_a_conflict(name, writ
                 await transaction.get(key, for_update=True)
             if writes:
                 await transaction.put(b"c", b"v")
-            with pytest.raises(DatabaseCallError) as caught:
+            with pytest.raises(AccessError) as caught:
                 await transaction.commit()
         result = caught.value.result
         assert (result.outcome, result.error, caught.value.is_conflict) == (Outcome.FAILED, "lock_lost", True)
@@ -104,7 +104,7 @@ def test_a_large_transaction_ends_in_requests_of_limited_size(name, count, key_b
                 cluster.answer("Prewrite", None, kvrpcpb.PrewriteResponse(errors=[{"conflict": {}}]))
             transaction = db.begin()
             await transaction.put_many(dict.fromkeys(keys, b"v"))
-            with contextlib.suppress(DatabaseCallError):
+            with contextlib.suppress(AccessError):
                 await transaction.commit()
         requests = cluster.sent(end)
         assert sorted(key[2:] for one in requests for key in one.keys) == keys

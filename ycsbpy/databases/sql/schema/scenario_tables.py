@@ -192,7 +192,7 @@ class SqlScenarioTableManager(ScenarioTableManager):
 async def query_on_client_connection(clients: SessionFactory, sql: str, *values: object) -> Rows:
     """Run a query on one of the connections that carry the benchmark's traffic, rather than on the admin connection.
     The query is not measured."""
-    session = cast("SqlSession", clients.copy_for_operation_type(0).session())
+    session = cast("SqlSession", clients.counted_as(0).session())
     try:
         return await session.sql(sql, values)
     finally:
