@@ -10,9 +10,11 @@ from ycsbpy.cli.app import app
 from ycsbpy.cli.subcommands.sweep import sweep as command
 from ycsbpy.config.config import load_config
 from ycsbpy.errors import UsageError
+from ycsbpy.experiment.data_plan import SweepDatasetPlanner
 from ycsbpy.experiment.folder import lock_folder
 from ycsbpy.experiment.library import sweep
 from ycsbpy.experiment.plan import SweepOptions, SweepPlan
+from ycsbpy.report.sweep.state import SweepState
 
 SMALL = {"database": "memory", "recordcount": 20, "operationcount": 50, "quiet": True}
 
@@ -155,3 +157,13 @@ def test_the_plan_has_the_loads(flags, line) -> None:
     assert (
         line in CliRunner().invoke(command, f"mysql {flags} -p recordcount=9 --repeat 3 --dry-run").output.splitlines()
     )
+
+
+def test_tables_on_tikv_have_the_keys_that_0_7_stored() -> None:
+    """With another key, a resumed sweep would drop its table and load it again."""
+
+    def configure(_database, files, flags):
+        return load_config(files, flags=flags)
+
+    plan = SweepPlan.build(["workloadc"], [("recordcount", [10, 20])], configure, SweepOptions("tikv"))
+    assert list(SweepDatasetPlanner(plan, SweepState(1)).table_key.values()) == ["26e68248", "96bfd98a"]

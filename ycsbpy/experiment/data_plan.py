@@ -18,6 +18,7 @@ from ycsbpy.config.properties import PROPERTY_TABLE
 from ycsbpy.config.property_class import Section
 from ycsbpy.errors import ClusterError, UsageError, YcsbpyError
 from ycsbpy.experiment.existing_data import PreloadedTableInfo, check_table_names_unused, find_existing_data
+from ycsbpy.experiment.legacy import LegacyManifestRepr
 from ycsbpy.experiment.plan import checksum
 from ycsbpy.jobs.job import Job
 from ycsbpy.ops import Phase
@@ -55,7 +56,7 @@ class SweepDatasetPlanner:
         self._plan, self._reload, self._state = plan, plan.options.reload, state
         records = {case: _dataset_settings(case.config) for case in plan.cases}
         self._all_need_same_records = all(each == records[plan.cases[0]] for each in records.values())
-        self.table_key = {case: checksum(records[case], _table_location_settings(case)) for case in plan.cases}
+        self.table_key = {case: _stored_table_key(case) for case in plan.cases}
         """For each variant, a hash of its record settings and table location. Variants with equal hashes share a
         table."""
         self.dataset_key = {
@@ -291,8 +292,14 @@ def _name_variants_by_differences(*cases: SweepCase) -> list[str]:
     return [variant_name({name: case.masked_settings[name] for name in names}) for case in cases]
 
 
-def _table_location_settings(case: SweepCase) -> list[object]:
-    return [*map(case.config.value, (*_TIKV_LOCATION_PROPERTIES, "table")), *case.settings_that_identify_table]
+def _stored_table_key(case: SweepCase) -> str:
+    """Return the key under which ``sweep.json`` lists a variant's table.
+
+    Keep the key stable between releases: if it changes, a resumed sweep drops its table and loads it again.
+    """
+    manifest, *other_settings = _dataset_settings(case.config)
+    location = [*map(case.config.value, (*_TIKV_LOCATION_PROPERTIES, "table")), *case.settings_that_identify_table]
+    return checksum((LegacyManifestRepr(manifest), *other_settings), location)
 
 
 def _dataset_settings(config: Config) -> tuple[Manifest, object, object]:

@@ -10,14 +10,28 @@ from ycsbpy.config.masking import legacy_mask_property_value
 from ycsbpy.experiment.plan import checksum
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.script import ScenarioSourceFile
-from ycsbpy.tables.metadata.manifest import is_set_by_user
+from ycsbpy.tables.metadata.manifest import Manifest, is_set_by_user
 
 if TYPE_CHECKING:
     from ycsbpy.experiment.plan import SweepCase, SweepPlan
 
-__all__ = ["default_output_folder", "legacy_settings_checksums"]
+__all__ = ["LegacyManifestRepr", "default_output_folder", "legacy_settings_checksums"]
 
 _LEGACY_BATCH_SIZE_BY_WORKLOAD = {"scenario tpcb": "10000"}
+
+
+class LegacyManifestRepr:
+    """Gives a manifest the ``repr`` that it had in earlier releases. Sweep folders store a checksum of that text."""
+
+    def __init__(self, manifest: Manifest) -> None:
+        self._manifest = manifest
+
+    def __repr__(self) -> str:
+        manifest = self._manifest
+        return (
+            f"Description(properties={manifest.properties!r}, all_records={manifest.total_records!r}, "
+            f"seed={manifest.seed!r}, workload={manifest.workload!r}, of_load={manifest.load_properties!r})"
+        )
 
 
 def legacy_settings_checksums(plan: SweepPlan, case: SweepCase) -> list[str]:
