@@ -36,6 +36,7 @@ async def transfer(db: Db, draw: Draw, recordcount: int, skew: float) -> None:
 
 @economy.check
 async def total_is_unchanged(db: Db, recordcount: int, balance: int) -> str:
+    """Check that the sum of all account balances is unchanged. Return a summary for the user."""
     accounts = total = 0
     async for _, value in db.iterate(end=ACCOUNT_KEY % recordcount):
         accounts += 1

@@ -48,10 +48,10 @@ def new_inode_prefix(draw: Draw) -> bytes:
 
 
 async def find_temporary_file(db: Db, near: bytes) -> tuple[bytes, bytes]:
-    """Find a temporary file by scanning a directory's listing, which is stored as one key per file name.
+    """Pick a file to rename or delete. Only files named as temporary qualify, because the others must stay readable.
 
-    The scan starts at the key ``near``, and wraps around. Return the file's key in the listing, and the key prefix of
-    its inode. Both are empty if the directory has no temporary file.
+    A directory has one key per file. The search scans these keys from ``near`` on, and wraps around. Return the key
+    found and the key prefix of the file's inode, or two empty values if there is no such file.
     """
     found = await db.scan(near, prefix=near[:-12], limit=1) or await db.scan(prefix=near[:-12], limit=1)
     return found[0] if found else (b"", b"")
@@ -65,6 +65,7 @@ async def update_directory_time(db: Db, parent: bytes, found: dict[bytes, bytes]
 
 @files.load(transaction=True)
 async def add_files(db: Db, draw: Draw, directories: int) -> None:
+    """Store the metadata of two simulated files: a permanent one, and one that a run may rename or delete."""
     parent, file, temporary = (
         inode_prefix(draw.number % directories),
         inode_prefix(directories + draw.number),

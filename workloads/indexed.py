@@ -57,6 +57,7 @@ async def insert(db: Db, draw: Draw, recordcount: int) -> None:
 
 @indexed.operation(weight=70)
 async def select(db: Db, draw: Draw, recordcount: int, skew: float) -> None:
+    """Read one row by its primary key."""
     await db.get(ROW_KEY % draw.zipfian(recordcount, skew))
 
 
@@ -93,6 +94,7 @@ async def update(db: Db, draw: Draw, recordcount: int, skew: float, alphabet: by
 
 @indexed.check
 async def index_matches_rows(db: Db, recordcount: int) -> str:
+    """Check that the secondary index matches the rows. Return a summary for the user."""
     wanted = {index_key(key, row) async for key, row in db.iterate(prefix=b"r")}
     entries = {key async for key, _ in db.iterate(prefix=b"i", keys_only=True)}
     assert not entries - wanted, f"the index entry {min(entries - wanted)!r} matches no row"

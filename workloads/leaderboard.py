@@ -35,6 +35,7 @@ async def sign_up(db: Db, draw: Draw) -> None:
 
 @leaderboard.operation(weight=40)
 async def report_game(db: Db, draw: Draw, recordcount: int, skew: float, games: int) -> None:
+    """Add the points of a finished game to a player's score, unless the player exceeds the rate limit."""
     player, points = draw.zipfian(recordcount, skew, scattered=True), draw.between(1, 100)
     if await db.command("EVAL", RATE_LIMIT_SCRIPT, 1, f"leaderboard:games:{player}") > games:
         db.count("over the limit")
@@ -53,6 +54,7 @@ async def own_rank(db: Db, draw: Draw, recordcount: int, skew: float) -> None:
 
 @leaderboard.operation(weight=10)
 async def top_ten(db: Db, draw: Draw, recordcount: int) -> None:
+    """Read the names of the ten best players in a random league."""
     best = await db.command("ZREVRANGE", ranking_key(draw.uniform(recordcount)), 0, 9)
     await db.command([("HGET", profile_key(int(player)), "name") for player in best])
 

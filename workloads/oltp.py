@@ -266,8 +266,10 @@ MISSING_ROWS_COUNTER = "missing rows"
 class SelectStatements:
     """The point and range SELECTs of a sysbench transaction.
 
-    Each type of query reads from a randomly chosen table. The fields that end in _ranges are sysbench's options for the
-    number of range queries of each type.
+    - ``names``: the table names. Each type of query reads from a randomly chosen table.
+    - ``range_selects``: whether to run range queries at all.
+    - ``simple_ranges``: the number of plain range queries per transaction.
+    - ``sum_ranges``, ``order_ranges``, ``distinct_ranges``: the number with SUM, ORDER BY and DISTINCT.
     """
 
     names: list[str]
@@ -290,6 +292,7 @@ class SelectStatements:
         ]
 
     def range_queries(self, columns: str, order: str = "") -> list[str]:
+        """Return the SQL text of a range query for each table."""
         return [f"SELECT {columns} FROM {table} WHERE id BETWEEN $1 AND $2{order}" for table in self.names]
 
     async def execute(self, db: Db, draw: Draw) -> None:
@@ -309,6 +312,8 @@ class SelectStatements:
 class WriteStatements:
     """The UPDATE, DELETE and INSERT statements of a sysbench transaction.
 
+    - ``names``: the table names.
+    - ``index_updates``: how many UPDATEs change the indexed column.
     - ``delete_inserts``: how many rows are deleted and inserted again.
     - ``skip_trx``: whether the statements run without BEGIN and COMMIT.
     - ``to_digits``: a ``bytes.translate`` table that turns random bytes into digits for the text column.
@@ -343,6 +348,7 @@ oltp.derive("writes", WriteStatements)
 
 
 def when_sysbench_test_is(name: str) -> Callable[[str], bool]:
+    """Return a predicate that enables an operation only if the user selected the sysbench test ``name``."""
     return lambda test: test == name
 
 
@@ -360,11 +366,13 @@ async def point_select(db: Db, draw: Draw, names: list[str], keys: KeyGenerator)
 
 @oltp.operation(weight=when_sysbench_test_is("read_only"), transaction=lambda skip_trx: not skip_trx)
 async def read_only(db: Db, draw: Draw, reads: SelectStatements) -> None:
+    """Run one transaction of sysbench's oltp_read_only test."""
     await reads.execute(db, draw)
 
 
 @oltp.operation(weight=when_sysbench_test_is("write_only"), transaction=lambda skip_trx: not skip_trx)
 async def write_only(db: Db, draw: Draw, writes: WriteStatements, dialect: str) -> None:
+    """Run one transaction of sysbench's oltp_write_only test."""
     await writes.execute(db, draw, dialect)
 
 
@@ -453,7 +461,8 @@ async def rows_and_index_are_whole(
 ) -> str:
     """Check that each table has all its rows, and that the index on column k finds every row.
 
-    If sysbench loaded the tables, rows with ids above recordcount are counted too, because sysbench may skip ids.
+    Normally only the ids 1 to recordcount are counted. Tables loaded by sysbench can have gaps in their ids, and so end
+    at a higher id. In those tables, all ids are counted.
     """
     found, expects_all = 0, check_row_count and test != "delete"
     for table in names:

@@ -24,6 +24,7 @@ def pack_session(user: int, lifetime: int, data: bytes) -> bytes:
 
 @sessions.load
 async def first_login(db: Db, draw: Draw, lifetime: int, size: int) -> None:
+    """Create one user's initial session during the load."""
     await db.put(SESSION_KEY % draw.number, pack_session(draw.number, lifetime, draw.bytes(size)), ttl=lifetime)
 
 

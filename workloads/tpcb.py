@@ -33,9 +33,11 @@ TELLERS_PER_BRANCH = 10
 async def create_tables(db: Db, prefix: str, *, index_first: bool) -> None:
     """Create the four pgbench tables.
 
-    By default, PostgreSQL gets the primary key of accounts after the load. MySQL and TiDB store rows in key order, and
-    so need the key from the start. The PRIMARY KEY clause is therefore inside a /*! … */ comment, which MySQL and TiDB
-    execute and PostgreSQL ignores.
+    On PostgreSQL, the accounts table gets its primary key after the rows are loaded. Set ``index_first`` to create the
+    key now instead.
+
+    MySQL and TiDB always need the key now, because they store rows in key order. They get it from a /*! … */ comment,
+    which PostgreSQL ignores.
     """
     key = "PRIMARY KEY" if index_first else "NOT NULL /*! PRIMARY KEY */"
     await db.sql(f"""

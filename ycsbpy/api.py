@@ -246,12 +246,13 @@ def replay(
     keep_misses: bool = False,
     **more: Any,
 ) -> Summary:
-    """Replay the operations of a trace and return a summary.
+    """Replay a recorded log of database operations (a trace), and return a summary.
 
     - ``trace``: a file, or a list of files.
     - ``speed``: a multiple of the recorded speed.
-    - ``preload``: first write the records that the trace expects.
-    - ``keep_misses``: do not preload the records that were missing when the trace was recorded.
+    - ``preload``: first insert the records that the operations will access.
+    - ``keep_misses``: if a read found no record when it was recorded, do not preload that record, so that the read
+      misses again.
 
     The other arguments are those of ``load``.
     """

@@ -18,10 +18,10 @@ _DEFAULT_GC_THRESHOLD = gc.get_threshold()[0]
 
 
 def suppress_gc() -> None:
-    """Suppress garbage collection during startup and exit, to save CPU time. Call this first in a process.
+    """Reduce the CPU time spent on garbage collection at startup and exit. Call this first in a process.
 
-    The rest of Python's shutdown is unaffected: it still joins threads, runs ``atexit`` handlers and flushes the
-    standard streams.
+    The GC threshold is raised for startup. At exit, ``gc.freeze`` makes the final collection skip all existing objects.
+    Python still joins threads, runs ``atexit`` handlers and flushes the standard streams.
     """
     gc.set_threshold(_STARTUP_GC_THRESHOLD)
     atexit.register(gc.freeze)

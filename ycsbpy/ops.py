@@ -24,8 +24,8 @@ TOTAL = "TOTAL"
 class OpKind(enum.IntEnum):
     """The type of a YCSB operation, such as a read or an update.
 
-    The single-record values match ``ext/common/generators/operation.hpp``. A ``BATCH_`` operation handles several
-    records in one call, and is named as in go-ycsb.
+    The numbers of ``READ`` to ``DELETE`` must match the C++ enum in ``ext/common/generators/operation.hpp``. A
+    ``BATCH_`` operation handles several records in one call, and is named as in go-ycsb.
     """
 
     READ = 0

@@ -141,11 +141,10 @@ def _annotations(node: ast.stmt) -> Iterator[ast.expr | None]:
 def _add_inherited_cython_methods(
     node: ast.ClassDef, cls: type, documented: list[tuple[str, ast.ClassDef | Function]]
 ) -> ast.ClassDef:
-    """Copy the methods that a class inherits from a Cython base class into the class's syntax tree, so that the API
-    reference shows them.
+    """Copy inherited Cython methods into a class's syntax tree, so that the API reference shows them.
 
-    The base class is private and gets no section of its own. It is appended to ``documented`` only so that the types in
-    its method signatures are documented too.
+    The Cython base class is private, and has no section of its own. It is still appended to ``documented``, the list of
+    definitions that are later searched for parameter and return types to document.
     """
     base = cls.__mro__[1]
     if base.__module__.startswith("ycsbpy._native."):

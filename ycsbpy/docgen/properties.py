@@ -1,9 +1,10 @@
-"""Generates ``workloads/workload_template`` and ``docs/properties.md`` from the table of properties.
+"""Generates two files that list the configuration properties: ``workloads/workload_template`` and
+``docs/properties.md``.
 
-The page also has the properties of the drivers for database servers, so their libraries must be installed.
+``docs/properties.md`` includes each database driver's properties, so the drivers' libraries must be installed.
 
-``python -m ycsbpy.docgen.properties`` writes both files. With ``--check`` it writes nothing and exits with 1 if a
-file is out of date.
+``python -m ycsbpy.docgen.properties`` writes both files. With ``--check`` it writes nothing and exits with 1 if a file
+is out of date.
 """
 
 from __future__ import annotations
@@ -35,9 +36,10 @@ __all__ = ["RENDERERS_BY_OUTPUT_PATH", "main", "properties_page", "workload_temp
 
 _COMMENT_WRAP_WIDTH = 100
 _PROPERTIES_TO_COMMENT_OUT = ("giveupafter", "core_workload_insertion_retry")
-"""The name prefixes of the properties that are commented out in the generated ``workload_template``.
+"""The name prefixes of the properties that are commented out in the generated example configuration.
 
-A load handles outages differently if the user sets one of these explicitly, even to its default value.
+Setting one of them, even to its default value, changes how a load handles outages. They are commented out so that using
+the example does not cause this change.
 """
 _TEMPLATE_HEAD = """\
 The properties of workloads and of TiKV, with their defaults and meanings. Copy the ones that you need,

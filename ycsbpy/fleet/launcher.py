@@ -243,9 +243,10 @@ def _pack_job(job: Job) -> bytes:
 
 
 async def _load_data_into_new_cluster(job: Job, running: RunningJob) -> None:
-    """Load the records into a cluster that was started for this run.
+    """Fill a newly started, empty cluster with the records that the benchmark needs.
 
-    The parent process does this, because workers cannot detect that the cluster is new.
+    The parent process does this, because it started the cluster. Workers cannot detect that the data still has to be
+    loaded.
     """
     if not job.workload.operation_names(Phase.LOAD):
         return

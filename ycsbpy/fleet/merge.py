@@ -76,9 +76,9 @@ def merge_documents(documents: Mapping[str, Document]) -> Document:
 
 
 def merge_shards(documents: Mapping[Shard, Document], timeline: WindowLog | None = None) -> Document:
-    """Merge shard reports that are known to belong together.
+    """Merge the reports of several load generator processes into one, without checking that they are from the same run.
 
-    ``timeline`` holds the per-second windows of the measured phase, if they were already merged during the run.
+    Pass ``timeline`` if their per-second metrics were already merged during the run.
     """
     first = max(documents.values(), key=lambda document: bool(document.driver))  # a lost worker has no driver info
     titles = dict.fromkeys(phase.phase for document in documents.values() for phase in document.phases)
@@ -236,8 +236,11 @@ def _rebuild_plan(document: Document, merged: Summary) -> PhasePlan:
 
 
 def _problems_to_copy_from_shard(problems: Sequence[Problem]) -> list[Problem]:
-    """Select the problems to copy from a shard's report into the merged report, such as a late start. The other
-    problems are recomputed from the merged metrics."""
+    """Return the errors and warnings of one load generator that also belong in the combined report, such as a late
+    start.
+
+    Those that are based on metrics are excluded, because they are recomputed from the combined metrics.
+    """
     return [problem for problem in problems if problem.kind not in PROBLEMS_DERIVED_FROM_SUMMARY]
 
 

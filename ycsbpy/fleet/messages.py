@@ -1,20 +1,16 @@
 """The messages between the parent process and its workers, sent over a socket or through Dask.
 
-    parent                                       worker i of n
-    AssignShard ------------------------------>  builds and validates its shard of the job
-                                     <---------  AtBarrier
-    ReleaseBarrier (after dropdata) ---------->  opens its driver, and prepares the table
-    RunCapacitySearchStep (if searching) ----->
-                                     <---------  AtBarrier
-    ReleaseBarrier (when all wait) ----------->  connects its clients
-                                     <---------  ClientsReady
-    PhaseStartTime (when all are ready) ------>  starts at that time
-                                     <---------  ProgressUpdate, each second
-    Stop (Ctrl-C) ---------------------------->  ends its operations in flight
-                                     <---------  WorkerResult, or WorkerFailed
+1. The parent sends ``AssignShard``. Each worker validates its share of the job.
+2. The workers wait at a barrier: each sends ``AtBarrier``. The parent drops the old table if requested, and replies
+   with ``ReleaseBarrier``.
+3. The workers open their drivers and prepare the table.
+4. After another barrier, each worker connects its clients and sends ``ClientsReady``.
+5. When all are ready, the parent sends ``PhaseStartTime``.
+6. Each worker runs, and sends a ``ProgressUpdate`` every second. On Ctrl-C, the parent sends ``Stop``.
+7. Each worker ends with ``WorkerResult`` or ``WorkerFailed``.
 
-Each phase repeats this from the second ``AtBarrier`` on. A capacity search sends a ``RunCapacitySearchStep`` for each
-step, and then ``FinishCapacitySearch``.
+Each phase, such as the warm-up, starts again at step 4. In a search for the maximum throughput, the parent announces
+each rate with ``RunCapacitySearchStep``, and ends with ``FinishCapacitySearch``.
 """
 
 from __future__ import annotations
@@ -187,9 +183,9 @@ class ProgressUpdate:
 
 @dataclass(frozen=True, slots=True)
 class WorkerResult:
-    """A worker's report for its job, or for one step of a capacity search.
+    """A worker's report for its whole job, or for one tested rate in a search for the maximum throughput.
 
-    The per-second windows of the measured phase are omitted, because ``ProgressUpdate`` messages already carried them.
+    The report omits the per-second metrics, because the worker already sent them during the run.
     """
 
     report: Document

@@ -1,7 +1,7 @@
 """Runs a worker process's share of a benchmark, and sends the results to the parent process.
 
-A worker sends operations only after the parent has given it a start time. So if Dask restarts a worker's task, the new
-task cannot repeat any operations by itself.
+Dask may restart a crashed worker automatically. This cannot run operations twice: the restarted worker waits for a
+start signal, which the parent does not send again.
 """
 
 from __future__ import annotations
@@ -209,7 +209,7 @@ def _to_picklable_error(error: Exception) -> YcsbpyError:
 def _request_stop(stop: StopSignal, reason: str, *, is_forced: bool) -> None:
     """Request a graceful stop, or an immediate one if ``is_forced``.
 
-    Repeated calls are safe. Calling ``stop.request`` twice directly would force the stop, like a second Ctrl-C.
+    This function is idempotent, unlike ``stop.request``, which treats a second call as a demand to stop immediately.
     """
     if not stop.reason:
         stop.request(reason)
@@ -250,6 +250,7 @@ class _CrossWorkerBarrier(PhaseStartBarrier):
         return response.values_by_worker
 
     async def all_workers_ok(self, is_ok: bool) -> bool:
+        """Wait for all workers to call this method, and return whether all of them reported success."""
         return all(await self.all_gather(is_ok))
 
     async def broadcast_from_first_worker(self, value: Any) -> Any:
@@ -297,6 +298,7 @@ class _ProgressSender(NullObserver):
         return summary
 
     def begin(self, started_wall_ns: int) -> None:
+        """Handle the start of a benchmark phase."""
         start = self._start
         if start.first_start_ns is None:
             start.first_start_ns, self._late_ns = start.start_ns, start.late_ns

@@ -109,8 +109,8 @@ class WorkerPool:
     async def finish(self) -> Document:
         """Wait for the workers to finish the job, and return their merged report.
 
-        If the job tested several request rates (a capacity search), the report omits the measurements, because
-        ``run_phase`` has already returned them rate by rate.
+        After a search for the maximum throughput, this report has no measurements. The caller has already received them
+        after each tested rate.
         """
         if self._result is not None:
             return self._result
@@ -225,10 +225,10 @@ class WorkerPool:
             self._send_start_time(busy, self._progress)
 
     def _resume_workers_at_barrier(self) -> None:
-        """Release the workers that wait at a barrier, by sending their queued ``ReleaseBarrier`` messages.
+        """Let the workers that wait at a barrier continue.
 
-        During setup, a released worker logs in to the database. To limit concurrent logins, only
-        ``MAX_CONCURRENT_LOGINS_PER_JOB`` workers run at a time, and the others stay queued. The limit ends when the
+        During setup, each worker goes on to log in to the database. To limit concurrent logins, only
+        ``MAX_CONCURRENT_LOGINS_PER_JOB`` workers run at a time, and the others keep waiting. The limit ends when the
         measurement starts.
         """
         unblocked = [

@@ -183,11 +183,11 @@ def _count_due_operations(plan: PhasePlan, until_ns: int) -> int:
 
 
 def _estimate_ops_sent_before_crash(plan: PhasePlan, reported: PhaseCounts, lost_ns: int) -> int:
-    """Estimate the most operations that a worker can have started before it died or became unreachable.
+    """Return an upper bound on the number of operations that a worker started before contact was lost, at time
+    ``lost_ns``.
 
-    - With a target rate: all operations that were due by ``lost_ns``.
-    - Without one: the reported operations, plus as many as the clients could have run since then at their lowest
-      latency.
+    - With a target rate, this is the number scheduled up to that time.
+    - Otherwise, the worker's last reported count is extrapolated to that time, assuming the lowest latency seen.
     """
     if plan.shard_target_rate is not None:
         due = _count_due_operations(plan, lost_ns)

@@ -1,20 +1,17 @@
-"""Checks whether a log of reads and writes is linearizable: whether one order of the calls explains all results.
+"""Checks whether a log of reads and writes is linearizable: whether each call appears to take effect at a single
+instant.
 
-Each call must take effect at one moment between its beginning and its end. Each record can be checked alone (Herlihy
-and Wing, 1990). Written values are unique, so each read can be matched to its write. This allows a check in O(n log n)
+The log shows when a record must have held a value. For example, if the write of A ended at time 1, and a read that
+began at time 5 returned A, then the record held A from 1 to 5. This is A's *required interval*.
+
+There are exactly three kinds of violation:
+
+1. A read returned a value before the write of that value began.
+2. Two required intervals overlap, such as 1 to 5 for A and 4 to 8 for B.
+3. A value can only have existed inside another's required interval, as when B's write began at 2 and ended at 3.
+
+Each record is checked alone (Herlihy and Wing, 1990). Written values are unique, which allows a check in O(n log n)
 (Gibbons and Korach, "Testing Shared Memories", 1997).
-
-Take all calls that wrote or read one value. There are two cases:
-
-- One call ended before another began. The record must then have held the value from the earliest end to the latest
-  beginning. This is the value's *required interval*.
-- All calls overlap. The record need only have held the value at one moment of the overlap.
-
-The log is linearizable if and only if
-
-1. no read ends before its write begins;
-2. no two required intervals intersect;
-3. each value that needs only one moment can get that moment outside all required intervals.
 """
 
 from __future__ import annotations

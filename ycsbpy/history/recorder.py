@@ -118,6 +118,7 @@ class _RecordingDriver(Driver):
         await self._inner.close()
 
     def describe(self) -> Mapping[str, str]:
+        """Return the wrapped driver's description of itself, for the report."""
         return self._inner.describe()
 
     @property

@@ -83,10 +83,10 @@ class Baseline:
         return replace(document, problems=(*document.problems, *problems)), lines
 
     def keep_failed_run_out_of_baseline(self, document: Document, json_file: str) -> tuple[Document, str]:
-        """Keep a failed run's report from being saved as part of the baseline. Return the report and its path.
+        """Keep a failed run's report out of the reference reports that later runs are compared with.
 
-        A failed run in the baseline would let the next, equally bad run pass. So if ``json_file`` belongs to the
-        baseline, a failed run gets another path, and a warning is added to its report.
+        Otherwise the next, equally bad run would pass. If ``json_file`` would overwrite a reference report or add to
+        their folder, a failed run gets another path and a warning. Return the report and the path to save it at.
         """
         if not document.exit_code or not json_file or not self._is_baseline_path(json_file):
             return document, json_file

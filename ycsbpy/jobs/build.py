@@ -68,10 +68,9 @@ def build_run_job(make_job: Callable[[Config], Job], database: str, config: Conf
 
 
 def build_resume_job(database: str, config: Config, *, driver: DriverBase | None = None) -> Job:
-    """Build the job that resumes the table's interrupted load.
+    """Build a job that resumes an interrupted load from its checkpoint in the database.
 
-    The checkpoint is usually read only when the job connects, so these errors can come from this call or from running
-    the job:
+    Either this call or, more often, the job itself can raise:
 
     - ``LoadAlreadyComplete``: nothing is left to load.
     - ``UsageError``: there is no checkpoint, or the configuration contradicts the original load.
@@ -106,11 +105,10 @@ async def _read_resume_config(driver: Driver | SyncDriver, table: Table, config:
 def _build_provisional_job(
     deferred: ConfigAwaitingTableMetadata, placeholders: Mapping[str, str], database: str, driver: DriverBase | None
 ) -> Job:
-    """Build a preliminary job, so that the user's settings can be validated before connecting.
+    """Build a preliminary job in order to validate the user's settings, if possible without connecting.
 
-    Required settings such as ``recordcount`` may still be missing, because they are stored in the database. If so,
-    dummy values from ``placeholders`` are used. If the job is still invalid, this function connects after all and reads
-    the real values.
+    Some required settings, such as ``recordcount``, may be stored only in the database. The dummy values in
+    ``placeholders`` are tried for them first. The real values are fetched only if validation fails with the dummy ones.
     """
     config = deferred.config
     try:

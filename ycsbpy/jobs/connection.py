@@ -35,9 +35,12 @@ async def connect_driver(
     If no cluster is found, a local one is started for the duration of the context. Pass ``may_start=False`` to get
     ``NoClusterError`` instead. Other connection failures raise ``YcsbpyError``.
 
-    - ``existing_driver``: an open driver to reuse, or to copy the connection settings from.
-    - ``on_open``: called with the database after connecting. A caller that will write must run
-      ``check_writes_are_safe`` on that database.
+    - ``existing_driver``: an open driver to reuse. Some drivers cannot be shared between event loops, and are cloned
+      instead.
+    - ``on_open``: a callback that receives the database after connecting.
+
+    This function does not check whether writes could damage existing data. Call the database's
+    ``check_writes_are_safe`` before writing.
     """
     database = make_database(name, config, existing_driver).adapt_to_other_event_loop()
     database.driver_for_validation()

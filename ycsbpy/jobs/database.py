@@ -1,7 +1,7 @@
 """The interface between jobs and a database: its driver, address, safety checks and monitoring.
 
-The base class ``DatabaseUnderTest`` represents a server that the user runs. A database whose clusters ycsbpy can
-discover, start or observe has a subclass, named by ``database_class_path`` in the driver's capabilities.
+``DatabaseUnderTest`` is enough for a server that the user runs. Subclasses, such as TiKV's, can also find, start or
+monitor a cluster. A driver selects its subclass by declaring ``database_class_path``.
 """
 
 from __future__ import annotations

@@ -88,12 +88,12 @@ def finalize_report(
     is_printed_later: bool = False,
     before_saving: Callable[[Document, list[str]], None] | None = None,
 ) -> tuple[Document, list[str]]:
-    """Compare a finished benchmark with earlier runs, if any were given, and write its report files.
+    """Write a finished benchmark's report files, after comparing it with earlier runs if any were given.
 
     Return the updated report, and the comparison as lines of text.
 
-    Set ``is_printed_later`` if the caller has yet to print the report. If no report file was written, the crash
-    recovery files are then the only copy on disk. They are kept, and the caller must delete them after printing.
+    The temporary backup of the results is normally deleted here. If ``is_printed_later`` is set and no report file was
+    written, the backup is kept as the only copy. The caller must delete it after printing the report.
     """
     document = with_txn_conflicts_as_warning(job, with_resume_advice(job, with_consistency_check_hint(job, document)))
     comparison: list[str] = []

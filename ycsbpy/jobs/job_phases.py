@@ -55,10 +55,10 @@ async def run_phases(
     *,
     is_new: bool,
 ) -> None:
-    """Run all phases of a job, such as the warm-up and the measurement. In a new database, a run loads the records
-    first.
+    """Run all phases of a job, such as the warm-up and the measurement.
 
-    ``files`` writes outputs such as latency logs, and receives only the measured phase.
+    - ``is_new``: whether the database is still empty. If so, the ``run`` command first loads the records that it needs.
+    - ``files``: writes outputs such as latency logs, for the measured phase only.
     """
     job, stop, began_ns = running.job, running.stop, time.time_ns()
     *unmeasured, measured = phase_plans(job, load_first=is_new and job.command == "run")
@@ -120,8 +120,8 @@ async def run_phases(
 async def _store_final_checkpoint(running: RunningJob, summary: Summary, idempotency_guard: IdempotencyGuard) -> None:
     """Save in the database how far a load got, so that ``--resume`` can continue it.
 
-    If the load does not use checkpoints, nothing is saved. In that case, warn if a connection broke, because records
-    may have been lost unnoticed.
+    Some workloads can neither save their progress nor check that their records exist. For those, only warn if a
+    connection broke, because the server may have crashed and lost records.
     """
     if (checkpointer := running.checkpointer) is not None:
         await checkpointer.store_final_checkpoint(summary)

@@ -38,8 +38,7 @@ _FIRST_SAVE_DELAY_NS, _MAX_SAVE_INTERVAL_NS = 2 * NS_PER_SECOND, 30 * NS_PER_SEC
 The interval grows with the elapsed time, because each save can delay Python clients.
 """
 _LATE_OPERATION_GRACE_NS = 50_000_000
-"""The grace period before an overdue operation that has not been sent yet counts as dropped. Applies to the partial
-results that are saved for crash recovery."""
+"""How far an unsent operation may be behind schedule before an interim report counts it as dropped (never sent)."""
 
 
 class RecoveryJournal(NullObserver):

@@ -39,8 +39,8 @@ def check_job(
     """Validate a job without connecting, and return its ``DatabaseUnderTest``.
 
     - ``is_local``: whether the clients run on this machine. If so, its memory must suffice for the records.
-    - ``is_worker``: whether this is a worker process. Workers are synchronised automatically, so the checks for
-      unsynchronised load generators are skipped.
+    - ``is_worker``: whether a parent process coordinates this process with others. If so, the user need not coordinate
+      them with options such as ``--start-at``.
 
     Raises ``UsageError`` if the job is invalid, and ``DriverError`` if the driver cannot be imported.
     """

@@ -1,7 +1,7 @@
 """Prepares a job's table: drops it if requested, creates it, and marks it as in use so that other commands can detect
 conflicts.
 
-This is step 3 in ``jobs/execute.py``, and the first that writes to the database.
+These are a job's first writes to the database, and happen after validation.
 """
 
 from __future__ import annotations

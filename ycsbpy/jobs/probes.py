@@ -39,10 +39,10 @@ class LivenessProber(NullObserver):
 
     The server counts as alive if it responds on either of two connections:
 
-    - the monitoring connection of ``watcher``, which works even if a connection pooler is full;
-    - a new connection from ``new_driver``, which works even if a lock blocks the monitoring connection.
+    - the existing connection that collects server statistics, which works even if a connection pooler is full;
+    - a new connection, which works even if a lock blocks the existing one.
 
-    ``new_driver`` is ``None`` if the user supplied the driver, because ycsbpy cannot create another one.
+    No new connection can be opened if the user supplied a driver object.
     """
 
     def __init__(self, watcher: ServerStatsWatcher, new_driver: Callable[[], Driver | SyncDriver] | None) -> None:

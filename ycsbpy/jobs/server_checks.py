@@ -168,8 +168,8 @@ async def check_server(
 async def _check_clients_can_connect(running: RunningJob, driver: Driver | SyncDriver) -> None:
     """Check that the server accepts one connection for every client, before a load changes the table.
 
-    The check is skipped if several processes share the load. Its test connections could disturb a load balancer's
-    rotation while other processes are connecting, and leave the servers unevenly loaded.
+    The check is skipped if several processes share the load. A round-robin load balancer would count one process's test
+    connections along with the others' real ones, and could then spread the real ones unevenly.
     """
     job = running.job
     if job.settings.shard.is_unsharded:

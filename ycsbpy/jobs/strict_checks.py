@@ -59,8 +59,8 @@ def workload_from_write_logs(
 ) -> tuple[CoreWorkload, Config]:
     """Build a workload that reads every record, and compares it with the ``logs`` of acknowledged writes.
 
-    ``gaps`` are ranges of records whose inserts were not acknowledged. From the first gap on, a missing record is an
-    error only if a log shows that it was written.
+    ``gaps`` are ranges of record numbers whose inserts were not acknowledged. For example, if the lowest range starts
+    at 500, then records 500 and above may be absent, unless a log shows that they were written.
 
     Return the workload, and a copy of ``config`` whose record count covers all logged records. Raises ``UsageError`` if
     the table was not loaded with ``dataintegrity=strict``, or if a log is incomplete.
@@ -93,8 +93,11 @@ def _check_write_log_version(log: str) -> None:
 
 
 class RecordMismatch(NamedTuple):
-    """A record whose stored value differs from its last acknowledged write, with the TiKV Region and store that served
-    the read."""
+    """A record whose stored value differs from its last acknowledged write.
+
+    ``expected`` describes that write, and ``found`` describes the value that was read. ``region`` and ``store``
+    identify the TiKV Region and store that served the read.
+    """
 
     key: str
     region: int
@@ -119,7 +122,7 @@ class StrictVerificationResult(NamedTuple):
 
     def raise_if_failed(self, document: Document, count: int) -> None:
         """Raise ``DataIntegrityError`` if a record is wrong, ``Interrupted`` if the command was interrupted, and
-        ``ClusterError`` if one of the ``count`` records could not be read."""
+        ``ClusterError`` if a record could not be read."""
         if self.wrong_records:
             wrong = (
                 f"{format_count(len(self.wrong_records), 'record')} {'is' if len(self.wrong_records) == 1 else 'are'}"

@@ -78,8 +78,9 @@ def fetch_record_ranges_to_verify(
 ) -> RecordsToVerify:
     """Connect to the database, and return the records that a verification must find in the table.
 
-    Deleted records and unacknowledged inserts are excluded. ``config`` must come from ``fetch_table_config``. Raises
-    ``RunError`` if that leaves nothing to verify, and ``ClusterError`` or ``DriverError`` if the database is
+    Deleted records and unacknowledged inserts are excluded. ``config`` must come from ``fetch_table_config``.
+
+    Raises ``RunError`` if all records are excluded, and ``ClusterError`` or ``DriverError`` if the database is
     unreachable.
     """
     everything = RecordsToVerify([config])

@@ -31,8 +31,8 @@ _MetricSample = tuple[float, float, float | None, float | None]
 class _BenchmarkSeries:
     """The throughput and latency samples for one line of a dashboard chart.
 
-    A benchmark that is run again under the same name continues the line. Each sample is therefore tagged with the id of
-    its run. ``benchmark_id`` is the id of the latest run.
+    Runs with the same name share a line. Each sample carries the id of its run, so that the chart can leave a gap
+    between runs. ``benchmark_id`` is the id of the latest run.
     """
 
     benchmark_id: str

@@ -6,10 +6,13 @@ A cluster is *replicated* if:
 - each Region has a leader and the configured number of voters, on different stores that are Up;
 - no replica lags or is down, and there is no extra learner or unfinished membership change;
 - PD reports that any further placement rules are satisfied;
-- replicas are as far apart as the isolation level demands, for example in different zones.
+- replicas are in different zones or racks, where the rules require it.
 
-A replicated cluster is *balanced* if no store is empty, and PD is allowed to move Regions but is moving none. PD
-balances by its own score, so unequal Region counts fail the check only if they exceed a tolerance set by the caller.
+It is also *balanced* if:
+
+- no store is empty;
+- PD's scheduling is enabled, but no Region is being moved;
+- the stores' Region counts are within the caller's tolerance, if one is given. (PD does not aim for equal counts.)
 
 ``waiting.py`` checks whether these states last.
 """

@@ -2,8 +2,8 @@
 
 For each store:
 
-1. One read is sent alone, to find out the API version. If several reads with the wrong version arrived together, TiKV
-   would merge them and never respond.
+1. A single read finds out which TiKV API version the store uses. It is sent alone, because TiKV never responds to a
+   batch of reads with the wrong version.
 2. The other reads share one BatchCommands stream, so 100,000 Regions take only seconds.
 3. A read that is rejected after a split or a leader change is retried with the Region's new location from PD.
 
@@ -143,7 +143,7 @@ class _RegionLeaderProber:
             self.probe_remaining_regions(snapshot, timeout_s)
 
     def _group_by_leader(self, snapshot: Snapshot) -> dict[int, list[tuple[RegionFacts, bytes]]]:
-        """Choose a key to read in each Region that has not passed the health check yet, and group the Regions by their
+        """Choose a test key in each Region that has not been read successfully yet, and group the Regions by their
         leader's store.
 
         Return ``{store id: [(Region, key), …]}``. Every store with a voting replica is included, even with an empty

@@ -1,7 +1,7 @@
-"""Reads PD's placement rules, and checks that replicas are as isolated as the rules require.
+"""Reads PD's placement rules, and checks that replicas are in different failure domains, such as zones or racks.
 
-PD reports whether each Region satisfies its rules (``/regions/replicated``). That result ignores the isolation level,
-which PD applies only when it adds a replica. So isolation is checked here.
+PD's own check (``/regions/replicated``) covers the rest of the rules, but ignores failure domains. PD considers those
+only when it adds a replica.
 """
 
 from __future__ import annotations
@@ -70,8 +70,8 @@ def read_rules(pd: PdHttp) -> tuple[PlacementRule, ...]:
 
     If placement rules are disabled, return one rule that is equivalent to PD's replication settings.
 
-    Later rules can override earlier ones. Only the check of replica isolation depends on that, so the rules are sorted
-    by PD's priority only if one of them sets an isolation level.
+    If any rule requires replicas in separate zones, racks or hosts, the rules are returned in the order in which PD
+    applies them. Otherwise their order does not matter.
     """
     settings = pd.get("/config/replicate")
     if str(settings.get("enable-placement-rules", "false")).lower() == "false":

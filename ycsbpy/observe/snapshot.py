@@ -44,8 +44,10 @@ MAX_REGION_SCAN_RETRIES = 20
 class StoreFacts:
     """The state of one TiKV store, as PD reports it.
 
-    ``state`` is a name such as Up or Down. ``regions`` and ``leaders`` are counts. ``score`` is the measure of the
-    store's load that PD tries to equalise by moving Regions. PD divides it by the store's configured Region weight.
+    - ``state``: a name such as Up or Down.
+    - ``regions``, ``leaders``: how many Region replicas and leaders the store holds.
+    - ``score``: PD's measure of how full the store is, relative to its configured weight. PD moves Regions to make the
+      scores equal.
     """
 
     id: int
@@ -79,8 +81,8 @@ class StoreFacts:
     def _is_low_on_disk_space(self) -> bool:
         """Whether PD treats this store as low on disk space when it balances Regions.
 
-        PD adds a huge penalty to the balancing score of such a store. PD's formula otherwise gives at most 257 points
-        per MiB of data, so more than 1,000 points per MiB reveal the penalty.
+        This is inferred from the store's balancing score, which PD inflates hugely when space is low. A normal score is
+        at most 257 times the data size in MiB, so a score above 1,000 times that size must be inflated.
         """
         return self.score * self._weight > 1000 * (self.size_mib + 1)
 

@@ -44,7 +44,10 @@ _monotonic_including_suspend = (
 
 @dataclass(frozen=True, slots=True)
 class Sample:
-    """The store, Region and operator counts that PD reported ``at_s`` seconds after the timeline began."""
+    """The state of a cluster ``at_s`` seconds after monitoring began.
+
+    ``operators`` is the number of scheduling tasks that PD is running, such as Region moves.
+    """
 
     at_s: float
     stores: tuple[StoreFacts, ...]

@@ -53,7 +53,7 @@ def verify_replication(
     """Check that every Region is fully replicated, and that its leader serves reads.
 
     PD must report ``max-replicas`` voters for each Region, on different stores that are Up. Then one key of each Region
-    is read through its leader (``verdict.reads``).
+    is read through its leader. The returned object has the results of these reads in ``verdict.reads``.
 
     - ``pd``: a playground's ``endpoints``, or the addresses (host:port) of any PD.
     - ``timeout_s``: how long to retry a failing check; 0 checks once.

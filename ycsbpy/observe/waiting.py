@@ -78,16 +78,17 @@ def wait_for(
     sleep: Callable[[float], object] = time.sleep,
     glance: Callable[[Snapshot], Snapshot] | None = None,
 ) -> VerificationResult:
-    """Poll a cluster until a check has passed for long enough, or until ``timeout_s`` has elapsed.
+    """Poll a cluster until a check has passed for ``stable_s`` seconds with no Region moving.
 
-    - ``look``: fetches a full snapshot of the cluster.
-    - ``glance``: cheaply updates a snapshot's stores and operators, without listing the Regions. If given, it replaces
-      ``look`` in most polls.
-    - ``judge``: checks a snapshot. It runs at least once.
-    - ``stable_s``: how long the check must keep passing with no Region moving.
-    - ``rest_s``: give up early if the check fails and PD has been idle for this long.
+    Give up after ``timeout_s``, or earlier if the check fails and PD has been idle for ``rest_s``. Raises
+    ``ClusterError`` if PD is unreachable when the time is up.
 
-    The result always comes from a full snapshot. Raises ``ClusterError`` if PD is unreachable when the time is up.
+    The callbacks are:
+
+    - ``look``: fetches the full state of the cluster.
+    - ``judge``: runs the check on that state, at least once.
+    - ``glance``: an optional, cheaper fetch that skips the list of Regions. It is used for most polls, but never for
+      the final result.
     """
     begun = moved_at = now()
     good_since: float | None = None

@@ -4,9 +4,11 @@ An SLO such as "p99 below 5 ms" means "at most 1 % of the operations are late". 
 operations at each tested rate. Such counts are less noisy than percentiles, and all rates can contribute to one
 estimate.
 
-The model is ``late fraction = allowed fraction * (rate / capacity) ** slope``. A grid search scores each pair of
-capacity and slope by how well it explains the counts. The slopes range from flat (background noise) to steep (a queue
-just below saturation).
+A grid search finds the ``capacity`` and ``slope`` for which this curve best fits the counts::
+
+    late fraction = allowed fraction * (rate / capacity) ** slope
+
+The slope is small if delays hardly depend on the rate, and large if they rise sharply near saturation.
 """
 
 from __future__ import annotations
@@ -30,10 +32,10 @@ A coarse pass finds the plausible range, and a fine pass searches within that ra
 _LOG_LIKELIHOOD_CUTOFF = 12.0
 """A candidate capacity is discarded if its log-likelihood is this far below that of the best candidate."""
 _LN_OF_MAX_SLO_VIOLATION_RATIO = 3.0
-"""Caps the modelled number of SLO violations at e**3 (about 20) times the allowed number, with a floor of 1/20.
+"""Limits the predicted number of SLO violations at any request rate to between 1/20 and 20 times the allowed number.
 
-The model is accurate only near the database's capacity. Without these limits, a test at a much higher or lower request
-rate would distort the estimate.
+The value is about ln(20). The predictions come from a fitted curve that is accurate only near the maximum throughput.
+Without the limits, tests at far higher or lower rates would distort the fit.
 """
 _DEFAULT_SLO_VIOLATIONS_PER_BURST = 20.0
 
@@ -64,7 +66,7 @@ class CapacityQuantiles(NamedTuple):
 class _RateObservation(NamedTuple):
     """The number of operations that violated the SLO at one tested request rate, and the number that the SLO allows.
 
-    The logarithms of the rate and of the ratio of these two numbers are precomputed for curve fitting.
+    ``ln(rate)`` and ``ln(violations / allowed)`` are stored to speed up curve fitting.
     """
 
     ln_of_request_rate: float
@@ -135,14 +137,15 @@ class CapacityEstimator:
         return [self._compute_log_likelihood(steps, log_capacity, slope) for slope in _POWER_LAW_EXPONENTS_TO_TRY]
 
     def _compute_log_likelihood(self, steps: Sequence[_RateObservation], log_capacity: float, slope: float) -> float:
-        """Return how well a candidate capacity explains the measured SLO misses, as a log-likelihood.
+        """Score how well a curve of SLO violations against request rate fits the measurements. Higher is better.
 
-        ``log_capacity`` is the logarithm of the capacity, and ``slope`` is how steeply the misses grow with the rate.
-        The model is Poisson, with three adjustments:
+        The curve reaches the SLO's limit at the rate ``exp(log_capacity)``, and ``slope`` is its steepness.
 
-        - The variance is larger, because misses come in bursts.
-        - Rates far from the capacity get less weight, because the model is only approximate there.
-        - Large deviations are damped, so that one outlier cannot decide the result.
+        The score is a Poisson log-likelihood, made more tolerant of:
+
+        - random variation, because violations come in bursts;
+        - errors at much higher or lower rates, where the curve is only approximate;
+        - outliers, so that one measurement cannot decide the result.
         """
         fit = 0.0
         for log_rate, allowed, late, log_excess in steps:
@@ -156,10 +159,10 @@ class CapacityEstimator:
         return fit
 
     def _estimate_slo_violations_per_burst(self) -> float:
-        """Estimate how many SLO misses typically occur together, from the tested rates near the capacity.
+        """Estimate how many operations miss the SLO in a typical latency spike, at request rates near the maximum.
 
-        The estimate is the variance-to-mean ratio of the misses per second. Bursts can last longer than a second, so
-        five-second periods are examined too.
+        The estimate is the variance-to-mean ratio of the misses per period. It is computed for periods of one and of
+        five seconds, and the larger result is used, because a spike can last longer than a second.
         """
         near = [step for step in self.steps if 1 / 20 < self.slo_violation_ratio(step) < 3]
         sizes = [_burstiness_of_slo_violations(near, seconds) for seconds in (1, 5)]

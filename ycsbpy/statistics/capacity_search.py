@@ -1,7 +1,12 @@
-"""Searches for the highest rate at which a cluster meets all SLOs.
+"""Searches for the highest request rate at which a cluster meets all SLOs.
 
-``CapacitySearch`` only chooses the rates. Its caller runs the workload at each rate (a *step*), and counts the *late*
-operations, which miss an SLO::
+1. Double the rate until an SLO is missed.
+2. Estimate the highest rate from all results so far, and test it. Repeat until the estimate is precise.
+3. Confirm that rate for half a minute.
+4. If latency was high only in a few spikes, test a lower rate too. Spikes that persist there are not caused by
+   overload, so the result is flagged as unreliable.
+
+``CapacitySearch`` only chooses the rates. Its caller runs the workload, and counts the operations that are too slow::
 
     search = CapacitySearch([0.01], first_rate=1000)  # one SLO: at most 1 % late operations
     while (step := search.next_step()) is not None:
@@ -9,15 +14,6 @@ operations, which miss an SLO::
         while not search.add_one_second_sample([(operations, late)]):
             ...  # count another second
     result = search.result()
-
-The search has up to four stages:
-
-1. Double the rate until an SLO is missed.
-2. Run steps at the estimated capacity until the estimate is precise. The estimate uses all steps so far (see
-   ``capacity_estimate.py``).
-3. Confirm the resulting rate for half a minute.
-4. If the late operations came in a few spikes, test a lower rate too. If operations are still late there, the cause is
-   random stalls rather than overload, and the result is flagged as unreliable.
 """
 
 from __future__ import annotations

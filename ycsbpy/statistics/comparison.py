@@ -54,17 +54,18 @@ MetricKey = str | float
 EQUIVALENCE_MARGIN = 0.1
 """Two benchmark results are reported as equal only if they are known to differ by less than this fraction."""
 THROUGHPUT_P_VALUE_THRESHOLD = 0.02
-"""The significance level for throughput: the accepted probability that a report shows a change that is only noise.
+"""The p-value below which a change in throughput is reported as real.
 
-A report's total budget for false positives is 5 %. Throughput gets 2 %, which leaves 3 % for latencies and for
-unmodelled noise.
+It is stricter than the usual 0.05, because a report also tests latencies, and noise can be underestimated. The aim is
+that at most 5 % of reports show any false change.
 """
 TIME_SEGMENTS_PER_RUN, MIN_TIME_SEGMENTS = 20, 5
 _MIN_OPERATIONS_TO_ESTIMATE = 20
 _ASSUMED_OPS_PER_LATENCY_SPIKE = 10
-"""The assumed number of slow operations in one latency spike, for runs that are too short to measure it.
+"""The assumed number of operations that one server stall delays. Used if a run is too short to provide an estimate.
 
-The operations in a spike are not independent samples, so larger spikes make a measured percentile less certain.
+Operations that are delayed together count as only one independent sample. So a larger value widens the confidence
+intervals of latency percentiles.
 """
 _MIN_STANDARD_ERROR = 0.003
 """The minimum relative standard error assumed for a run when runs are averaged. It keeps a run that looks very precise
@@ -95,9 +96,9 @@ class WindowHistogram(Protocol):
 class BenchmarkTimeSeries:
     """The time series of one run, from which its metrics and their standard errors are estimated.
 
-    - ``windows``: the latency histogram of each time window. Histograms of response times include the operations that
-      were scheduled but never started.
-    - ``rates``: the throughput of each time window, which excludes those operations.
+    - ``windows``: the latency histogram of each time window. Response times include operations that were scheduled but
+      never started.
+    - ``rates``: the throughput of each time window. Operations that never started do not count.
     - ``percentile_ns``: a function that returns a latency percentile of the whole run.
     """
 
@@ -144,9 +145,10 @@ class PerformanceVerdict(Enum):
 class MetricChange:
     """The change of a metric from the old runs to the new ones.
 
-    - ``change``: the relative change; 0.05 if the metric rose by 5 %.
-    - ``low``, ``high``: the confidence interval of ``change``.
+    - ``old``, ``new``: the metric's average in the old and in the new runs.
+    - ``low``, ``high``: the confidence interval of the relative change (0.05 is a rise of 5 %).
     - ``noise``: how much a single run's result varies, as a standard deviation on a log scale (0.02 is about 2 %).
+    - ``speed``: the verdict, such as faster or slower.
     """
 
     old: float
@@ -159,6 +161,7 @@ class MetricChange:
 
     @property
     def change(self) -> float:
+        """The relative change: 0.05 if the metric rose by 5 %."""
         return self.new / self.old - 1
 
     @property
@@ -192,14 +195,14 @@ class MetricChange:
 
 
 def bonferroni_significance_level(operation_type_count: int, one_sided_test_count: int = 0) -> float:
-    """Return the two-sided significance level for each compared metric.
+    """Return the p-value threshold for each metric, when several metrics are compared at once.
 
-    More tests give more false positives, so 5 % is divided by the number of tests (Bonferroni's correction). That
-    number is the larger of:
+    More tests give more false positives, so 5 % is divided by the number of tests (Bonferroni's correction). The
+    stricter of two thresholds is returned:
 
-    - ``operation_type_count``, the number of operation types.
-    - Half of ``one_sided_test_count``, the number of metrics that ``--fail-on`` checks. Each counts as half a test,
-      because it can fail in only one direction.
+    - 5 % divided by the number of operation types.
+    - 10 % divided by the number of metrics that ``--fail-on`` checks. Only slowdowns fail that check, and a two-sided
+      10 % equals a one-sided 5 %.
     """
     return 0.05 / max(operation_type_count, one_sided_test_count / 2, 1)
 
@@ -252,8 +255,8 @@ class _LatenciesByTimeSegment:
     def estimate_percentile(self, percentile: float, level: float) -> Estimate:
         """Estimate a latency percentile and its standard error.
 
-        The error is based on how much lower the true percentile could be, at the significance ``level``. How much
-        higher it could be is not measurable, because too few operations are slower than a high percentile.
+        The standard error is derived from the lower half of the percentile's confidence interval, at the significance
+        ``level``. The upper half is not used, because there are too few samples above a percentile such as p99.9.
         """
         z = _critical_z(level)
         t = critical_value(level, len(self._segments) - 1) if self._has_enough_segments else z
@@ -309,8 +312,8 @@ class PooledRunToRunVariance:
 
     A single configuration has too few runs for a reliable estimate.
 
-    ``rows`` has one entry per configuration. Each entry holds a list of repeated measurements for every tested server.
-    The entries must be independent, so no run may contribute to two of them.
+    The measurements are passed as ``rows[configuration][server][repetition]``. Configurations must be independent, so
+    no run may appear in two of them.
     """
 
     def __init__(self, rows: Iterable[Sequence[Sequence[Estimate]]]) -> None:
@@ -328,11 +331,10 @@ class PooledRunToRunVariance:
         self._prior = RunToRunStddevPrior(likelihoods)
 
     def prior_for_stddev(self, run_groups: Sequence[Sequence[Estimate]]) -> list[float]:
-        """Estimate how much one benchmark's results vary between runs, from the other benchmarks passed to the
-        constructor.
+        """Predict how much one benchmark's results vary between runs, from the variation in all other benchmarks.
 
-        ``run_groups`` identifies the benchmark by its runs. Return a probability for each candidate in
-        ``STDDEV_SCALE_CANDIDATES``.
+        ``run_groups`` holds this benchmark's own runs, which are excluded from the prediction. Return a probability
+        distribution over the standard deviation, with one entry per value of ``STDDEV_SCALE_CANDIDATES``.
         """
         return self._prior.stddev_prior_from_other_benchmarks(
             {self._row_of[key] for key in map(_lookup_key_for_runs, run_groups) if key in self._row_of}
@@ -388,12 +390,10 @@ def combine_estimates(runs: Sequence[Estimate], level: float = 0.05) -> Interval
 
 
 class _RunGroupMean(NamedTuple):
-    """The weighted mean of a metric over repeated runs, for one assumed standard deviation between runs.
-
-    More precise runs have more weight.
+    """The weighted mean of a metric over repeated runs. More precise runs have more weight.
 
     - ``variance``: the variance of the mean.
-    - ``log_likelihood``: how well the assumed standard deviation fits the runs.
+    - ``log_likelihood``: how well the runs agree with the standard deviation that was used to compute the weights.
     """
 
     mean: float
@@ -412,8 +412,8 @@ class _RunGroupMean(NamedTuple):
     def standard_error_of_difference(self, other: _RunGroupMean) -> float:
         """Return the standard error of ``self.mean - other.mean``, for testing whether ``self.mean`` is higher.
 
-        To avoid false positives, the runs of ``other`` are assumed to be at least as noisy as those of ``self``. Their
-        measured noise can be too low, because it ignores the slowest operations.
+        The result is conservative: the runs of ``other`` are treated as at least as noisy as those of ``self``. This
+        avoids false positives, because a run can underestimate how high its true tail latency is.
         """
         alike = self.variance * self.run_count / other.run_count
         return math.sqrt(self.variance + max(alike, min(other.variance, MAX_RUN_TO_RUN_STDDEV**2 / other.run_count)))
@@ -443,12 +443,14 @@ def _means_by_assumed_stddev(run_groups: Sequence[Sequence[Estimate]]) -> dict[f
 def _posterior_of_group_means(
     run_groups: Sequence[Sequence[Estimate]], shared: PooledRunToRunVariance | None = None
 ) -> tuple[list[list[_RunGroupMean]], list[float]]:
-    """Average each group of runs, once for each guess of the unknown standard deviation between runs.
+    """Compute the possible means of a metric in each group of runs (such as old and new), and their probabilities.
 
-    Return two lists:
+    A mean is weighted, and the weights depend on how noisy the runs are. The noise is unknown, so a range of levels is
+    tried. Return ``(means, probabilities)``:
 
-    - The weighted means, indexed by ``[guess][group]``.
-    - The probability that each guess is right. Guesses above ``MAX_RUN_TO_RUN_STDDEV`` are treated as unlikely.
+    - ``means[i]``: the mean of each group at noise level ``i``.
+    - ``probabilities[i]``: the probability of that level. Levels above ``MAX_RUN_TO_RUN_STDDEV`` are treated as
+      unlikely.
 
     ``shared`` supplies results of other benchmarks, which make the probabilities more accurate.
     """
@@ -466,10 +468,9 @@ def _posterior_of_group_means(
 
 
 def _interval_half_width(errors: Sequence[float], weights: Sequence[float], level: float) -> float:
-    """Return the half-width of a confidence interval whose standard error is itself uncertain.
+    """Return the half-width of a confidence interval whose standard error is not known exactly.
 
-    ``errors`` has the candidate standard errors, and ``weights`` their probabilities. ``level`` is the significance
-    level.
+    The standard error is ``errors[i]`` with probability ``weights[i]``. A ``level`` of 0.05 gives a 95 % interval.
     """
     low, high = 0.0, _critical_z(level) * max(errors)
     while high - low > 1e-3 * high:

@@ -1,12 +1,14 @@
 """Estimates a benchmark's *noise*: the standard deviation of its results between repeated runs.
 
-Three runs are too few to measure noise. But benchmarks that are run together are mostly similarly noisy, so their data
-can be pooled, as in a moderated t-test. An unusually noisy benchmark still gets a wide confidence interval, without
-widening the others.
+Three runs are too few to measure noise. But benchmarks that are run together tend to be similarly noisy, so their data
+is pooled, as in a moderated t-test:
 
-For example, suppose that the fluctuation within a run suggests 2 % noise. If the other benchmarks turned out twice as
-noisy as their fluctuation suggested, the estimate moves towards 4 %. ``STDDEV_SCALE_CANDIDATES`` lists the correction
-factors that are considered.
+1. Each benchmark's noise is first guessed from the fluctuation within its runs, say 2 %.
+2. The other benchmarks show how good such guesses are. Suppose that their repeated runs differed twice as much as
+   guessed.
+3. This benchmark's guess is then corrected by a similar factor, towards 4 %.
+
+A single very noisy benchmark is treated as an outlier, and does not inflate the estimates for the others.
 
 The constants were chosen with the simulations in ``test_error_rates.py``.
 """
@@ -27,11 +29,12 @@ __all__ = ["STDDEV_SCALE_CANDIDATES", "RunToRunStddevPrior", "normalize_log_weig
 
 
 class _RunToRunNoiseModel(NamedTuple):
-    """The parameters of a statistical model in which most benchmarks are similarly noisy, and a few are outliers.
+    """One hypothesis about how run-to-run noise differs among benchmarks. Several hypotheses are tested against the
+    results.
 
-    - ``prior_probability``: the weight of this model among the alternatives, before any results are seen.
-    - ``outlier_fraction``: the fraction of benchmarks that can be far noisier than the rest.
-    - ``log_noise_stddev``: how much the noise differs among the rest, on a log scale (0.15 is about 15 %).
+    - ``prior_probability``: the probability of this hypothesis before any results are seen.
+    - ``log_noise_stddev``: how much the noise differs among ordinary benchmarks (0.15 is about 15 %).
+    - ``outlier_fraction``: the fraction of benchmarks that can be far noisier.
     """
 
     prior_probability: float
@@ -48,9 +51,9 @@ _DISTRIBUTION_SHAPES = (
 )
 _CANDIDATE_NOISE_MODELS = tuple(product(_LN_STDDEV_SCALE_CANDIDATES, _DISTRIBUTION_SHAPES))
 _STDDEV_PRIOR_LOGNORMAL_SIGMA = 0.65
-"""The uncertainty of the initial guess of how much results vary between runs, as a log-normal sigma.
+"""The width (sigma) of the log-normal prior for a benchmark's run-to-run noise.
 
-0.65 means that the guess is right to within a factor of two in about two of three cases.
+With 0.65, the true noise is between half and twice the expected noise in about two of three cases.
 """
 _LOGNORMAL_SIGMA_FOR_OUTLIERS = 1.0
 
@@ -61,8 +64,8 @@ class RunToRunStddevPrior:
     def __init__(self, rows: Sequence[Sequence[float]]) -> None:
         """Learn from several benchmarks how much results typically vary between runs.
 
-        ``rows`` is a table of likelihoods, with a row per benchmark and a column per candidate noise level
-        (``STDDEV_SCALE_CANDIDATES``). A high value means that the level fits that benchmark's results well.
+        ``rows[b][n]`` is the likelihood of benchmark ``b``'s results, if its standard deviation is
+        ``STDDEV_SCALE_CANDIDATES[n]`` times the expected one.
         """
         self._evidence = [
             [math.log(_dot_product(row, each)) for each in _run_to_run_noise_distributions()] for row in rows
@@ -76,10 +79,10 @@ class RunToRunStddevPrior:
         self._total = [sum(terms) for terms in zip(assumed, *self._evidence, strict=True)]
 
     def stddev_prior_from_other_benchmarks(self, indexes: Collection[int]) -> list[float]:
-        """Predict how noisy the benchmarks at ``indexes`` are, using only the results of the other benchmarks.
+        """Return the probability of each level of run-to-run noise, estimated without the given benchmarks.
 
-        Return one probability for each noise level in ``STDDEV_SCALE_CANDIDATES``. This serves as a Bayesian prior for
-        those benchmarks, and so must not depend on their own results.
+        Benchmarks are identified by their position in the list passed to the constructor. The result serves as a
+        Bayesian prior for the excluded benchmarks, and so must not depend on their own results.
         """
         terms = zip(self._total, *(self._evidence[index] for index in indexes), strict=True)
         weights = normalize_log_weights(total - sum(excluded) for total, *excluded in terms)
@@ -97,10 +100,9 @@ def normalize_log_weights(log_weights: Iterable[float]) -> list[float]:
 
 @cache
 def _run_to_run_noise_distributions() -> list[list[float]]:
-    """Precompute a lookup table of how probable each level of run-to-run noise is.
+    """Return the probability distribution of run-to-run noise under each statistical model that is considered.
 
-    There is a row for each statistical model in ``_CANDIDATE_NOISE_MODELS``, and a column for each noise level in
-    ``STDDEV_SCALE_CANDIDATES``. Each row sums to 1.
+    ``result[m][n]`` is the probability of noise level ``n`` under model ``m``. Each row sums to 1.
     """
     distributions = []
     for typical, shape in _CANDIDATE_NOISE_MODELS:
