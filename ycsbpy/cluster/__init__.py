@@ -1,6 +1,6 @@
 """Finds, starts, scales and stops TiKV clusters, with TiUP, plain binaries or the embedded TiKV.
 
-::
+A *playground* is a local cluster that ycsbpy has started. The modules are::
 
     topology    a playground's settings and current state (plain values)
     locate      chooses the cluster that a command uses
@@ -11,7 +11,7 @@
     control     sends commands to the host process over a Unix socket
     playground  Playground: the Python interface to all of the above
 
-Verification is in ``ycsbpy.observe``; its functions are public here too.
+The package also re-exports the checks of Region replication and balance from ``ycsbpy.observe``.
 """
 
 from __future__ import annotations

@@ -1,10 +1,10 @@
-"""``ycsbpy clean``: stops a playground, kills its leftover processes and removes its folders.
+"""``ycsbpy clean``: stops a local TiKV cluster, kills its leftover processes and removes its folders.
 
-Two rules protect what does not belong to the playground:
+Two rules protect unrelated processes and files:
 
-- A process is killed only if its pid, start time and boot id all match the playground's state file.
-- A ``--data-dir`` folder is touched only if this playground created the data in it. Only the servers' subfolders are
-  then removed, followed by the folder itself if it is empty.
+- A process is killed only if its pid, start time and boot id all match the cluster's state file.
+- A ``--data-dir`` folder is touched only if this cluster created the data in it. Only the servers' subfolders are then
+  removed, followed by the folder itself if it is empty.
 """
 
 from __future__ import annotations

@@ -1,11 +1,12 @@
-"""The control protocol of a playground's host process: JSON lines on a Unix socket that only its user can open.
+"""Sends commands, such as scale-out, to the process that supervises a local TiKV cluster.
 
-Each connection carries one command. The client sends ``{"do": "scale-out", "kv": 2}``. The server responds with any
-number of progress lines, ``{"message": "…"}``, and finally with ``{"ok": value}`` or ``{"error": "…", "exit_code":
-4}``. If the client disconnects, the command still runs to completion.
+The protocol is JSON lines on a Unix socket that only its owner can open. Each connection carries one command, such as
+``{"do": "scale-out", "kv": 2}``. The server responds with any number of progress lines, ``{"message": "…"}``, and
+finally with ``{"ok": value}`` or ``{"error": "…", "exit_code": 4}``. If the client disconnects, the command still runs
+to completion.
 
-The path of a Unix socket is limited to about a hundred bytes. If the state folder's path is longer, the socket is
-opened through ``/proc/self/fd``, where available.
+The path of a Unix socket is limited to about a hundred bytes. A longer path is opened through ``/proc/self/fd``, where
+available.
 """
 
 from __future__ import annotations

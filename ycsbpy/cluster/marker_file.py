@@ -2,8 +2,8 @@
 
 The file lets the cluster restart with the same stores on the same ports.
 
-It is first written when the cluster is ready. From then on, any store may hold replicas, even one that has just joined.
-The cleanup after a failure therefore keeps the store folders if this file exists.
+It also protects data. The file exists only once the cluster has started successfully, so its presence means that any
+store may hold user data. After a failure, new store folders are deleted only if the file is absent.
 """
 
 from __future__ import annotations

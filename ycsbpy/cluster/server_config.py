@@ -1,20 +1,21 @@
-"""Builds the command lines and TOML configuration files of a playground's pd-server and tikv-server.
+"""Builds the command lines and TOML files for the pd-server and tikv-server of a local cluster.
 
-The servers get the same flags as in ``tiup playground``. In their configuration, command-line flags override the user's
-file, which overrides these defaults:
+The command lines match those of ``tiup playground``. The defaults below suit a laptop. The user's configuration file
+overrides them, and flags override that file.
 
-- ``max-open-files`` is 256 in both RocksDB instances. TiKV would otherwise need a limit of 50,152 files to start.
-- No disk space is reserved, and PD does not check for low space, because a laptop's disk is often nearly full.
-- PD balances stores by data size alone (score formula v1, ``high-space-ratio`` near 1). With less than 50 GiB free,
-  PD's default formula balances free space, which is the same for all stores on one disk.
-- ``graceful-shutdown-timeout`` is 0. Each TiKV would otherwise spend up to 20 s moving its leaders when it stops.
-- ``merge-schedule-limit`` is 0, so that PD does not merge the small Regions of a demonstration.
-- If the Region size is small, TiKV checks for splits and sends heartbeats more often.
+TiKV:
 
-``max-replicas`` is always 3, PD's default. Newer TiUP releases would set it to 1 for a single store, so adding stores
-later would not replicate the data.
+- Each RocksDB instance opens at most 256 files. TiKV would otherwise need a limit of 50,152 files to start.
+- No disk space is reserved, because the disk may be nearly full.
+- Leaders are not moved away at shutdown, which would take up to 20 s.
+- With a small Region size, split checks and heartbeats are more frequent.
 
-This module's only I/O is reading and writing the TOML files.
+PD:
+
+- Low disk space is ignored.
+- Stores are balanced by data size. Below 50 GiB free, PD would balance by free space, which is equal on a shared disk.
+- Small Regions are not merged, so that they stay visible in a demonstration.
+- ``max-replicas`` is 3 even with one store (newer TiUP would use 1), so that stores added later receive replicas.
 """
 
 from __future__ import annotations

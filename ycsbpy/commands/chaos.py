@@ -153,10 +153,9 @@ def run_consistency_checks(checks: Iterable[Callable[[], str]], document: Docume
 
 
 def _mark_replicas_recovered(document: Document) -> Document:
-    """Add the time that replication took to recover to a chaos test's report, and return the new report.
+    """Return a copy of a chaos test's report which records that all Regions are fully replicated again as of now.
 
-    This covers a cluster that recovers only after the workload has ended. Call it as soon as all Regions are fully
-    replicated, because it reads the clock. If no replicas were missing at the workload's end, the report is unchanged.
+    If no replicas were missing when the workload ended, the report is returned unchanged.
     """
     *earlier, phase = document.phases
     if phase.recovery is None or not phase.recovery.replicas_missing:

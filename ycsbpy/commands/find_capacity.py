@@ -88,8 +88,8 @@ _MAX_UPPER_TO_LOWER_BOUND_RATIO = 1.12
 _MAX_SLO_LATENCY_NS = NS_PER_SECOND
 """The largest latency limit that an SLO may have in a capacity search.
 
-The search tries each rate for only a few seconds. That is too short for queueing delays to exceed a higher limit, so an
-overloaded database would appear to meet the SLO.
+The search tries each rate for only a few seconds. An SLO such as ``p99 < 10s`` would pass so short a test even on an
+overloaded database.
 """
 _ADVICE_BY_OVERRIDDEN_PROPERTY = {
     **dict.fromkeys(("maxexecutiontime", "operationcount"), "--minutes limits its duration"),
@@ -248,8 +248,8 @@ class _RateTrialMeasurements:
     def describe_missed_slo(self, slos: Sequence[Objective], displayed_slo: Objective) -> str:
         """Explain why this trial run missed an SLO, such as "12 of 900 operations failed"; return "" if it missed none.
 
-        The text is appended to a progress line, which already shows the latency measured for ``displayed_slo``. If that
-        latency is visibly over its limit, no explanation is needed, and "" is returned too.
+        The caller prints the latency for ``displayed_slo`` itself. If that number already shows the miss, such as 8 ms
+        against a limit of 5 ms, the result is also "".
         """
         reasons = []
         for slo, (late, total) in self.missed_slos(slos).items():
@@ -294,10 +294,12 @@ class _SloViolationCounter(NullObserver):
     def add_window_latencies(
         self, start_ns: int, end_ns: int, series: Mapping[str, Series], read_modify_write_steps: Mapping[str, Series]
     ) -> None:
-        """Count the SLO violations in one second of a trial run, and pass them to the capacity search.
+        """Count the SLO violations in one second of a trial run, and stop the trial once there is enough data.
 
-        Stops the trial once the search has enough data. The warm-up is skipped. So is the trial's last interval, if it
-        is shorter than half a second and has no violations.
+        The counts are passed to the capacity search, except for:
+
+        - the seconds of the warm-up;
+        - a final interval of at most half a second that has no violations.
 
         ``series`` has the latencies by operation type. ``read_modify_write_steps`` has the separate read and write
         latencies of read-modify-write operations.
@@ -408,8 +410,8 @@ class _RateTrialRunner:
     def is_limited_by_client_count(self, summary: Summary) -> bool:
         """Return whether too few clients, rather than the database, limited the throughput.
 
-        This is the case if no more clients can be added, all were busy, and the database responded about as fast as at
-        low load.
+        This is the case if the maximum allowed number of clients were all busy, yet the database responded about as
+        fast as at low load.
         """
         total = summary.series.get(TOTAL)
         if total is None or self.clients < self._max_clients or not total.service.total:
@@ -437,10 +439,10 @@ class _RateTrialRunner:
         return summary
 
     async def _reseeded_workload(self) -> Workload:
-        """Return the workload for the next trial run, with a new random seed.
+        """Return the workload for the next trial run, adjusted so that it does not repeat the previous trial.
 
-        With the same seed, the trial would request the keys that the previous trial left in the database's cache.
-        Inserts continue after the last existing record.
+        - It gets a new random seed, so that it does not request the keys that the database has just cached.
+        - Its inserts start after the last existing record, so that they create new records.
         """
         workload = self._workload
         fresh = workload
@@ -456,9 +458,10 @@ class _RateTrialRunner:
 
 
 class RateSearch:
-    """Searches for the highest rate that meets the SLOs, in place of a job's normal run.
+    """Searches for the highest rate that meets the SLOs, by running the workload briefly at a series of rates.
 
-    Calling the object tries a series of target rates, and returns the summary of the trial closest to the result.
+    Call the object to run the search. It stores the rate found in ``capacity``, and returns the metrics of the run
+    whose rate was closest to that rate.
     """
 
     def __init__(
@@ -593,8 +596,8 @@ class RateSearch:
 
         Trials with nearly the same rate and the same verdict (SLOs met or missed) are merged into one point.
 
-        ``nearest`` is the trial whose metrics the report shows. Its point uses that trial's data alone, so that the
-        curve agrees with the report.
+        ``nearest`` is the trial whose rate is closest to the estimated capacity. It is never merged, so that its point
+        matches the metrics that the report shows for that trial.
         """
         joined: list[_RateTrialMeasurements] = []
         for step, _ in sorted(self._completed_steps, key=lambda done: done[0].rate):
@@ -620,12 +623,11 @@ class RateSearch:
         )
 
     def _summarize_rate_trial(self, step: _RateTrialMeasurements, full_summary: Summary, plan: PhasePlan) -> Summary:
-        """Return the summary of one trial run of the capacity search, excluding the trial's warm-up.
+        """Return the summary of one trial run of the capacity search, with the warm-up subtracted from
+        ``full_summary``.
 
-        ``full_summary`` covers the whole trial, including the warm-up.
-
-        Also checks that no more operations failed than ``plan`` allows. That check is skipped if there is an error-rate
-        SLO.
+        The summary reports a problem if the failed operations exceed the error limit in ``plan``. If the user has set
+        an error-rate SLO, that limit does not apply.
         """
         summary = summary_from_counts(
             counts_from_summary(full_summary).delta_since(
@@ -657,8 +659,8 @@ def _choose_slo_to_display(slos: Sequence[Objective], limiting_index: int = 0) -
 def _mark_failed_if_script_errors(probe: Summary, plan: PhasePlan) -> Summary:
     """Return a run's summary, marked as failed if the user's script raised more errors than ``plan`` allows.
 
-    This is needed for the first run of a capacity search, which runs without an error limit. On failure, the summary
-    lists only the script errors and other fatal problems.
+    A capacity search turns off the usual error check, because it overloads the database on purpose. This function still
+    catches a broken script. A failed summary lists only the script errors and other fatal problems.
     """
     if script_errors := find_script_errors(plan, probe):
         return replace(probe, problems=worst_first((*script_errors, *(one for one in probe.problems if one.exit_code))))

@@ -47,9 +47,10 @@ if TYPE_CHECKING:
 __all__ = ["replay_job"]
 
 _ASSUMED_MAX_OPS_PER_SECOND = 300_000
-"""An optimistic replay rate, for estimating how many operations to read from a trace for a fixed-duration run.
+"""The highest replay rate that is expected in practice.
 
-Only that many are read. A faster replay uses them up early, so it starts over from the first one and prints a warning.
+A fixed-duration replay reads only about ``duration * rate`` operations from its trace. If it runs out of operations, it
+repeats them and prints a warning.
 """
 _MIN_OPS_PER_SECOND = 0.001
 _READ_AHEAD_OPERATIONS = 10_000

@@ -89,7 +89,7 @@ def verify_data(
     """Verify that a table's records exist and are correct.
 
     - ``logs``: files that list acknowledged writes. If given, the table must contain every listed write.
-    - ``execute_job``: the function that runs the job which reads the records.
+    - ``execute_job``: a callback that runs a benchmark job. Verification uses a read-only job to fetch the records.
 
     If the workload defines its own data checks and there are no ``logs``, only the workload's checks run. Raises
     ``YcsbpyError`` if one of them fails, or if the job cannot start.
@@ -124,9 +124,8 @@ def verify_data(
 def _merge_results(results: Sequence[Verification], expected_records: RecordsToVerify) -> Verification:
     """Combine the verification results for several ranges of a table into one result.
 
-    The combined message starts with a notice about any records that were skipped because an earlier run may have
-    deleted them or failed to insert them. If more records are missing than the table's metadata explains, the result
-    reports possible data loss as an error.
+    Verification skips records that earlier runs may have deleted or failed to insert; the combined message mentions
+    them first. If more records are missing than those runs recorded, the result has an error about possible data loss.
     """
     texts, error = [result.text for result in results], results[-1].error
     if len(expected_records.config_per_record_range) > 1:
@@ -230,7 +229,8 @@ def _run_check_and_get_error(
 def _format_record_counts(document: Document, count: int) -> str:
     """Summarize how many of ``count`` records were found, missing or unreadable.
 
-    With ``dataintegrity``, missing records and wrong values are reported as one number.
+    A run that checks values (``dataintegrity``) has a single counter for missing and wrong records, so the text then
+    says "missing or wrong".
     """
     phase = document.phases[-1]
     ended, wrong = phase.accounting, phase.integrity_violations

@@ -7,9 +7,11 @@ The steps are: start, load, verify replication, load more, verify again, scale o
     proof = walk(Plan(records=1_000, more_records=100_000, add=2), notify=print)
     assert proof.good
 
-Each step records its expectation, result, duration and details. The walk ends at the first failed step, whose
-``facts["logs"]`` is a folder with the servers' logs. Unless ``keep`` is set, the cluster is always stopped, even if
-this process is killed.
+Each step records its expectation, result, duration and details. The tutorial ends at the first failed step, whose
+``facts["logs"]`` is a folder with the servers' logs.
+
+The cluster is stopped at the end, unless ``keep`` is set. If this process is killed, a separate supervisor process
+stops the cluster.
 """
 
 from __future__ import annotations
@@ -70,10 +72,10 @@ reliable, and are dropped."""
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """The settings of ``walk``, which runs TiKV's scale-out tutorial.
+    """The settings for TiKV's scale-out tutorial, which loads a small data set, then a large one, and then adds stores.
 
     - ``spec``: the initial cluster.
-    - ``records``, ``more_records``: the sizes of the two loads. Both start at the first key, as in the tutorial.
+    - ``records``, ``more_records``: the sizes of the small and the large data set. Both start at the first key.
     - ``add``: the number of stores to add.
     - ``tolerance``: the allowed difference between the stores' Region counts, as a fraction of their mean.
     - ``timeout_s``: the time limit for balancing.
@@ -96,7 +98,7 @@ class Plan:
     def all_records(self) -> int:
         """The final number of records in the table: the larger of ``records`` and ``more_records``.
 
-        It is not their sum, because both loads start at the same key.
+        The tutorial loads the table twice from the first key, so the second load overwrites the first.
         """
         return max(self.records, self.more_records)
 
@@ -421,10 +423,11 @@ def _cluster_snapshot_to_json(snapshot: Snapshot) -> dict[str, Any]:
 
 
 def scale_out_metrics(phase: Summary, timeline_began_at: float, joined_s: float) -> dict[str, Any]:
-    """Return the operation counts and latencies of the run during which stores were added, in total and per second.
+    """Return a benchmark's operation counts and latencies while TiKV stores were being added, in total and per second.
 
-    - ``timeline_began_at``: a Unix time. The result's timestamps are in seconds since then.
-    - ``joined_s``: when the stores were added, also in seconds since ``timeline_began_at``.
+    - ``phase``: the benchmark's result.
+    - ``timeline_began_at``: the Unix time that counts as second 0.
+    - ``joined_s``: the second at which the stores were added.
 
     Latencies are service times in microseconds. They are ``None`` for a second in which no operation succeeded.
     """

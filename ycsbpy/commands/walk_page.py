@@ -1,7 +1,7 @@
-"""Renders the HTML report of ``ycsbpy walk``, TiKV's scale-out tutorial.
+"""Renders the HTML report of ``ycsbpy walk``, which loads a local TiKV cluster, adds stores and verifies the data.
 
-The page shows the latency while stores joined, each step's result, and the distribution of Regions. It is a single
-file, so it can be mailed and archived.
+The page shows whether each of these steps passed, the latency while stores joined, and the Regions per store. It is a
+single file, so it can be mailed and archived.
 """
 
 from __future__ import annotations
@@ -32,10 +32,7 @@ COLUMN_TITLE_BY_STEP = {
     "replication again": "After the second load",
     "scale out": "After the scale-out",
 }
-"""The column titles for the HTML table of Region replicas per store.
-
-Each key names the step of TiKV's scale-out tutorial after which the replicas are counted.
-"""
+"""The column titles for the HTML table of Region replicas per store, keyed by the name of a tutorial step."""
 
 
 def render_tutorial_report_html(result: Proof) -> str:
@@ -159,8 +156,8 @@ def _render_regions(result: Proof, *, with_chart: bool) -> str:
 def _replica_counts_after_step(step: Step, timeline: Timeline) -> dict[int, int]:
     """Return the number of Region replicas on each store after a tutorial step, keyed by store id.
 
-    The counts come from the step's own check, because PD may have moved more replicas afterwards. If the step failed
-    before its check, they come from the periodic samples in ``timeline``.
+    A step normally saves the exact counts that it verified. If it failed before saving them, the counts come from the
+    periodic samples of PD in ``timeline``.
     """
     if "stores" in step.facts:
         return {store["id"]: store["regions"] for store in step.facts["stores"]}

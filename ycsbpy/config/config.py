@@ -287,10 +287,11 @@ def load_config(
     - `arguments`: Python values with the same precedence as `overrides`. ``None`` sets nothing.
     - `user_file`: the user's defaults, which have the lowest precedence.
     - `lenient`: warn about unknown properties instead of failing.
-    - `extra`: further property definitions from the database driver. They may also add choices to ``tikv.driver``.
+    - `extra`: the database driver's property definitions. They may also extend the allowed values of ``tikv.driver``.
     - `as_go_ycsb`: default to go-ycsb's key format, output format and workload values.
 
-    To make error messages say where a value came from, wrap it with a label: ``Placed("8", "MY_ENV_VAR")``.
+    ``Placed`` is a string subclass that carries a value's source. If you pass ``Placed("8", "MY_ENV_VAR")`` instead of
+    ``"8"``, errors about that value mention ``MY_ENV_VAR``.
 
     Raises ``UsageError`` (or its subclasses ``PropertyError`` and ``NotSupportedError``) for the first invalid input.
     Raises ``DriverError`` if `extra` conflicts with known properties.

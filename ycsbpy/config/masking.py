@@ -136,9 +136,10 @@ def resembles_secret_name(name: str) -> bool:
 
 
 def mask_unless_property_name(text: str) -> str:
-    """Mask a ``-p`` argument that is not ``name=value``, except for a recognisable property name.
+    """Make a malformed ``-p`` argument safe to quote in an error message.
 
-    The argument may be a password, because the MySQL client takes its password with ``-p``.
+    The argument may be a password, because the MySQL client takes its password with ``-p``. So ``hunter2`` becomes
+    ``***``, while a recognised property name such as ``recordcount`` stays visible.
     """
     name, *rest = re.split(r"([\s:=])", text, maxsplit=1)
     if not text or (name.lower() in PROPERTY_TABLE and not resembles_secret_name(name)):
@@ -350,7 +351,8 @@ def _secret_spans_in_assignments(text: str, is_hidden: Callable[[str, str], obje
 def _password_spans(text: str, address_pattern: re.Pattern[str]) -> Iterator[tuple[int, int]]:
     """Yield the (start, end) offsets of the password in each ``user:password@host`` in ``text``.
 
-    ``address_pattern`` splits the text into pieces, and each piece is searched for one password.
+    ``address_pattern`` matches one possible address. In each match, the password is the text between the first ``:``
+    and the last ``@``.
     """
     for part in address_pattern.finditer(text) if "@" in text else ():
         colon, at = text.find(":", *part.span(1)), text.rfind("@", *part.span(1))

@@ -38,11 +38,8 @@ class Origin(StrEnum):
     RESUME = "--resume"
     """A value that a resumed load restored from its checkpoint."""
     RESUMED_LOAD_WITH_OVERLAP = "--resume, which repeats records"
-    """Marks an ``insertcount`` that ``load --resume`` computed, and whose range may include records that are already
-    loaded.
-
-    The loading code checks for this origin to find out that it may be inserting records for the second time.
-    """
+    """Marks an ``insertcount`` that ``load --resume`` computed, when some of the records to insert may already exist in
+    the table."""
 
 
 class FileOrigin(str):
@@ -62,8 +59,7 @@ class FileOrigin(str):
 def is_origin_one_of(origin: str, *members: Origin) -> bool:
     """Return whether a setting came from one of the given sources, such as ``Origin.URL``.
 
-    An origin is either an ``Origin`` member or arbitrary text. Unlike ``origin in members``, this function does not
-    match text that merely equals a member's value.
+    Only real ``Origin`` members match. A plain string never does, even if it has the same text as a member.
     """
     return isinstance(origin, Origin) and origin in members
 

@@ -232,7 +232,7 @@ class RunSettings:
         """Read and check the settings for `command`.
 
         ``paced`` means that the caller will supply a target rate later. Raises ``PropertyError`` for invalid settings,
-        or if there is nothing to do.
+        including a load of zero records or a run of zero operations.
         """
         stages, warnings = _read_rate_stages(config, command)
         operations = (

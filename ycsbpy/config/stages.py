@@ -19,7 +19,10 @@ MAX_RATE = 1e9
 
 
 class RateRamp(NamedTuple):
-    """One linear ramp of the target rate: its duration, and its start and end rates in records per second."""
+    """A linear change of the target rate over ``seconds``.
+
+    ``start`` is the initial rate and ``end`` the final rate, both in records per second.
+    """
 
     seconds: float
     start: float

@@ -75,8 +75,8 @@ def explain_connection_error(details: str, *, tls: bool, tls_settings_hint: str 
 
     The address is empty if the message has none.
 
-    ``tls`` is whether the client used TLS. If the server closed a connection without TLS, the cause suggests enabling
-    TLS with the settings named in ``tls_settings_hint``.
+    ``tls`` is whether the client used TLS. If the client used plain text and the server hung up, the server may require
+    TLS. The returned cause then suggests the settings named in ``tls_settings_hint``.
     """
     line = " ".join(details.split())
     match = _GRPC_LAST_ERROR_PATTERN.search(line)

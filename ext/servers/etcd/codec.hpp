@@ -82,8 +82,8 @@ class Session final : public servers::Session {
 
     /// Copy pending HTTP/2 frames to the connection's output buffer.
     ///
-    /// Until then, a frame only points to its request's memory. Afterwards, that memory can be reused safely, even if
-    /// the request is cancelled before it is sent.
+    /// The copy is needed because frames point into a request's memory, which may be reused before the bytes are sent
+    /// if the request is cancelled.
     void flush_to_output_buffer() override {
         std::array<iovec, 64> places;
         while (const std::size_t count = _http.gather_output(places)) {

@@ -91,8 +91,10 @@ class OperationRequests {
 
     [[nodiscard]] Method method() const noexcept { return _requests.size() == 1 ? _requests.method : Method::txn; }
 
-    /// Encode the requests chosen by `select_next_requests` as one gRPC message. Each write gets the outcome "unknown"
-    /// until its response arrives, in case the connection is lost.
+    /// Append the next gRPC message to `out`: a single etcd request, or a transaction of several.
+    ///
+    /// Call `select_next_requests` first, to choose how many requests fit. The message's writes count as "outcome
+    /// unknown" until etcd responds.
     void encode_grpc_message(std::string& out) {
         if (_requests.method != Method::range) {
             for_each_selected_row([](Row& row) { Call::mark_write_sent({&row, 1}); });
@@ -148,9 +150,8 @@ class OperationRequests {
             bodies.clear();
             items.clear();
         }
-        /// Record where a newly encoded etcd request ends, and which row of the batch it serves.
-        ///
-        /// Call this right after appending the request's bytes to the buffer `bodies`.
+        /// Add an entry to this list for the etcd request that was just encoded. `row_index` identifies the record that
+        /// the request reads or writes.
         void register_request(std::uint32_t row_index) { items.push_back({row_index, bodies.size()}); }
         [[nodiscard]] std::size_t size() const noexcept { return items.size(); }
         [[nodiscard]] std::string_view body(std::size_t at) const noexcept {

@@ -76,8 +76,8 @@ class Session final : public servers::Session {
         _call = nullptr;
     }
 
-    /// Call `work` for each unfinished operation of the batch that accesses one of `records`. A batch can have several
-    /// operations on the same record.
+    /// Call `work` for each unfinished operation on the given records. In a batch, one record can have several
+    /// operations.
     template <class Work>
     void for_each_unfinished_row(RowIndexes records, Work work) {
         for (const std::uint32_t record : records) {

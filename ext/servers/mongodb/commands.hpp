@@ -18,7 +18,9 @@ namespace ycsbpy::mongodb {
 using servers::Call;
 using servers::Row;
 
-/// The records of a batch, as indexes into `Call::rows`. If a key repeats, only its first occurrence is listed.
+/// A list of records, given as their positions in a batch (`Call::rows`).
+///
+/// A key that the batch accesses twice is sent to MongoDB only once, so only its first position is listed.
 using RowIndexes = std::span<const std::uint32_t>;
 
 enum class WriteKind : std::uint8_t { insert, replace, update, remove };

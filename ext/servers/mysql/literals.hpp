@@ -29,11 +29,13 @@ inline void write_quoted(servers::Output& out, std::string_view text) {
 
 /// Write a string as an SQL expression that has the same value under every `sql_mode`.
 ///
-/// Text without backslashes is simply quoted. A backslash is an escape character only in some modes, so the text a\b is
-/// written as CONCAT_WS(LEFT('\\',1),'a','b'). LEFT('\\',1) yields one backslash in every mode.
+/// Most strings are simply quoted. A string with backslashes is not, because only some modes treat a backslash as an
+/// escape. It is split at the backslashes, and the server joins the pieces again:
 ///
-/// An empty argument of CONCAT_WS is written as SPACE(0), because the mode EMPTY_STRING_IS_NULL turns '' into NULL. A
-/// hexadecimal literal would be simpler, but has a different collation.
+///     a\b  becomes  CONCAT_WS(LEFT('\\',1),'a','b')
+///
+/// LEFT('\\',1) is one backslash in every mode. An empty piece is written as SPACE(0), because the mode
+/// EMPTY_STRING_IS_NULL turns '' into NULL. A hex literal would be simpler, but has a different collation.
 inline void write_string(servers::Output& out, std::string_view text) {
     if (text.find('\\') == text.npos) {
         return write_quoted(out, text);

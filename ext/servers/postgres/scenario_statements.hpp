@@ -28,11 +28,11 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     ScenarioStatementCodec(std::string prefix, std::size_t max_prepared)
         : _prefix(std::move(prefix)), _prepared(max_prepared) {}
 
-    /// Write the PostgreSQL messages that execute the SQL `text`.
+    /// Write the PostgreSQL messages that execute the SQL `text`. The caller first puts the bind values in the member
+    /// `parameters`.
     ///
-    /// - A nonzero `id` identifies the text in the prepared statement cache.
-    /// - An `id` of 0 selects the simple query protocol, which has no bind parameters. If `parameters` holds one value,
-    ///   that value is the input data for COPY FROM STDIN.
+    /// `id` identifies the text in the prepared statement cache. An `id` of 0 sends a simple query instead, without
+    /// bind values. For COPY FROM STDIN, `parameters` then holds one item: the data to copy.
     void send(std::uint64_t id, std::string_view text) override {
         begin_statement();
         if (id == 0) {

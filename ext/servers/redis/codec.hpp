@@ -14,10 +14,10 @@ class Codec final : public servers::Codec {
     explicit Codec(servers::CodecContext& context)
         : _common(context, context.call_python_driver({"settings"})), _json(context.source().field_names()) {}
 
-    /// Create the protocol handler for a new Redis connection.
+    /// Create the protocol handler for a new Redis connection, for records stored as hashes or as JSON strings.
     ///
-    /// The handler's class depends on whether records are stored as hashes or as JSON strings. `login[0]` identifies
-    /// the Redis node by the index of its connection pool.
+    /// `login` lists the connection's settings. Its first item is the index of the pool that the connection joins; each
+    /// Redis node has one pool.
     [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::CodecArgs& login) override {
         const auto pool = static_cast<std::uint32_t>(servers::parse_uint(login.at(0)));
         if (_common.is_hash) {

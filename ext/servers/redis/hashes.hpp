@@ -16,12 +16,12 @@
 
 namespace ycsbpy::redis {
 
-/// Predicts from one thread's recent writes whether records already exist in Redis.
+/// Tracks whether a thread's recent writes found their records in Redis, in order to choose the cheapest commands for
+/// the next write.
 ///
-/// The prediction decides which extra commands a write sends:
-/// - An insert must replace the whole record, but HSET keeps other fields. If records are expected to exist, the insert
-///   also sends HKEYS to find the fields to delete.
-/// - If records were recently missing, an update first sends HLEN, to check that its record exists.
+/// - If inserts have been overwriting records, the next insert also lists the record's fields (HKEYS), so that leftover
+///   fields can be deleted.
+/// - If updates have been hitting missing records, the next update first checks that its record exists (HLEN).
 struct RecordExistencePrediction {
     bool expects_existing = true;
     bool has_partial_records = false;
@@ -232,10 +232,10 @@ class HashRecordSession final : public Session {
         send_follow_up(command, RecordCommand::undo);
     }
 
-    /// Whether an earlier update of the same key and field in this batch is still in progress.
+    /// Whether this batch has an earlier, unfinished update of the same key and field.
     ///
-    /// Normally, an HSET that adds no new field proves that the record existed. That does not hold if an earlier update
-    /// may have just created the field.
+    /// An update of a missing record must report "not found". But the earlier update's HSET may have just created the
+    /// record, so the caller cannot trust a reply which says that the record exists.
     [[nodiscard]] static bool has_earlier_pending_update(Call& call, const Row& row) {
         if (call.rows.data() + call.finished_row_count() >= &row) {
             return false;

@@ -21,7 +21,7 @@ class ScenarioReplyParser {
     /// The approximate overhead of one reply value as a Python object, which counts towards the result size limit.
     static constexpr std::size_t kValueOverheadBytes = 32;
 
-    /// The maximum total size of the replies that make up one result. `begin_result` restarts the count.
+    /// The limit on the total size of all Redis replies parsed since the last call of `begin_result`.
     std::size_t max_bytes = 0;
 
     // -- the most recently parsed value

@@ -108,13 +108,16 @@ class Session : public servers::Session {
     }
 
   protected:
-    /// Choose the first Redis command to send for one record of a batch. Returns `none` if the record needs no command,
-    /// because the command for another occurrence of its key covers it.
+    /// Choose the Redis command that starts an operation on one record, such as GET for a read.
+    ///
+    /// Returns `none` if nothing needs to be sent yet. For example, two updates of one key in a batch share a single
+    /// GET.
     [[nodiscard]] virtual RecordCommand first_command_for(Call& call, const Row& row) = 0;
     /// Encode one Redis command, such as HSET, into the output buffer. An operation can need several commands in
     /// sequence.
     virtual void send(PendingCommand command) = 0;
-    /// Called for each reply that is not an error, to set the record's outcome or send its follow-up command.
+    /// Handle a successful reply to `command`. Either finish the operation, or send its next command, such as the SET
+    /// after an update's GET.
     virtual void on_reply(PendingCommand command, const Reply& reply, std::int64_t now_ns) = 0;
     /// Choose the command with which an operation resumes on another node after a MOVED or ASK redirection.
     [[nodiscard]] virtual RecordCommand command_after_redirect(const PendingCommand& command) = 0;
@@ -193,9 +196,8 @@ class Session : public servers::Session {
         end_call_if_finished(call);
     }
 
-    /// Discard the next pipelined reply that an operation is waiting for.
-    ///
-    /// For example, an insert sends HSET and HKEYS together. If the HSET fails, the HKEYS reply is no longer needed.
+    /// Discard the reply to the next pipelined command. Used when an operation has sent two commands together, and the
+    /// first has failed.
     void ignore_next_reply() noexcept {
         for (PendingCommand& command : _sent) {
             if (command.call != nullptr) {

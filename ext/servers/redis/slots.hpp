@@ -45,7 +45,8 @@ class Slots {
 
     [[nodiscard]] std::uint32_t pool_index_for(std::string_view key) const noexcept { return _pools[slot_of_key(key)]; }
 
-    /// Return the target pool of a redirection such as `MOVED 3999 10.0.1.5:6379`; `kNoPool` for other errors.
+    /// Handle a Redis Cluster redirection such as `MOVED 3999 10.0.1.5:6379`. Return the index of the connection pool
+    /// for the node that it names, or `kNoPool` if `error` is not a redirection.
     [[nodiscard]] std::uint32_t redirect(servers::CodecContext& context, std::string_view error, std::string_view key,
                                          std::uint32_t from) {
         const bool has_moved = error.starts_with("MOVED ");

@@ -216,8 +216,8 @@ class StatementCodec {
 
     /// Ask the server for the types of a statement's placeholders and result columns, without executing the statement.
     ///
-    /// The request declares the types of the current `parameters`. The result arrives in `reply` as a single row, which
-    /// lists the placeholder types and then the column types.
+    /// The caller first puts the bind values in the member `parameters`; only their types are sent. The result arrives
+    /// in `reply` as a single row: the placeholder types, then the column types.
     virtual void describe(std::string_view /*text*/) { throw std::logic_error("this server describes no types"); }
 
     /// Parse the complete messages in `bytes`, and return the bytes consumed. May write further requests. Throws

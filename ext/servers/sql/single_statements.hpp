@@ -123,8 +123,10 @@ class SingleStatementCodec final : public servers::Codec {
             return _statement != nullptr && _call == nullptr;
         }
 
-        /// Send the SQL statement of one operation. If no response arrives, the operation's outcome is "unknown", even
-        /// for a SELECT. This matches how clients that run in Python count a lost response.
+        /// Send the SQL statement of one operation.
+        ///
+        /// If the response is lost, the operation counts as "outcome unknown" rather than failed. For consistency with
+        /// the Python implementation, this applies even to a SELECT.
         void begin_call(servers::Call& call) override {
             _call = &call;
             _statement = &_codec.find(call.rows.front().key);
@@ -156,8 +158,8 @@ class SingleStatementCodec final : public servers::Codec {
       private:
         /// Prepare the workload's next SQL statement on the server, ahead of its first use.
         ///
-        /// PostgreSQL needs the parameter types, which are copied from a sample operation. One sample is enough,
-        /// because this kind of workload runs the same SQL on each of its tables.
+        /// PostgreSQL needs the parameter types for this. The workload's statements differ only in their table, so the
+        /// types of one example operation are used for all of them.
         void prepare_next_statement() {
             const std::vector<Operation>& examples = _codec._context.source().python_workload_info()->examples;
             if (_prepared == _codec._to_prepare.size() || examples.empty()) {

@@ -72,8 +72,10 @@ class SqlTextCache {
         return _to_prepare;
     }
 
-    /// Set `fields` to the columns that a SELECT of these rows reads, or that an UPDATE writes. An empty list stands
-    /// for all configured columns. An UPDATE must be for exactly one row.
+    /// Choose the columns for a SELECT or an UPDATE, and store their indexes in `fields`. An empty result means all
+    /// columns.
+    ///
+    /// `rows` lists the records to read, or the single record to update.
     void choose_statement_fields(Verb verb, std::span<const servers::Row> rows,
                                  std::vector<std::uint32_t>& fields) const {
         fields.clear();
@@ -86,11 +88,10 @@ class SqlTextCache {
         }
     }
 
-    /// Set `fields` to the columns that an INSERT of these rows must name. An empty list stands for all configured
-    /// columns, which is the usual case.
+    /// Choose the columns for an INSERT of `rows`, and store their indexes in `fields`.
     ///
-    /// If a custom workload writes extra columns, they are listed after the configured ones. No configured column is
-    /// omitted, because an insert replaces the whole record.
+    /// An insert replaces the whole record, so it always writes the standard columns (field0, field1, ...). If there
+    /// are no others, `fields` is left empty. Otherwise it lists the standard columns, then the extra ones.
     void choose_insert_fields(std::span<const servers::Row* const> rows, std::vector<std::uint32_t>& fields) const {
         fields.clear();
         if (!rows.front()->op->is_external) {

@@ -18,8 +18,10 @@
 
 namespace ycsbpy::servers {
 
-/// The driver method that a call performs. A read-modify-write is a `read` followed by an `update`. An update that
-/// overwrites the record without reading it (`blindupdates`) is an `insert`.
+/// The kind of a database request.
+///
+/// Two YCSB operations have no kind of their own. A read-modify-write is sent as `read`, then `update`. A blind
+/// overwrite (`blindupdates`) is sent as `insert`, which replaces any existing record.
 enum class Verb : std::uint8_t { read, scan, insert, update, remove };
 
 struct Row {
@@ -77,10 +79,8 @@ class Call {
         }
     }
 
-    /// Record that the server has certainly not applied these writes.
-    ///
-    /// A write that was sent has the outcome "unknown". This sets it to "failed", which is reported unless a retry
-    /// changes it.
+    /// Mark these writes as failed, because the server has certainly not applied them. A retry can still make them
+    /// succeed.
     static void mark_not_written(Rows some) noexcept {
         for (Row& row : some) {
             row.outcome = Outcome::failed;

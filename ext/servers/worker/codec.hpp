@@ -62,7 +62,8 @@ class Session {
     std::vector<Ended> ended;  ///< finished calls, which the worker collects after each method above
 
   protected:
-    /// Hand a finished call back to the engine thread. Each of its records must have a final outcome.
+    /// Report that a database operation has finished. The caller must already have set an outcome, such as success or
+    /// failure, for every key that the operation accessed.
     void end_call(Call& call) { ended.push_back({&call, kNoPool}); }
 
     /// Retry a call that the server has not applied, on a connection of `pool`.

@@ -44,7 +44,10 @@ class CodecContext {
     [[nodiscard]] const std::vector<std::string>& fields() const noexcept { return spec().fieldnames; }
     [[nodiscard]] engine::DataIntegrityViolations& integrity_violations() noexcept { return _violations; }
 
-    /// Send a query to the Python driver. This blocks on the GIL, so call it rarely and cache the result.
+    /// Request information from the Python driver, such as its settings or an SQL text. The first item of `query` names
+    /// the information, as in `{"settings"}`.
+    ///
+    /// This blocks on the GIL, so call it rarely and cache the result.
     [[nodiscard]] CodecArgs call_python_driver(const CodecArgs& query) const { return _call_python_driver(query); }
 
     /// Ask the Python driver what a server error means for the operation and its connection. The result is cached by

@@ -47,7 +47,8 @@ class JsonRecord {
         return _remaining.empty();
     }
 
-    /// Return the decoded value of a configured field in the parsed record.
+    /// Return one field of the last parsed JSON record, decoded from base64, or nothing if the field is absent. `field`
+    /// is an index into the workload's field names.
     [[nodiscard]] std::optional<std::string_view> value(std::size_t field) {
         const Member* member = find(field);
         if (member == nullptr) {

@@ -47,8 +47,8 @@ class Client : public engine::ClientStateBase {
 
     /// Return the finished operation's outcome, such as success or failure. A batch has one combined outcome.
     ///
-    /// Call `begin_update_after_read` first. If that starts the write half of a read-modify-write, the operation has
-    /// not finished yet.
+    /// The result is valid once `begin_update_after_read` has returned false, which means that no request is left to
+    /// send.
     [[nodiscard]] Outcome outcome() const noexcept {
         return batch == nullptr ? call.rows.front().outcome : batch->outcome(op.kind != OpKind::read);
     }

@@ -88,7 +88,7 @@ class DatabaseLoadGenerator final : public engine::LoadGeneratorBase {
     /// Each item has the connection's `slot_id` and a duplicate of its socket, or -1 if duplicating failed. The caller
     /// must close the duplicate.
     ///
-    /// `take_lost_connections` also lists these connections, but never before they are available here.
+    /// A connection appears here before it is reported as lost, so the caller can cancel first and then reconnect.
     [[nodiscard]] std::vector<std::pair<std::uint64_t, int>> take_interrupted_connections();
 
     /// Record why connecting to a database server failed. `pool` is the index of that server's connection pool.

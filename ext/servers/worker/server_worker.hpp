@@ -36,11 +36,11 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
         _reactor.add(_shared.mailboxes[_number].fd(), loop::kReadable, kMailboxEventId);
     }
 
-    /// Take over the connections that Python has opened, and wait until they are ready for operations. `until` is the
-    /// deadline.
+    /// Add the connections that Python has opened to this thread's event loop. Wait until they are ready for
+    /// operations, or until the deadline `until`.
     ///
-    /// Before the benchmark starts, only this method reads from the connections. If the start is delayed, call it every
-    /// few seconds, so that messages from the server are still handled.
+    /// Repeat this call every few seconds while waiting for the benchmark to start. Nothing else handles the server's
+    /// messages during that time.
     void connect(std::int64_t until) override {
         const auto is_opening = [](const auto& connection) { return connection != nullptr && !connection->is_free; };
         for (std::int64_t wait_until = 0;; wait_until = std::min(until, _next_tick_ns)) {

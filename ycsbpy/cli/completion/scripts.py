@@ -2,9 +2,8 @@
 
 The scripts differ from click's own in two ways:
 
-- The bash script passes the whole line and bash's word separators to Python, which splits the line itself. Bash would
-  split ``requestdistribution=zi`` into three words, because it treats ``=`` and ``:`` as separators. For the same
-  reason, a completion contains only the text after the last separator.
+- Bash splits words at ``=`` and ``:``, which would break up ``requestdistribution=zi``. The bash script therefore
+  passes the whole line to Python. Python returns only the part that bash replaces, here ``zipfian``.
 - The bash and zsh scripts add no space after ``NAME=`` or a folder, so that the user can keep typing.
 """
 
@@ -83,6 +82,7 @@ class BashCompletion(BashComplete):
     source_template: ClassVar[str] = _BASH_SCRIPT
 
     def source(self) -> str:
+        """Return the text of the bash completion script."""
         return self.source_template % self.source_vars()  # unlike click, this does not run bash to check its version
 
     def get_completion_args(self) -> tuple[list[str], str]:

@@ -74,9 +74,10 @@ _FLAG_SYNONYMS_BY_SCENARIO = {
         "-p test=select_only": "-S --select-only",
     },
 }
-"""Maps a built-in scenario to flag synonyms that apply only to it, for hints after an unknown flag.
+"""Flags of other benchmark tools that users may type by habit, as ``{workload: {ycsbpy's flag: other flags}}``.
 
-``tpcc`` has the flags of go-tpc and sysbench-tpcc, and ``tpcb`` those of pgbench.
+For example, pgbench's ``-T`` with the workload ``tpcb`` gets the hint to write ``--duration``. The entries for ``tpcc``
+cover go-tpc and sysbench-tpcc.
 """
 _AMBIGUOUS_SHORT_FLAGS = {
     "-T": {"go-tpc": "--threads", "pgbench": "--duration"},

@@ -1,8 +1,10 @@
-"""Parses the shell's input: a line into words, and words into a command.
+r"""Parses the input lines of ``ycsbpy shell``, whose commands are the same as in go-ycsb.
 
-Words are separated by blanks. They are bytes: text in UTF-8, and ``\\xNN`` for any byte. Quotes and backslashes work as
-in most shells: double quotes keep blanks, single quotes keep everything literally, and ``\\n``, ``\\t`` and ``\\r`` are
-control characters. ``quote_bytes`` is the reverse of ``split_words``. The commands are the same as in go-ycsb.
+A line is split into words at blanks. Quoting works as in most shells: double quotes keep blanks, and single quotes keep
+everything literally. ``\\n``, ``\\t`` and ``\\r`` are control characters.
+
+Keys and values can be binary, so each word is returned as ``bytes``. Text is encoded as UTF-8, and ``\\xNN`` gives an
+arbitrary byte. ``quote_bytes`` is the reverse of ``split_words``.
 """
 
 from __future__ import annotations

@@ -238,12 +238,10 @@ class MachineReadablePrinter(ResultPrinter):
         super().progress(progress)
 
     def print_failed_script_result(self, document: Document) -> None:
-        """Print any useful metrics of a job that failed because of a bug in the user's workload script.
+        """Print the metrics of a job that failed because of a bug in the user's workload script.
 
-        Metrics are printed in two cases:
-
-        - The bug did not abort the run, and some operations succeeded.
-        - The user explicitly chose an output format.
+        If the bug aborted the run or no operation succeeded, the metrics mean little. They are then printed only if the
+        user explicitly chose an output format. The same applies to a failed load.
         """
         has_metrics = document.command == "run" and any(
             phase.accounting.ok and phase.stopped_by != MISTAKE for phase in document.phases

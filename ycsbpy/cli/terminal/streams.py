@@ -111,8 +111,8 @@ class _BackgroundWriter(WritingThread):
 def _detect_broken_pipe(output: FailSafeOutputBuffer) -> OSError | None:
     """Return a ``BrokenPipeError`` if ``output`` is a pipe whose reader has closed it, else None.
 
-    The pipe is polled, because ``output`` may never see a failed write: some data, such as the raw latency log, are
-    written to the same pipe by other code.
+    This uses ``poll``, so it works even while nothing is written through ``output``. The raw latency log, for example,
+    writes to the pipe directly.
     """
     poll = select.poll()
     poll.register(output, 0)

@@ -1,9 +1,9 @@
-"""The interface of backends, which start a cluster's processes, add and remove stores, and stop the cluster.
+"""The interface of backends: classes that start, scale and stop a local TiKV cluster, for example with TiUP.
 
-- A backend's methods block, and are called one at a time. The exception is ``stop``, which may interrupt another method
-  and make that method fail.
-- A backend must start all processes through the supervisor in its ``ClusterLaunchContext``, so that no process outlives
-  the playground.
+- A backend's methods block, and are called one at a time. Only ``stop`` may be called during another method, which may
+  then fail.
+- A backend must start servers with ``ClusterLaunchContext.supervisor``. That object tracks child processes, and kills
+  any that are left at shutdown.
 - A backend does not check the cluster's health. Health checks query PD, so they work for any cluster.
 """
 
@@ -114,11 +114,12 @@ class Backend(Protocol):
         """
 
     def scale_in(self, instance: Instance) -> str:
-        """Begin removing a store, and return a status message in TiUP's wording. PD first moves the store's Regions
-        away.
+        """Begin removing a TiKV store, and return a status message in TiUP's wording. PD first moves the store's
+        Regions away.
 
         Raises ``ClusterError`` if PD refuses, for example because too few stores would remain. Raises
-        ``NotSupportedError`` if the cluster could not be restarted after the removal.
+        ``NotSupportedError`` for a persistent TiUP cluster, because TiUP cannot restart a cluster from which a store
+        was removed.
         """
 
     def restart_store(self, instance: Instance, down_s: float) -> Instance:

@@ -1,15 +1,13 @@
-"""The backend ``tiup``: runs ``tiup playground``, which installs and starts any version of TiKV.
+"""Runs a local TiKV cluster with ``tiup playground``, which can install any version of TiKV.
 
-TiUP runs as a child of this process, and itself starts PD and the stores.
+TiUP runs as a child process, and starts PD and the stores.
 
-- Starting: a user's playgrounds start one at a time. TiUP chooses its ports long before it binds some of them, so two
-  concurrent starts would choose the same ports.
-- Naming: the tag passed to TiUP is the playground's tag with a prefix, to avoid collisions with clusters that the user
-  starts with TiUP directly.
-- Commands: TiUP accepts JSON over HTTP. Its port is in the file ``$TIUP_HOME/data/TAG/port``.
-- Listing stores: TiUP reports only pids, and PD only addresses. Each process's command line links the two. If command
-  lines are unreadable, addresses are assigned in the order of the store ids.
-- Stopping: TiUP's process group gets SIGINT, as with Ctrl-C. Any processes left in its Unix session are killed.
+- Only one cluster per user starts at a time. TiUP chooses ports long before it binds them, so concurrent starts would
+  collide.
+- The cluster's name in TiUP begins with ``ycsbpy-``, to keep it apart from the user's other TiUP clusters.
+- Commands, such as scale-out, are sent to TiUP as JSON over HTTP. The port is in ``$TIUP_HOME/data/NAME/port``.
+- TiUP lists stores only by pid, so each store's address is read from its command line, or else guessed.
+- To stop the cluster, TiUP's process group gets SIGINT. Any processes left in its Unix session are killed.
 """
 
 from __future__ import annotations
@@ -397,10 +395,10 @@ class TiupBackend:
 
 
 def _guess_store_addresses(instances: dict[int, Instance], views: Sequence[StoreView]) -> dict[int, Instance]:
-    """Fill in guessed addresses for TiKV processes whose command line cannot be read.
+    """Guess the addresses of TiKV processes whose command line cannot be read.
 
-    ``views`` is PD's list of stores. The first process without an address is assumed to be the unmatched store with the
-    lowest id, and so on.
+    ``views`` is PD's list of stores. Their addresses are handed out in order of store id, skipping those that already
+    belong to a process.
     """
     taken = {instance.address for instance in instances.values()}
     left = iter(sorted((view for view in views if view.address not in taken), key=lambda view: view.id))
