@@ -73,21 +73,23 @@ class _StatementsWithLegacyNames(dict[str, StatementCounts]):
 
 @dataclass(frozen=True, slots=True)
 class CallCounts:
-    """Totals of the database calls made by one scenario operation, over all its executions and outcomes.
+    """Statistics of the database calls made by one operation of a workload script, summed over all its executions.
 
-    - ``calls``: the number of calls on ``db``, including retries.
-    - ``keys_found``, ``keys_absent``: the keys that reads found or missed. Each key or row that a scan or statement
-      returns counts as found. An empty scan counts as one absent key.
+    - ``calls``: the number of database calls, including retries.
+    - ``keys_found``, ``keys_absent``: the keys that reads found or missed. Each returned row counts as found. An empty
+      scan counts as one absent key.
     - ``bytes_read``, ``bytes_written``: the size of keys and values. Writes count once acknowledged or committed.
     - ``repeated_transactions``: the number of retries after a conflict.
     - ``swaps``, ``lost_swaps``: all compare-and-swap calls, and those that found an unexpected value.
-    - ``own_ns``: the time outside database calls, in the scenario's code or asleep.
-    - ``own_in_transactions_ns``: the part of ``own_ns`` between the calls of a transaction.
+    - ``own_ns``: the time spent running the script's code or sleeping.
+    - ``own_in_transactions_ns``: the part of ``own_ns`` during which a transaction was open.
     - ``paused_ns``: the backoff time between conflicts and their retries.
-    - ``events``: the custom counters that the scenario increments with ``db.count``.
-    - ``statements``: the statistics of ``db.sql`` and ``db.command`` calls, by statement text.
-    - ``key_calls``: the statistics of key-value calls, by names such as ``db.get``.
+    - ``events``: the custom counters that the script increments.
+    - ``statements``: the count and latency of each SQL statement or command, by its text.
+    - ``key_calls``: the count and latency of key-value calls, by names such as ``db.get``.
     - ``expected``: the counts of errors allowed with ``expect=``, and of deliberate rollbacks (key ``rollback``).
+
+    Failed executions are included.
     """
 
     calls: int = 0
@@ -127,10 +129,10 @@ class CallCounts:
 def reads_rows(counts: CallCounts) -> bool:
     """Whether an operation reads with SQL or MongoDB queries, rather than by key.
 
-    The check uses the recorded statement texts, so that it also works for stored reports.
+    Reports show no hit ratio for such operations, because it would be inflated: a query that returns 100 rows counts as
+    100 hits, but a query that returns none counts as only one miss.
 
-    Callers use it to omit the hit ratio, which would mislead for queries: every returned row would count as a hit, but
-    an empty result as only one miss.
+    The check uses the recorded statement texts, so that it also works for stored reports.
     """
     return not counts.key_calls and not all(map(_REDIS_COMMAND_PATTERN.fullmatch, counts.statements))
 
@@ -143,8 +145,8 @@ def first_attempts(counts: CallCounts) -> int:
 def timed_calls(counts: CallCounts) -> dict[str, StatementCounts]:
     """Return the count and latency of an operation's database calls, by call name or statement text.
 
-    If the operation makes key-value calls such as ``db.get``, only those are returned. Including the SQL that they
-    generate would count the same time twice.
+    On an SQL database, a key-value call such as ``db.get`` is translated to SQL, and both the call and the SQL are
+    timed. To avoid double counting, SQL statements are returned only if there are no key-value calls.
 
     ``BEGIN`` and its equivalents are omitted, because they may be timed together with the next statement.
     """

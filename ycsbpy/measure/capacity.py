@@ -32,11 +32,12 @@ class CapacityLimitReason(Enum):
 
 @dataclass(frozen=True, slots=True)
 class CapacityPoint:
-    """The measurements of a capacity search at one ``rate``, in operations per second.
+    """The result of testing one request rate, during a search for the highest rate that meets the SLOs.
 
+    - ``rate``: the tested rate, in operations per second.
     - ``seconds``: how long this rate was measured.
     - ``met``: whether all SLOs were met.
-    - ``late``: the fraction of operations that violated the SLO which limits the capacity.
+    - ``late``: the fraction of operations that violated the hardest SLO to meet.
     - ``percentiles_ns``: the response times by percentile.
     - ``reason``: why an SLO was missed, if the percentiles do not show it.
     """
@@ -55,6 +56,7 @@ class CapacitySearchResult:
 
     - ``rate``: that throughput, in operations per second; 0 if no rate meets the SLOs.
     - ``low``, ``high``: its 95 % confidence interval. ``high`` is ``None`` if no tested rate was too high.
+    - ``limit``: the reason why the search ended.
     - ``objective``: the SLO that limits the rate.
     - ``points``: the measurements at each tested rate, in ascending order.
     - ``kind``: the operation type whose latencies are in ``points``.

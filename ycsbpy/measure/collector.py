@@ -1,7 +1,7 @@
-"""Collects latencies from recorders into the totals of a phase and its per-second windows.
+"""Aggregates the clients' latencies into overall histograms and a per-second time series.
 
-The collector drains each recorder once per window, so operations need no lock. It adds the counts to the phase's
-totals, and writes a small histogram of each window to a file, which limits the memory of long runs.
+Clients do not update the shared totals, which would need a lock. Instead, the collector fetches their new latencies
+once a second. The time series is written to a file, to limit the memory use of long runs.
 """
 
 from __future__ import annotations
@@ -156,8 +156,8 @@ class LatencyCollector:
     def _drain_read_modify_write_recorder(self, dropped_operation_waits: HistogramsByKey) -> HistogramsByKey:
         """Collect the newly recorded latencies of the read step and the update step of read-modify-writes.
 
-        ``dropped_operation_waits`` has the waiting times of operations that were still queued when the run ended. A
-        queued read-modify-write delays both of its steps, so its wait is recorded for both.
+        ``dropped_operation_waits`` has the queueing times of operations that never started. If a read-modify-write was
+        queued for 2 s, both its read and its update were 2 s late, so each is recorded with that latency.
         """
         fresh: HistogramsByKey = {}
         if self._inner is None:
@@ -204,7 +204,7 @@ class LatencyCollector:
     def outcome_counts_by_operation(self) -> dict[str, Accounting]:
         """Count how many operations of each type succeeded, found no record, failed or had an unknown outcome.
 
-        Operations that never ran are not included, not even in ``Accounting.planned``.
+        Operations that never ran are not counted.
         """
         ended: dict[int, list[int]] = {}
         for (kind, outcome, response), counts in self._totals.items():
@@ -267,10 +267,10 @@ def _merge_histograms(into: HistogramsByKey, fresh: Mapping[HistogramKey, Latenc
 def _dropped_operation_histograms(
     waits: Iterable[tuple[int, int]], counted: Iterable[HistogramsByKey]
 ) -> HistogramsByKey:
-    """Build response time histograms for dropped operations, which were scheduled but never started.
+    """Build latency histograms from the queueing times of operations that were scheduled but never sent.
 
-    ``waits`` has their waiting times as (nanoseconds, count) pairs. Their operation types are unknown, so the mix of
-    successful operations in ``counted`` is assumed. For example, with 95 % reads, ``READ`` gets 95 % of the waits.
+    The types of these operations are unknown, so they are estimated from the successful operations. For example, if 95
+    % of those were reads, the ``READ`` histogram gets 95 % of the queueing times.
     """
     done: dict[int, int] = {}
     for counts in counted:

@@ -110,6 +110,7 @@ def from_json_value(target_type: Any, value: Any, *path: object) -> Any:
 
 @cache
 def _resolve_init_fields(cls: Any) -> list[tuple[str, Any, bool]]:
+    """Return (name, type, whether it is required) for each argument of a dataclass's constructor."""
     target_types = get_type_hints(cls, localns={**_registered_types, **vars(sys.modules[cls.__module__])})
     return [
         (one.name, target_types[one.name], one.default is one.default_factory is MISSING)

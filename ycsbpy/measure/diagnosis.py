@@ -66,10 +66,10 @@ CLIENT_LATENCY_COMPONENTS = ("python", "engine", "core")
 SERVER_WAIT_COMPONENTS = ("lock_waits", "log", "replicas", "disk", "queues", "sleep", "quota", "other_waits")
 
 UNEXPLAINED_LATENCY_COMPONENTS = ("unexplained", "server")
-"""The keys in ``Breakdown.parts_ns`` for latency whose cause is unknown.
+"""The names of the latency components whose cause is unknown.
 
 - ``unexplained``: the latency that is left after subtracting all measured components.
-- ``server``: that remainder plus the server's execution time, if the two cannot be measured separately.
+- ``server``: used instead if the server's execution time could not be measured. It includes that execution time.
 """
 
 PARTS = {
@@ -134,8 +134,8 @@ class Breakdown:
     def of(self, *parts: str) -> float:
         """Return the sum of the named latency components, such as ``"network"``, in nanoseconds per operation.
 
-        Earlier releases reported all time in database calls as one component, ``"server"``. ``of("server")`` still
-        returns that total, so that old programs keep working. TiKV has no such component.
+        For backward compatibility, ``of("server")`` returns the total time in database calls. This does not apply to
+        benchmarks of TiKV.
         """
         if parts == ("server",) and not self.parts_ns.keys().isdisjoint(("tidb", *TIDB_STORE_WAIT_COMPONENTS)):
             parts = (
@@ -177,6 +177,7 @@ class MostTimeConsumingCall:
     """The statement, command or key-value call that took the most time, according to the bottleneck diagnosis.
 
     - ``operation``: the name of the operation that makes the call.
+    - ``text``: the statement's text, or the name of the command or call.
     - ``places``: the call's source locations in the scenario.
     - ``share``: the call's fraction of the operation's service time.
     - ``per_operation``: how many times one operation makes the call.
@@ -235,7 +236,7 @@ class Diagnosis:
     missed: tuple[Breakdown, ...] = ()
     """The latency breakdowns of the operations that missed a latency SLO.
 
-    If this is not empty, ``findings`` describes the bottlenecks of these operations.
+    If there are any, the search for bottlenecks focuses on these operations.
     """
     setup: DatabaseSetup | None = None
     """The database's write durability, and its main settings that affect performance."""

@@ -63,10 +63,10 @@ def mean_batch_sizes(records_by_kind: Mapping[str, int], series: Mapping[str, Op
 
 
 class LoadedRecordCounter:
-    """Computes how many records a data load wrote in each time window, from its cumulative record counts.
+    """Converts a data load's running totals into the number of records written in each measurement interval.
 
-    Multiplying batches by the batch size would be inexact: some batches are not full, and a resumed load skips existing
-    records.
+    That number cannot be derived from the operation count, because each operation writes a batch of records. Some
+    batches are not full, and a resumed load skips existing records.
     """
 
     def __init__(self) -> None:
@@ -84,10 +84,10 @@ class LoadedRecordCounter:
 def mean_planned_batch_size(
     series: Mapping[str, OperationLatencies], steps: Sequence[DataLoadStepSize], batch: int
 ) -> float:
-    """Return the average configured size of the batches that a data load has written.
+    """Estimate the mean number of records per batch in a data load, assuming that every batch is full.
 
-    For example, three batches of size 100 and one of size 500 give 200. ``steps`` has the sizes, and ``series`` the
-    numbers of successful batches. If there are none yet, return the default size ``batch``.
+    Each step of the load can have its own batch size. For example, three batches of 100 users and one batch of 500
+    orders give a mean of 200. If no batch has succeeded yet, return the default size ``batch``.
     """
     sizes = {step.name: step.batch_size for step in steps}
     batches = {name: series[name].service.total for name in sizes if name in series}

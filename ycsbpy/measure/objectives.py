@@ -76,7 +76,10 @@ class OperationLatencies(Protocol):
 
 
 class SloMetricsSource(Protocol):
-    """The metrics against which an SLO is evaluated. ``Summary`` implements this protocol."""
+    """The metrics against which an SLO is evaluated. ``Summary`` implements this protocol.
+
+    ``series`` has the latency histograms, by names such as ``READ`` and ``READ-FAILED``.
+    """
 
     @property
     def series(self) -> Mapping[str, OperationLatencies]: ...
@@ -92,7 +95,8 @@ class SloMetricsSource(Protocol):
 class PeriodMetrics(NamedTuple):
     """The metrics of a time span within a phase, for evaluating SLOs.
 
-    ``target_share`` is the achieved throughput as a fraction of the target rate.
+    - ``series``: the latency histograms, by names such as ``READ`` and ``READ-FAILED``.
+    - ``target_share``: the achieved throughput as a fraction of the target rate.
     """
 
     series: Mapping[str, OperationLatencies]

@@ -21,9 +21,9 @@ class Glance:
 
     - ``count``, ``rate``: the successful operations, in total and per second.
     - ``failed``: the operations that failed or have an unknown outcome.
+    - ``p50_ns`` to ``max_ns``: the latencies. Response times include the waits of operations that were still queued
+      when the run ended.
     - ``p99_over_time_ns``: the p99 of each time window (``None`` if it has no latencies); empty unless requested.
-
-    If an operation was still queued when the run ended, its time in the queue counts as its response time.
     """
 
     name: str
@@ -60,8 +60,8 @@ class Glance:
 
         - ``ended``: the numbers of finished operations, such as ``{"READ": 990, "READ-FAILED": 10}``. Only the entries
           for ``name`` are used.
-        - ``block_sizes``: how many records each operation writes, such as ``{"orders": 1000}``. If given, the
-          throughput is in records per second.
+        - ``block_sizes``: the batch size of each operation type. Pass it to get the throughput in records per second
+          instead of batches per second.
         """
         kinds = {key: operation_name_of(key) for key in ended if key != TOTAL}
         ended = {key: ended[key] for key, kind in kinds.items() if name in (TOTAL, kind)}

@@ -53,10 +53,10 @@ def _merge_engine_names(left: str, right: str) -> str:
 
 
 def _cap_statement_max_latencies(calls: CallCounts, series: Mapping[str, Series], kind: str) -> CallCounts:
-    """Remove warm-up outliers from the maximum latencies of the statements in ``calls``.
+    """Remove warm-up outliers from the maximum latencies of an operation's statements.
 
-    A statement cannot take longer than the operation that sends it. So each maximum is capped at the highest latency of
-    the operation ``kind`` in ``series``, which excludes the warm-up.
+    For example, suppose that a statement's maximum is 900 ms, but after the warm-up the whole operation never took over
+    20 ms. The 900 ms must then come from the warm-up, and the maximum is lowered to 20 ms.
     """
     max_ns = max((one.service.max_ns for name, one in series.items() if operation_name_of(name) == kind), default=0)
     statements, key_calls = (
@@ -68,10 +68,7 @@ def _cap_statement_max_latencies(calls: CallCounts, series: Mapping[str, Series]
 
 @dataclass(frozen=True, slots=True)
 class PhaseCounts:
-    """The cumulative counters of a benchmark phase.
-
-    ``Summary`` documents the fields under their public names, which ``SUMMARY_FIELD_NAMES`` lists.
-    """
+    """The cumulative counters of a benchmark phase. ``Summary`` has fields with the same names, and documents them."""
 
     # From the plan: see ``PhasePlan.build_summary``.
     phase: str = field_keeping_first_value("")

@@ -42,7 +42,8 @@ class PhaseProgress:
     - ``ended``: the number of finished operations.
     - ``planned``, ``seconds``: the limits on the operation count and the duration; ``None`` for no limit.
     - ``batch``: the maximum number of records per operation.
-    - ``target``: the target in records per second, at the middle of the latest measurement interval.
+    - ``window``: the latencies in the latest measurement interval.
+    - ``target``: the target rate in that interval, in records per second. A changing rate is sampled halfway through.
     - ``objectives``: whether each SLO was met in that interval.
 
     When several workers' snapshots are merged, counts and rates are added. Fields such as ``phase`` and ``elapsed_ns``
@@ -120,6 +121,7 @@ class ObserverGroup:
         self._observers = observers
 
     def progress(self, progress: PhaseProgress) -> None:
+        """Forward a progress update to all observers."""
         for observer in self._observers:
             observer.progress(progress)
 

@@ -47,8 +47,9 @@ class Recovery:
     - ``failed``, ``unknown``: the numbers of operations with these outcomes.
     - ``replicas_ns``: the time from the first error until all replicas were restored; ``None`` if not observed.
     - ``replicas_missing``: whether PD still reported missing replicas at the end.
-    - ``worst_rate``: the lowest rate of the whole phase, which is normally caused by the fault.
-    - ``worst_ns``: if the lowest rate instead occurred outside the fault, its time since the start of the phase.
+    - ``worst_rate``: the lowest rate of the whole phase.
+    - ``worst_ns``: when the lowest rate occurred, relative to the start of the phase; ``None`` if it occurred during
+      the fault.
     """
 
     first_error_ns: int
@@ -100,12 +101,14 @@ def measure_recovery(
 ) -> Recovery | None:
     """Measure how the throughput recovered from a phase's first fault. Return ``None`` if there was no fault.
 
-    - ``windows``: the per-second metrics. A failed operation indicates a fault.
-    - ``events``: the cluster events. An unreachable store indicates a fault. Events after the phase are ignored.
-    - ``conflicts``: the number of failures from transaction conflicts or script bugs. If there are any, a failed
-      operation no longer proves a fault, and only ``events`` is used.
-    - ``is_steady``: whether the target rate is constant. If not, low throughput outside the fault is ignored, because
-      it may be planned.
+    An unreachable store always counts as a fault. A failed operation counts only if ``conflicts`` is 0, because
+    conflicts also occur on a healthy cluster.
+
+    - ``windows``: the per-second metrics.
+    - ``events``: the cluster events. Events after the phase are ignored.
+    - ``conflicts``: the number of failures from transaction conflicts or script bugs.
+    - ``is_steady``: whether the target rate is constant. If not, low throughput outside the fault may be planned, and
+      is ignored.
     """
     if not windows:
         return None
@@ -150,9 +153,9 @@ def _start_of_fault(windows: Sequence[Window], index: TimeSeriesCache, noticed_n
 def _measure_replica_recovery(events: Iterable[tuple[int, str, str]], fault_ns: int) -> tuple[int | None, bool]:
     """Measure how long the cluster took to restore its replicas after a fault. Return a pair:
 
-    - The nanoseconds from the fault until all replicas were restored; ``None`` if that was not observed.
-    - Whether PD confirmed that replicas were still missing at the end. There is no confirmation if PD was unreachable,
-      or had too many Regions to list.
+    - That time in nanoseconds; ``None`` if no recovery was observed.
+    - Whether replicas were still missing at the end. False if unknown, as when PD was unreachable or had too many
+      Regions to list.
     """
     changed_ns, state, is_known = -1, REPLICAS_COMPLETE_TEXT, True
     for at_ns, kind, text in events:

@@ -36,9 +36,9 @@ __all__ = [
 ]
 
 SCRIPT_ERROR_ABORT_FRACTION = 0.1
-"""A run is aborted if bugs in the user's script break at least this fraction of its operations.
+"""The fraction of a run's operations that must fail because of bugs in the user's script to abort the run.
 
-Only operation types that have never succeeded count as broken.
+The failures of a script function are ignored if that function has succeeded at least once.
 """
 _STATEMENT_SEPARATOR = "; the statement: "
 _MAX_LINE_CHARS = 300
@@ -47,9 +47,10 @@ _DUPLICATE_NUMERIC_KEY_PATTERN = re.compile(r"Duplicate entry '\d+' for key")
 
 
 class ScriptErrorResult(Result):
-    """The result of an operation that failed because of a bug in the scenario: an exception or an invalid call.
+    """The result of an operation that failed because of a bug in the user's script, such as an uncaught exception.
 
-    A subclass marks this case because ``Result`` is a tuple. A new field would break user code that unpacks it.
+    Detect this case with ``isinstance``. ``Result`` cannot get a flag for it, because user code unpacks ``Result`` as a
+    tuple of fixed length.
     """
 
     __slots__ = ()
@@ -98,12 +99,12 @@ class ScriptError(RunError):
 def always_failing_operations(
     by_kind: Mapping[str, Accounting], errors: Sequence[ErrorCount], *, is_load: bool
 ) -> list[str]:
-    """Return the names of the operations that keep failing because of a bug in the user's scenario.
+    """Return the names of the operations that always fail because of a bug in the user's script.
 
-    An operation qualifies if it never succeeded, and a bug caused over half of its failures.
+    An operation is listed if it never succeeded, and a bug caused over half of its failures.
 
-    Bugs in rare operations should not abort a run. So the list is empty if the qualifying operations make up less than
-    ``SCRIPT_ERROR_ABORT_FRACTION`` of the run. This threshold does not apply to a data load (``is_load``).
+    The list is empty if such operations make up less than 10 % of the run, which is too little to justify aborting it.
+    In a data load (``is_load``), they are always listed.
     """
     error_counts: Counter[str] = Counter()
     for error in errors:
@@ -135,10 +136,10 @@ def keep_only_script_errors(problems: Iterable[Problem]) -> list[Problem]:
 
 
 def format_rejected_statements(errors: Iterable[ErrorCount], calls: Mapping[str, CallCounts], *, is_load: bool) -> str:
-    """Format the statements that the server rejected, for appending to an error message; empty if there are none.
+    """Format the statements that the server rejected, as in ``; failed statement: SELECT …``; empty if there are none.
 
-    For example: ``; failed statement: SELECT …``. The scenario's source line alone would not identify the statement,
-    because one line can send many.
+    Append this text to an error message. A line number alone would be ambiguous, because one line of the user's script
+    can send many different statements.
     """
     script_errors = [error for error in errors if error.is_mistake]
     statements = list(dict.fromkeys(text for error in script_errors for text in _failed_statements(calls, error)))
@@ -163,8 +164,8 @@ def _auto_increment_hint(errors: Iterable[ErrorCount], *, is_load: bool) -> str:
 def _failed_statements(calls: Mapping[str, CallCounts], error: ErrorCount) -> list[str]:
     """Return the statements that may have caused ``error``, the one with the most failures first.
 
-    The candidates are the operation's failed statements. If possible, they are narrowed down to those executed at the
-    error's location, such as ``shop.py:12``.
+    ``error`` names a function of the user's script and a source line, such as ``shop.py:12``. Return the failed
+    statements sent from that line, or else all failed statements of that function.
 
     The list is empty if the error is a Python exception rather than a database error.
     """

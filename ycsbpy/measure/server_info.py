@@ -79,7 +79,10 @@ class RegionCounts:
 
 @dataclass(frozen=True, slots=True)
 class DdlJob:
-    """A TiDB DDL job that ran during a benchmark phase. Times are in nanoseconds since 1970."""
+    """A TiDB DDL job that ran during a benchmark phase.
+
+    The job ran from ``from_wall_ns`` to ``until_wall_ns``, in nanoseconds since 1970.
+    """
 
     name: str
     from_wall_ns: int
@@ -103,10 +106,11 @@ class ServerCounters:
 
     - ``growth``: how much each of the server's counters increased. ``databases/common/watcher.py`` defines their names.
     - ``seconds``, ``servers``: the duration and the number of servers that ``growth`` covers.
-    - ``lag_s``: how far the counters can lag behind. ``growth`` may include this many seconds of earlier work.
+    - ``lag_s``: the server's maximum delay in updating its counters. Because of this delay, ``growth`` may include work
+      from just before the phase.
     - ``requests_per_record``: for each operation type, the maximum number of requests needed for one record.
     - ``cache_setting``: the name of the server's cache size setting.
-    - ``probes``: the liveness checks sent during stalls.
+    - ``probes``: the results of pinging the servers when operations stopped getting responses.
     - ``restarted``: the addresses of the servers that restarted during the phase.
     - ``replaced``: the addresses that another server took over during the phase, as in a failover.
     - ``waits``: the sampled activity of the benchmark's sessions, if the database provides it.
@@ -117,8 +121,7 @@ class ServerCounters:
 
     - ``regions``: the Region counts per store, if the user gave PD's address.
     - ``why_uncacheable``: for each normalised statement, why its plan cannot be cached.
-    - ``low_plan_cache``: the statements that often miss the plan cache, derived from ``why_uncacheable`` and
-      ``growth``.
+    - ``low_plan_cache``: the statements that often miss the plan cache.
     """
 
     seconds: float = 0.0

@@ -1,6 +1,6 @@
-"""Sinks that receive data while a phase runs: each operation, and the histograms of each window.
+"""Interfaces for streaming measurements out of a running benchmark: individual latencies, and per-second histograms.
 
-The code that writes files creates the sinks and passes them to the runner. The runner does not depend on files.
+Log writers implement these interfaces, so that the benchmark runner does not depend on files.
 """
 
 from __future__ import annotations
@@ -48,10 +48,10 @@ class MeasurementSinks:
     histogram_sinks: tuple[HistogramSink, ...] = ()
     logs_read_modify_write_steps: bool = False
     stores_all_windows: bool = False
-    """Whether the receivers of the per-second histograms already store all of them.
+    """Whether ``histogram_sinks`` keep the complete per-second time series.
 
-    If so, the phase's ``Summary`` does not store a second copy. It keeps only the earliest and the latest histograms,
-    which are needed to compute warnings.
+    If so, the phase's result omits most of the time series, to avoid a second copy. Only the first and last seconds
+    remain, for checks such as whether the run reached its target rate.
     """
 
     def begin(self, started_wall_ns: int, origin_ns: int, *, paced: bool) -> None:

@@ -1,6 +1,7 @@
 """Counts the records that a resumed data load skips because they were committed before the interruption.
 
-Skipped records are not reported as loaded. Rate limiting, however, treats them like written records.
+Skipped records are not reported as loaded. They do count towards the target rate, because the rate limiter has already
+reserved time for them.
 """
 
 from __future__ import annotations

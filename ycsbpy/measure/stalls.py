@@ -80,10 +80,9 @@ def stall_warning(summary: Summary) -> Problem | None:
 
 
 def _describe_stall_cause(summary: Summary) -> str:
-    """Describe why operations probably stalled although the server responded to liveness checks.
+    """Describe the likely cause of a stall during which the server still responded to pings.
 
-    A failover is one possible cause, because the new leader or a router can answer the checks while operations still
-    wait.
+    One such cause is a failover: the new leader or a router can respond to pings while operations still wait.
     """
     counters = get_server_counters(summary.diagnosis) if summary.diagnosis else None
     if counters is not None and counters.replaced:
@@ -198,10 +197,13 @@ def _has_slow_scenario_code(summary: Summary, operation: str) -> bool:
 
 
 def _find_periods_without_responses(windows: Sequence[Window]) -> Iterator[tuple[_Stall, int, int]]:
-    """Yield each period in which no operation got a response, as (period, total latency, maximum latency).
+    """Yield each period in which no operation got a response.
 
-    The latencies are those of the operations that ended during or just after the period. High latencies mean that the
-    server stalled. Low ones mean that the clients were idle, or failed immediately.
+    Such a period is not always a server stall: the clients may have been idle, or have failed immediately. Only a stall
+    causes high latencies.
+
+    Each item is therefore (period, total latency, maximum latency), for the operations that ended during or just after
+    the period.
     """
     start_ns, end_ns, waited_ns, max_wait_ns = None, 0, 0, 0
     index = get_time_series_cache(windows)

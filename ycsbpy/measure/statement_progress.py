@@ -17,7 +17,8 @@ _PROGRESS_INTERVAL_S = 5.0
 _MAX_CONCURRENT_CALLS = 16
 """The limit on concurrent long statements, such as index builds.
 
-Each build takes sort memory in the server, and TiDB builds at most ten indexes at a time.
+A higher limit would use more sort memory in the server. It would also gain nothing on TiDB, which has a lower limit of
+its own (ten index builds).
 """
 
 

@@ -126,13 +126,16 @@ def _mean_latency_ns(counts: LatencyCounts) -> float:
 def with_inner(series: Mapping[str, Series], inner: Mapping[str, Series]) -> Mapping[str, Series]:
     """Return latency histograms that count read-modify-writes as YCSB and go-ycsb do.
 
-    Those tools record a read-modify-write three times: as a ``READ``, as an ``UPDATE``, and as a whole. Pass
-    ``Summary.series`` (whole operations) and ``Summary.inner`` (the reads and updates inside read-modify-writes). In
-    the result:
+    Those tools record each read-modify-write three times:
 
-    - ``READ``, ``UPDATE`` and ``TOTAL`` include the inner reads and updates.
-    - ``READ_MODIFY_WRITE`` has the whole operations, including failed ones. It is not added to ``TOTAL``, which would
-      count the same work twice.
+    - Its read counts as a ``READ``.
+    - Its update counts as an ``UPDATE``.
+    - The whole operation counts as a ``READ_MODIFY_WRITE``, even if it failed.
+
+    ``TOTAL`` includes only the first two, to avoid double counting.
+
+    Pass the latencies of whole operations as ``series``, and those of their read and update steps as ``inner``.
+    ``Summary`` has both.
     """
     if not inner:
         return series
@@ -219,8 +222,8 @@ class Summary:
     - ``target``: the target rate, or its average if it changed.
     - ``targets``: the schedule of a changing target rate, as (seconds since the start, operations per second). The rate
       changed linearly between these points.
-    - ``scheduled_ns``: the length of the operations' schedule, used to compute the actual arrival rate. 0 means that
-      this rate equals ``target``.
+    - ``scheduled_ns``: the time span over which operations were scheduled to start; 0 if they were scheduled at exactly
+      the ``target`` rate.
     """
 
     phase: str
@@ -299,8 +302,8 @@ class Summary:
     def tps(self) -> float | None:
         """Transactions per second, as sysbench counts them.
 
-        Each successful operation is one transaction, even if it sends no ``BEGIN``. The value is ``None`` unless the
-        phase is a scenario's run on an SQL server.
+        Each successful operation is one transaction, even if it sends no ``BEGIN``. Only scripted SQL workloads, such
+        as ``oltp``, have this metric. It is ``None`` for other workloads and for data loads.
         """
         return compute_tps_qps_tpmc(self).get("tps")
 
@@ -338,8 +341,8 @@ class Summary:
     def _unused_batch_slots(self) -> int:
         """The number of additional records that would have fitted into partly filled batches.
 
-        For example, 250 records in batches of 100 leave room for 50 more. Records that a resumed load skips are counted
-        as if they had been written, because they were scheduled too.
+        For example, 250 records in batches of 100 leave space for 50 more. A record takes up space in its batch even if
+        it already existed and was not written again.
         """
         return self.short_batch - skipped_records(self.calls, self.records_by_kind)
 
@@ -376,7 +379,8 @@ class Summary:
     def last_service_ns(self) -> int:
         """The highest latency, from sending to response, in the phase's last two measurement intervals.
 
-        It estimates how long the phase had to wait for outstanding responses at its end.
+        After sending its last request, a phase still waits for the outstanding responses. That wait lasts about this
+        long.
         """
         last = (part.service.max_ns for window in self.windows[-2:] for part in window.series.values())
         return max(last, default=0)
@@ -402,7 +406,8 @@ class Summary:
     def _explain_missing_latencies(self, name: str) -> str:
         """Explain why the operation ``name`` never succeeded, by quoting an error from the run.
 
-        Return an empty string if there was no error, or if ``name`` is probably just misspelt.
+        Return an empty string if there was no error. Do the same if other operations succeeded and none is called
+        ``name``, which suggests a typo by the caller.
         """
         if matching_errors := [error for error in self.errors if error.kind == name]:
             return error_text(matching_errors[0])

@@ -17,9 +17,9 @@ __all__ = [
 
 
 class SessionActivity(StrEnum):
-    """What a server session was doing when it was sampled, such as running or waiting for a row lock.
+    """The state of a server session when it was sampled, such as running or waiting for a row lock.
 
-    Reports store the values. A report from a newer ycsbpy may contain values that are not listed here.
+    The strings are part of the JSON report format. A report from a newer ycsbpy may contain additional ones.
     """
 
     RUNNING = "running"
@@ -118,9 +118,10 @@ class SessionWaitStats:
     An *activity* is a session's state in a sample, such as running or waiting for a row lock.
 
     - ``sessions``: the maximum number of sessions in one sample.
-    - ``holders``: what the lock holders that blocked other sessions were doing, as a count for each activity.
-    - ``over_time``: for each activity, a time series of the mean number of sessions.
-    - ``times_s``: the time axis of ``over_time``, with the midpoint of each period.
+    - ``holders``: the activities of sessions that blocked others. For example, ``{"sync": 7}`` means that lock holders
+      were seen syncing the log seven times.
+    - ``over_time``: for each activity, the mean number of sessions in successive time intervals.
+    - ``times_s``: the midpoints of those intervals, in seconds.
     - ``foreign_session``: the last lock holder that did not belong to the benchmark.
     """
 

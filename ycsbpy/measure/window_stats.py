@@ -76,6 +76,7 @@ class _LegacyHistogramAdapter:
 
     @property
     def total(self) -> int:
+        """The number of recorded latencies."""
         return self.stats.count
 
     @property
@@ -92,6 +93,7 @@ class _LegacyHistogramAdapter:
         return self.stats.percentiles_ns[percentile]
 
     def at_or_below(self, value_ns: int) -> int:
+        """Raise ``UsageError``: old reports lack the data to count the latencies up to ``value_ns``."""
         raise _no_histogram_error("the share of slow operations")
 
     def __add__(self, other: _LegacyHistogramAdapter) -> _LegacyHistogramAdapter:

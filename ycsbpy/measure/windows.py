@@ -247,8 +247,10 @@ def without_short_end(windows: Iterable[Window]) -> list[Window]:
 def merged_windows(ours: Sequence[Window], theirs: Sequence[Window]) -> Sequence[Window]:
     """Merge the time series of two load generators that ran at the same time.
 
-    Windows that end at about the same time are added together. If one generator's window spans several windows of the
-    other, those are joined first, so that all counts stay exact. The result is empty if the windows have no histograms.
+    Histograms that cover about the same time interval are added. They are never split, so counts stay exact: one entry
+    of 2 s and two entries of 1 s become a single entry of 2 s.
+
+    Old reports have no per-second histograms to add, and give an empty result.
     """
     if not all(window.has_histograms for window in (*ours[:1], *theirs[:1])):
         return ()

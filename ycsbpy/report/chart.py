@@ -224,7 +224,7 @@ def _line_to_json(line: ChartLine, panel: ChartPanel, axes: _SharedXCoordinates)
 def _rounded_value(value: float | None, *, exact: bool = False) -> float | None:
     """Round a chart value to three significant digits, to keep the HTML small.
 
-    Pass ``exact`` for counts, to keep all digits up to the first decimal place.
+    With ``exact``, which is meant for counts, round to one decimal place instead.
     """
     if value is None:
         return None
@@ -244,7 +244,7 @@ SPARKLINE_CHARS = "▁▂▃▄▅▆▇█"
 def sparkline(values: Sequence[float | None], highest: float | None = None) -> str:
     """Draw values as a row of bar characters for a terminal, with a dot for each missing value.
 
-    The scale runs from 0 to ``highest``, so small variations look small. ``highest`` defaults to the maximum value or
+    The scale starts at 0, to avoid exaggerating noise. It ends at ``highest``, which defaults to the maximum value or
     twice the median, whichever is larger.
     """
     known = sorted(value for value in values if value is not None)

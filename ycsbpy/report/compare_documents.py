@@ -435,8 +435,8 @@ def _describe_largest_query_time_change(
 ) -> str:
     """Return a sentence that names the statement whose time changed most between the old and the new runs.
 
-    To avoid reporting noise, return an empty string if the statement's change is small. The minimum is a factor of 1.1
-    if ``rows`` shows a significant change in throughput or latency, and a factor of 2 if it shows none.
+    A change by less than a factor of 2 is treated as noise, and gives an empty string. If the benchmark itself got
+    significantly faster or slower, this threshold drops to a factor of 1.1.
     """
     is_proven = any(row.change.speed in (PerformanceVerdict.SLOWER, PerformanceVerdict.FASTER) for row in rows)
     before = DatabaseCallTotals.from_runs("before", (each.measured_phase for each in old if each.has_metrics))
@@ -450,10 +450,10 @@ def _advice_for_inconclusive(
     rows: Sequence[ComparisonRow],
     conditions: Sequence[RegressionThreshold],
 ) -> Iterator[str]:
-    """Yield advice on how many more runs would make an inconclusive comparison conclusive.
+    """Yield advice on how many more runs are needed to distinguish a real change from noise.
 
-    - With ``--fail-on`` conditions, advise enough runs to decide all of them.
-    - Without conditions, advise enough runs to decide at least one more metric.
+    With ``--fail-on`` conditions, the goal is a clear pass or fail for every condition. Otherwise, the goal is a clear
+    result for at least one of the inconclusive metrics.
     """
     if conditions:
         goals = [

@@ -163,8 +163,8 @@ def deduplicated_warnings(document: Document) -> tuple[str, ...]:
 def replace_document_fields(document: Document, **changes: Any) -> Document:
     """Return a copy of a report with changed fields.
 
-    Use this instead of ``dataclasses.replace``, to keep ``warnings`` in sync: that field must also list the report's
-    non-fatal ``problems``.
+    A report stores each non-fatal problem twice: as an object in ``problems``, and as text in ``warnings``. Unlike
+    ``dataclasses.replace``, this function keeps the two in sync.
     """
     changed = replace(document, **{"warnings": deduplicated_warnings(document), **changes})
     repeated = (str(problem) for problem in changed.headlines if not problem.exit_code)
@@ -189,6 +189,7 @@ def _sanitize_fields(document: Document) -> dict[str, Any]:
 
 
 def _sanitize_phase(phase: Summary) -> Summary:
+    """Return a copy of a phase's result without secrets or control characters in its error messages."""
     errors = tuple(
         replace(one, error=sanitize_for_output(one.error), example=sanitize_for_output(one.example))
         for one in phase.errors

@@ -93,10 +93,8 @@ def _reconstruct_phase_problems(phase: Summary, allowed: AllowedErrors) -> Itera
 def classify_errors_in_legacy_report(summary: Summary) -> Summary:
     """Flag the errors in an old report that were caused by bugs in the user's script.
 
-    Reports from before ycsbpy 0.7.0 lack this flag (``ErrorCount.is_mistake``). It is set in two cases:
-
-    - The report's failure messages quote the error as a script bug.
-    - The error is a Python exception that the script raised.
+    Reports from before ycsbpy 0.7.0 lack this flag (``ErrorCount.is_mistake``). All Python exceptions that the script
+    raised are flagged. A database error is flagged only if the report's failure messages blame it on the script.
     """
     quotes = [problem.text for problem in keep_only_script_errors(summary.problems)]
     errors = []

@@ -165,7 +165,7 @@ class SweepResult:
     def rows(self) -> tuple[SweepVariant, ...]:
         """The rows of the result table: one per tested configuration.
 
-        For independent reports that all have the same settings, such as nightly runs, there is a row per run.
+        If the result tracks a single configuration over time, as with nightly benchmarks, there is a row per run.
         """
         if not self.is_trend:
             return self.variants
@@ -198,8 +198,8 @@ class SweepResult:
     def to_csv(self) -> str:
         """Return the results as CSV text, with a row for each tested configuration.
 
-        For independent reports that all have the same settings, such as nightly runs, there is a row per run. Text that
-        a spreadsheet would evaluate is prefixed with an apostrophe.
+        If the result tracks a single configuration over time, there is a row per run. Text that a spreadsheet would
+        evaluate is prefixed with an apostrophe.
         """
         records, file = self._export_rows(runs=self.is_trend), io.StringIO()
         names = list(dict.fromkeys(name for record in records for name in record))
@@ -375,10 +375,10 @@ def build_overall_metrics_table(result: SweepResult, metrics: Sequence[str] = OV
 
 
 def replace_urls_with_server_names(result: SweepResult) -> SweepResult:
-    """Return a copy of ``result`` for display, with server names such as ``MariaDB 10.11`` instead of drivers and URLs.
+    """Return a copy of ``result`` in which each database is labelled with a readable name, such as ``MariaDB 10.11``.
 
-    This needs a known, unique name for every server. If a name is missing or duplicated, all servers are labelled with
-    a distinguishing part of their URL, such as the host.
+    If a name is unknown or not unique, every database is labelled with a distinguishing part of its URL instead, such
+    as the host.
     """
     pairs = {
         (variant.values.get("database", ""), point.subject.database)

@@ -19,8 +19,8 @@ __all__ = ["changed_statement_warnings", "dataset_mismatch_warnings", "workload_
 def workload_defining_parameters(document: Document) -> tuple[str, ...]:
     """Return the names of the script parameters that determine which test runs, or on how much data.
 
-    Runs are ranked against each other only if they agree in these parameters. Other parameters may differ, for example
-    to compare two implementations of the same work.
+    Runs with different values for these parameters did different work, so neither can be declared faster. Other
+    parameters may differ, for example to compare two implementations of the same work.
     """
     names = set(document.environment.get("load_parameters", ()))
     scenario = document.everything.get("workload", "").removeprefix("scenario ")

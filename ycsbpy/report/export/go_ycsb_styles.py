@@ -58,11 +58,10 @@ def build_stats_rows(
 ) -> list[OperationStatsRow]:
     """Return a row of latency statistics for each operation type and outcome, sorted by name.
 
-    - ``show``: whether a run with a target rate gets rows for service times, response times or both.
-    - ``batch_sizes``: the records per batch in a data load. Pass it to count the records written instead of the
-      batches.
+    A run with a target rate measures each latency twice: from sending, and from the scheduled start. ``show`` selects
+    either measurement or both.
 
-    Counts and rates include only the operations that were actually sent.
+    Only operations that were actually sent are counted. Pass ``batch_sizes`` to count records instead of batches.
     """
     shown: dict[str, LatencyStats] = {}
     for name, entry in series.items():

@@ -52,7 +52,8 @@ def render_capacity_curves(searches: Sequence[tuple[str, int, CapacitySearchResu
 def _render_capacity_chart(capacity: CapacitySearchResult) -> str:
     """Chart the latency at each tested rate. Empty if no operation succeeded.
 
-    Rates that missed an SLO are hollow dots. The SLO's limit is a line, and the capacity's interval is a band.
+    Rates that missed an SLO are hollow dots, and the SLO's limit is a line. A shaded band shows the confidence interval
+    of the highest sustainable rate.
     """
     objective = capacity.shown_objective
     points = [point for point in capacity.points if point.percentiles_ns.get(50.0)]

@@ -194,8 +194,8 @@ def _render_metric_vs_setting_charts(variants: Sequence[SweepVariant]) -> list[s
 def _latency_throughput_chart(groups: Mapping[str, Sequence[SweepVariant]]) -> str:
     """Chart p99 latency against throughput, with a point per tested configuration and a line per entry of ``groups``.
 
-    A run of ``ycsbpy capacity`` measures many rates. For such runs, each configuration's latest run is drawn as a whole
-    curve.
+    Results of ``ycsbpy capacity`` are drawn differently, because each run tests many rates. Each configuration then
+    gets its own line, with a point for every rate in its latest run.
     """
     variants = [variant for group in groups.values() for variant in group if variant.figures]
     searches = {each.name: point.capacity for each in variants for point in each.points if point.capacity}

@@ -82,8 +82,8 @@ class JournalFolder:
     def save_document(self, document: Document) -> None:
         """Overwrite the copy of the report that is kept for crash recovery. Raises ``RunError``.
 
-        While the run is in progress, its time series is saved in a separate file. Once the run has finished, that file
-        is ignored, so ``document`` must include the time series.
+        The report of a finished run must include its time series. A partial report need not, because it is completed
+        from a separate file during recovery.
         """
         write_document(document, str(self._folder / "document"))
 

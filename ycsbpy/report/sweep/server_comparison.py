@@ -122,10 +122,10 @@ def server_comparison_title(changes: Sequence[ServerComparison]) -> str:
 
 
 def summarize_server_comparisons(changes: Sequence[ServerComparison]) -> Iterator[str]:
-    """Yield a line per metric that counts in how many configurations the new server was slower or faster.
+    """Yield a one-line tally for each metric: how often the new server was slower, and how often faster.
 
-    For example: ``p95 of db2 (new) against db1 (old): 2 slower, 1 faster``. Metrics with only one comparison are
-    skipped.
+    For example, three tested configurations may give ``p95 of db2 (new) against db1 (old): 2 slower, 1 faster``.
+    Metrics with only one comparison are skipped.
     """
     for title, rows in _group_by_metric(changes).items():
         if len(rows) > 1:
@@ -146,7 +146,8 @@ def summarize_server_comparisons(changes: Sequence[ServerComparison]) -> Iterato
 def server_comparison_table(changes: Sequence[ServerComparison]) -> list[list[str]]:
     """Return a table of each metric's value on the old and the new server, with the change and a verdict.
 
-    The first row is the header. A metric with several rows gets a subheading.
+    The first row is the header. If several configurations were tested, each metric gets a subheading, followed by a row
+    per configuration.
     """
     names = differing_settings([row.new_server_results.values for row in changes])
     names = [name for name in changes[0].new_server_results.values if name in names]  # in the user's order

@@ -56,7 +56,7 @@ class SweepState:
     - ``identity``: the sweep's id, which is part of its tables' names.
     - ``checksums``: a checksum of each run's settings.
     - ``failures``: the error of each run that wrote no report.
-    - ``loads``: a counter that numbers the tables which the sweep loads.
+    - ``loads``: the number of tables created so far, used to give each new table a unique name.
     """
 
     identity: int
@@ -86,9 +86,9 @@ class SweepState:
         write_whole(str(folder / STATE_FILE), [text, "\n"], private=False)
 
     def table_name(self, table: SweepOwnedTable) -> str:
-        """Return the name of a table that ``ycsbpy sweep`` created, such as ``sweep_1a2b3c4d_2``.
+        """Build a table's name from the sweep's id and the table's number, as in ``sweep_1a2b3c4d_2``.
 
-        The state file stores two integers instead of the name, so that editing the file cannot cause a user's table to
-        be dropped.
+        The sweep later drops this table. The name is therefore never read from the state file, where it could be
+        changed to the name of a user's table.
         """
         return f"sweep_{self.identity:08x}_{table.number}"

@@ -56,8 +56,8 @@ class SweepRunResult:
     """A compact summary of one run's report, so that hundreds of runs fit into memory.
 
     - ``file``: the report's path.
-    - ``figures``: the metrics, such as ``rate`` and ``READ.p99``. Empty if the run failed, unless it only missed an
-      SLO.
+    - ``figures``: the metrics, such as ``rate`` and ``READ.p99``. Empty after any failure other than a missed SLO.
+    - ``settings``: the properties that can affect the results.
     - ``started_s``, ``target``: the run's Unix start time and its target rate.
     - ``subject``: the workload, database and client count, for titles.
     - ``capacity``: the result of a search for the maximum throughput, if the run was one.
@@ -231,8 +231,8 @@ def variant_name(values: Mapping[str, str]) -> str:
 def group_into_variants(points: Sequence[SweepRunResult]) -> tuple[SweepVariant, ...]:
     """Group the runs that have equal settings.
 
-    Runs are also grouped by the user's labels, such as ``before`` and ``after``. If any label occurs only once, labels
-    do not split groups, because they probably name single runs, such as nightly builds.
+    If every run label is used at least twice, as with three ``before`` and three ``after`` runs, the groups are also
+    split by label. Otherwise the labels probably just identify single runs, such as nightly builds.
     """
     points = sorted(points, key=lambda point: point.started_s)
     names = differing_settings([point.settings for point in points])
