@@ -1,14 +1,14 @@
 """A benchmark of file system metadata in a key-value store, modelled on JuiceFS.
 
+The load creates recordcount permanent files and as many temporary ones. A run creates, renames and unlinks only
+temporary files. The operation mix is only an example.
+
 - Keys start with the little-endian inode number. This scatters files over the key space, but keeps a directory's
   entries together.
 - Reads outside a transaction do not fetch a timestamp first.
-- To keep conflicts rare, each process serialises its changes to a directory, and updates the directory's modification
-  time at most every 100 ms.
-
-The load creates recordcount permanent files and as many temporary ones. Only temporary files are created, renamed and
-unlinked in a run. They are picked with a one-key scan, whereas JuiceFS is given their names. The operation mix is only
-an example.
+- To keep conflicts rare, each process changes a directory one operation at a time. The directory's modification time is
+  updated at most every 100 ms.
+- Choosing a file to rename or unlink costs an extra scan. JuiceFS needs none, because applications name the file.
 """
 
 import asyncio

@@ -11,7 +11,7 @@ Differences from the TPC-C specification:
 - Transactions are chosen at random by weight, and use the server's default isolation. Deliveries are not queued.
 - The constants of the random function NURand are fixed, as is the assignment of loaded orders to customers.
 - The server enforces no foreign keys.
-- Consistency condition 11 expects a fixed number of delivered orders. Here, it also allows for later deliveries.
+- The check of the number of delivered orders (TPC-C's consistency condition 11) allows for deliveries after the load.
 """
 # ruff: noqa: S608, DTZ005  only constants are pasted into statements, and the tables have local times
 
