@@ -176,7 +176,8 @@ cdef class DatabaseChannel:
     cdef set_deadline(self, int64_t sent_ns, int64_t timeout_ns):
         """Set the time at which the oldest pending request times out.
 
-        To save work, an event loop timer that fires before this deadline is kept; it then reschedules itself.
+        Restarting a timer for every request would be slow. So a running timer is restarted only if it would fire too
+        late.
         """
         self.deadline_ns = sent_ns + timeout_ns
         self.timeout_ns = timeout_ns

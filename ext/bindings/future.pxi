@@ -1,4 +1,6 @@
 # The base class of awaitable native calls. Part of calls.pyx and channels.pyx.
+#
+# Each subclass must register the C function that implements `await`, with `set_send_slot(subclass, poll_future)`.
 
 from cpython.contextvars cimport PyContext_Enter, PyContext_Exit
 from cpython.object cimport PyObject, PyTypeObject
@@ -12,8 +14,7 @@ import asyncio as _asyncio
 cdef class _Future:
     """A future that resumes its waiting task immediately, without another event loop iteration.
 
-    It can also be passed to ``asyncio.create_task`` and ``gather``. Each subclass must register the C function that
-    implements ``await``, with ``set_send_slot(subclass, poll_future)``.
+    It can be awaited, or passed to ``asyncio.create_task`` and ``gather``.
     """
 
     cdef public object _asyncio_future_blocking
@@ -60,7 +61,7 @@ cdef class _Future:
     cpdef _set_native_done_callback(self, callback, context):
         """Register the callback to run when this future completes.
 
-        `FastCoroutineWrapper` tests for this method to distinguish native futures from other awaitables.
+        The presence of this method also distinguishes ycsbpy's futures from other awaitables.
         """
         if self.callback is not None:
             raise RuntimeError("the call is being awaited already")
@@ -88,8 +89,8 @@ cdef class _Future:
     cdef resume_task(self, done_future):
         """Immediately resume the task that awaits this future.
 
-        For ``done_future``, pass any ``asyncio.Future`` that has succeeded. It does not affect the result of the
-        ``await``. It only saves time, because asyncio wakes a task faster with its own type of future.
+        ``done_future`` is a dummy argument for the task's wake-up callback. It is a completed ``asyncio.Future``, the
+        type that asyncio handles fastest.
         """
         callback, self.callback = self.callback, None
         if callback is None:

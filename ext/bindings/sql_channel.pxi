@@ -220,9 +220,10 @@ cdef class SqlChannel(DatabaseChannel):
             self.send_output()
 
     cdef continue_parameter_type_lookup(self, response):
-        """Continue looking up the current statement's parameter types, given the previous lookup's `response`.
+        """Send the next of the queries that determine the SQL types of a statement's parameters.
 
-        Once all types are known, send the statement itself.
+        `response` is the result of the preceding query, or None at the start. Once all types are known, send the
+        statement itself.
         """
         cdef StatementCodec* codec = self.codec.get()
         cdef size_t position

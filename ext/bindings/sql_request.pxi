@@ -214,10 +214,10 @@ cdef class SqlRequest(_Future):
         return is_complete
 
     cdef bint try_adapt_sql_to_column_types(self) except -1:
-        """Rewrite this request's MySQL statement to suit the types of its columns.
+        """Rewrite a MySQL statement to suit the types of the table columns that it uses.
 
-        For example, a datetime parameter needs a time zone conversion only for some column types. Return False if the
-        column types have not been fetched from the server yet.
+        For example, the column's type decides whether the SQL must convert a datetime to another time zone. Return
+        False if the column types have not been fetched yet.
         """
         if self.origin.rewriter.needs_column_types:
             return False

@@ -13,8 +13,8 @@ from typing import Self, final
 class TikvCallSender:
     """Passes key-value calls from an asyncio event loop to the C++ TiKV client, ``TikvLoadGenerator``.
 
-    Failed calls raise the exceptions of the module given as ``contract`` (``ycsbpy.drivers.access``). A transaction
-    fails if it lasts longer than ``timeout_ns``.
+    - ``contract``: the module ``ycsbpy.drivers.access``, which defines the exceptions to raise.
+    - ``timeout_ns``: the maximum duration of a transaction.
     """
 
     def __new__(cls, loop: AbstractEventLoop, contract: ModuleType, timeout_ns: int) -> Self: ...

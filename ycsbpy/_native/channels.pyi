@@ -11,7 +11,11 @@ from ycsbpy._native.engine import NativeSocket
 from ycsbpy.drivers.access import Transaction
 
 class StatementCounter:
-    """Execution counts and latencies of one SQL statement or Redis command."""
+    """Execution counts and latencies of one SQL statement or Redis command.
+
+    ``sum_ns`` and ``max_ns`` are the total and the highest latency. ``keys_absent`` counts the requested keys that did
+    not exist.
+    """
 
     count: int
     failed: int
@@ -66,16 +70,15 @@ class SqlStatement:
     """A parsed SQL statement that can be executed with different values.
 
     - ``id``: identifies the prepared statement on each connection. 0 means that it must never be prepared.
-    - ``parameter_order``: which of the caller's values to send for each parameter. For example, (1, 0) swaps two
-      values.
+    - ``parameter_order``: the order in which to send the caller's values. For example, (1, 0) swaps two values.
     - ``returns_modified_rows``: whether the statement returns the rows that it changed (``RETURNING``).
     - ``plain_value``: converts a value that the native code cannot encode, or raises ``TypeError``.
-    - ``rewriter``: a ``StatementRewriter``, if some values, such as lists, require a different SQL text.
+    - ``rewriter``: adapts the SQL text to special values, such as lists.
 
     Only for PostgreSQL:
 
     - ``parameter_types``: the placeholders' SQL types, which are fetched from the server once.
-    - ``origins``: for each parameter, the index of its type among those types.
+    - ``origins``: each parameter's index in ``parameter_types``.
     - ``is_uncached``: whether the server should not keep the prepared statement.
     """
 
@@ -125,8 +128,8 @@ class SqlChannel(DatabaseChannel):
     has_committed: bool
     """Whether a statement may have committed a change since the current session took this connection."""
     has_prepared_statements: bool
-    """Whether statements were already prepared on this connection, so that later phases need not prepare them again.
-    Set by the caller of ``prepare``."""
+    """Whether the benchmark's SQL statements have been prepared on this connection. Python sets this flag, so that they
+    are prepared only once."""
 
     def __init__(
         self,
@@ -195,12 +198,12 @@ class SqlSender:
 class SqlTransactionBase(SqlSender):
     """Sends the SQL statements of one transaction.
 
-    The transaction borrows the connection of ``outer``, the session that began it. The Python subclass,
-    ``SqlTransaction``, must provide two methods:
+    The transaction borrows the connection of ``outer``, the session that began it. The Python subclass must provide two
+    methods:
 
     - ``_sql_to_begin_transaction()`` supplies the SQL to send instead of a plain ``BEGIN``, for example to set an
       isolation level. It may raise.
-    - ``_commit_without_statements()`` is called on commit if the transaction is empty or has already ended.
+    - ``_commit_without_statements()`` handles a commit when no SQL transaction is open.
     """
 
     isolation: str
@@ -237,7 +240,7 @@ class BufferedInsert:
     prerequisite_tables: frozenset[str] | None
     """The table of this ``INSERT``, and the tables that its foreign keys reference.
 
-    A bulk load reorders inserts. It uses this set to avoid sending a record's child row before its parent row.
+    A bulk load uses this set to reorder inserts without violating foreign keys.
     """
     has_table_info: bool
     """Whether the table's definition was fetched from the server. The native code buffers no rows until then."""
@@ -267,7 +270,7 @@ class InsertBuffer:
     def try_add(self, text: str, values: tuple[object, ...]) -> int | None:
         """Buffer the row of an ``INSERT`` for bulk loading, and return its size in bytes.
 
-        Return ``None`` if the statement is not registered for buffering, a value needs conversion in Python, or the
+        Return ``None`` if the statement is not known to support bulk loading, a value has an unsupported type, or the
         buffer is full.
         """
 
@@ -331,8 +334,9 @@ class RedisRequest:
 class RedisChannel(DatabaseChannel):
     """A Redis connection that pipelines all commands of one event loop iteration in one write.
 
-    ``seconds`` is the timeout of a request, and ``max_bytes`` limits the size of its replies. ``errors`` creates the
-    exceptions; see ``databases/redis/channels.py``.
+    - ``seconds``: the timeout of a request.
+    - ``max_bytes``: the size limit for a request's replies.
+    - ``errors``: a factory for the exceptions to raise; see ``databases/redis/channels.py``.
     """
 
     def __init__(

@@ -37,8 +37,7 @@ class OperationQueue:
         - ``limits``: which keys, record sizes and operations the database supports.
         - ``blind_updates``: whether an update writes its record without reading it first.
         - ``keeps_key_order``: whether operations on the same key must run in the order of the queue.
-        - ``has_ttls``: whether inserted records expire. ``Operation`` has no TTL field, so its ``key_number`` then
-          carries the seconds.
+        - ``has_ttls``: whether to interpret each insert's ``key_number`` field as a TTL in seconds.
         - ``due_ns``: returns an operation's scheduled start, given its number. ``None`` uses the engine's schedule.
         """
 
@@ -91,36 +90,34 @@ class OperationQueue:
         """Return how many operations were delayed by an earlier operation on the same key."""
 
 class LoadGeneratorBase:
-    """The base class of the native engines, which run one phase of a workload.
+    """The base class of the C++ load generators, which run one phase of a workload.
 
     Times are nanoseconds of ``time.monotonic_ns()``. The methods about TiKV stores return empty results for other
-    databases. The constructor of each subclass accepts the following keyword arguments.
+    databases. Each subclass accepts the following keyword arguments.
 
     What to run:
 
     - ``threads``, ``clients``: the numbers of engine threads and of simulated clients.
     - ``domain``: the phase, which is ``PHASE_LOAD``, ``PHASE_RUN`` or ``PHASE_WARMUP``.
-    - ``operations_added``: the number of operations, or of rows if they are batched. ``None`` means unlimited.
-    - ``batch_size``: the rows per batch; the last batch may have fewer. A batch is measured as one operation, and all
-      its rows get the operation type of the first.
+    - ``count``: the number of operations, or of rows if they are batched. ``None`` means unlimited.
+    - ``batch_size``: the maximum rows per batch. A batch has one operation type, and is measured as one operation.
     - ``shard``: (index, count) if several engines share the phase. The other arguments describe the whole phase.
 
     Timing and retries:
 
     - ``schedule``: when operations are due. ``None`` means as fast as possible.
-    - ``catch_up``: the policy for operations more than ``LATE_THRESHOLD_NS`` late, such as ``BACKLOG_POLICY_DROP``.
+    - ``catch_up``: what to do with late operations, such as ``BACKLOG_POLICY_DROP``.
     - ``timeout_ns``: the timeout of an operation.
     - ``backoff_ns``: the delay before each retry; the last delay repeats. An empty list disables retries.
-    - ``transient_from_start``: the errors to retry before a thread's first successful operation.
-    - ``transient``: the errors to retry after that. See ``ycsbpy.drivers.transient_errors``.
+    - ``transient``: the names of the errors to retry; see ``ycsbpy.drivers.transient_errors``.
+    - ``transient_from_start``: replaces ``transient`` until a thread's first operation has succeeded.
 
     Measurement:
 
-    - ``recorded_as``: for each operation type, the index of its histograms in the ``LatencyRecorder``.
+    - ``recorded_as``: for each operation type, the index of its latency histograms.
     - ``absent_as``: the histogram index for unbatched reads that deliberately request a nonexistent key.
     - ``samples``: a queue that receives each operation's timing. Threads wait while it is full.
-    - ``logs_read_modify_write_steps``: whether ``samples`` also receives the read and the update inside a
-      read-modify-write.
+    - ``samples_inner``: whether that queue also receives the two steps of each read-modify-write.
     """
 
     def connect(self, until_ns: int) -> None:
@@ -185,12 +182,10 @@ class TikvLoadGenerator(LoadGeneratorBase):
 
     - ``threads``: the maximum number of threads.
     - ``clients``: the total number of simulated clients.
-    - ``clients_per_store``: the minimum number of clients per thread and store. Fewer threads are used if necessary:
-      with the value 8 and 3 stores, 48 clients get at most 2 threads.
+    - ``clients_per_store``: caps the number of threads, so that each thread has at least this many clients per store.
     - ``connections``: the total number of connections to each store. Each thread gets at least one.
     - ``batch_limit``: the maximum number of commands in one gRPC message.
-    - ``tls``: the PEM contents of (CA, client certificate, key). An empty CA disables TLS. The client certificate is
-      optional.
+    - ``tls``: the PEM contents of (CA, optional client certificate, key). An empty CA disables TLS.
 
     Requests:
 
@@ -206,11 +201,11 @@ class TikvLoadGenerator(LoadGeneratorBase):
     With ``transactions``, each operation or batch is one transaction. The caller must call ``set_pd_leader`` and poll
     ``take_lock_resolver_request``.
 
-    If ``source`` is a ``TikvCallSender``, the clients run in Python, and one thread serves their calls until ``stop``.
-    Leave the key range empty, because their keys already include the table's prefix.
+    To use this class as a plain TiKV client, pass a ``TikvCallSender`` as ``source`` and no key range. One thread then
+    executes Python's requests until it is stopped.
 
     Raises ``ValueError`` if ``batch_size`` is more than 1 and the workload has scans. Raises ``RuntimeError`` if a
-    certificate is invalid, or if TLS is needed and ``HAS_TLS`` is false.
+    certificate is invalid, or if this build lacks the required TLS support.
     """
 
     def __init__(
@@ -271,17 +266,17 @@ class TikvLoadGenerator(LoadGeneratorBase):
     def take_lock_resolver_request(
         self, wait_ns: int
     ) -> tuple[tuple[int, int, int, int], int, bytes, bool, bytes, list[bytes], int] | None:
-        """Wait for the engine's next request to the Python lock resolver.
+        """Wait for the engine's next request to resolve a lock or to look up a transaction's commit status.
 
-        Returns ``None`` if no request arrives within ``wait_ns``, or if the phase has ended. Otherwise returns (ticket,
-        start_ts, lock, is_write, primary, keys, deadline_ns). Pass the ticket to ``deliver_lock_resolution`` with the
-        result. ``start_ts`` identifies the requesting transaction, and the deadline is in ``time.monotonic_ns()``.
-        There are two kinds of request:
+        Returns ``None`` after ``wait_ns``, or if the phase has ended. Otherwise returns a tuple of:
 
-        - Resolve a lock that blocks the transaction. ``lock`` is the encoded ``LockInfo``, and ``is_write`` is whether
-          a write is blocked.
-        - Find out whether the transaction has committed. ``lock`` is empty, ``primary`` is the transaction's primary
-          key, and ``keys`` are all its written keys.
+        - the request's id, to pass to ``deliver_lock_resolution`` with the result;
+        - the transaction's start timestamp;
+        - the encoded ``LockInfo`` of the blocking lock, or empty bytes for a status lookup;
+        - whether the lock blocks a write;
+        - for a status lookup, the transaction's primary key;
+        - for a status lookup, all keys that the transaction wrote;
+        - the deadline, in ``time.monotonic_ns()``.
         """
 
     def deliver_lock_resolution(
@@ -295,12 +290,11 @@ class TikvLoadGenerator(LoadGeneratorBase):
     ) -> None:
         """Send the lock resolver's result to the engine, so that the waiting transaction can continue.
 
-        ``lock_ticket`` identifies the request, and comes from ``take_lock_resolver_request``. There are three cases:
-
-        - A blocking lock was examined: pass its ``LockState`` as ``state``. If the lock is still held, ``pause_ns``
-          limits the wait before the next attempt.
-        - An unknown commit outcome was determined: pass ``state=0`` and ``commit_ts``, which is 0 for a rollback.
-        - The resolver failed: pass ``state=None``, and the error message as ``problem``.
+        - ``lock_ticket``: the request's id, from ``take_lock_resolver_request``.
+        - ``state``: the blocking lock's ``LockState``. Pass 0 if no lock was involved, or ``None`` on failure.
+        - ``pause_ns``: the maximum wait before a retry, if the lock is still held.
+        - ``commit_ts``: the result of a commit status lookup; 0 means rolled back.
+        - ``problem``: the error message on failure.
         """
 
     def lost_stores(self) -> list[tuple[int, str, int, int]]:
@@ -364,7 +358,7 @@ class DatabaseLoadGenerator(LoadGeneratorBase):
     """The C++ load generator for databases other than TiKV. It runs one load, warm-up or run.
 
     - ``codec``: the name of the wire protocol's implementation in ``ext/servers/worker/codecs.cpp``.
-    - ``reply``: a Python function that the C++ threads call for database-specific details, such as SQL texts.
+    - ``reply``: a callback that supplies database-specific details on demand, such as the text of an SQL statement.
     - ``max_message_bytes``: the size limit of a message. A larger message closes its connection.
     """
 
@@ -389,10 +383,8 @@ class DatabaseLoadGenerator(LoadGeneratorBase):
     def take_interrupted_connections(self) -> list[tuple[int, int]]:
         """Return the connections that the engine abandoned mid-request, so that the caller can cancel those requests.
 
-        This happens, for example, at a forced stop. Each item is (``slot_id`` as passed to ``add_connection``, the
-        socket's file descriptor or -1). The caller must close the socket.
-
-        A connection appears here before it appears in ``take_lost_connections``.
+        This happens, for example, at a forced stop. Each item is (connection id, socket descriptor or -1). The caller
+        must close the socket. The engine afterwards also reports these connections as lost.
         """
 
     def set_connect_error(self, pool: int, problem: str) -> None:

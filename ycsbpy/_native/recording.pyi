@@ -116,10 +116,14 @@ class SampleQueue:
     def __init__(self, names: Sequence[Sequence[tuple[str, str, bool]]], *, wide: bool, totals: bool) -> None:
         """Create a queue that formats each operation's latency as a CSV line.
 
-        - ``names``: the labels, indexed by operation type and then by outcome. Each is (operation name, outcome name,
-          whether it counts towards the total). An empty operation name suppresses the line.
         - ``wide``: adds columns for the response time and the outcome.
-        - ``totals``: adds a second line labelled ``TOTAL``, like go-ycsb, for operations that count towards the total.
+        - ``totals``: repeats lines with the label ``TOTAL``, like go-ycsb.
+
+        ``names[operation_type][outcome]`` describes a line as a tuple of:
+
+        - the operation's label, such as ``READ``, or an empty string to omit the line;
+        - the outcome's label;
+        - whether to repeat the line as ``TOTAL``.
         """
 
     def configure_timestamps(self, offset_ns: int, *, paced: bool) -> None:

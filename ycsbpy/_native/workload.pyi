@@ -1,10 +1,13 @@
-"""Compiled code that generates a benchmark's operations, schedules them, and checks that no write was lost.
+"""The performance-critical parts of a workload, compiled from C++ (``ext/common``) and Cython.
 
-The C++ sources are in ``ext/common``: ``generators``, ``pacing`` and ``integrity``. The module also has the
-performance-critical base classes of the asyncio clients, whose Python subclasses handle the uncommon cases.
+The module provides:
 
-This module does no network I/O. Objects are not thread-safe, so each thread must `clone()` the operation generator. The
-clones share the state of inserts and deletes.
+- the generation and scheduling of operations;
+- checks for lost or corrupted writes;
+- base classes for the asyncio clients.
+
+It does no network I/O. Objects are not thread-safe, so each thread must clone the operation generator. The clones share
+the state of inserts and deletes.
 """
 
 import builtins
@@ -96,15 +99,13 @@ class OperationSource:
         """Create a generator of YCSB operations. Most arguments are the workload properties of the same names.
 
         - `proportions`: the frequency of each operation type, in the order of `OpKind`.
-        - `fieldlengthhistogram`: the bucket counts if field lengths follow a histogram; otherwise empty.
-        - `insertorder`: also accepts ``hashed-big-endian``, which is go-ycsb's ``hashed``.
-        - `firstinsert`: the first record that the run inserts. A value below `recordcount` means `recordcount`.
-        - `gaps`: sorted ranges of missing records, from `insertstart` on. They are never accessed, and do not count in
-          `insertcount`.
+        - `fieldlengthhistogram`: the bucket counts of the field length histogram, if one is used.
+        - `insertorder`: ``ordered``, ``hashed`` (as in Java YCSB) or ``hashed-big-endian`` (as in go-ycsb).
+        - `firstinsert`: the number of the first record to insert. It is raised to at least `recordcount`.
+        - `gaps`: sorted ranges of record numbers to skip, none below `insertstart`. `insertcount` excludes them.
         - `shard`, `shards`: this process's index, and the number of processes. Each process inserts different keys.
         - `go_ycsb_values`: whether `dataintegrity` uses go-ycsb's values instead of Java YCSB's.
-        - `numbers`: the other numeric and boolean properties, such as `recordcount`. All are required; see
-          `workload_spec.hpp`.
+        - `numbers`: all other numeric and boolean properties, such as `recordcount`; see `workload_spec.hpp`.
         """
 
     def clone(self) -> OperationSource: ...
@@ -114,8 +115,8 @@ class OperationSource:
     def draw(self, phase_kind: int, operation_number: int) -> Operation:
         """Generate the operation with the given sequence number in the load, the run or the warm-up.
 
-        The result is reproducible, except that inserts and deletes after the load get a new key on each call. Raises
-        ``ValueError`` if `phase_kind` is invalid.
+        The random choices depend only on the seed and the arguments. In a run or warm-up, an insert takes the next
+        unused key, and a delete takes the oldest key. Raises ``ValueError`` if `phase_kind` is invalid.
         """
 
     def generate_of_type(self, kind: int, phase_kind: int, operation_number: int) -> Operation:
@@ -217,8 +218,8 @@ class OperationSource:
 class OperationRngFactory:
     """Creates the random generator (`Draw`) for each operation in a phase of a scenario.
 
-    `weights` are the relative frequencies with which the scenario's functions are chosen to run. Raises ``ValueError``
-    if one is negative or all are 0.
+    Each generator first chooses which of the scenario's functions to run, with probabilities proportional to `weights`.
+    Raises ``ValueError`` if a weight is negative or all are 0.
     """
 
     def __new__(cls, seed: int, phase_kind: int, weights: Iterable[float] = (1,)) -> OperationRngFactory: ...
@@ -392,8 +393,8 @@ class IntegrityChecker:
     def findings(self) -> list[tuple[bytes, int, int, str, str]]:
         """Return the records that are wrong or could not be verified exactly.
 
-        Each is (key, Region id, store id, expected, found). The last two describe the mismatch. They are empty if the
-        check was inconclusive because several writes, such as concurrent ones, could each have been the last.
+        Each is (key, Region id, store id, expected, found). The last two describe the mismatch. Both are empty if
+        several values would be valid, for example after concurrent writes.
         """
 
 @final
@@ -525,8 +526,8 @@ class CallCounters:
     statements: Mapping[str, Any]
     """The ``StatementCounter`` of each statement or command, by its text."""
     stats_by_kv_method: Final[dict[str, Any]]
-    """The counters of each key-value method: ``max_operations``, ``failed``, ``sum_ns``, ``max_ns`` and ``places``
-    (call sites)."""
+    """The counters of each key-value method: ``count``, ``failed``, ``sum_ns``, ``max_ns`` and ``places`` (call
+    sites)."""
     def count_retried_statement(self, backoff_ns: int) -> None: ...
 
 @final
@@ -540,10 +541,10 @@ class ScenarioFunctionCaller:
 
     - ``db_type``: the class of the database handle.
     - ``mode``: transaction options, such as the isolation level, or ``None`` for no transaction.
-    - ``client``: a ``ContextVar`` that exposes the current database handle.
-    - ``done``: the result to return on success.
+    - ``client``: a context variable through which other code can find the handle during the call.
+    - ``done``: the constant to return whenever the function succeeds.
 
-    If the function raises, the subclass's ``_result_of_error`` converts the exception to a result.
+    A subclass must define ``_result_of_error``, which converts the function's exceptions to results.
     """
 
     call_counters: Final[CallCounters]
@@ -626,8 +627,8 @@ class DbHandleBase:
     def _wrap_with_error_tracking(self, calls: Awaitable[_Item], writes: int) -> Coroutine[Any, Any, _Item]:
         """Wrap a coroutine, so that the operation reports an error if the coroutine fails or is never awaited.
 
-        The wrapper records no statistics, because the coroutine's database calls record their own. ``writes`` is the
-        number of writes attempted; after an error, it shows whether data may have changed.
+        The wrapper records no statistics, because the coroutine's database calls record their own. Pass the number of
+        writes that the coroutine attempts as ``writes``, so that a failure is known to have possibly changed data.
         """
 
     async def _run_transaction(

@@ -100,10 +100,8 @@ class BasicAcknowledgedCounter {
         return (word / kWords) % 2 == 0;
     }
 
-    /// Whether the bitmap of completed inserts currently has space for the 64-bit word with this index.
-    ///
-    /// The bitmap has one bit per insert. It is a ring buffer of `kWords` words, which starts at the first unfinished
-    /// insert.
+    /// Whether the ring buffer of completed inserts currently covers the 64 inserts starting at number `word * 64`. It
+    /// does not if they are too far ahead of the oldest unfinished insert.
     [[nodiscard]] bool fits_in_completion_bitmap(std::uint64_t word) const noexcept {
         return word < _prefix.load() / 64 + kWords;
     }
@@ -117,8 +115,8 @@ class BasicAcknowledgedCounter {
         }
     }
 
-    /// Count how many inserts in a row have completed after the first `completed_prefix_length` inserts. Reads only one
-    /// word of the bitmap, so counting stops at the next multiple of 64.
+    /// Count the consecutive completed inserts, starting at the given insert number. Inserts are tracked in groups of
+    /// 64, and counting stops at the end of the group.
     [[nodiscard]] std::uint64_t count_consecutive_completions(std::uint64_t completed_prefix_length) const noexcept {
         const std::uint64_t word = completed_prefix_length / 64;
         const std::uint64_t bits = _ring[word % kWords].load();

@@ -70,8 +70,7 @@ class PerOperationRng {
         _rng.skip(values::uint64_count_for_bytes(length));
     }
 
-    /// Fill `out` with random letters and digits. One 64-bit random number yields eight characters: the first base-62
-    /// digits of number / 2^64.
+    /// Fill `out` with random letters and digits. Uses one 64-bit random number for every eight characters.
     void fill_text(char* out, std::size_t length) noexcept {
         static constexpr char kCharacters[] = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
         static constexpr std::uint64_t kBase = sizeof kCharacters - 1;

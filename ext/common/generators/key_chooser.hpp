@@ -33,8 +33,8 @@ class KeyChooser {
 
     /// Choose the record that operation `number` accesses, and return the record's index in insertion order.
     ///
-    /// Records whose insert failed are avoided by sampling again, up to `kMaxAttempts` times. The last resort is a
-    /// random record from the initial load, unless all of those were deleted.
+    /// If the chosen record's insert failed, choose again, up to `kMaxAttempts` times. Then fall back to a random
+    /// preloaded record. If all preloaded records were deleted, return the missing record anyway.
     [[nodiscard]] std::uint64_t choose_record_index(SplitMix64& rng, std::uint64_t number, ExistingRecords& keys) {
         const ExistingRecords::Range live = keys.range();
         if (live.size() == 0) {
@@ -124,10 +124,10 @@ class KeyChooser {
         });
     }
 
-    /// The number of records among which the Zipf distribution's hot keys are placed.
+    /// The number of records over which the Zipf distribution's hot keys are scattered.
     ///
-    /// With YCSB's default skew, this includes records that the run has yet to insert. A custom skew uses only
-    /// existing, preloaded records, because it may send most requests to a single one.
+    /// With YCSB's default skew, this includes records that will be inserted later. With a custom skew, it includes
+    /// only preloaded records. A high skew sends most requests to one record, so that record must exist from the start.
     [[nodiscard]] std::uint64_t key_permutation_size() const noexcept {
         return _exact_zipf.exponent() == kYcsbZipfExponent ? _slots.key_count()
                                                            : std::max<std::uint64_t>(1, _loaded_count);

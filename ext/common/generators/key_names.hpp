@@ -98,8 +98,8 @@ class DecimalDigits {
     }
 
   private:
-    /// Shift the 128-bit value `next:first` right by `lead` bits, and return the low 64 bits. Used to drop a formatted
-    /// number's leading zeros. Shifting is faster than storing both words and reloading them at an offset.
+    /// Shift a 128-bit value right by `lead` bits, and return the low 64 bits. `first` is the value's low half, and
+    /// `next` its high half. This drops a formatted number's leading zeros without a slow memory access.
     [[nodiscard]] static constexpr std::uint64_t funnel_shift_right(std::uint64_t first, std::uint64_t next,
                                                                     unsigned lead) noexcept {
         return (first >> lead) | ((next << 1) << (63 - lead));

@@ -82,7 +82,7 @@ class ExistingRecords {
 
     /// Choose the oldest existing record for a delete operation, mark it as deleted, and return its number.
     ///
-    /// If all records are already deleted, nothing is marked, and the result is a record that does not exist yet.
+    /// If no records are left, change nothing and return the number of a nonexistent record.
     [[nodiscard]] std::uint64_t take_record_to_delete() {
         std::uint64_t front = _front.load(std::memory_order_acquire);
         while (front < readable_range_end()) {

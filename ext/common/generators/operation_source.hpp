@@ -57,8 +57,8 @@ class OperationSource {
           _names(spec.keyprefix, spec.zeropadding, spec.key_order),
           _suffixes(spec) {}
 
-    /// Create an instance for a workload written in Python. Python generates the operations, so the engine uses this
-    /// instance only to copy their keys and values into requests.
+    /// Create an `OperationSource` that only encodes keys and values. It is used when a Python workload generates the
+    /// operations.
     [[nodiscard]] static OperationSource for_python_workload(
         std::vector<std::string> fields, bool blind_updates,
         std::shared_ptr<const PythonWorkloadInfo> python_workload_info) {
@@ -72,16 +72,18 @@ class OperationSource {
         return source;
     }
 
-    /// The fields and request types that a workload written in Python uses; null for the C++ workload.
+    /// The field names and example operations of a workload written in Python; null for the built-in YCSB workload.
     [[nodiscard]] const PythonWorkloadInfo* python_workload_info() const noexcept { return _external_info.get(); }
 
-    /// The name of each field by its number. Operations from Python may use more fields than are configured.
+    /// The names of a record's fields, indexed by field number. Includes any extra fields that a custom workload uses.
     [[nodiscard]] const std::vector<std::string>& field_names() const noexcept {
         return _external_info == nullptr ? _spec->fieldnames : _external_info->field_names;
     }
 
-    /// Generate operation `number` of a phase into `op`. Outside of a load, each insert or delete takes its key from a
-    /// counter that all threads share.
+    /// Generate operation `number` of a phase, and store it in `op`.
+    ///
+    /// In a run or warm-up, this updates state that all threads share: an insert claims the next unused key, and a
+    /// delete claims the oldest key.
     void generate(PhaseKind phase_kind, std::uint64_t number, Operation& op) {
         op.number = number;
         op.values.clear();
@@ -126,8 +128,10 @@ class OperationSource {
                               : std::string_view(buffer_space, write_key(op.record, buffer_space));
     }
 
-    /// Write a field's value (exactly `plan.length` bytes) and return its end. The key is used only with
-    /// `dataintegrity`. Always inlined, because a call for each field would add 4 % to the instructions of a load.
+    /// Write a field's value (`plan.length` bytes) to `out`, and return a pointer past it. With `dataintegrity`, the
+    /// value is derived from the record's `key`.
+    ///
+    /// Always inlined, because a call for each field would add 4 % to the instructions of a load.
     [[gnu::always_inline]] char* write_value(const Operation& op, const FieldValueSpec& plan, std::string_view key,
                                              char* out) const noexcept {
         if (op.is_external) {
@@ -166,8 +170,10 @@ class OperationSource {
         return out;
     }
 
-    /// Report whether an insert succeeded. A load uses this to track its progress. A run uses it to decide when later
-    /// operations may choose the new key.
+    /// Record whether an insert succeeded.
+    ///
+    /// During the initial data load, this tracks progress. During the benchmark, it lets later operations use the new
+    /// key.
     void report_insert_result(PhaseKind phase_kind, const Operation& op, bool ok) {
         if (phase_kind == PhaseKind::load) {
             _loaded->acknowledge(op.number, ok);

@@ -39,8 +39,8 @@ class ZipfianKeySpace {
 
     /// Map a Zipfian sample to the index of a record that has not been deleted.
     ///
-    /// Normally the sample is the index. Records below `oldest_record` are deleted, so a lower sample wraps around to a
-    /// newer record: with 100 possible samples, deleted record 3 is replaced by record 103.
+    /// Normally the sample is the index. If that record was deleted (it is below `oldest_record`), the size of the
+    /// sampled range is added until the index is past the deleted records.
     [[nodiscard]] std::uint64_t sample_to_record_index(std::uint64_t oldest_record,
                                                        std::uint64_t sample) const noexcept {
         if (sample >= oldest_record) [[likely]] {
@@ -60,9 +60,10 @@ class ZipfianKeySpace {
         return spec.requestdistribution == RequestDistribution::zipfian ? 1 : 0;
     }
 
-    /// The number of keys to reserve for future inserts, so that inserts do not change which records are hot.
+    /// The number of keys to add to the Zipfian range for future inserts.
     ///
-    /// As in YCSB, this is twice the expected number of inserts. The limit is nine reserved keys per loaded record.
+    /// Growing the range during a run would change which records are hot, so space is reserved in advance. As in YCSB,
+    /// the reserve is twice the expected inserts. It is capped at nine keys per loaded record.
     [[nodiscard]] static std::uint64_t key_count_reserved_for_inserts(const WorkloadSpec& spec) noexcept {
         const double proportion = spec.proportions[static_cast<std::size_t>(OpKind::insert)];
         const double expected = static_cast<double>(spec.operationcount) * proportion * 2;

@@ -111,10 +111,10 @@ class Reader {
   private:
     static constexpr std::size_t kFastPathHeaderBytes = 5;
     static constexpr std::size_t kFastPathLengthLimit = 8192;
-    /// The bit mask for recognising a simple field header, which can be decoded on the fast path.
+    /// The bit mask for testing whether an encoded field can be decoded on the fast path.
     ///
-    /// The test is `(header & kFastPathMask) == kFastPathPattern`, on the first four bytes in little-endian order. A
-    /// simple header has valid type tags, a one-byte column number, and no negative column or length.
+    /// It applies to the field's first four bytes, read as little-endian. The result equals `kFastPathPattern` if the
+    /// field's header is well-formed and its column number is from 0 to 63.
     static constexpr std::uint32_t kFastPathMask = 0x01FF81FF;
     static constexpr std::uint32_t kFastPathPattern = kVarintFlag | std::uint32_t{kBytesFlag} << 16;
 

@@ -36,7 +36,7 @@ class ShardInsertNumbering {
           _inserts(OperationMix(spec.proportions).probability_interval_of(OpKind::insert)),
           _run(spec.seed, PhaseKind::run) {}
 
-    /// Convert a shard-local insert number to the global number across all shards.
+    /// Convert an insert's index within this process to its index among the inserts of all processes.
     [[nodiscard]] std::uint64_t to_global_insert_number(std::uint64_t local) {
         if (_shards == 1) [[likely]] {
             return local;
@@ -49,10 +49,10 @@ class ShardInsertNumbering {
         return block.global_number + (local - block.local);
     }
 
-    /// Return how many consecutive records this process inserts, starting with its `local`-th insert.
+    /// Return how many records with consecutive numbers this process inserts, starting at its insert with index
+    /// `local`. For example, the result is 2 for the records 7, 8, 12.
     ///
-    /// Processes take turns at ranges of records. If this one gets records 7, 8 and then 12, the result is 2. The
-    /// caller must first call `to_global_insert_number(local)`, which assigns the range.
+    /// That insert must already have been assigned a record.
     [[nodiscard]] std::uint64_t count_consecutive_inserts(std::uint64_t local) {
         if (_shards == 1) {
             return ~std::uint64_t{0};
@@ -63,8 +63,8 @@ class ShardInsertNumbering {
         return (next == _blocks.load() ? _counted.load() : mapping_entry_at(next).local) - local;
     }
 
-    /// Convert an insert's number among all processes to its number within this process. Returns `kOtherShard` if that
-    /// number has not been assigned to this process.
+    /// Convert an index among the inserts of all processes to an index among this process's inserts. Returns
+    /// `kOtherShard` if the insert is not assigned to this process.
     [[nodiscard]] std::uint64_t local_insert_number(std::uint64_t global_number) const noexcept {
         if (_shards == 1) [[likely]] {
             return global_number;
@@ -94,8 +94,7 @@ class ShardInsertNumbering {
     /// twice as large as the last.
     static constexpr std::size_t kFirstChunkEntries = 64;
 
-    /// Compute which records this process inserts, up to and including its `local`-th insert. No two processes get the
-    /// same record.
+    /// Assign records to this process's first `local + 1` inserts. No two processes get the same record.
     void assign_insert_numbers_up_to(std::uint64_t local) {
         const std::lock_guard lock(_mutex);
         while (_counted.load(std::memory_order_relaxed) <= local) {
@@ -152,10 +151,10 @@ class ShardInsertNumbering {
         _blocks.store(index + 1, std::memory_order_release);
     }
 
-    /// Return the index of the last entry for which `is_before` is true, by binary search. It must be true for entry 0.
+    /// Binary-search the ranges of records that this process inserts, and return the index of the last range that
+    /// satisfies `is_before`. The first range must satisfy it.
     ///
-    /// The entries list the records that this process inserts. The search starts at the newest, which are requested
-    /// most often.
+    /// The search starts at the end, because most lookups are for recent inserts.
     template <class IsBefore>
     [[nodiscard]] std::size_t find_last_entry_where(IsBefore&& is_before) const noexcept {
         std::size_t high = _blocks.load(std::memory_order_acquire);

@@ -65,8 +65,8 @@ inline char* fill_deterministic(std::string_view key, std::string_view field, ch
 /// Whether a field has the expected value, which is computed from its key and name.
 ///
 /// - `scratch`: a work buffer, whose size must be the expected length of the value.
-/// - `as_go_ycsb`: expect the value that go-ycsb computes. Java YCSB's value is always accepted, because ycsbpy's first
-///   release wrote no other.
+/// - `as_go_ycsb`: accept go-ycsb's value in addition to Java YCSB's. Java's stays valid so that tables loaded by
+///   ycsbpy's first release still pass.
 [[nodiscard]] inline bool matches_deterministic_value(std::string_view value, std::string_view key,
                                                       std::string_view field, std::string& scratch,
                                                       bool as_go_ycsb) noexcept {

@@ -61,7 +61,7 @@ struct WorkloadSpec : NumericProperties {
     /// This load generator's index among the `shards` that share a run. It runs operations `shard`, `shard + shards`, …
     std::uint64_t shard = 0;
     std::uint64_t shards = 1;
-    /// The number of rows per operation. It is needed to divide the new keys among the processes of a run.
+    /// The number of rows per operation. Each insert operation uses this many new keys.
     std::uint64_t batchsize = 1;
     std::array<double, kOpKinds> proportions{};
     RequestDistribution requestdistribution = RequestDistribution::uniform;

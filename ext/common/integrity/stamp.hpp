@@ -104,8 +104,10 @@ namespace detail {
 
 }  // namespace detail
 
-/// Embed a write's id and a checksum in an encoded row. This overwrites the first `kIntegrityHeaderBytes` bytes of the
-/// first field, which must be at least that long.
+/// Embed a header in an encoded row, so that a later read can detect stale or corrupt data.
+///
+/// The header identifies the write and has the row's checksum. It replaces the start of the first field's value, which
+/// must have at least `kIntegrityHeaderBytes` bytes.
 inline void write_integrity_header(const IntegrityHeader& stamp, char* row, std::size_t size) {
     const std::string_view whole{row, size};
     char* const address = row + (detail::find_integrity_header(whole) - row);

@@ -26,8 +26,8 @@ inline constexpr int kTimeShift = 13;  // 8.192 µs
 inline constexpr std::uint64_t kMaxLogTime = (std::uint64_t{1} << 40) - 1;
 inline constexpr std::uint64_t kNeverEnds = std::numeric_limits<std::uint64_t>::max();
 
-/// Among a record's acknowledged writes, the one that started last. The write's id, start time and end time
-/// are packed into 16 bytes. The id is 0 if there is no such write.
+/// A 16-byte log entry for the most recently started write to a record that the database acknowledged. It holds the
+/// write's unique id, start time and end time. An id of 0 marks an empty entry.
 class LastWrite {
   public:
     LastWrite() = default;
@@ -51,10 +51,10 @@ struct PossibleLastWrite {
     std::uint64_t end = 0;  ///< `kNeverEnds` if the outcome is unknown
 };
 
-/// The header of a write log file. Two arrays follow it:
+/// The header of the file that logs a run's writes for later verification. Two arrays follow it:
 ///
 /// - the last acknowledged write of each record, starting with record number `first`;
-/// - other writes that may have been applied last, because they were concurrent or have an unknown outcome.
+/// - concurrent or unacknowledged writes, whose values a record may hold instead.
 struct LogHeader {
     static constexpr std::array<char, 16> kMagic{"ycsbpy acks 1\n"};
 
@@ -101,7 +101,7 @@ class WriteLog {
         }
     }
 
-    /// Write the log into a file. No write may be added at the same time. Throws std::runtime_error with the reason.
+    /// Save the log to a file. Other threads must not modify the log meanwhile. Throws std::runtime_error on failure.
     void save(const std::string& path, std::uint64_t writer, std::int64_t began_ns, std::int64_t ended_ns) {
         std::vector<PossibleLastWrite> candidates;
         std::uint64_t records = 0;

@@ -44,8 +44,8 @@ struct RateStage {
     double to = 0;
 };
 
-/// Computes each operation's scheduled start, in nanoseconds since the start of the phase. Each thread needs a copy,
-/// because Poisson arrivals are cached.
+/// Computes each operation's scheduled start, in nanoseconds since the start of the phase. Not thread-safe, because
+/// lookups update an internal cache.
 class Schedule {
   public:
     Schedule() = default;
@@ -121,8 +121,9 @@ class Schedule {
         return count;
     }
 
-    /// The nanoseconds between the scheduled starts of an operation and the previous one. Call `due_ns(number)`
-    /// immediately before, because it caches the Poisson arrival times that this method reads.
+    /// The nanoseconds between the scheduled starts of an operation and the previous one.
+    ///
+    /// Call `due_ns` for the same operation just before this method, which reuses the times that `due_ns` caches.
     [[nodiscard]] std::int64_t interarrival_ns(std::uint64_t operation_number) {
         if (operation_number == 0) {
             return 0;
@@ -147,8 +148,8 @@ class Schedule {
   private:
     static constexpr std::uint64_t kMaxUnsplitOperations =
         24;  ///< a part of a second with more operations is split in half
-    /// The id of the random number stream for Poisson arrival times. Operations use streams 1 to 3 (`PhaseKind`), so an
-    /// operation's timing is independent of its content.
+    /// A constant that is mixed into the seed for Poisson arrival times. The seeds for keys and values use 1 to 3, so
+    /// an operation's timing is independent of its content.
     static constexpr std::uint64_t kArrivalsRngStream = 4;
 
     /// A time interval, in seconds, during which the target rate changes linearly. `planned` is the number of
@@ -210,8 +211,8 @@ class Schedule {
 
     /// A time interval in a Poisson schedule, and the operations that start in it.
     ///
-    /// To find one operation's start time without generating all the others, the schedule halves its second repeatedly.
-    /// `id` numbers the resulting intervals as in a binary heap, with 1 for the whole second.
+    /// The intervals form a binary tree: the root spans one second, and each child is half of its parent. The tree lets
+    /// a lookup skip most operations. `id` is the node's number, with 1 for the root.
     struct ArrivalSlice {
         std::uint64_t first;  ///< number of its first operation
         std::uint64_t count;

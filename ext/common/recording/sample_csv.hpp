@@ -27,11 +27,11 @@ class SampleCsvFormatter {
 
     /// Create a formatter that writes one CSV line per operation.
     ///
-    /// - `names`: the labels for each operation type and, within a type, each outcome.
+    /// - `names`: the labels to print, such as READ, indexed by `operation type * outcomes + outcome`.
     /// - `offset_ns`: converts the recorder's clock to wall-clock time.
     /// - `wide`: adds columns for the response time and the outcome.
     /// - `paced`: whether operations have scheduled starts. If not, the response time is empty.
-    /// - `with_totals`: adds a second line labelled TOTAL, like go-ycsb, for operations that count towards the total.
+    /// - `with_totals`: repeats each line with the label TOTAL, like go-ycsb. An entry of `names` can opt out.
     SampleCsvFormatter(std::vector<Name> names, std::size_t outcomes, std::int64_t offset_ns, bool wide, bool paced,
                        bool with_totals)
         : _names(std::move(names)),

@@ -77,8 +77,8 @@ inline void kv_heart_beat(http2::Buffer& batch, std::string_view context, std::s
 
 }  // namespace commands
 
-/// Decode the values of the locked keys from a PessimisticLockResponse. `row_at(i)` returns the row that receives
-/// result i. Returns false unless the response has exactly `count` values and not-found flags.
+/// Decode the values of the locked keys from a PessimisticLockResponse. Result i is stored in `row_at(i)`. Returns
+/// false unless the response has exactly `count` complete results.
 template <class RowAt>
 [[nodiscard]] bool read_locked_values(std::string_view body, std::size_t count, RowAt&& row_at) {
     std::size_t values = 0;

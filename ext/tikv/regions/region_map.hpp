@@ -536,7 +536,8 @@ class RegionMap {
         return true;
     }
 
-    /// Publish a new snapshot of the Region cache, with its tree leaves [first, end_leaf) rebuilt from `regions`.
+    /// Replace part of the Region cache with `regions`, and publish the result as a new snapshot. The cache is a search
+    /// tree, and [first, end_leaf) are the indexes of the leaf nodes to replace.
     void replace_leaves(std::size_t first, std::size_t end_leaf, std::span<const CachedRegion> regions) {
         const auto& present = _latest->leaves();
         const std::size_t pieces = (regions.size() + RegionTreeLeaf::kMaxRegions - 1) / RegionTreeLeaf::kMaxRegions;

@@ -71,7 +71,8 @@ class BatchSplitter {
 
     /// Trim a batch request to the rows that fit in one request to `region`, and move the other rows to a new request.
     ///
-    /// Returns the index of the client that will send the new request, or `kNoClient` if all rows fit.
+    /// Each request is tracked by its own `Client` object. Returns the new object's index, or `kNoClient` if all rows
+    /// fit.
     [[nodiscard]] std::uint32_t split_sub_batch(Client& sub_batch, const tikv::CachedRegion& region) {
         const Batch& batch = parent_batch_of(sub_batch);
         const std::size_t stay = count_rows_fitting_request(
@@ -121,10 +122,9 @@ class BatchSplitter {
             sub_batch, index, sub_batch.stage == RequestType::read ? RequestType::read_for_update : RequestType::write);
     }
 
-    /// Whether the values from this batch get must be kept, because they will be modified and written back.
+    /// Whether the values from this batch get will be modified and written back.
     ///
-    /// In RawKV mode, a read-modify-write is a plain read followed by an update, which fetches the row itself. Only the
-    /// update needs the values.
+    /// In RawKV mode, a read-modify-write reads each row twice. Only the second read's value is written back.
     [[nodiscard]] bool is_read_for_update(const Client& sub_batch) {
         return sub_batch.stage == RequestType::read_for_update ||
                (worker()._plan.transactions.enabled && sub_batch.op.kind != OpKind::read);

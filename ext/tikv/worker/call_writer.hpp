@@ -19,7 +19,7 @@ namespace ycsbpy::engine {
     return std::min<std::uint64_t>(call.limit - call.count, kMaxScanPageRows);
 }
 
-/// The start key for the next request of a scan. The request ends at `call.bound`.
+/// The start key for the next request of a scan. A reverse scan starts at the upper end of its remaining range.
 [[nodiscard]] inline kvproto::KeyWithTablePrefix scan_start_key(const KeyValueCall& call) noexcept {
     return {call.is_reverse ? call.end : call.start, {}};
 }

@@ -25,7 +25,7 @@ TikvPhasePlan cap_threads_at_client_count(TikvPhasePlan plan) {
     return plan;
 }
 
-/// Create a dummy operation generator, for an engine whose requests all come from Python clients.
+/// Create a dummy operation generator. The engine's constructor requires one even if Python supplies all requests.
 OperationSource make_dummy_operation_source() {
     return OperationSource::for_python_workload({""}, false, nullptr);
 }
@@ -38,8 +38,8 @@ struct TikvLoadGenerator::Impl {
 
     /// Create one worker per thread, and divide the clients and connections among the workers.
     ///
-    /// Fewer threads than configured are used if a thread would have fewer than `clients_per_store` clients for each
-    /// store. Threads and connections are also reduced if their sockets would not fit within the open-file limit.
+    /// The number of threads is capped so that each has at least `clients_per_store` clients per store. Threads and
+    /// connections are also capped to stay within the open-file limit.
     ///
     /// Fill the Region cache first, because it supplies the number of stores.
     void make_workers() {

@@ -27,7 +27,7 @@ class TikvLoadGenerator final : public LoadGeneratorBase {
     /// Create an engine that runs the operations from `source` on TiKV. Throws std::invalid_argument if the settings in
     /// `plan` are inconsistent or do not fit the workload.
     TikvLoadGenerator(TikvPhasePlan plan, const OperationSource& source);
-    /// Create an engine that only serves calls from Python, and generates no operations.
+    /// Create an engine that generates no load itself, and only executes the gets, puts and scans that Python submits.
     explicit TikvLoadGenerator(TikvPhasePlan plan);
     ~TikvLoadGenerator() override;
 

@@ -1,5 +1,5 @@
 // Acquires the pessimistic locks of a call: on keys that are read for update and, before a commit, on the remaining
-// keys.
+// keys. During locking, `Client::rows` lists the rows that still need a lock.
 //
 // Keys are locked in order, one Region after the other, so one call cannot cause a deadlock. Several calls can. A
 // transaction that locks out of key order therefore aborts when its lock wait times out. This breaks deadlocks even if
@@ -28,8 +28,7 @@
 
 namespace ycsbpy::engine {
 
-/// Acquires and releases pessimistic locks. A CRTP base of `Worker`. During locking, `Client::rows` lists the rows that
-/// still need a lock.
+/// Acquires and releases the pessimistic locks of TiKV transactions. A CRTP base of `Worker`.
 template <class Worker>
 class PessimisticLocks {
   protected:

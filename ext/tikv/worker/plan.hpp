@@ -47,8 +47,8 @@ struct TikvPhasePlan : PhasePlan {
     loop::TlsFiles tls;
     /// The queue through which Python code submits gets, puts and scans; null if the clients run in C++.
     ///
-    /// If it is set, one C++ thread executes these requests until it is stopped. Their keys already include the table's
-    /// prefix, so `key_prefix` must be empty.
+    /// One C++ thread executes these requests until it is stopped. Python supplies complete keys, so do not also
+    /// configure a key prefix.
     std::shared_ptr<CallQueue> calls;
 };
 

@@ -62,8 +62,8 @@ class PythonCallHandler {
 
     /// Limit the key range of a scan's next request to `region`, and return true.
     ///
-    /// Return false if a reverse scan was routed to the wrong Region, one that ends before the scan's upper bound. The
-    /// routing key, `client.key`, is then advanced to the next Region, and the caller must route the request again.
+    /// A reverse scan must begin in the last Region of its range. If `region` is an earlier one, point the client at
+    /// the next Region and return false, so that the caller tries again.
     [[nodiscard]] static bool clamp_scan_to_region(Client& client, const tikv::CachedRegion& region) {
         KeyValueCall& call = *client.call;
         const bool ends_early = !region.end().empty() && region.end() < call.end;
@@ -207,12 +207,12 @@ class PythonCallHandler {
     }
 
     // ---- scans
+    //
+    // A reverse scan begins just below its exclusive upper bound, so it is routed by a slightly smaller key: for the
+    // bound "b", that is "a" followed by 0xFF bytes. If another Region starts between the two keys,
+    // `clamp_scan_to_region` corrects the route.
 
-    /// Queue the request for a scan's next page.
-    ///
-    /// A reverse scan is routed by a key slightly below its exclusive upper bound: for the bound "b", that is "a"
-    /// followed by 0xFF bytes. If another Region starts between the two keys, `clamp_scan_to_region` corrects the
-    /// route.
+    /// Queue the request for the next page of a forward or reverse scan.
     void continue_scan(Client& client, std::uint32_t index) {
         const KeyValueCall& call = *client.call;
         client.key = call.is_reverse ? call.end : call.start;

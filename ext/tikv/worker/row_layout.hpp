@@ -31,8 +31,8 @@ class RowLayout {
         std::uint64_t header_mask;  ///< selects the header's bytes from the word at `begin`
     };
 
-    /// Find the offsets of a row's fields, reusing the previous row's if they match. Throws std::invalid_argument if
-    /// the row is invalid.
+    /// Find the offsets of the fields in an encoded row. If the row has the same columns and lengths as the previous
+    /// row, the cached offsets are reused. Throws std::invalid_argument if the row is invalid.
     void read(std::string_view row) {
         if (!matches_cached_layout(row)) {
             decode_field_offsets(row);

@@ -24,7 +24,7 @@ class RowUpdate {
     /// Prepare to apply field `changes` to an encoded row, and compute the new size.
     ///
     /// - `layout`: a cache of field offsets, reused between rows.
-    /// - `external_bytes`: the names and new values of any changed fields that are not in the table's schema.
+    /// - `external_bytes`: a buffer with the field names and values that a Python workload supplied, if any.
     RowUpdate(std::string_view row, RowLayout& layout, const std::vector<FieldValueSpec>& changes,
               std::span<const char> external_bytes = {}) {
         if (changes.size() != 1 || changes.front().field >= row::kFirstNamedColumn ||
@@ -84,8 +84,8 @@ class RowUpdate {
         return true;
     }
 
-    /// Replace or append a field that is not in the table's schema. Such a field is found by its name, which is stored
-    /// in front of its value.
+    /// Replace or append a field that is identified by its name instead of a column number. The row stores such a field
+    /// as its name followed by its value.
     void update_field_by_name(const FieldValueSpec& change, std::span<const char> external_bytes) {
         const std::string_view value(external_bytes.data() + change.state, change.length);
         const std::string_view name = value.substr(0, value.find(row::kEndOfName) + 1);

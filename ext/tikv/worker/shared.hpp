@@ -36,8 +36,8 @@ struct PdLeader {
     std::uint64_t cluster_id = 0;
 };
 
-/// The result of looking up the Regions of some key ranges in PD. The engine's threads receive it after the Region
-/// cache has been updated.
+/// The result of looking up the Regions of some key ranges in PD. It is sent to all load generator threads after the
+/// Region cache has been updated.
 struct PdQueryResult {
     std::vector<tikv::KeyRange> ranges;                  ///< sorted, without overlaps
     std::string problem;                                 ///< why the query failed; empty on success
@@ -107,8 +107,10 @@ struct SharedEngineState final : SharedPhaseState {
     loop::Resolver resolver;
     std::vector<WorkerInbox> inboxes;
 
-    /// Take the PD queries that are ready to be sent. For each store that may be down, also query the Regions that it
-    /// leads, to find their new leaders.
+    /// Dequeue the PD queries that are ready to be sent.
+    ///
+    /// If a store may be down, the result also includes the key ranges that it leads, because they may have new
+    /// leaders.
     [[nodiscard]] PdQueryBatch take_due_pd_queries(std::int64_t wait_ns) {
         PdQueryBatch query_batch = pd_queries.take(wait_ns);
         regions.take_invalidated_ranges();  // PD's response will be newer

@@ -30,7 +30,8 @@ struct RetryStopwatch {
 
 class TimeBreakdown {
   public:
-    /// Record a failed attempt. Its duration and the backoff after it count as retry or lock time.
+    /// Start measuring the time lost to a failed request, including the backoff after it. The time is reported as lock
+    /// wait if `is_locked` is true, and otherwise as retry time.
     void record_failed_attempt(RetryStopwatch& timing, std::int64_t sent_ns, bool is_locked = false) {
         record_retry_delay(timing, sent_ns);
         timing.delayed_ns = sent_ns;
@@ -64,8 +65,9 @@ class TimeBreakdown {
         }
     }
 
-    /// If the client's last attempt failed, add the time since it was sent to the latency breakdown. The time counts as
-    /// lock wait after a lock conflict, and otherwise as retry time.
+    /// Record the time lost to a failed request, from when it was sent until `now`. Does nothing if no request failed.
+    ///
+    /// The time is reported as lock wait after a lock conflict, and otherwise as retry time.
     void record_retry_delay(RetryStopwatch& timing, std::int64_t now) {
         if (timing.delayed_ns != 0 && timing.kind != RetryStopwatch::kNone) [[unlikely]] {
             Sums& sums = latency_sums_for_operation(timing);

@@ -1,4 +1,7 @@
 // Writes the requests of transactions. Values are generated directly in the send buffer, as for the raw commands.
+//
+// Other TiKV clients fetch a second timestamp from PD before a prewrite, for linearizability. By default, ycsbpy does
+// not: the fresh `start_ts` already orders an operation after all transactions that ended before it began.
 #pragma once
 
 #include <algorithm>
@@ -174,9 +177,6 @@ class TxnRequestEncoder {
     /// - `age_ns`: the time since the operation began, which is added to the lock TTL.
     /// - `has_all_keys`: whether the request has all keys of the transaction, as a one-phase commit requires.
     /// - `is_small`: whether the transaction is small enough for an async commit.
-    ///
-    /// Other TiKV clients fetch a minimum commit timestamp from PD first, for linearizability. ycsbpy need not: the
-    /// fresh `start_ts` already orders an operation after all transactions that ended before it began.
     [[nodiscard]] kvproto::PrewriteOptions make_prewrite_options(Transaction& txn,
                                                                  const kvproto::KeyWithTablePrefix& primary,
                                                                  std::int64_t age_ns, std::size_t count,

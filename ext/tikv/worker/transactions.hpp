@@ -47,8 +47,8 @@ class TransactionRunner {
         restart_transaction(client, index);
     }
 
-    /// Execute the next read, lock or commit of a transaction that Python drives. If the transaction has no start
-    /// timestamp yet, fetch one first.
+    /// Execute a read, lock or commit that Python code has requested within a transaction. If the transaction has no
+    /// start timestamp yet, fetch one first.
     void continue_interactive_txn(Client& client, std::uint32_t index, std::int64_t now) {
         InteractiveTxnState& given = client.call->transaction;
         client.start_ns = given.began_ns = given.began_ns != 0 ? given.began_ns : now;
@@ -191,12 +191,10 @@ class TransactionRunner {
         return true;
     }
 
-    /// Finish the client's transaction, and return whether the caller should record the operation's outcome now.
-    /// Returns false in three cases:
+    /// Finish the client's transaction if possible. Returns true if there is a final outcome to record.
     ///
-    /// - The transaction restarts after a write conflict.
-    /// - The commit's outcome is unknown, and is looked up first.
-    /// - The request was a background commit or rollback, which is never recorded.
+    /// Returns false if the transaction must be retried, or its commit status must first be looked up. Also returns
+    /// false for background commits and rollbacks, which are not measured.
     [[nodiscard]] bool try_end_transaction(Client& client, std::uint32_t index, Outcome& outcome,
                                            std::string_view error, std::string_view detail, std::int64_t now) {
         Transaction& txn = *client.transaction;
@@ -574,9 +572,8 @@ class TransactionRunner {
         worker().queue_request(index);
     }
 
-    /// Ask the Python lock resolver whether a transaction with an unknown outcome was committed.
-    ///
-    /// This restarts the operation's timeout, and keeps the list of running operations sorted by deadline.
+    /// Ask the Python lock resolver whether a transaction with an unknown outcome was committed. The operation's
+    /// timeout restarts, to allow time for the lookup.
     void resolve_commit_status(Client& client, std::uint32_t index, std::string_view error, std::string_view detail,
                                std::int64_t now) {
         Transaction& txn = *client.transaction;

@@ -42,8 +42,8 @@
 
 namespace ycsbpy::engine {
 
-/// One thread of the TiKV engine, which runs many simulated clients on an event loop. Background commits and the
-/// per-Region requests of a batch run as extra, internal clients at the end of `_clients`.
+/// One thread of the TiKV engine, which runs many simulated clients on an event loop. It creates extra, internal
+/// clients for background commits and for the per-Region requests of a batch.
 class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
                      private BatchSplitter<Worker>,
                      private DataVerifier<Worker>,
@@ -74,10 +74,10 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
 
     /// Connect to all stores that lead Regions, so that the first operations do not have to wait.
     ///
-    /// Blocks no longer than the deadline `until`. Slower connections finish connecting during the phase.
+    /// Blocks no longer than the deadline `until`. Slower connections finish connecting during the benchmark.
     ///
-    /// While waiting for the phase to start, repeat the call every few seconds. Each call responds to the stores' PINGs
-    /// and replaces lost connections.
+    /// To keep the connections alive until the benchmark starts, call this method every few seconds. It responds to
+    /// PINGs and replaces lost connections.
     void connect(std::int64_t until) override {
         for (auto events = _reactor.wait(0); !events.empty(); events = _reactor.wait(0)) {
             handle_events(events);
