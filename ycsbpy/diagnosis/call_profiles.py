@@ -41,7 +41,9 @@ class StatementProfile(NamedTuple):
     - ``counts``: the statement's call count and summed latency.
     - ``time_in_statement_ns``: the total wait for the statement. Less than the summed latency if calls overlapped.
     - ``operation_count``, ``total_operation_ns``, ``fastest_operation_ns``: statistics of the enclosing operations.
-    - ``statement_texts``: the statement's text for each numbered table, such as ``sbtest1`` and ``sbtest2``.
+
+    Statements that differ only in a table number (``sbtest1``, ``sbtest2``) share one profile. ``statement_texts``
+    lists these variants.
     """
 
     operation: str

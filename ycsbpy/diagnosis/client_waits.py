@@ -54,9 +54,9 @@ def is_builtin_scenario(summary: Summary) -> bool:
 
 
 def thread_time_fraction_in_scenario_code(summary: Summary) -> float:
-    """Return the fraction of a client thread's time that the scenario's Python code spent computing or blocking.
+    """Return the fraction of a client thread's time that was spent in the benchmark script's own Python code.
 
-    Return 0 unless that code was slow enough to delay other operations.
+    Return 0 if the script did not noticeably delay the other clients on its thread.
     """
     load = busiest_thread_load(summary)
     scenario_ns = sum(counts.own_ns for counts in summary.calls.values())

@@ -56,8 +56,8 @@ def format_time_fraction(time: LatencyComponent) -> str:
 def slow_disk_finding(log: str, sync_ns: float, where: str, time: LatencyComponent, setting: str = "") -> Finding:
     """Build the "Slow disk" finding, which reports that fsyncs of the database's log are slow.
 
-    ``where`` is text that follows the fsync duration in the message, such as "on store 1". ``setting`` names the server
-    setting that moves the log to another disk.
+    The message begins like "syncing the WAL takes 9 ms on store 1", for ``log="WAL"`` and ``where="on store 1"``.
+    ``setting`` names the server setting that moves the log to another disk.
     """
     takes = f"{format_latency(sync_ns)} {where}".strip()
     evidence = f"syncing the {log} takes {takes}, and explains {format_time_fraction(time)}"

@@ -150,9 +150,10 @@ def _find_dominant_call(run: PhaseMetrics, causes: Sequence[BottleneckCause]) ->
 def diagnose_merged_shards(
     merged: Summary, shards: Collection[Summary], *, is_diagnosis_enabled: bool, covers_all_shards: bool = True
 ) -> Diagnosis | None:
-    """Find the bottlenecks of a run that was split over several workers, from the merged results.
+    """Find the bottlenecks of a run that was split over several workers.
 
-    Only one worker records the server's metrics. ``covers_all_shards`` is false if a worker's results are missing.
+    Latencies come from the ``merged`` results. Server metrics come from the one worker in ``shards`` that recorded
+    them. ``covers_all_shards`` is false if a worker's results are missing.
     """
     first = next((shard for shard in shards if shard.diagnosis), None)
     if first is None or first.diagnosis is None:

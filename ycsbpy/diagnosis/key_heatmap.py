@@ -107,12 +107,12 @@ class KeySamples:
 
 
 def _assign_keys_to_buckets(keys: Sequence[bytes], begin: float, width: float) -> Iterator[tuple[bytes, int]]:
-    """Assign sorted keys to ``width`` heat map buckets, numbered from ``begin``. Yield each key and its bucket.
+    """Spread sorted keys over a heat map's key axis, from ``begin`` to ``begin + width``.
 
-    Keys are grouped by their first differing byte, and each group gets an equal number of buckets. This repeats within
-    each group. For example, ``a1`` and ``a2`` share one half of the buckets, and ``z1`` gets the other half.
+    Yield each key and its bucket number, which is its position rounded down.
 
-    Request counts do not affect the assignment, so busy key ranges stand out.
+    The range is divided as in a trie, with equal space for each branch. For example, ``a1`` and ``a2`` get a quarter
+    each, and ``z1`` gets half. Request counts do not affect the positions, so busy key ranges stand out.
     """
     if len(keys) == 1 or width < 1 / 16:
         yield from ((key, int(begin + width / 2)) for key in keys)

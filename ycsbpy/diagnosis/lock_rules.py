@@ -108,8 +108,8 @@ def detect_frequent_aborts(server: ServerMetrics) -> BottleneckCause | None:
 def may_have_slow_lock_holders(server: ServerMetrics, operation: Breakdown) -> bool:
     """Return whether an operation's lock waits could be caused by slow benchmark statements that hold the locks.
 
-    Two conditions must hold: the waits are mainly for row or advisory locks, and the holders are not known to be
-    another program.
+    This applies only to row and advisory locks. The result is ``False`` if the locks were mostly held by another
+    program.
     """
     kind = _most_awaited_lock_type(server, operation)
     return server.most_common_lock_holder_state != SessionActivity.EXTERNAL_LOCK_HOLDER and kind in (
@@ -180,8 +180,8 @@ def _describe_aborts(server: ServerMetrics) -> tuple[_ConflictType | None, list[
 def _max_deadlock_wait_ns(server: ServerMetrics, deadlocks: int) -> float:
     """Return an upper bound for the total time that clients were blocked by deadlocks.
 
-    PostgreSQL detects a deadlock only after one second, so each deadlock may block every client for that long. Return 0
-    if no operation took a second.
+    PostgreSQL takes one second to detect a deadlock. At worst, all clients queue behind the deadlocked transactions
+    meanwhile, so the bound is ``deadlocks * clients`` seconds. Return 0 if no operation took as long as a second.
     """
     summary = server.phase_metrics.summary
     longest_ns = max(series.service.max_ns for series in summary.series.values())

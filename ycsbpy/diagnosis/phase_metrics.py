@@ -46,8 +46,8 @@ class LatencyComponent(NamedTuple):
     """The time that operations spent on one source of latency, such as lock waits.
 
     - ``mean_ns``: the mean time per operation, over all operation types.
-    - ``most_affected_operation``: the operation type that lost the largest fraction of its service time.
-    - ``service_time_fraction``: the fraction that this operation type lost.
+    - ``most_affected_operation``, ``service_time_fraction``: the worst-hit operation type, and how much of its latency
+      has this source. For example, ``UPDATE`` and 0.6 if updates spent 60 % of their time waiting for locks.
     """
 
     mean_ns: float

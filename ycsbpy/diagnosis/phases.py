@@ -107,6 +107,7 @@ class StoreWatcher(NullObserver):
             return ScrapeResult(error_message=_format_diagnosis_error(error))
 
     def build_diagnosis(self, summary: Summary, *, covers_all_shards: bool) -> Diagnosis:
+        """Find the finished phase's bottlenecks from the TiKV stores' metrics."""
         stores, setup, problem = self.finish_scraping(summary.started_wall_ns / NS_PER_SECOND)
         try:
             found = diagnose(

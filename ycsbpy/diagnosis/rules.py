@@ -137,8 +137,8 @@ def _is_explained_by(finding: Finding, other: Finding, run: PhaseMetrics) -> boo
 def detect_too_few_clients(run: PhaseMetrics, *, has_write_timings: bool = False) -> Finding | None:
     """Detect that throughput is limited by the number of clients: all are busy, but the database has spare capacity.
 
-    ``has_write_timings`` says whether the server measures its fsync and replication waits. Without those measurements,
-    a disk or replica bottleneck cannot be ruled out, so nothing is reported if writes are slow.
+    Slow writes could instead mean a slow disk or replica. A run with slow writes is therefore judged only if the server
+    measured its fsync and replication waits (``has_write_timings``).
     """
     summary, waited = run.summary, run.time_spent_on("client")
     if (
@@ -210,8 +210,8 @@ def detect_slow_timestamps(run: PhaseMetrics) -> Finding | None:
 def detect_non_benchmark_traffic(run: PhaseMetrics) -> Finding | None:
     """Detect that programs other than this benchmark send many requests to the TiKV stores.
 
-    For example, if they send 30 % of all requests, they are blamed for 30 % of the latency that depends on the stores'
-    CPU.
+    If they send 30 % of all requests, they are blamed for 30 % of the benchmark's latency, not counting waits such as
+    for locks, disk or network.
     """
     received, others = run.total_and_non_benchmark_qps
     return other_traffic_finding(others, received, "requests per second to the stores", _cpu_bound_latency_ns(run))
@@ -519,15 +519,18 @@ def _cpu_bound_latency_ns(run: PhaseMetrics) -> float:
 def _fraction_blamed_on_cpu_shortage(run: PhaseMetrics, stores: Sequence[int]) -> float:
     """Return the fraction of the stores' load that is caused neither by hotspots nor by other programs.
 
-    The estimated cost of a CPU shortage is scaled by this fraction, because those two causes are reported separately.
+    Only this part counts as a CPU shortage. Hotspots and other programs are reported as separate bottlenecks.
     """
     (received, others), (busiest, excess) = run.total_and_non_benchmark_qps, find_overloaded_store(run)
     return (1 - others / (received or 1)) * (1 - excess if [*stores] == [busiest] else 1)
 
 
 def _are_requests_queueing(run: PhaseMetrics, parallelism: float) -> bool:
-    """Return whether requests queue for a resource with ``parallelism`` threads or cores. High utilisation is no proof,
-    because a single client can keep a thread busy without queueing."""
+    """Return whether requests queue for a resource with ``parallelism`` threads or cores.
+
+    They do if more than two operations per thread are in flight, or if much of the latency is spent in TiKV's queues.
+    Utilisation is ignored, because one client can keep a thread busy without queueing.
+    """
     return (
         run.mean_operations_in_flight > 2 * parallelism
         or run.time_spent_on(*_STORE_QUEUE_COMPONENTS).service_time_fraction >= 2 * MIN_BOTTLENECK_TIME_FRACTION
@@ -618,12 +621,11 @@ def _time_fraction_lost_to_slow_store(run: PhaseMetrics, store: int) -> float:
 def _disk_read_fraction(run: PhaseMetrics, stores: Sequence[Store]) -> float:
     """Estimate the fraction of the stores' read time that is spent waiting for the disk after block cache misses.
 
-    The larger of two estimates is used:
+    The disk wait is the larger of two estimates:
 
-    - The number of misses times RocksDB's mean block read time. This can be too low, because the mean lags by up to a
-      minute.
-    - The time that working read threads spent off the CPU. This estimate is skipped on a saturated machine, where
-      threads also wait for a core.
+    - Cache misses times RocksDB's mean block read time. RocksDB's value can be up to a minute old, and so too low.
+    - The reads' elapsed time minus their CPU time. This is skipped on a saturated machine, where it would include waits
+      for a core.
     """
     working = waiting = 0.0
     for store in stores:
@@ -651,9 +653,10 @@ def _is_compaction_debt_growing(store: Store) -> bool:
 
 
 def _describe_hot_keys(run: PhaseMetrics) -> str:
-    """Describe the hot keys if a few keys (at most ten) dominate the requests, or return an empty string.
+    """Describe the hot keys, or return an empty string if there are none.
 
-    YCSB's usual skewed distributions do not qualify, because their top ten keys get at most 40 %.
+    Keys are hot if one gets at least 30 % of the requests, or up to ten together get 50 %. In YCSB's usual skewed
+    distributions, the top ten keys get at most 40 %.
     """
     if run.key_heatmap is None or run.key_heatmap.samples < 50:
         return ""

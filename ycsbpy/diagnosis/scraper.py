@@ -1,10 +1,11 @@
 """Lists the TiKV stores through PD, and reads each store's settings and metrics.
 
-This module runs as a subprocess, so that it does not compete with the benchmark for the GIL:
+This module runs as a subprocess, so that it does not compete with the benchmark for the GIL. The parent writes three
+messages to its stdin:
 
-1. It reads the cluster's addresses from stdin, and finds the stores.
-2. It waits for an empty line, which is the signal to start collecting metrics.
-3. When the benchmark ends, the parent sends the time at which it began. The subprocess then prints the metrics as JSON.
+1. The cluster's addresses. The subprocess finds the stores.
+2. An empty line. The subprocess starts collecting metrics.
+3. The benchmark's start time, sent once the benchmark is over. The subprocess prints the metrics as JSON.
 
 The subprocess exits when stdin closes.
 """
@@ -207,15 +208,16 @@ class Scraper:
     def start_scraping(self) -> None:
         """Start reading the stores' metrics periodically.
 
-        Call this only after the benchmark has run for a while. Idle TiKV threads hold back the previous run's metrics
-        until they get new requests. The first reading is the baseline, so it must already include those late metrics.
+        Call this only after the benchmark has run for a while. TiKV's threads publish their counters only while
+        handling requests. With an earlier start, unpublished counts from the previous run would be attributed to this
+        run.
         """
         self._begun.set()
 
     def finish_scraping(self, phase_start_s: float) -> dict[str, Any]:
-        """Read the stores' metrics a last time, and return all collected metrics.
+        """Read the stores' metrics a last time, and return all collected metrics as a JSON-serialisable dict.
 
-        The result has the format of ``stores_to_json``, with two more keys:
+        Besides the metrics, the dict contains:
 
         - ``problem``: an error message if no stores were found.
         - ``replicas``: the configured number of voters per Region, or 0 if unknown.

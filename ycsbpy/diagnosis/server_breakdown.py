@@ -65,8 +65,8 @@ def _split_tikv_time_into_stages(parts: defaultdict[str, float], stores: Sequenc
     """Split the time that TiDB waited for TiKV into stages such as queueing, fsync and apply, using the stores'
     metrics.
 
-    ``parts`` maps latency components to nanoseconds, and is updated in place. Its ``"running"`` entry is relabelled
-    ``"tidb"``, although it can include some unmeasured TiKV time.
+    ``parts`` maps each source of latency to nanoseconds, and is updated in place. Statement execution time is
+    attributed to TiDB, although it can include TiKV requests that TiDB does not time.
     """
     parts["tidb"] = parts.pop("running", 0.0)
     for part, kinds in (("store_reads", READ_REQUEST_TYPES), ("store_writes", ("kv_prewrite", "kv_commit"))):

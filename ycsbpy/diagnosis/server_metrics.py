@@ -1,7 +1,7 @@
 """Derives the inputs of the diagnosis rules from a database server's counters and from samples of its sessions.
 
-Server counters also include the work of other programs. They are therefore checked against the benchmark's own
-measurements.
+Server counters also include the work of other programs. That work is estimated by subtracting the benchmark's requests
+from the server's total.
 """
 
 from __future__ import annotations
@@ -67,8 +67,10 @@ class ServerMetrics:
     def has_write_timings(self) -> bool:
         """Whether it is known how long writes waited for log fsyncs and for replicas.
 
-        Samples of the server's sessions show both waits. The server's counters show only fsyncs, which is enough if
-        writes wait for no replica.
+        This is true in either case:
+
+        - The server's sessions were sampled, which shows both waits.
+        - Writes wait for no replica, and fsync is either off or timed by the server.
         """
         if self.sampled_waits.samples:
             return True
@@ -89,8 +91,10 @@ class ServerMetrics:
 
     @cached_property
     def benchmark_traffic_fraction(self) -> float:
-        """The fraction of the server's requests that this benchmark sent, or 0 if unknown. If the results cover only
-        one of several benchmark processes, only its requests count."""
+        """The fraction of the server's requests that this benchmark sent, or 0 if unknown.
+
+        Benchmark processes whose results are not included count as other programs.
+        """
         requests = self.counters.counter_delta("requests")
         if self.phase_metrics.covers_all_shards:
             return 1 - self.request_count_of_other_programs("requests") / (requests or 1)

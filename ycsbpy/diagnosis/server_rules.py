@@ -118,10 +118,11 @@ class _LatencyContribution(NamedTuple):
 
     @property
     def is_worth_diagnosing(self) -> bool:
-        """Whether this component, such as lock waits, accounts for at least a quarter of the operation's latency.
+        """Whether this source of latency, such as lock waits, accounts for at least a quarter of the operation's
+        latency.
 
-        For this comparison, the operation's latency is reduced by the load generator's own wait for a CPU, but at most
-        halved. That wait would otherwise hide server problems.
+        An overloaded client inflates the latency, which would make server problems look small. So the client's wait for
+        a CPU is subtracted first (up to half of the latency).
         """
         service_ns = self.latency_breakdown.service_ns
         return self.latency_breakdown.of(*self.component_names) >= MIN_BOTTLENECK_TIME_FRACTION * max(
@@ -206,10 +207,10 @@ def _latency_component_times(operations: Iterable[Breakdown]) -> list[_LatencyCo
 def _diagnose_latency_components(
     components: Sequence[_LatencyContribution], server: ServerMetrics
 ) -> list[BottleneckCause]:
-    """Apply the diagnosis rules to the latency components, largest first, and return the bottlenecks found.
+    """Find the main bottleneck by examining the sources of latency, largest first.
 
-    The search stops at the first bottleneck other than the client's CPU. A client CPU shortage does not stop it,
-    because a busy server on the same machine may be the real cause.
+    If the client is short of CPU, keep searching and return the next bottleneck too. The real cause may be a busy
+    server on the same machine.
     """
     causes: list[BottleneckCause] = []
     for component in components:

@@ -1,7 +1,7 @@
 """Estimates how long the server spent running each benchmark statement, and waiting for locks, disks or replicas.
 
-The sources are periodic samples of the server's sessions, the server's time counters, or both. Counters include other
-programs' work, so a statement is never assigned more time than the client measured for it.
+The sources are periodic samples of the server's sessions, the server's time counters, or both. Other programs' work can
+inflate the counters. Each estimate is therefore capped at the latency that the client measured.
 """
 
 from __future__ import annotations
@@ -85,8 +85,10 @@ def attribute_server_time(server: ServerMetrics) -> ActivityTimesByCall:
 def _attribute_statement_timings(times_by_call: ActivityTimesByCall, server: ServerMetrics) -> None:
     """Add the execution and wait times from the server's per-statement statistics to ``times_by_call``.
 
-    If one server entry matches several benchmark statements, its time is split in proportion to their still unexplained
-    latency. Generic entries (a bare ``select`` or ``begin``) are processed last, so that exact matches take priority.
+    The server may combine several statements in one entry. They then share the entry's time, each weighted by its
+    latency minus the time already assigned to it.
+
+    Generic entries (a bare ``select`` or ``begin``) are processed last, so that exact matches take priority.
     """
     counters = server.counters
     executions = counters.deltas_by_table_or_command("executions")
@@ -168,8 +170,8 @@ def _distribute_time_over_statements(
 ) -> None:
     """Divide the server's total time in one activity, such as lock waits, among the statements in ``times_by_call``.
 
-    Each statement's part is proportional to its latency, excluding known waits. Nothing is counted twice: if the total
-    is 10 s of lock waits and the statements already have 7 s, only 3 s are divided.
+    For example, if the server reports 10 s of lock waits and 7 s are already assigned to statements, the other 3 s are
+    divided. Each statement is weighted by its latency minus the waits already assigned to it.
     """
     calls = _statements_matching_wait_event(server.phase_metrics.statement_profiles, activity, "")
     if total_activity_ns > MAX_SERVER_TO_CLIENT_TIME_RATIO * sum(
@@ -265,8 +267,7 @@ def is_ycsb_redis_command(server: ServerMetrics, command: str) -> bool:
     """Return whether ycsbpy's Redis driver may have generated this command, such as ``HSET`` or ``GET``, to access
     records.
 
-    If the benchmark script sends raw Redis commands, the command is attributed to the script, and the result is
-    ``False``.
+    Always ``False`` if the benchmark script sends its own Redis commands, because this could be one of them.
     """
     has_own_commands = any(
         counts.statements and not counts.key_calls for counts in server.phase_metrics.summary.calls.values()

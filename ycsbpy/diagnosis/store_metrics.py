@@ -37,22 +37,17 @@ WRITE_REQUEST_TYPES = (
 """TiKV's gRPC request types that write, as they are named in the stores' latency metrics."""
 
 SLOW_SYNC_S = 0.004
-"""The duration from which an fsync counts as slow. SSDs sync in less than 1 ms, and cloud disks in 1 to 3 ms.
-
-The store metric ``quick_syncs`` is the number of fsyncs within this limit.
-"""
+"""The duration above which an fsync counts as slow. SSDs sync in less than 1 ms, and cloud disks in 1 to 3 ms."""
 
 
 class TikvThreadPool(NamedTuple):
     """The description of one TiKV thread pool, used to detect that the pool is saturated.
 
     - ``title``: the pool's name in messages.
-    - ``thread_name_pattern``: a regular expression for the names of its threads.
+    - ``thread_name_pattern``: a regular expression that selects the pool's threads. Their CPU time is recorded in total
+      (``cpu.POOL``) and for the busiest thread (``busiest.POOL``).
     - ``size_setting``: the TiKV setting for its number of threads.
     - ``affected_latency_components``: the sources of latency that grow when the pool is busy.
-
-    Each pool has two CPU time metrics. For example, ``cpu.grpc`` covers all gRPC threads, and ``busiest.grpc`` only the
-    busiest one.
     """
 
     title: str

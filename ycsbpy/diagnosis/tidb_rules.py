@@ -62,8 +62,10 @@ _MAX_KEYS_IN_SMALL_TRANSACTION = 30
 _MIN_OLD_MVCC_VERSIONS_TO_REPORT = 3000
 _HOTSPOT_THRESHOLD_FRACTION = 0.8
 _EXPECTED_SLOWDOWN_VS_OTHER_DBS = 10
-"""How many times longer a statement must take on TiDB than on other databases to be reported as slow. TiDB's statements
-are expected to be slower, because they read from TiKV over the network."""
+"""The factor by which the threshold for reporting a slow statement is raised on TiDB.
+
+TiDB reads from TiKV over the network, so its statements normally take longer than those of a single-node database.
+"""
 
 
 def _latency_component(server: ServerMetrics, operation: Breakdown, *parts: str) -> LatencyComponent:
@@ -78,12 +80,10 @@ def detect_slow_timestamps(server: ServerMetrics, operation: Breakdown) -> Bottl
     """Detect that TiDB waits too long for transaction timestamps from PD.
 
     PD serves timestamps from memory, so a request should take about one network round trip. Much slower requests are
-    reported in either of two cases:
+    reported if they make up a notable part of the operation's latency.
 
-    - The statement statistics show that timestamp waits are a notable part of the operation's latency.
-    - One timestamp request takes at least half as long as the operation.
-
-    The second case is needed because TiDB counts a query's timestamp wait as execution time, except for point reads.
+    TiDB's statement statistics hide this wait for queries other than point reads. So the server-wide mean wait is
+    checked too, and reported if it is at least half of the operation's latency.
     """
     counters, time = server.counters, _latency_component(server, operation, "timestamps")
     waited_s = counters.counter_delta("all_timestamps_s") or sum(
@@ -276,9 +276,10 @@ def _detect_slow_store(server: ServerMetrics) -> Finding | None:
 def _expected_latency_ns(store: Store, others: Sequence[Store], kind: str) -> float:
     """Estimate the latency that TiDB would see for one request type if ``store`` were as fast as the other stores.
 
-    Normally, the estimate is the median latency of the other stores. But they may get too few such requests to compare,
-    for example if they hold only system tables. The estimate is then the processing time of ``store`` plus the other
-    stores' median network time.
+    This is the median latency of the other stores.
+
+    If they get too few such requests (for example, they hold only system tables), only network delays can be compared.
+    The result is then ``this store's processing time + the others' median network delay``.
     """
     seen = f"tidb.{kind}"
     if alike := [other for other in others if other.count(seen) >= max(MIN_SAMPLE_SIZE, store.count(seen) / 5)]:

@@ -59,8 +59,8 @@ def _time_lost_to_wait_type(server: ServerMetrics, operation: Breakdown, part: s
 def _wait_per_commit_ns(server: ServerMetrics, operation: Breakdown, part: str) -> float:
     """Return a commit's mean wait for the write-ahead log (``part="log"``) or for replicas (``part="replicas"``).
 
-    Return 0 if the CPU is saturated and at least one operation was fast. The fast operation proves that the disk and
-    replicas are not slow, so the other commits were really waiting for a CPU.
+    On a saturated machine, waits for a CPU can look like these waits. A slow disk or replica would delay every commit,
+    so on such a machine, return 0 if any operation finished quickly.
     """
     fastest_ns = min(call.fastest_operation_ns for call in server.statement_profiles_of(operation))
     if server.is_machine_saturated and fastest_ns < server.slow_sync_threshold_ns:

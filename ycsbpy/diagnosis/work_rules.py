@@ -1,8 +1,9 @@
 """Rules that detect expensive statements and commands, such as full table scans.
 
-No rule sends ``EXPLAIN``, because planning takes locks and can run user functions that write. The rules use the
-server's scan counters, which also include other programs' scans. So a statement is blamed only if it ran often and long
-enough to account for the counted rows.
+No rule sends ``EXPLAIN``, because planning takes locks and can run user functions that write.
+
+The rules use the server's counters of scanned rows instead. Other programs raise these counters too, so the rules check
+plausibility: a statement that takes 1 ms cannot have scanned a million rows.
 """
 
 from __future__ import annotations
@@ -240,8 +241,8 @@ def _is_latency_consistent_with_scan(
 
     MySQL's scan counters include all sessions. This check avoids blaming a quick statement for another session's scans.
 
-    Queueing inflates the mean latency, so the fastest execution (``min_latency_ns``) is used unless queueing has been
-    ruled out.
+    The statement is judged by its fastest execution (``min_latency_ns``), because the mean can include queueing. The
+    mean is used only for statements already diagnosed as slow to execute.
     """
     if (
         not call.statement
@@ -270,8 +271,8 @@ def _reads_no_rows(server: ServerMetrics, call: StatementProfile) -> bool:
 def _estimate_rows_read(call: StatementProfile, reads: _RowsRead) -> float:
     """Estimate the total number of rows that a statement read, from the server's counters in ``reads``.
 
-    Normally, all counted rows are attributed to the statement. If the server counted far more scans than the statement
-    had executions, other statements scanned too. The rows are then scaled by ``executions / scans``.
+    Normally, all counted rows are attributed to the statement. But if, for example, it ran 100 times and the server
+    counted 1000 scans, other statements must have scanned too. It then gets only a tenth of the rows.
     """
     if reads.full_scan_count and not reads.table and reads.full_scan_count > 2 * call.counts.count + MIN_SAMPLE_SIZE**2:
         return reads.rows * call.counts.count / reads.full_scan_count
@@ -397,11 +398,11 @@ def _describe_temp_file_spills(server: ServerMetrics, call: StatementProfile) ->
 def is_slow_statement(server: ServerMetrics, call: StatementProfile, ns: float) -> bool:
     """Return whether a statement is slow to execute, as opposed to merely queueing behind other clients.
 
-    ``ns`` is the total time of all its executions. The mean must be at least 5 ms. To rule out queueing, one of these
-    must also hold:
+    ``ns`` is the total time of all its executions. The mean must be at least 5 ms, and one of these must hold:
 
     - Even the fastest execution is estimated to be slow.
-    - Throughput is at most 100 executions per second. Queueing raises latency, but does not lower throughput.
+    - At most 100 executions finish per second. A server working through a queue of fast statements would finish many
+      more.
     """
     summary = server.phase_metrics.summary
     if summary.phase == "load" and summary.calls:  # a statement inserts a whole batch

@@ -231,9 +231,9 @@ class Connection : public ConnectionCore {
                fail({ErrorCode::enhance_your_calm, "too many frames that carry nothing"});
     }
 
-    /// Tolerate a frame that arrives after this side has reset its stream. Each reset allows a few such frames, which
-    /// may already have been in flight. Further frames are rate-limited to stop floods. Returns false if the peer
-    /// exceeds the rate limit.
+    /// Count a frame that arrives after this side has reset its stream. Returns false if the peer is flooding us.
+    ///
+    /// A few frames per reset are always accepted, because they may already have been in flight.
     [[nodiscard]] bool accept_frame_after_reset() {
         if (_late_frames == 0) {
             return check_frame_rate_limit();

@@ -131,8 +131,10 @@ class ConnectionCore {
         }
     }
 
-    /// Fill `iovecs`, which must have at least 5 entries, with the data for the next sendmsg. Returns the number of
-    /// entries used; 0 if there is nothing to write. Call `on_bytes_written` before any other function of this object.
+    /// Fill `iovecs` (at least 5 entries) with the data for the next sendmsg. Returns the number of entries used; 0 if
+    /// there is nothing to write.
+    ///
+    /// The next call on this object must be `on_bytes_written`, to report how much was sent.
     [[nodiscard]] std::size_t gather_output(std::span<iovec> iovecs) {
         return _sender.gather_output(iovecs, _peer.max_frame_size);
     }

@@ -257,8 +257,8 @@ class Decoder {
 
     /// Empty the buffer of decoded strings if the headers have exceeded the size limit. Call this before each field.
     ///
-    /// Oversized headers are dropped, but HPACK requires decoding them to the end. Emptying the buffer keeps its use
-    /// below three times the limit (earlier fields, one name, one value).
+    /// HPACK requires decoding even oversized headers to the end. The buffer only needs space for the earlier fields,
+    /// one name and one value, each of which is within the limit.
     void discard_oversized_headers() noexcept {
         if (_list_size > _list_limit) {
             _arena_used = 0;

@@ -39,6 +39,8 @@ _COMPACTION_ADVICE = "etcd keeps the old revisions; etcdctl compact and etcdctl 
 
 
 class EtcdCatalog(Catalog):
+    """Manages the benchmark's tables and their metadata in etcd."""
+
     def __init__(self, send: Callable[[object], Awaitable[Any]], *, force: bool) -> None:
         self._send = send
         self._force = force

@@ -101,6 +101,7 @@ class EtcdDriver(Driver):
         return self._info
 
     def catalog(self) -> EtcdCatalog:
+        """Return the object that manages tables and their metadata."""
         return self._catalog
 
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> EtcdKeyValueApi:

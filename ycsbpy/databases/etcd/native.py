@@ -79,8 +79,8 @@ class EtcdAdapter(NativeProtocolAdapter):
     def classify_error(self, code: str, message: str) -> Result | None:
         """Convert a gRPC error that the native engine received to a ``Result``.
 
-        ``code`` is the gRPC status name, such as ``UNAVAILABLE``, followed by the error message. The status alone does
-        not show whether a write was applied.
+        The first word of ``code`` is the gRPC status, such as ``UNAVAILABLE``. ``message`` is needed too, because the
+        status alone does not show whether a write was applied.
         """
         return classify_status(grpc.StatusCode[code.partition(" ")[0]], message)
 

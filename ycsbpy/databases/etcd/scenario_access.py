@@ -210,8 +210,8 @@ class EtcdKeyValueApi(AutoCommitKeyValueApi):
     async def _write(self, writes: Sequence[RequestOp]) -> None:
         """Send puts and deletes atomically, in one etcd transaction.
 
-        A scenario can waive atomicity with ``tikv.type=raw``, which despite its name also applies to etcd. A large
-        batch is then split into several transactions.
+        In non-transactional mode, a large batch is split into several transactions instead. The user selects that mode
+        with the setting ``tikv.type=raw``, which etcd shares with TiKV.
         """
         parts = split_into_transactions(writes) if self._is_raw or not writes else [writes]
         for number, part in enumerate(parts):

@@ -36,9 +36,9 @@ An immediate check could miss a command that a stalled server starts only after 
 
 
 class MongoAbandonedCall(AbandonedCall):
-    """An abandoned command or transaction that may still be running in MongoDB.
+    """A command or transaction that the client has stopped waiting for, but that MongoDB may still be running.
 
-    ``session`` is its ``lsid``, or ``None`` if the server does not support sessions.
+    ``session`` is its logical session ID (``lsid``), or ``None`` if the server does not support sessions.
     """
 
     manual_kill_advice = "find them with db.currentOp(), and end them with killOp or killSessions"

@@ -38,10 +38,14 @@ _ILLEGAL_OPERATION_CODE = 20
 
 
 class _NotAllowedError(UsageError):
+    """The MongoDB user lacks the privilege to run a command."""
+
     pass
 
 
 class MongoCatalog(Catalog):
+    """Manages the benchmark's collections and their metadata."""
+
     _ycsbpy_drop_is_atomic = True
 
     def __init__(
@@ -108,9 +112,9 @@ class MongoCatalog(Catalog):
         )
 
     def prefer_truncate_to_drop(self, table: str) -> None:
-        """Make a later ``drop`` of this table preserve the collection's sharding, indexes and options.
+        """Record that a table will be loaded again right after it is dropped (the ``dropdata`` property).
 
-        Used when the table is dropped only to be loaded again (the ``dropdata`` property).
+        ``drop`` may then delete only the documents, so that the collection keeps its sharding, indexes and options.
         """
         self._tables_to_reload.add(table)
 

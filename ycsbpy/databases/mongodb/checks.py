@@ -166,8 +166,8 @@ def check_privileges(intent: PlannedJob, database: str, privileges: Iterable[Doc
 def _required_privileges(intent: PlannedJob) -> set[str]:
     """Return the MongoDB privileges, such as ``find``, that a job needs on its table.
 
-    If the job lists every operation type, its real operations are probably unknown. No read or write privileges are
-    then required for them, to avoid rejecting a valid job.
+    A workload whose operations are not known in advance lists all operation types. Such a list is ignored, because
+    demanding every privilege could reject a valid job.
     """
     actions = set()
     if not intent.operations.issuperset(_PRIVILEGES_BY_OPERATION):

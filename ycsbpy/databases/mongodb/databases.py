@@ -1,8 +1,9 @@
 """Determines which MongoDB database contains a table.
 
-Normally, the property ``mongodb.db`` names the database. But an earlier release stored tables in ``admin`` if the URL
-ended in ``/admin``, which should only select the authentication database. For compatibility, such a URL still uses
-``admin`` in two cases:
+Normally, the property ``mongodb.db`` names the database. A URL that ends in ``/admin`` only says where to log in.
+
+However, an earlier release also stored the tables in ``admin`` when given such a URL. For compatibility, this still
+happens in either of two cases:
 
 - The table already exists in ``admin``.
 - The user has privileges for the table only in ``admin``.
@@ -80,9 +81,8 @@ class DatabaseLocator:
     async def cache_admin_db_table_names(self) -> None:
         """Find and cache the tables in the ``admin`` database, where older ycsbpy versions sometimes stored them.
 
-        This includes tables that have ycsbpy metadata but no collection, because loading them was interrupted.
-
-        If ``must_search_admin_db`` is true, call this before looking up any table's database.
+        This includes tables that have ycsbpy metadata but no collection, because loading them was interrupted. Until
+        this method has run, lookups do not find these tables.
         """
         listing = await self._run_admin_command({"listCollections": 1, "nameOnly": True, "authorizedCollections": True})
         names = {collection["name"] for collection in first_cursor_batch(listing)}

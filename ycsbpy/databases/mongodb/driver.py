@@ -116,6 +116,7 @@ class MongoDriver(Driver):
             await self._calls.run_admin_call(self._sessions, lambda _: self.databases.cache_admin_db_table_names())
 
     def check_job(self, intent: PlannedJob) -> None:
+        """Reject a job that MongoDB cannot run, such as one with oversized records."""
         checks.check_record_size(intent)
         for transaction in intent.transaction_modes:
             if isinstance(transaction, str):
@@ -126,6 +127,7 @@ class MongoDriver(Driver):
             intent.warn(warning)
 
     async def check_server(self, intent: PlannedJob) -> None:
+        """Check that the connected server can run the job."""
         self._table = table = intent.table
         database = self.databases.database_of(table).name
         if warning := self.databases.warning_if_in_admin_db(table):
@@ -210,6 +212,7 @@ class MongoDriver(Driver):
             await self._client.close()
 
     def describe(self) -> Mapping[str, str]:
+        """Return details for the report, such as the client and server versions."""
         return {
             "client": f"PyMongo {pymongo.version}",
             "server": f"MongoDB {self._version}",

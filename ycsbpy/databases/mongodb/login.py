@@ -52,8 +52,8 @@ async def handshake(login_socket: LoginSocket, user: Credentials | None, applica
 async def log_in(login_socket: LoginSocket, user: Credentials, hello: Document) -> None:
     """Authenticate one of the native engine's connections with SCRAM.
 
-    If the login fails, raise ``UnsupportedByNativeEngineError``. The benchmark can then fall back to PyMongo, which has
-    already logged in successfully.
+    If the login fails, raise ``UnsupportedByNativeEngineError``, so that the benchmark can fall back to PyMongo. The
+    password cannot be at fault, because PyMongo used it successfully at startup.
     """
     try:
         from scramp import ScramClient, ScramException

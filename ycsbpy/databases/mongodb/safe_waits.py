@@ -1,8 +1,13 @@
 """Keeps PyMongo from deadlocking on Python 3.11 when a call is cancelled while it waits for a server.
 
-PyMongo waits on a condition with ``asyncio.wait_for``, which in Python 3.11 runs the wait in a second task. If the
-caller is cancelled while the second task is ending, that task takes PyMongo's topology lock and never releases it.
-Every later call of the client then hangs, and cannot be cancelled. Python 3.12 waits in the caller's task.
+Without this patch, the following can happen:
+
+1. PyMongo waits on a condition variable with ``asyncio.wait_for``, which starts a helper task.
+2. As the wait ends, the helper task acquires PyMongo's topology lock for the caller.
+3. The caller is cancelled at that moment, and so never releases the lock.
+4. Every later call hangs, and cannot be cancelled.
+
+Python 3.12 uses no helper task.
 """
 
 from __future__ import annotations

@@ -113,8 +113,7 @@ class Command(NamedTuple):
     def has_cursor(self) -> bool:
         """Whether the command's results must be read through a cursor, as for ``find``.
 
-        An aggregation with ``$out`` or ``$merge`` is treated as a plain command, so that its response can be checked
-        for write errors.
+        False for an aggregation that writes (``$out`` or ``$merge``), because a cursor would hide its write errors.
         """
         return self.name in _CURSOR_COMMANDS and self.effect is ReadWriteKind.READS and not self.document.get("explain")
 

@@ -446,7 +446,7 @@ def _document_ids(insert: Command) -> list[object]:
     """Return the ``_id`` of each document in an ``insert`` command, or an empty list if any document lacks one.
 
     When an interrupted load is resumed, the IDs are used to skip documents that were already inserted. Inserts without
-    IDs are never sent a second time.
+    IDs are not repeated, because that could create duplicates.
     """
     try:
         return [document["_id"] for document in insert.document["documents"]]
@@ -455,10 +455,11 @@ def _document_ids(insert: Command) -> list[object]:
 
 
 def _reject_cross_database_rename(rename: Document, database: str) -> None:
-    """Reject a ``renameCollection`` that would turn a collection from another database into a benchmark table.
+    """Reject a ``renameCollection`` that could lead ycsbpy to drop the user's data.
 
-    ycsbpy recognises the user's existing collections by UUID, to avoid dropping them. A move between databases changes
-    the UUID, so the user's data would lose that protection.
+    An example is renaming ``shop.orders`` to ``bench.orders``, where the latter is a table that the benchmark drops.
+    ycsbpy normally recognises the user's collections by UUID and keeps them, but a move between databases changes the
+    UUID.
     """
     guard = CURRENT_SCHEMA_GUARD.get()
     if (

@@ -1,6 +1,7 @@
 """Warns about MongoDB URL options and properties that have no effect.
 
-Options that only PyMongo supports cause no warning, because ycsbpy then runs the benchmark with PyMongo.
+ycsbpy has two MongoDB clients: its native engine and PyMongo. An option that needs PyMongo selects that client, and so
+causes no warning.
 """
 
 from __future__ import annotations

@@ -59,9 +59,9 @@ async def _sample_secondaries(client: AsyncMongoClient[Document], command: Docum
 
 
 def current_op_command(application: str) -> Document:
-    """Build the ``$currentOp`` aggregation that counts an application's operations by state.
+    """Build the ``$currentOp`` aggregation that counts an application's operations, grouped by command and state.
 
-    The response contains only the commands' field names, never their values.
+    The response contains no user data: a filter such as ``{"age": 30}`` appears only as ``age``.
     """
     command = {"$ifNull": ["$cursor.originatingCommand", "$command"]}
     condition = {"$ifNull": ["$command.filter", {"$ifNull": ["$command.q", "$command.query"]}]}

@@ -41,8 +41,11 @@ def is_mongos(hello: Document) -> bool:
 async def detect_durability(
     run_command: RunAdminCommand, hello: Document, concern: Document, database: str
 ) -> DatabaseSetup:
-    """Determine whether a write with this write concern waits for a disk sync, and for how many replicas. Anything that
-    the server does not report stays unknown."""
+    """Determine the durability that a write concern gives.
+
+    The result says whether a write waits for an fsync, and how many replicas must acknowledge it. Anything that the
+    server does not report stays unknown.
+    """
     if "setName" not in hello and not is_mongos(hello):
         return DatabaseSetup(
             _is_durable_on_standalone_server(hello, concern),

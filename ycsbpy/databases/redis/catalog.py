@@ -38,6 +38,8 @@ _KEYS_PER_SCAN = 2000
 
 
 class RedisCatalog(Catalog):
+    """Manages the benchmark's tables (key prefixes) and their metadata in Redis."""
+
     separator = "/"
 
     def __init__(self, router: Router, keyprefix: str) -> None:
@@ -119,8 +121,8 @@ class RedisCatalog(Catalog):
     async def _read_rows(self, prefix: bytes, keys: Sequence[bytes]) -> Mapping[bytes, Row | None]:
         """Read the given keys, and decode each hash or JSON string as a record.
 
-        A key maps to ``None`` if it is not a record of this table. Either its value has another format, or its name has
-        an extra slash: ``a/b/user1`` belongs to the table ``a/b``, not to ``a``.
+        A key maps to ``None`` if its value has another format, or if it belongs to another table. For example,
+        ``a/b/user1`` starts with the prefix of table ``a``, but belongs to table ``a/b``.
         """
         rows: dict[bytes, Row | None] = {}
         keyprefix = self._keyprefix.encode(errors="surrogateescape")

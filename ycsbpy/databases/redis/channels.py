@@ -108,8 +108,8 @@ class _ChannelConnector(Connector[RedisChannel]):
 def to_statement_error(info: CommandInfo, error: Exception, *, is_from_redis: bool) -> StatementError:
     """Convert a Redis error reply or a connection failure to the ``StatementError`` that the scenario sees.
 
-    Pass ``is_from_redis=False`` if the reply may come from a proxy. A write that gets an unrecognised ``ERR`` then has
-    an unknown outcome, because Redis may have applied it before the proxy failed.
+    Pass ``is_from_redis=False`` if there may be a proxy. A proxy can report an error even though Redis applied the
+    write. After an unrecognised error, the write's outcome is then reported as unknown.
     """
     if isinstance(error, StatementError):
         outcome = Outcome.FAILED if info.only_reads else error.result.outcome

@@ -81,8 +81,8 @@ async def check_can_drop(router: Router, table: str, keyprefix: str) -> None:
 async def check_can_list_keys(router: Router) -> None:
     """Raise ``NotSupportedError`` if ``SCAN`` is unavailable, or ``ClusterError`` if the server fails.
 
-    A closed connection can mean either, because twemproxy disconnects on commands that it does not support. To
-    distinguish the two cases, ``SCAN`` is tried a second time.
+    twemproxy closes the connection on unsupported commands. So ``SCAN`` also counts as unavailable if it causes two
+    disconnects in a row while the server still accepts connections.
     """
     master = router.masters()[0]
     for _ in range(2):

@@ -94,6 +94,7 @@ class RedisDriver(Driver):
             raise ClusterError(f"{error} (it is a replica of {master})") from error
 
     async def expect_clients(self, count: int) -> None:
+        """Open the connections for ``count`` clients in advance."""
         await self._router.open_connections_for_clients(count)
 
     async def close(self) -> None:
@@ -129,6 +130,7 @@ class RedisDriver(Driver):
         return self._sessions
 
     def catalog(self) -> RedisCatalog:
+        """Return the object that manages tables and their metadata."""
         return self._catalog
 
     async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:

@@ -1,11 +1,10 @@
 """Stores each record as a Redis hash.
 
-A write is usually one ``HSET``. Two cases need further commands:
+A write is usually one ``HSET``, which returns the number of fields that it created. Two cases need further commands:
 
-- An insert replaces an existing record. The old record's extra fields must be deleted.
-- An update targets a missing record. ``HSET`` creates the record, so it must be deleted again.
-
-The reply to ``HSET``, the number of new fields, shows when either case may have occurred.
+- An insert finds that fields already existed. It has overwritten an old record, whose extra fields must be deleted.
+- An update finds that all its fields are new. If the record did not exist, ``HSET`` has created a stray hash, which
+  must be deleted.
 """
 
 from __future__ import annotations
@@ -37,10 +36,9 @@ The safer path checks that the key exists before sending ``HSET``. Otherwise, ``
 which readers could see until the driver deletes it.
 """
 _UNDO_UPDATE_TIMEOUT_S = 0.2
-"""How long to wait for another client to delete a Redis hash that it created by accident.
+"""How long an existence check waits for a possibly stray Redis hash to disappear, before accepting it as a record.
 
-Updating a missing record with ``HSET`` creates a hash, which the updating client then deletes. A hash that outlasts
-this wait is treated as a real record.
+A stray hash appears when a client updates a missing record with ``HSET``. That client deletes it shortly afterwards.
 """
 _MAX_ATTEMPTS_TO_UNDO_UPDATE = 3
 _MAX_TRACKED_UNDONE_UPDATES = 10_000
@@ -134,11 +132,13 @@ class HashLayout(RecordLayout):
         return list(map(parse_count_reply, await self._router.send_all(WRITE_OUTCOME_IF_NO_RESPONSE, commands)))
 
     async def _undo_updates_of_missing_records(self, added: dict[bytes, dict[str, bytes]]) -> dict[bytes, Result]:
-        """Delete the hashes that ``HSET`` created by accident when it updated records that did not exist.
+        """Delete the stray hashes that ``HSET`` created when it updated records that did not exist.
 
-        ``added`` holds the fields that ``HSET`` created, by key. Deleting these fields makes an accidental hash
-        disappear, because Redis removes empty hashes. If the hash survives, it is a real record, so the fields are
-        restored.
+        For each key in ``added``:
+
+        1. Delete the fields that ``HSET`` created.
+        2. If the key is now gone, report the record as not found. (Redis removes empty hashes.)
+        3. Otherwise, the record did exist and the update was valid, so write the fields again.
 
         Return the result of each update that failed or found no record, by key.
         """
@@ -166,10 +166,10 @@ class HashLayout(RecordLayout):
     async def _find_missing_records(self, keys: Sequence[bytes]) -> dict[bytes, Result]:
         """Check which records exist. Map each missing key to ``NOT_FOUND_RESULT``, and each failed check to its error.
 
-        A hash with too few fields is polled briefly, and so is a key that was recently missing. Another client may have
-        created it by accident with ``HSET``, and be about to delete it.
+        A key can exist only briefly: a client that updates a missing record creates it with ``HSET``, and then deletes
+        it. So if a hash lacks fields or was recently missing, wait a moment to see whether it disappears.
 
-        Polling is turned off once the table is known to contain real records with too few fields.
+        If an incomplete hash stays, the table really has such records, and later calls do not wait.
         """
         unsuccessful: dict[bytes, Result] = {}
         deadline = monotonic() + _UNDO_UPDATE_TIMEOUT_S
@@ -200,9 +200,10 @@ def _encode_hset(write: RecordWrite) -> tuple[bytes, bytes]:
 
 
 def _fields_created_by_writes(writes: Sequence[RecordWrite], replies: Sequence[Any]) -> dict[bytes, dict[str, bytes]]:
-    """Return the hash fields that a batch of ``HSET`` commands newly created, as ``{key: {field: last value}}``.
+    """Return the hash fields that a batch of ``HSET`` commands certainly created, as ``{key: {field: last value}}``.
 
-    ``HSET`` reports only how many fields were new. A field is omitted if those counts do not prove that it was new.
+    ``HSET`` returns only the number of new fields. If it sets three fields and returns 3, all are new. If it returns 2,
+    it is unknown which are new, so they are omitted.
     """
     by_key: dict[bytes, list[tuple[Mapping[str, bytes], int]]] = {}
     for (key, values), reply in zip(writes, replies, strict=True):

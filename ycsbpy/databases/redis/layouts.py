@@ -41,7 +41,7 @@ def parse_count_reply(reply: Any) -> int | Result:
 class RecordLayout(ABC):
     """A way to store records in Redis. Subclasses build the commands and parse their replies.
 
-    ``names`` are the configured field names. A record that has all of them is complete.
+    The constructor's ``names`` argument lists the fields that every record should have.
     """
 
     def __init__(self, router: Router, fields: FieldOrder, names: Sequence[str]) -> None:

@@ -70,8 +70,8 @@ class RedisAdapter(NativeProtocolAdapter):
     def _unsupported_batch_reason(self, rows: Sequence[Operation]) -> str:
         """Return the reason why the native engine cannot send this batch, or an empty string if it can.
 
-        The engine may reorder updates, so it rejects a batch that updates one key twice with different fields. Updates
-        of a single field of a multi-field record are exempt, because the built-in workloads send them.
+        The engine may reorder updates, so a batch must not update one key twice with different sets of fields. It is
+        allowed if each update sets just one of the record's several fields, as in the built-in workloads.
         """
         if rows[0].kind not in (OpKind.UPDATE, OpKind.READ_MODIFY_WRITE):
             return ""

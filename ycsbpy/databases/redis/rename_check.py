@@ -23,7 +23,8 @@ class RenameCommandValidator:
 
     Dropping the table deletes all keys with that prefix, so the user's data would be lost.
 
-    Use one instance per script function. Renaming a key that the same function wrote is allowed.
+    A function of the script, such as its setup, may rename keys that it wrote itself. To track those keys, each
+    function needs its own validator.
     """
 
     def __init__(self, rights: DdlSafetyContext) -> None:

@@ -56,8 +56,10 @@ NO_TRANSACTIONS_MESSAGE = f"Redis cannot roll a transaction back; leave out tran
 _MAX_CACHED_COMMANDS = 1000
 _ASKING_COMMAND = encode_command(["ASKING"])
 _TRYAGAIN_ERROR = "TRYAGAIN Multiple keys request during rehashing of slot"
-"""The exact ``TRYAGAIN`` error that a node returns before executing a command. Other ``TRYAGAIN`` errors can come from
-a script that has already written."""
+"""The error with which a Redis Cluster node rejects a command without executing it, so that a retry is safe.
+
+The whole text must match, because other ``TRYAGAIN`` errors can come from a Lua script that has already written.
+"""
 _INITIAL_BACKOFF_S, _MAX_BACKOFF_S = 0.001, 0.1
 _BROADCAST_COMMANDS = frozenset(
     {"DBSIZE", "KEYS", "SCAN", "FLUSHALL", "FLUSHDB", "CONFIG SET", "SCRIPT LOAD", "SCRIPT FLUSH"}
@@ -155,10 +157,10 @@ class RedisSessions(SessionFactory):
             connections.close()
 
     def resolve_command(self, args: CommandArgs) -> _CommandType:
-        """Validate a Redis command, and return its properties and statistics counter.
+        """Validate a Redis command, and return its metadata along with the object that records its latencies.
 
-        Where possible, the result is cached by command name so that later calls can skip validation. Raises
-        ``UsageError`` if the command is not allowed.
+        Frequently used commands are cached by name, so that later calls can skip validation. Raises ``UsageError`` if
+        the command is not allowed.
         """
         info = self.command_table.find(args)
         if self.only_reads and not info.only_reads:
@@ -193,8 +195,7 @@ class RedisSession(Session):
     async def command(self, args: CommandArgs) -> Any:
         """Send a Redis command or a pipeline, and return the reply.
 
-        For speed, this method itself handles the common case: a single, already validated command on an open
-        connection.
+        The common case is inlined for speed: a single, already validated command on an open connection.
         """
         sessions = self._sessions
         command = sessions.command_cache.get(args[0]) if args and type(args[0]) in (str, bytes) else None
@@ -222,9 +223,9 @@ class RedisSession(Session):
         return reply
 
     async def _send_slow_path(self, args: CommandArgs) -> Any:
-        """Send a request that the fast path in ``command`` cannot handle, and return the reply.
+        """Validate and send any Redis command or pipeline, and return the reply.
 
-        This covers pipelines, and commands that must be validated, need a new connection, or go to all masters.
+        Opens connections as needed. In a cluster, commands such as ``FLUSHALL`` are sent to all masters.
         """
         sessions = self._sessions
         if not sessions.command_table.is_loaded:
@@ -381,8 +382,7 @@ class RedisSession(Session):
     async def _retry_after_tryagain(self, part: _PerServerPipeline, replies: list[Any], began_ns: int) -> list[Any]:
         """Resend multi-key commands that got ``TRYAGAIN`` during a slot migration, until they are accepted or time out.
 
-        Each retry goes to the node that replied last. If that node is still importing the slot, it redirects the retry
-        to the slot's current owner.
+        Each retry starts at the node that replied last, and follows any redirects from there.
         """
         end_ns, pause_s = began_ns + self._sessions.connect_seconds * NS_PER_SECOND, _INITIAL_BACKOFF_S
         while _is_tryagain(replies) and monotonic_ns() + pause_s * NS_PER_SECOND < end_ns:

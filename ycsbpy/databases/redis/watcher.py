@@ -1,7 +1,7 @@
 """Reads Redis's counters before and after a benchmark phase.
 
-Also warns if updates were slowed down by missing records. ``HSET`` would create a missing record, so once the driver
-has seen one, it checks that keys exist before updating them.
+Also warns if updates were slowed down by existence checks. The driver adds these checks after an update hits a missing
+record, to keep ``HSET`` from creating records.
 """
 
 from __future__ import annotations

@@ -228,12 +228,12 @@ def _metadata_text(row: Row | None) -> str:
 
 
 def _row_if_ycsb_encoded(value: bytes, first_field: str) -> Row | None:
-    """Wrap a stored value in a one-field row if it is a valid YCSB record, or return ``None`` if it is not.
+    """Return ``{first_field: value}`` if ``value`` is an encoded YCSB record, otherwise ``None``.
 
-    This check keeps a table drop from deleting an application's data. The row is ``{first_field: value}``, because the
-    real field names are not stored.
+    This is used before dropping a table, to make sure that it holds benchmark data and not an application's. The caller
+    expects a row, but TiKV stores no field names, so the whole value is returned as one field.
 
-    An empty record counts as invalid: it is a single zero byte, which any application could have written.
+    An empty record gives ``None``: it is a single zero byte, which any application could have written.
     """
     try:
         _ROW_CODEC.decode(value)

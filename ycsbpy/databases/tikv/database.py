@@ -234,9 +234,10 @@ class TikvDatabase(DatabaseUnderTest):
 
 
 def _split_table_name_at_colon(config: Config) -> Config:
-    """Return a configuration whose table name has no colon, so that a go-ycsb table such as ``a:b`` can be dropped.
+    """Return a configuration that addresses the same keys, but has no colon in its table name.
 
-    The table becomes ``a``, and ``b:`` is prepended to ``keyprefix``. The stored keys are the same.
+    go-ycsb allows a table name such as ``a:b``, but ycsbpy does not. To drop that table, ycsbpy treats it as table
+    ``a`` with the key prefix ``b:``.
     """
     outer, colon, inner = config.text("table").partition(":")
     if not colon:

@@ -109,8 +109,7 @@ class DiskSpaceMonitor(NullObserver):
     def min_free_bytes(self, disk: Disk) -> float:
         """Return how many bytes the load must leave free on a store's disk.
 
-        The amount can depend on the current free space. It is cached on first use, so that it stays constant while the
-        load fills the disk.
+        The amount is computed once per store, so that it does not shrink as the load fills the disk.
         """
         return self._min_free_by_store.setdefault(disk.store, self._compute_min_free_bytes(disk))
 

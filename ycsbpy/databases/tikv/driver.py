@@ -3,13 +3,10 @@
 With ``tikv.type=txn``, each operation is one transaction, even if it has several records. After a write conflict, a
 transaction is retried up to ``txn.retries`` times.
 
-With ``tikv.type=raw``, UPDATE reads the row, changes fields and writes it back, like go-ycsb's raw binding. This is not
-atomic: if two clients update a record at the same time, one update may be lost. Unlike in go-ycsb, an update fails if
-its read fails, and does not create a missing record. After a failed read nothing is written, so the update is
-``FAILED``, never ``UNKNOWN``.
+With ``tikv.type=raw``, UPDATE reads the row, changes fields and writes it back, as go-ycsb does. This is not atomic, so
+concurrent updates can be lost. Unlike in go-ycsb, nothing is written if the read fails or finds no record.
 
-A subclass connects a client library, provides key-value access through it (``access``), and converts the library's
-exceptions to ``Failure`` (``errors``).
+Each subclass wraps one client library: it connects, reads and writes keys, and translates the library's exceptions.
 """
 
 from __future__ import annotations

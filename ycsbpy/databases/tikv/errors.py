@@ -128,8 +128,8 @@ _NOT_PROPOSED_PATTERNS = _compile_patterns(
 )
 """Patterns for the Region error messages which prove that a write never reached the Raft log.
 
-They classify the errors that have no typed field in ``errorpb.Error``. If no pattern matches, the write may have been
-applied, as after a disk error, a storage engine error or a dropped callback.
+They classify the errors that TiKV reports only as text. If no pattern matches, the write may have been applied, for
+example after a disk error or an internal error in TiKV.
 """
 
 _REGION_NOT_FOUND_MESSAGE = "region is not found"

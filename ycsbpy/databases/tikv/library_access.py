@@ -1,7 +1,7 @@
 """Adapts a TiKV client library to the ``KeyValueApi`` interface, adding table prefixes, timeouts and error conversion.
 
-The libraries take full keys, and raise ``CallFailed`` with the failures of all attempts. A ``deadline`` is a time on
-the event loop's clock.
+Keys passed to a library include the table prefix. When a library gives up retrying, it raises ``CallFailed``, which
+lists each attempt's error. A ``deadline`` is a time on the event loop's clock.
 """
 
 from __future__ import annotations

@@ -34,10 +34,10 @@ class LockState(IntEnum):
     request's ``Context.resolved_locks``, and retry immediately.
     """
     COMMITTED = 2
-    """A read hit the lock of a transaction that committed before the read's snapshot, so the read must see the new
-    value. Never returned for writes.
+    """The lock's owner committed before the blocked read's snapshot, so the read must see the owner's write.
 
-    Add that transaction to the request's ``Context.committed_locks``, and retry immediately.
+    Retry the read immediately, listing the owner in TiKV's ``Context.committed_locks`` field. This status is never
+    returned for a blocked write.
     """
     ALIVE = 3
     """The locking transaction is still running. Retry after ``retry_delay_ms``."""
@@ -76,9 +76,10 @@ class LockResolver(Protocol):
         The result is the commit timestamp, or 0 after a rollback. Either way, the transaction's locks are removed. An
         exception means that the outcome stays unknown.
 
-        ``keys`` are all keys that the transaction wrote, including ``primary``. Implementations must handle one-phase,
-        async and two-phase commits. The engine sends no more requests for the transaction, but delayed requests may
-        still reach a store.
+        ``keys`` are all keys that the transaction wrote, including ``primary``.
+
+        Implementations must handle one-phase, async and two-phase commits. The caller has stopped using the
+        transaction, but its earlier requests may still be in flight.
         """
         ...
 

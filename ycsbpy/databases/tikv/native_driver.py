@@ -35,10 +35,10 @@ if TYPE_CHECKING:
 __all__ = ["TikvNativeDriver"]
 
 _TARGET_CLIENTS_PER_THREAD_AND_STORE = 8
-"""The minimum number of clients that an engine thread should serve per TiKV store. This limits the thread count.
+"""Limits the native engine's thread count, so that each thread has enough clients to batch their requests.
 
-A thread batches its clients' requests to each store. With too many threads, the batches are small, and each operation
-needs several times as much CPU.
+For example, with 3 TiKV stores, a thread should serve at least 3 * 8 clients. With small batches, each operation needs
+several times as much CPU.
 """
 
 
@@ -188,6 +188,7 @@ class TikvNativeDriver(TikvPythonDriver):
         )
 
     async def _connect(self, key: bytes) -> None:
+        """Connect to the cluster, then close Python's store connections, because the native engine opens its own."""
         await super()._connect(key)
         await (self.calls if self._txn_client is None else self._txn_client.regions).disconnect()
 

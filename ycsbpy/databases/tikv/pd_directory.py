@@ -1,8 +1,8 @@
-"""Queries PD for the native and the Python driver: the Region of a key, its leader, and the addresses of stores.
+"""Looks up routing information in PD: the Region of a key, its leader, and the addresses of stores.
 
-Regions are looked up by key (``GetRegion``), or many at once by ranges (``ScanRegions``, ``BatchScanRegions``).
-Addresses of stores are cached for a limited time, because they change when a store moves. Operations on known Regions
-do not need this module.
+The TiKV drivers use this module when a key is missing from their Region cache. Regions are looked up by key
+(``GetRegion``), or many at once by ranges (``ScanRegions``, ``BatchScanRegions``). Store addresses are cached only
+briefly, because they change when a store moves.
 """
 
 from __future__ import annotations
@@ -210,8 +210,8 @@ class PdDirectory:
         """Return the disk capacity and free space of each TiKV store. Stores without statistics, or being removed, are
         skipped.
 
-        Stores on localhost with equal capacity are assumed to share one disk, unless that capacity appears to be a
-        configured quota.
+        Each result also says how many stores share the disk, so that its free space is not counted twice. Stores on
+        localhost are assumed to share a disk if they report the same capacity and appear to have no quota.
         """
         disks, local, stores = [], {}, self.stores()
         with ThreadPoolExecutor(_MAX_CONCURRENT_CALLS) as pool:
@@ -254,10 +254,12 @@ class PdDirectory:
         return [(store.id, store.address) for store, reached in zip(stores, reachable, strict=True) if not reached]
 
     def replaceable_leader(self, key: bytes, *, must_be_gone: bool) -> int:
-        """Return the store ID of the leader of ``key``'s Region if an election could replace that leader, otherwise 0.
+        """Check whether the Region that holds ``key`` could elect a new leader.
 
-        An election is possible if a majority of the voters is reachable without the leader. With ``must_be_gone``, the
-        result is also 0 if the leader is still reachable.
+        Return the current leader's store ID if so. Return 0 in these cases:
+
+        - Too few of the other voters are reachable to form a quorum.
+        - ``must_be_gone`` is true, but the current leader is still reachable.
         """
         region = self.region(key)
         if region is None:

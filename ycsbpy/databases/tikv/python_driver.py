@@ -1,8 +1,7 @@
-"""The pure Python TiKV driver, built on grpcio (``raw_client``, ``txn``). It supports every version of CPython and
-every property.
+"""The pure Python TiKV driver, built on grpcio. It supports every CPython version and every TiKV setting of ycsbpy.
 
-An operation needs about a hundred times the CPU time of the native engine. ``tikv.driver=auto`` uses this driver if the
-native engine is not built.
+It uses about 100 times as much CPU per operation as the C++ driver. ``tikv.driver=auto`` falls back to it if the C++
+driver is not built.
 """
 
 from __future__ import annotations

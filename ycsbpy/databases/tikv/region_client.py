@@ -1,11 +1,10 @@
 """Sends gRPC requests to Region leaders, with a Region cache, retries and connection pooling.
 
-A read is retried until its deadline. A write is retried only if no earlier attempt can have been applied, so it is
-never applied twice. A write that raises ``CallFailed`` may still have been applied; the module ``errors`` has the
-rules.
+A read is retried until its deadline. A write is retried only if it certainly had no effect, so it is never applied
+twice. Otherwise, it raises ``CallFailed``, and may or may not have been applied.
 
-While a store does not respond, the client polls PD. If the Region has a new leader, the pending request is cancelled. A
-write gets more time before it is cancelled, because it cannot be retried and a slow store may still respond.
+While a store does not respond, the client polls PD. If the Region has a new leader, the pending request is cancelled.
+Writes get more time than reads, because cancelling a write leaves its outcome unknown.
 """
 
 from __future__ import annotations

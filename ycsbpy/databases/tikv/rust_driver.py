@@ -17,13 +17,14 @@ The driver works around the following problems.
 *Timeouts.* The library allows a fixed 2 s per request, and up to ten requests per call. The driver cancels the call
 after ``tikv.timeout``. A cancelled write is ``UNKNOWN``.
 
-*Silent retries.* The library retries after at least 2 ms, and reports only the last error, as text. So a write that
-fails after 2 ms or more is ``UNKNOWN``, unless the request itself was invalid (for example, too large).
+*Silent retries.* The library retries after at least 2 ms, and reports only the last error, as text. A write that fails
+after that long may have had an earlier attempt that was applied. Its outcome is therefore ``UNKNOWN``, unless the
+request itself was invalid (for example, too large).
 
 *Incomplete scans.* After a leader change or split, scans treat the Region as empty until a get or put refreshes the
-library's Region cache. If a scan fails, is short or starts at another key, the driver repeats it with ``raw_client``
-and refreshes the cache with a get. A Region skipped in the middle of a full-length result is not detected;
-``tikv.driver=python`` avoids this.
+library's Region cache. If a scan fails, is short or starts at another key, the driver repeats it with ycsbpy's pure
+Python client and refreshes the cache with a get. A Region skipped in the middle of a full-length result is not
+detected; ``tikv.driver=python`` avoids this.
 
 *Partial commits.* If a Region has no leader, or the first connection to it fails, the library omits that Region's
 writes but reports success. The driver reads all written records back at the commit timestamp. If any are missing, the

@@ -36,10 +36,9 @@ __all__ = ["TxnDataEvidence", "detect_txn_data"]
 _SEARCH_BUDGET_S = 0.7
 _FIRST_PAGE_REGIONS, _REGIONS_PER_PAGE, _MAX_SAMPLED_KEY_PREFIXES = 1024, 8, 24
 _KEY_PREFIX_LENGTHS_TO_SAMPLE = (1, 8)
-"""The key prefix lengths, in bytes, used to sample a cluster that has too many Regions to check them all.
+"""The key prefix lengths, in bytes, by which Regions are grouped when there are too many to check them all.
 
-A few Regions are sampled per distinct prefix, so that one large table cannot hide other data. The first pass groups
-keys by their first byte, and the second by their first eight bytes.
+A few Regions are sampled from each group. Without grouping, nearly all samples could come from one large table.
 """
 _MAX_REGIONS_TO_SPOT_CHECK, _MAX_CONCURRENT_SCANS = 128, 16
 _MIN_REGIONS_SCANNED = 8
@@ -214,17 +213,19 @@ def _decode_key(key: bytes) -> bytes | None:
 def _may_hold_txn_data(region: RegionBounds) -> bool:
     """Return whether a Region could contain transactional data, judging by its start and end keys.
 
-    This is true if transactional clients can decode both keys, or if either key is itself a transactional key.
+    Transactional keys are stored in memcomparable encoding. A Region is ruled out if one boundary violates that
+    encoding and the other is not a transactional data key either.
     """
     is_usable = all(not bound or _decode_key(bound) is not None for bound in region)
     return is_usable or any(map(_is_txn_key_boundary, region))
 
 
 def _region_bound_implies_txn_data(bound: bytes) -> bool:
-    """Return whether a Region's start or end key is a transactional key of an application, such as TiDB.
+    """Return whether a Region boundary shows that an application, such as TiDB, stores transactional data in the
+    cluster.
 
-    Benchmark keys, such as ``usertable:user1``, give ``False``. They may be left over from a dropped table, and so do
-    not prove that any data exists.
+    Boundaries that look like benchmark keys (``usertable:user1``) do not count, because they remain after the
+    benchmark's table is dropped.
     """
     key = _decode_key(bound) or b""
     return _is_txn_key_boundary(bound) and (

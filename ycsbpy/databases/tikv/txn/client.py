@@ -1,7 +1,8 @@
-"""A client of TiKV's transactions in pure Python, on grpcio.
+"""A transactional TiKV client in pure Python, built on grpcio.
 
-A transaction reads all keys as they were when it began, and collects its writes. ``commit`` writes all of them or none.
-It fails with ``write_conflict`` if another transaction has changed one of these keys since. This is snapshot isolation.
+Transactions have snapshot isolation. They read the data as of their start, and buffer their writes until ``commit``
+applies them atomically. If two concurrent transactions write the same key, the later commit fails with
+``write_conflict``.
 """
 
 from __future__ import annotations

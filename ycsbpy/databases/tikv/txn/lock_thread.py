@@ -1,6 +1,6 @@
-"""Resolves locks for the native engine on a background thread with its own event loop.
+"""Resolves TiKV transaction locks for the native engine, on a background thread with its own event loop.
 
-The engine's threads may submit requests concurrently. They share one client, which is created on first use.
+Submitting requests is thread-safe. The background thread connects to TiKV when the first request arrives.
 """
 
 from __future__ import annotations

@@ -1,8 +1,12 @@
-"""Checks the status of transactions whose locks block a request, and removes their locks.
+"""Resolves TiKV locks that block a request, as in the Percolator protocol.
 
-Each lock names its transaction's primary key, whose state decides the whole transaction. An async-commit transaction
-also counts as committed once all its keys are locked, which ``CheckSecondaryLocks`` reports. If a transaction's client
-has stopped, the locks expire, and the transaction is then rolled back or its commit is completed.
+First, the status of the transaction that owns the lock is read from its primary key. Then:
+
+- If the owner has committed, the locked write is committed too.
+- If the owner was rolled back or has expired, the lock is removed.
+- If the owner is still running, the lock stays.
+
+With async commit, an owner counts as committed once it has locked all its keys (``CheckSecondaryLocks``).
 """
 
 from __future__ import annotations
@@ -38,11 +42,11 @@ _LOCK_CLEANUP_TIMEOUT_S = 20.0
 
 
 class _TxnStatus(NamedTuple):
-    """The status of a transaction that owns a lock: running, committed or rolled back.
+    """The status of a transaction whose lock has blocked one of our requests: running, committed or rolled back.
 
     - ``commit_ts``: nonzero if the transaction is committed.
     - ``ttl_left_ms``: nonzero if the transaction is running. If both fields are 0, it was rolled back.
-    - ``is_min_commit_ts_pushed``: whether the transaction can only commit after the blocked reader's timestamp.
+    - ``is_min_commit_ts_pushed``: whether it can only commit after our snapshot, so that our read may ignore the lock.
     - ``async_commit_keys``: all of the transaction's keys, if it uses async commit.
     """
 

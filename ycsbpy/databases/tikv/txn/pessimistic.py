@@ -2,8 +2,8 @@
 
 Other transactions then wait, instead of failing with a conflict.
 
-A deadlock is only possible if some transaction waits for a key while it holds a greater key. Such a transaction aborts
-when its wait times out, even if no store detects the deadlock.
+Transactions that all lock keys in ascending order cannot deadlock. A transaction that locks out of order aborts when
+its lock wait times out. This breaks deadlocks even if TiKV does not detect them.
 
 Locks expire after 20 seconds unless a heartbeat renews them, so a killed client's locks do not stay long.
 """
