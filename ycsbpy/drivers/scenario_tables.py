@@ -1,7 +1,7 @@
-"""The interface for managing the tables that a scenario declares with ``tables=``.
+"""The interface for inspecting and dropping the tables that a benchmark script creates.
 
-These are collections on MongoDB, and key prefixes on Redis. ``tables/scenarios/ownership.py`` decides which tables a
-load may fill and a drop may delete. Each method has a timeout, and raises ``ClusterError`` if the database fails.
+A "table" is a collection on MongoDB, and a key prefix on Redis. Each method has a timeout, and raises ``ClusterError``
+if the database fails.
 """
 
 from __future__ import annotations
@@ -83,17 +83,16 @@ class ScenarioOwnedObjects(NamedTuple):
     objects: Sequence[DatabaseObject]
     """The views, types and other objects that the load created, apart from those in ``Scenario(tables=…)``."""
     replaceable_objects: Sequence[DatabaseObject]
-    """The objects that ``ycsbpy drop`` never deletes, but that the benchmark script may drop and recreate.
-
-    An example is a scratch table that the script rebuilds before each run.
-    """
+    """The objects, such as scratch tables, that the benchmark script may recreate. ycsbpy's automatic cleanup skips
+    them."""
     objects_created_by_run_setup: Sequence[DatabaseObject] = ()
-    """The database objects that the ``before_run`` hook has just created. ``ycsbpy drop`` leaves them in place, because
-    it deletes only what a load has created."""
+    """The database objects that the benchmark's setup code created at the start of this run. ``ycsbpy drop`` skips
+    them, because it deletes only what ``ycsbpy load`` created."""
 
 
 class DdlHookKind(StrEnum):
-    """The scenario hooks that may change the database schema."""
+    """The functions of a benchmark script that may run DDL. ``SCHEMA`` is the one that creates the tables before a
+    load."""
 
     SCHEMA = auto()
     AFTER_LOAD = auto()
@@ -119,10 +118,8 @@ class DdlSafetyContext:
     """The views, functions and other database objects that the benchmark script has created in addition to its main
     tables."""
     replaceable_objects: Sequence[DatabaseObject]
-    """The objects that ``ycsbpy drop`` never deletes, but that the benchmark script may drop and recreate.
-
-    An example is a scratch table that the script rebuilds before each run.
-    """
+    """The objects, such as scratch tables, that the benchmark script may recreate. ycsbpy's automatic cleanup skips
+    them."""
     notify: Callable[[str], None]
     unowned_table_ids: Collection[str] = ()
     """The server's internal ids of the user's tables, read before the benchmark script runs its DDL."""
@@ -147,8 +144,8 @@ class DdlSafetyContext:
     """Checksums of the DDL statements, such as ``CREATE INDEX``, that were sent after loading the data. A resumed load
     uses them to recognise statements that have already run."""
     save_ddl_checksums: Callable[[], Awaitable[None]] | None = None
-    """A callback that persists the checksums of the DDL statements sent so far, so that a resumed load can recognise
-    those statements. Set only for DDL that runs after the rows are loaded."""
+    """A callback that saves which post-load DDL statements, such as ``CREATE INDEX``, have been sent. If the load is
+    interrupted and resumed, their "already exists" errors can then be ignored."""
     save_planned_objects: Callable[[Sequence[DatabaseObject]], Awaitable[None]] | None = None
     """A callback that saves the names of objects before they are created, so that they can be found even if ycsbpy is
     killed. Set only during a load."""
@@ -253,9 +250,9 @@ class ScenarioTableManager(ABC):
         return [name for name, identity in present.items() if recorded.get(name) == identity]
 
     def to_stable_table_id(self, identity: str) -> str:
-        """Return the part of a table's unique id string that stays the same after ``ALTER`` or ``TRUNCATE``.
+        """Return an identifier for a table that ``ALTER`` and ``TRUNCATE`` do not change.
 
-        The result can be passed to ``tables_with_unchanged_id`` in place of the full id.
+        ``identity`` is the table's full, database-specific identifier, which those statements may change.
         """
         return identity
 
@@ -264,8 +261,11 @@ class ScenarioTableManager(ABC):
         return set()
 
     def extract_internal_table_id(self, identity: str) -> str:
-        """Extract the server's internal table id from a string returned by ``fetch_unique_table_ids``; empty if
-        unknown. The id survives a rename, and differs in a copy of the table."""
+        """Return the server's internal id for a table, such as its OID, or an empty string if unknown.
+
+        The id is parsed from ``identity``, a database-specific string that describes the table. It survives a rename,
+        but not a copy.
+        """
         return ""
 
     async def database_name(self) -> str:
@@ -275,8 +275,8 @@ class ScenarioTableManager(ABC):
     async def take_ownership(self, names: Sequence[str]) -> dict[str, str]:
         """Mark the named tables as created by the benchmark, so that ycsbpy may drop them later.
 
-        Return each table's unique id, such as its OID, by table name. A schemaless database may not create a table
-        until the first write. In that case, either create the table now, or return the id that it will have.
+        Return each table's unique id, such as its OID, by table name. On a schemaless database, this must also work for
+        tables that have not been written to yet.
         """
         return await self.fetch_unique_table_ids(names)
 
@@ -303,9 +303,9 @@ class ScenarioTableManager(ABC):
         return ObjectsNamedInDdl()
 
     async def metadata_of_all_tables_except(self, table: str, metadata_key: str) -> dict[str, str]:
-        """Read one key of the key-value metadata that ycsbpy stores per table, for all tables except ``table``.
+        """Read ycsbpy's metadata entry ``metadata_key`` for every table except ``table``.
 
-        Return the values by table name. The result is empty if the database cannot list them.
+        Return a mapping from table name to value. It is empty if the database does not support this query.
         """
         return {}
 
@@ -366,8 +366,7 @@ class ScenarioTableManager(ABC):
         return ""
 
     async def is_sharded(self) -> bool:
-        """Return whether the records are sharded over several servers. If so, one server's crash can lose records that
-        the metadata on another server lists as loaded."""
+        """Return whether the data are sharded over several servers, each of which can lose writes independently."""
         return False
 
     @abstractmethod

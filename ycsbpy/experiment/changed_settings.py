@@ -1,8 +1,6 @@
 """Explains which changed settings prevent a parameter sweep from being resumed.
 
-The old values are read from a saved report, because the sweep's state file has only their checksum. ycsbpy may have
-filled in the report's label, cluster address, table name and record format itself, so differences in those are only
-possible causes.
+The old values are read from a saved report, because the sweep's state file has only their checksum.
 """
 
 from __future__ import annotations
@@ -81,6 +79,8 @@ def _describe_changed_properties(document: Document, checksum: str, case: SweepC
 
 
 def _may_be_set_by_sweep(name: str, document: Document, case: SweepCase) -> bool:
+    """Return whether ycsbpy may have filled in this setting automatically. If so, a changed value need not come from
+    the user."""
     if name == "table":
         return document.everything.get(name, "").startswith("sweep_")
     if name == "tikv.pd":

@@ -106,11 +106,10 @@ class SweepDatasetPlanner:
             self._check_all_or_no_servers_reload(case)
 
     def inherit_table_properties(self, case: SweepCase, config: Config) -> Config:
-        """Fill in unset properties of ``config``, such as ``recordcount``, from the tables already loaded on the
-        server.
+        """Fill in unset properties of ``config``, such as ``recordcount``, from tables that are already loaded.
 
-        If this server has no data yet, copy the data size from a server that it is compared with, so that both get
-        equal data.
+        When several servers are benchmarked, an empty server takes its data size from a loaded one, to keep the
+        comparison fair.
         """
         values = self._existing_data(case).dataset_properties
         for name, text in (self._size_properties.get(self.dataset_key[case], {}) if values is None else values).items():
@@ -118,16 +117,15 @@ class SweepDatasetPlanner:
         return config
 
     def uses_existing_tables(self, case: SweepCase) -> bool:
-        """Return whether a benchmark configuration runs on the user's existing tables, rather than on newly loaded
-        ones.
+        """Return whether a benchmark configuration reuses the user's existing tables instead of loading new ones.
 
-        The tables must have the needed records. In addition:
+        Tables with the right records are normally reused only if:
 
-        - every compared server must have such tables, to keep the comparison fair;
-        - the benchmark must not change the row count;
-        - ``--reload always`` must not be set.
+        - all benchmarked servers have them, to keep the comparison fair;
+        - the benchmark does not change the row count;
+        - ``--reload always`` is not set.
 
-        These three rules do not apply if the table names are hard-coded, because no second copy can be loaded then.
+        A benchmark with hard-coded table names always reuses them.
         """
         found = self._existing_data(case)
         if case.uses_user_managed_tables or (found.has_needed_records and found.has_hardcoded_table_names):
@@ -293,9 +291,10 @@ def _name_variants_by_differences(*cases: SweepCase) -> list[str]:
 
 
 def _stored_table_key(case: SweepCase) -> str:
-    """Return the key under which ``sweep.json`` lists a variant's table.
+    """Hash the settings that determine a table's contents and location.
 
-    Keep the key stable between releases: if it changes, a resumed sweep drops its table and loads it again.
+    The hash identifies the table in the progress file, ``sweep.json``. Keep it stable between releases, or a resumed
+    sweep has to reload the table.
     """
     manifest, *other_settings = _dataset_settings(case.config)
     location = [*map(case.config.value, (*_TIKV_LOCATION_PROPERTIES, "table")), *case.settings_that_identify_table]

@@ -222,9 +222,9 @@ def _key_for_grouping_script_errors(case: SweepCase) -> tuple[str, ...]:
 
 
 def _masked_command_line(plan: SweepPlan) -> list[str]:
-    """Return the command line to store in reports; empty for a sweep started from Python.
+    """Return the command line with its secrets masked, for reports; empty if called through the Python API.
 
-    The ``--before`` command is omitted, because secrets in it cannot be recognised.
+    The ``--before`` option takes an arbitrary shell command that may contain secrets, so its value is omitted.
     """
     arguments = sys.argv[1:]
     if arguments[:1] != ["sweep"]:

@@ -32,10 +32,10 @@ class SweepFolder:
     """A sweep's output folder, with its saved state and remaining runs. Nothing is written before ``save``."""
 
     def __init__(self, path: Path, plan: SweepPlan) -> None:
-        """Read the state of an earlier sweep in the output folder, if any, and determine the remaining runs.
+        """Read any saved progress from the output folder, and determine which benchmark runs remain.
 
-        Raises ``UsageError`` if the existing reports were made with different settings, or if an output file would
-        overwrite another file of the sweep.
+        Raises ``UsageError`` if the existing reports used different settings, or if an output path collides with an
+        input or another output.
         """
         self.path = path
         _check_no_file_collisions(path, plan)

@@ -58,10 +58,8 @@ def default_output_folder(plan: SweepPlan) -> Path:
 
 
 def _settings_checksum_v0_6(plan: SweepPlan, case: SweepCase) -> str:
-    """Hash a run's settings as ycsbpy 0.6 did, so that results saved by that version are recognised.
-
-    One input of the hash is the benchmark script's checksum. For a built-in script, its checksum in 0.6 is used.
-    """
+    """Hash a run's settings and benchmark script as ycsbpy 0.6 did, so that results saved by that version are
+    recognised."""
     if case.scenario_identity is None or not case.scenario_identity.legacy_checksum_v0_6:
         return plan.checksum_of_case(case)
     return plan.checksum_from_settings(case, case.non_default_settings, case.scenario_identity.legacy_checksum_v0_6)
@@ -80,20 +78,17 @@ def _settings_checksum_v0_5(plan: SweepPlan, case: SweepCase) -> str:
 
 
 def _settings_checksum_v0_4(plan: SweepPlan, case: SweepCase) -> str:
-    """Hash a run's settings as ycsbpy 0.4 did, so that results saved by that version are recognised.
-
-    One input of the hash is the benchmark script's checksum. For a built-in script, its checksum in 0.4 is used.
-    """
+    """Hash a run's settings and benchmark script as ycsbpy 0.4 did, so that results saved by that version are
+    recognised."""
     if case.scenario_identity is None or not case.scenario_identity.legacy_checksum_v0_4:
         return plan.checksum_of_case(case)
     return plan.checksum_from_settings(case, case.non_default_settings, case.scenario_identity.legacy_checksum_v0_4)
 
 
 def _settings_checksum_before_v0_4(plan: SweepPlan, case: SweepCase) -> str:
-    """Hash a run's settings as ycsbpy did before 0.4 (commit b6362a7), so that results saved then are recognised.
+    """Hash a run's settings as ycsbpy versions before 0.4 did, so that their saved results are recognised.
 
-    That release replaced more values with ``***`` before hashing, and did not hash the modules that a benchmark script
-    imports.
+    Those versions (see commit b6362a7) masked more settings as secrets, and ignored a benchmark script's imports.
     """
     config, scenario_checksum = case.config, None
     if case.scenario_identity is not None:

@@ -78,11 +78,8 @@ _MYSQL_SESSION_PREFIX = "mysql.session."
 _CONNECTION_SETTING_PATTERN = re.compile(
     r"(mysql|pg|redis|etcd|mongodb)\.(session\.|options|prepare|force_index|pool_size|serializable_reads|ssl|\w*timeout)"
 )
-"""Matches driver settings that only affect the connection, such as timeouts and TLS.
-
-Sweep variants that differ only in such settings can share one loaded table. Settings that also match
-``_TABLE_STORAGE_SETTING_PATTERN`` are the exception.
-"""
+"""Matches connection settings, such as timeouts and TLS. Changing one between benchmark runs normally needs no reload
+of the table."""
 _TABLE_STORAGE_SETTING_PATTERN = re.compile(
     r"storage_engine|cluster(ed)?_index|row_id_bits|row_format|pre_split|scatter|compression|collation|primary_key"
     r"|search_path|role|tablespace|access_method|datatype|^mysql\.db=.*\?"
@@ -104,10 +101,10 @@ class SweepOptions:
     """The options that apply to all runs of a parameter sweep.
 
     - ``database``: the default database.
-    - ``is_capacity_search``: whether each run searches for the highest sustainable rate, up to ``max_rate``.
-    - ``table_reload_mode``: when to reload tables between runs: ``always``, ``never``, or once a run has ``changed``
-      the row count.
-    - ``workers_flag_value``: the unparsed value of ``--workers``, such as a process count.
+    - ``capacity``: whether each run searches for the highest sustainable rate, up to ``max_rate``.
+    - ``reload``: when to reload tables between runs: ``always``, ``never``, or once a run has ``changed`` the row
+      count.
+    - ``workers``: the unparsed value of ``--workers``, such as a process count.
     """
 
     database: str
@@ -352,7 +349,8 @@ class SweepPlan:
             if (same := by_settings.setdefault(_serialize_settings_with_secrets(case), case)) is not case:
                 raise UsageError(f"{same.name} and {case.name} would have the same settings in their reports")
         if len({_secrets_affecting_loaded_data(case.config) for case in cases} - {()}) > 1:
-            options = replace(options, reload="always")  # their manifests would be identical
+            # Tables do not store their secrets, so they would all look alike.
+            options = replace(options, reload="always")
         return cls(tuple(cases), options)
 
     @property
@@ -539,11 +537,8 @@ def _serialize_settings_with_secrets(case: SweepCase) -> str:
 
 
 def _secrets_affecting_loaded_data(config: Config) -> tuple[object, ...]:
-    """Return the values of the secrets, such as an encryption key, that affect which data a benchmark script loads.
-
-    If these values differ between runs, the table must be reloaded for every run, because its metadata does not record
-    secrets.
-    """
+    """Return the values of the secret parameters, such as an encryption key, that a benchmark script uses to generate
+    its data."""
     if not isinstance(config, ScenarioConfig):
         return ()
     manifest = manifest_properties(config)

@@ -130,10 +130,10 @@ class SweepTableManager:
             self._notify("warning: --reload always has no effect on tables that the sweep has not loaded")
 
     async def _resolve_table_name_collisions(self, case: SweepCase, config: Config) -> None:
-        """Handle tables left by an earlier benchmark run that have the names which the next run needs.
+        """Reuse or drop an earlier run's tables if the next run needs the same table names.
 
-        Reuse them if their records and storage settings match, and drop them otherwise. The server is queried even if
-        the two runs use different addresses, because both may lead to one database through a proxy.
+        They are reused if their records and storage settings match. Runs with different server addresses can collide
+        too, because a proxy may lead to the same database.
         """
         own = self._state.tables.get(self.table_key[case])
         if own is not None and own.state == "ready":

@@ -66,8 +66,7 @@ class WriterProcessInfo:
     records: dict[str, str] = field(default_factory=dict)
     """The settings that shape the records which this process writes, such as ``fieldcount``; empty if unknown."""
     numbers: bool = False
-    """Whether the command consumes record numbers in sequence, by inserting new records or deleting the oldest ones.
-    Two such commands on one table would collide on the same records."""
+    """Whether this process inserts or deletes records. Two such processes on one table would pick the same keys."""
     shard: int = 0
     group: str = ""
     """An identifier that all shards of one run share."""
@@ -133,8 +132,7 @@ async def _find_live_writer(
 
     A process counts as running if it updates its heartbeat in the database within a few seconds.
 
-    The caller exits if it finds such a process. If two start at once, only one should exit, so the one with the smaller
-    id (``own_name``) waits for the other to do so.
+    ``own_name`` is the caller's id. It breaks the tie when two processes start at once: the smaller id wins.
     """
     first_seen: dict[str, WriterProcessInfo] = {}
     deadline = time.monotonic() + HEARTBEAT_TIMEOUT_S
@@ -175,9 +173,9 @@ def _table_in_use_error(table: Table, other: WriterProcessInfo, activity: str) -
 
 
 class Heartbeat:
-    """Regularly rewrites an entry in the table's metadata, to show other commands that this process is writing.
+    """Regularly writes a timestamp to the database, to show other ycsbpy processes that this one is using the table.
 
-    The entry is also read back. If it has disappeared, the database may have lost records too.
+    It also reads the timestamp back, to detect when the database loses acknowledged writes.
     """
 
     def __init__(self, table: Table, writer: WriterProcessInfo, report: ProblemCallback, stop: StopSignal) -> None:
@@ -219,10 +217,9 @@ class Heartbeat:
         self._warn_of_overlapping_writers()
 
     async def check_and_renew(self) -> None:
-        """Check that the table's metadata is intact, and renew the heartbeat.
+        """Check that the table's metadata is intact, and write a fresh timestamp to show that this process is alive.
 
-        The check reads all metadata entries. If there are many, it is skipped on some calls, to limit the load on the
-        server.
+        If the metadata is large, it is checked only every few calls, to limit the load on the server.
         """
         async with self._lock:
             self._beats += 1
@@ -275,8 +272,7 @@ class Heartbeat:
         """Rewrite the table metadata that a failover has lost, so that the load can continue. Return whether it was
         rewritten.
 
-        The failover may have lost records too, and restoring the metadata would hide that. So this is done only for
-        loads that check for lost records when they finish.
+        This is done only if the load will verify its records at the end, because records may have been lost too.
         """
         table, load = self._table, self._table.failover_watch
         if (

@@ -46,10 +46,8 @@ class TableLoadState(NamedTuple):
     """A message that explains what is wrong with the table's data. Empty if the table is fully loaded or was never
     loaded."""
     unwritten_records: range = range(0)
-    """The record numbers that an interrupted load has not written yet.
-
-    Set only if a run could still use the partly loaded table; otherwise empty.
-    """
+    """The record numbers that an interrupted load has not written yet. Empty if the table has a different problem, or
+    none."""
     ownership: TableOwnership | None = None
     """The benchmark's tables, classified as created by ycsbpy, created by someone else, or missing. ``None`` unless the
     workload is a script that lists its tables."""

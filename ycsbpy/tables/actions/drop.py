@@ -1,7 +1,7 @@
 """Drops a table and its metadata, deleting only data that a benchmark wrote.
 
-In many databases, the keys of the table ``a`` start with ``a:``. So do the keys of go-ycsb's table ``a:b``, and perhaps
-an application's keys. A key is therefore deleted only if it also looks like a record of the table.
+In a key-value store, a table is just a key prefix, which other tables or applications may use too. So a key is deleted
+only if it also looks like one of the table's records.
 """
 
 from __future__ import annotations
@@ -45,10 +45,9 @@ class Dropped:
     - ``deleted``: the number of deleted keys.
     - ``kept``: the number of keys that share the table's prefix, but were kept because they seem to be someone else's.
     - ``example``: the first of the kept keys.
-    - ``was_described``: whether the table had a manifest, which is the saved copy of the settings that it was loaded
-      with.
+    - ``was_described``: whether the table had a manifest (the saved settings of its load).
     - ``is_whole``: whether the table was dropped in one step, without counting keys.
-    - ``remarks``: messages about what else was kept.
+    - ``remarks``: further messages for the user, for example about a view that was not dropped.
     """
 
     table: str
@@ -83,11 +82,8 @@ class Dropped:
 
 
 class _KeyScanAborted(Exception):  # noqa: N818  not an error
-    """An exception that ends the driver's scan-and-delete loop before any key is deleted.
-
-    It is raised when the scan was started only to count the keys that survived a failed drop. ``count`` carries the
-    result.
-    """
+    """Raised from a callback to stop a key scan early. ``count`` is the number of existing keys that the callback
+    found."""
 
     def __init__(self, count: int) -> None:
         self.count = count
@@ -159,8 +155,8 @@ class TableDropper:
     async def _can_drop_atomically(self) -> bool:
         """Return whether the drop cannot be left half done, because the table is empty or is dropped atomically.
 
-        If so, no "drop in progress" flag has to be written. Needless writes are avoided, because they could disturb a
-        production database or corrupt a transactional TiKV cluster.
+        The caller then skips writing a "drop in progress" flag. That is safer on production databases, and on TiKV,
+        where raw writes must not be mixed with transactional data.
         """
         return getattr(self._table.catalog, "_ycsbpy_drop_is_atomic", False) or await self._table.is_empty()
 
@@ -172,10 +168,9 @@ class TableDropper:
             raise
 
     async def _delete_keys(self) -> None:
-        """Write a "drop in progress" flag to the table's metadata, and then delete the table's keys.
+        """Mark the table as "drop in progress" in its metadata, and then delete the table's keys.
 
-        If the drop is interrupted, the flag shows later commands why records are missing. The saved key format is not
-        deleted here, because a second attempt needs it to recognise the remaining keys.
+        The metadata is kept, so that an interrupted drop can be detected and repeated.
         """
         table, was_interrupted = self._table, DROP_IN_PROGRESS_KEY in self._table.metadata
         await table.write_metadata(DROP_IN_PROGRESS_KEY, json.dumps(DROP_MARKER_FORMAT.version_field))
@@ -287,8 +282,7 @@ class TableDropper:
     async def _learn_key_patterns_by_dry_run(self) -> None:
         """Run the benchmark script against an in-memory database, to learn what its keys look like.
 
-        The script is arbitrary Python code and may, for example, write files. So this is done only when an unrecognised
-        key is found.
+        This is done at most once, and only when needed, because the script may have side effects such as writing files.
         """
         async with self._dry_run_lock:
             if not self._has_discovered_operation_keys:
@@ -304,12 +298,10 @@ class TableDropper:
         return self._deletes_any_key and b":" not in key[len(self.start) :]
 
     def _record_belongs_to_table(self, key: bytes, row: Row | None) -> bool:
-        """Return whether a scanned key-value pair is benchmark data of the table being dropped.
+        """Return whether a key-value pair belongs to the table being dropped.
 
-        - For a YCSB row, the key must not look like another table's. A prefix scan of table ``a`` also finds the keys
-          of table ``a:b``.
-        - A benchmark script's values have no recognisable format. They are accepted only if the table was empty before
-          the script loaded it, which suggests that the script wrote everything in it.
+        YCSB records are recognised by their key and field names. Data in any other format belong to the table only if
+        it was empty before a benchmark script loaded it.
         """
         if not self._recognizer.is_benchmark_record(key, row):
             return self._deletes_any_key

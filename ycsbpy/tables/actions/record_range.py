@@ -1,7 +1,7 @@
 """Determines which records a table currently holds.
 
-Runs and other tools append records, and runs delete the oldest ones, so the record numbers form a sliding range.
-Unacknowledged inserts leave gaps in that range.
+Records are numbered in sequence. Workloads insert at the high end and delete at the low end, so the existing numbers
+form a sliding range. Failed inserts leave gaps in that range.
 """
 
 from __future__ import annotations
@@ -41,8 +41,8 @@ __all__ = [
 
 _READS_TO_DETECT_NEW_RECORDS = 8
 _MAX_UNACKED_INSERTS_TO_CHECK = 20_000
-"""The maximum number of records to read before a run, to learn whether earlier unacknowledged inserts were applied.
-Beyond this limit, the run treats such records as absent."""
+"""The maximum number of unacknowledged inserts to verify by reading before a run. Any further ones are assumed to have
+failed."""
 
 
 async def find_end_of_records(driver: Driver | SyncDriver, workload: Workload, known_count: int) -> int:
@@ -101,10 +101,10 @@ async def _record_range_after_deletes(
 async def _records_to_delete(
     driver: Driver | SyncDriver, workload: CoreWorkload, deleted: DeletedRanges, config: Config
 ) -> range:
-    """Return the range of record numbers that a run may delete, starting at the table's oldest existing record.
+    """Return the range of record numbers that a run may delete.
 
-    If the records just before that one are missing because their inserts failed, include them too. Successive runs then
-    delete one contiguous range.
+    It normally starts at the oldest existing record. It also covers any failed inserts just before that record, so that
+    it begins exactly where the previous run's deletes ended.
     """
     wanted, has_range = initial_record_range(workload), _is_record_range_set_by_user(config)
     start = deleted.first_undeleted_record(wanted.start)
@@ -128,7 +128,8 @@ async def limit_run_to_existing_records(
 ) -> tuple[Workload, str]:
     """Adjust a run's workload to skip deleted records, and records whose inserts were never acknowledged.
 
-    Return the workload, and a notice if its record range has moved. Raises ``RunError`` if no record is left.
+    Return the adjusted workload and a message for the user, which may be empty. Raises ``RunError`` if no record is
+    left.
     """
     workload = job.workload
     if not isinstance(workload, CoreWorkload):

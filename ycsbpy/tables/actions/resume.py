@@ -165,14 +165,10 @@ async def _are_all_records_missing(
 async def _resume_position_after_data_loss(
     driver: Driver | SyncDriver, table: Table, config: Config, start: int
 ) -> int:
-    """Return the record number at which to resume a load, given that a failover may have lost some records.
+    """Return the record number at which to resume an interrupted load.
 
-    Usually this is the checkpoint, ``start``, because a resumed load first finds and rewrites lost records. The load
-    resumes earlier in three cases:
-
-    - before the first broken connection, if the workload cannot look up its records;
-    - at the first lost record, if strict verification requires one contiguous range of writes;
-    - at the last batch, if a finished load has lost records, because a load with nothing to write would not start.
+    This is normally the checkpoint, ``start``. It can be earlier if a failover may have lost records that were already
+    loaded.
     """
     this_part, workload = ShardLoadRange.from_config(config), make_workload(config, 0)
     margin = count_nearby_records_to_check(RunSettings.from_config(config, "load"))
@@ -193,7 +189,7 @@ async def _resume_position_after_data_loss(
         LostRecordSearch(driver, workload, records, margin),
         ranges_to_check_on_resume(table, config, start),
     )
-    if workload.strict_data is not None:  # the log of a load has one range of records
+    if workload.strict_data is not None:  # strict verification needs one contiguous range of writes
         holes = await search.find_all(suspects)
         return _round_down_to_batch_boundary(this_part, holes.ranges[0].start) if holes else start
     has_holes = await search.is_any_lost(suspects)
@@ -201,7 +197,7 @@ async def _resume_position_after_data_loss(
         _round_down_to_batch_boundary(this_part, records.index_to_record_number(len(records) - 1))
         if has_holes
         else start
-    )  # a job needs a record to write
+    )  # Lost records are repaired separately, but a load with nothing to write would not start.
 
 
 def _round_down_to_batch_boundary(part: ShardLoadRange, record: int) -> int:

@@ -128,9 +128,9 @@ class PostLoadCheck:
         await checkpointer.save_lost_record_ranges(self._lost_records.ranges)
 
     async def _run_verification_query(self, call: Callable[[], Awaitable[T]], notify: Callable[[str], None]) -> T:
-        """Await ``call``, a query that verifies the load, and return its result.
+        """Run a query that verifies the loaded data, and return its result.
 
-        Retry after a database outage, unless the load is incomplete anyway and so not worth the wait.
+        The query is retried after a database outage only if all inserts of the load succeeded.
         """
         return await (retry_after_outage(call, self._table, self._job.config, notify) if self._is_complete else call())
 

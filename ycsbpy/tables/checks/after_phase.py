@@ -85,11 +85,9 @@ def _count_affected_records(summary: Summary, kind: OpKind) -> int:
 
 
 def _count_ops_on_uninserted_records(workload: CoreWorkload) -> int:
-    """Count the operations that found no record because this run had failed to insert it. They do not indicate data
-    loss.
+    """Count the operations that accessed a record whose insert had failed.
 
-    Most are deletes, which go through all record numbers in order. Reads and updates avoid failed inserts unless the
-    table is nearly empty.
+    Their "not found" results are expected, and do not indicate data loss.
     """
     results = insert_tracker(workload)
     results.fetch_insert_results()
@@ -102,11 +100,8 @@ async def _unexplained_not_found_problem(
 ) -> Problem | None:
     """Return an error to report if a run's "not found" results suggest data loss; otherwise ``None``.
 
-    A few "not found" results are normal, because one client can delete a record just before others read it. Data loss
-    is reported if either:
-
-    - there are more than ``deletes * (clients - 1)`` such results; or
-    - a sampled record is absent although it was never deleted.
+    Some are normal: each delete can race with one read from every other client. Data loss is reported if such races
+    cannot explain them all, or if a sampled record is missing although it was never deleted.
     """
     ended = non_insert_counts(summary.by_kind)
     misses = ended.not_found - _count_ops_on_uninserted_records(workload)

@@ -67,10 +67,9 @@ async def check_expected_records_exist(
 
 
 async def are_all_records_missing(job: JobInterface, driver: Driver | SyncDriver, records: range) -> bool:
-    """Return whether the table seems never to have been loaded, judging by a few sample reads.
+    """Return whether a few sample reads find none of the records that should have been loaded.
 
-    Only runs that insert are checked, because they could read their own new records and never notice the problem. For
-    other runs, return false.
+    Always false for a workload without inserts, where "not found" results reveal an empty table anyway.
     """
     if job.expects_all_records_to_exist and job.workload.appends_from:
         with suppress(ClusterError, TimeoutError):
@@ -84,8 +83,8 @@ async def _check_load_state(
 ) -> None:
     """Report a problem, or raise ``RunError``, if the table is not completely loaded.
 
-    In a multi-process run, only the first process queries the tables, because its setup code may truncate and refill
-    them. The other processes check only the saved load progress.
+    In a multi-process run, process 0 may truncate and refill the tables during setup. The other processes could see
+    them empty, so they check only the saved load progress.
     """
     inspect_tables = table.uses_metadata and job.settings.shard.index == 0
     if inspect_tables and (changes := lifecycle_for(job.workload).schema_change_warning(table)):

@@ -41,10 +41,8 @@ class DataLifecycle:
     runs_custom_ddl = False
     """Whether the workload runs its own DDL, and so may create objects that the ``table`` property does not name."""
     cannot_read_back_records = False
-    """True if ycsbpy does not know the keys of the loaded records, and so cannot verify them by reading.
-
-    After a failover, only a log of committed batches can prove that such a load is complete.
-    """
+    """Whether the workload chooses keys that ycsbpy does not know, so that loaded records cannot be verified by reading
+    them."""
     multi_step_loader: ScenarioDataLoader | None = None
     """The data loader, if the data are loaded in sequential steps such as one per table; otherwise ``None``. All
     workers must finish a step before the next begins."""
@@ -125,7 +123,8 @@ class DataLifecycle:
         """Raise ``UsageError`` if the checkpoint belongs to a load with different steps or tables."""
 
     async def safe_resume_point(self, table: Table, part: ShardLoadRange, start: int) -> ResumePoint | None:
-        """Return where a scenario's interrupted load can safely resume, given its checkpoint at record ``start``.
+        """Return where a benchmark script's interrupted load can safely resume, given its checkpoint at record
+        ``start``.
 
         Return ``None`` for a YCSB workload, whose resume point the caller finds by checking which records exist.
         """
@@ -170,8 +169,8 @@ class DataLifecycle:
     # -- drop
 
     def make_key_matcher(self, *, load_only: bool) -> Callable[[bytes], bool] | None:
-        """Return a predicate that recognises a scenario's keys, so that a drop spares other data. Return ``None`` for
-        YCSB workloads, whose keys are recognised by their prefix and number."""
+        """Return a predicate that recognises a benchmark script's keys, so that a drop spares other data. Return
+        ``None`` for YCSB workloads, whose keys are recognised by their prefix and number."""
         return None
 
     def drops_scenario_schema_objects(self, table: Table) -> bool:

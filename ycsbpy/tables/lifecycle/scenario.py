@@ -130,8 +130,7 @@ class ScenarioLifecycle(DataLifecycle):
     async def _validate_configured_table_name(self, catalog: ScenarioCatalog, table: Table) -> None:
         """Raise ``UsageError`` if ``--table`` names an existing table that the benchmark script does not use.
 
-        The user probably expects that table to be benchmarked. But the script hard-codes its table names, and
-        ``--table`` would only label ycsbpy's bookkeeping data.
+        The user probably expects that table to be benchmarked, but the script hard-codes other table names.
         """
         is_usual = table.name in (self._scenario.properties["table"], *self.declared_tables)
         if (
@@ -196,8 +195,8 @@ class ScenarioLifecycle(DataLifecycle):
         return state
 
     async def create_table(self, table: Table) -> None:
-        """Create the single table that holds all of a benchmark script's keys on TiKV. Do nothing on other databases,
-        where ``begin_load`` creates the tables."""
+        """Create the benchmark's table on TiKV. Do nothing on other databases, whose tables are created when the data
+        load begins."""
         if table.driver.needs_tikv:
             await super().create_table(table)
 
@@ -437,8 +436,8 @@ class ScenarioLifecycle(DataLifecycle):
 async def _mark_table_as_damaged(table: Table) -> None:
     """Mark a table as damaged if the database has lost its metadata but still has some of its records.
 
-    There is no explicit "damaged" flag. A healthy table has both saved load settings and a checkpoint, so this function
-    restores only the settings.
+    Later commands report data loss when a table's metadata has load settings but no load checkpoint. This function
+    writes the metadata in that state.
     """
     await table.refresh_metadata()
     if not table.metadata.keys() & {MANIFEST_METADATA_KEY, DROP_IN_PROGRESS_KEY} and not await table.is_empty():

@@ -1,7 +1,6 @@
 """Stores the list of database objects that ``ycsbpy drop`` must not delete, because they may belong to the user.
 
-The list is stored under the benchmark script's name, not under a table's. So it survives when the tables are dropped,
-or when the ``table`` setting changes.
+The database holds one list per benchmark script, which remains after the script's tables are dropped.
 """
 
 from __future__ import annotations
@@ -28,13 +27,8 @@ _METADATA_KEY = "kept"
 class KeepOnDropReason(Enum):
     """The reason why ``ycsbpy drop`` leaves a database object in place.
 
-    - ``BEFORE_RUN``: the per-run setup code created the object, not the data load.
-    - ``UNLISTED``: an old ycsbpy release may have created it without recording that.
-    - ``DOUBTFUL``: it may be the user's.
-    - ``REPLACED``: someone has recreated it since the load.
-    - ``INTERRUPTED``: an interrupted load may have created it.
-
-    The member names are stored in the database, and the values appear in messages.
+    Only objects that ``ycsbpy load`` has certainly created are dropped. Each member's value is the explanation shown to
+    the user. Do not rename the members: their names are stored in the database.
     """
 
     BEFORE_RUN = "which before_run has created"
@@ -44,10 +38,10 @@ class KeepOnDropReason(Enum):
     INTERRUPTED = "which an interrupted load may have created"
 
     def allows_hook_to_replace_object(self, hook: DdlHookKind) -> bool:
-        """Return whether the benchmark script's setup or cleanup function ``hook`` may drop, truncate or replace the
-        object.
+        """Return whether a benchmark script may itself drop or recreate a database object that automatic cleanup skips.
 
-        For example, the per-run setup may recreate a scratch table that it made for the previous run.
+        For example, a script may recreate its own scratch table. ``hook`` is the script function that attempts the
+        change.
         """
         if self is KeepOnDropReason.DOUBTFUL:
             return hook is DdlHookKind.BEFORE_RUN

@@ -97,9 +97,9 @@ def _defaults_for_omitted_properties(config: Config) -> dict[str, str]:
 
 
 def with_legacy_secret_masking(manifest: Mapping[str, str]) -> dict[str, str]:
-    """Return manifest properties as earlier releases stored them, so that their metadata can still be matched.
+    """Mask secret settings as older ycsbpy releases did, for comparison with settings that those releases saved.
 
-    Those releases mistook more values for secrets, such as ``tokens=500``, and masked or omitted them.
+    They also masked or omitted some harmless values, such as ``tokens=500``.
     """
     shown = {name: legacy_mask_property_value(name, text) for name, text in manifest.items()}
     return {name: text for name, text in shown.items() if name in _DATASET_PROPERTY_NAMES or MASK not in text}
@@ -234,8 +234,8 @@ class Manifest:
 
     @property
     def data_generation_properties(self) -> dict[str, str]:
-        """The properties that determine the contents of the loaded records, used to match checkpoints to a load.
-        Parameters that affect only the DDL are excluded."""
+        """The properties that determine the contents of the loaded records. Parameters that affect only the DDL are
+        excluded."""
         return {
             name: text for name, text in self.properties.items() if name not in (self.parameters_affecting_ddl or ())
         }
@@ -331,7 +331,7 @@ class Manifest:
         return [name for name in (*self.changed_secrets(config), *unknown) if not is_set_by_user(config, name)]
 
     def apply_stored_properties(self, config: Config, values: Mapping[str, str], advice: str) -> Config:
-        """Return ``config`` with ``values``, the settings that the table was loaded with.
+        """Copy the settings that the table was loaded with (``values``) into ``config``, and return the result.
 
         Raises ``PropertyError`` if the user has set a conflicting value. ``advice`` is appended to the error message.
         """
@@ -387,10 +387,8 @@ def is_error_about_unset_property(config: Config, error: UsageError, *extra_name
 def apply_manifest(config: Config, text: str, records: int = 0) -> Config:
     """Fill in the configuration from ``text``, the JSON of the settings that the table was loaded with.
 
-    ``records`` is the table's current record count, if it has grown since the load.
-
-    Raises ``PropertyError`` if the user has set a conflicting value. A ``recordcount`` below the table's size is
-    allowed.
+    Raises ``PropertyError`` if the user has set a conflicting value, such as more records than the table has. If the
+    table has grown since the load, pass its current size as ``records``.
     """
     table = printable(config.text("table"))
     manifest = Manifest.parse(text, table)
@@ -418,10 +416,7 @@ def apply_manifest(config: Config, text: str, records: int = 0) -> Config:
 
 
 def _hint_for_conflicting_setting(manifest: Manifest, config: Config) -> str:
-    """Return advice for a user whose setting conflicts with the settings that the table was loaded with.
-
-    Example: ``--ignore-manifest keeps your value, and then needs -p fieldcount=5``.
-    """
+    """Return a hint that lists the command-line flags needed to override the settings that a table was loaded with."""
     loaded, wanted = {**_defaults_for_omitted_properties(config), **manifest.properties}, config.everything()
     names = (
         name
@@ -452,11 +447,10 @@ def _changed_parameter_warnings(manifest: Manifest, config: Config, table: str) 
 
 
 def _handle_excess_recordcount(config: Config, records: int, advice: str) -> Config:
-    """Handle a ``recordcount`` that exceeds the table's size (``records``), normally by raising ``PropertyError``.
+    """Reject a ``recordcount`` above the table's size (``records``) with ``PropertyError``.
 
-    go-ycsb users do this on purpose, to read absent keys. So for a read-only run of the whole table in go-ycsb mode,
-    return an equivalent configuration instead. For example, ``recordcount=200`` with 100 records becomes
-    ``recordcount=100`` and ``absentreadfraction=0.5``.
+    Read-only runs in go-ycsb compatibility mode are adjusted instead, because their users want some reads to miss. With
+    100 records, ``recordcount=200`` becomes ``recordcount=100`` and ``absentreadfraction=0.5``.
     """
     wanted = config.integer("recordcount")
     values = {"recordcount": str(records), "absentreadfraction": f"{1 - records / wanted:.6g}"}

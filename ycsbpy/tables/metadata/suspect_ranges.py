@@ -14,8 +14,8 @@ if TYPE_CHECKING:
 __all__ = ["PossiblyLostRanges", "merge_ranges"]
 
 _MAX_STORED_RANGES = 32
-"""The maximum length of each list of possibly lost record ranges in a checkpoint, which must fit in a few kB. In a
-longer list, the closest ranges are merged."""
+"""The maximum length of a list of record ranges in a load checkpoint, which must fit in a few kB. Beyond this length,
+neighbouring ranges are merged."""
 
 
 def merge_ranges(ranges: Iterable[range], gap: int = 0) -> list[range]:

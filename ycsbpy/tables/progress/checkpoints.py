@@ -53,13 +53,10 @@ _WRITE_TIMEOUT_S = 3.0
 def read_checkpoints(
     table: Table, config: Config, loaded_with: Mapping[str, str] | None = None
 ) -> dict[str, ShardLoadRange | None]:
-    """Return the table's load checkpoints, by metadata key.
+    """Return the saved checkpoints of the table's data loads, by metadata key.
 
-    A checkpoint maps to ``None`` if its load used other record settings, such as another ``fieldcount``. The expected
-    settings are ``loaded_with``, or else those in ``config``. Old-format checkpoints must also have the same record
-    range, shard and batch size.
-
-    Raises ``NotSupportedError`` for a newer format version.
+    The value is ``None`` if a checkpoint is corrupt or was written with other settings than ``loaded_with`` (by
+    default, those in ``config``). Raises ``NotSupportedError`` for a newer format version.
     """
     entries = {name: text for name, text in table.metadata.items() if name.startswith(CHECKPOINT_PREFIX)}
     return {name: _parse_checkpoint(config, name, text, loaded_with) for name, text in entries.items()}
@@ -102,11 +99,10 @@ def read_possibly_lost_ranges(table: Table, names: Iterable[str]) -> PossiblyLos
 def ranges_to_check_on_resume(table: Table, config: Config, start: int) -> PossiblyLostRanges:
     """Return the record ranges to check for data loss before a load resumes at ``start``.
 
-    They are:
+    They cover the records written:
 
-    - the ranges that the interrupted load marked as possibly lost;
-    - the last record that each process saved as loaded. A power failure may have killed the load and also lost the
-      database's newest writes.
+    - during a suspected failover;
+    - just before the load was interrupted, in case the database crashed at the same time.
     """
     parts = {name: part for name, part in read_checkpoints(table, config).items() if part is not None}
     ends = PossiblyLostRanges.from_record_numbers(
@@ -212,8 +208,8 @@ class Checkpointer(NullObserver):
             )
 
     def _start_of_loaded_range(self, parts: dict[str, ShardLoadRange | None]) -> int:
-        """Return the record number at which the checkpoint's range of loaded records begins. If this load continues an
-        earlier one, that is where the earlier load began."""
+        """Return the record number at which this data load began. For a resumed load, return where the original load
+        began."""
         part = self.load_range
         earlier = [each for each in parts.values() if each is not None and each.end == part.end]
         firsts = [each.first for each in earlier if first_unwritten_record(earlier, each.first) >= part.first]

@@ -1,7 +1,7 @@
 """Tracks deleted records in the table's metadata, so that later commands can distinguish deletes from data loss.
 
-The remaining keys do not reveal which record numbers were deleted, because keys are hashed. A run updates the metadata
-once a second. If the run is killed, missing records beyond the recorded range are *in doubt*: either deleted or lost.
+Keys are hashed, so a scan cannot show which record numbers were deleted. Instead, a benchmark run saves that range once
+a second. If the run is killed, its last deletes remain uncertain.
 """
 
 from __future__ import annotations
@@ -230,8 +230,7 @@ class _DeleteTracker:
     async def save_final_ranges(self, driver: Driver | SyncDriver) -> None:
         """Save the range of deleted records when the run ends.
 
-        The run's last deletes may have failed or never been sent. So read those records first, and exclude the ones
-        that still exist from the end of the range.
+        The last deletes may have failed or never been sent, so reads first confirm how far the deletion really got.
         """
         self._update_next_to_delete()
         first, done = initial_record_range(self._workload).start, self._next_to_delete

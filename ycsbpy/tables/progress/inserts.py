@@ -5,8 +5,7 @@ Once a second, each process of a run saves in the table's metadata:
 - the ranges of records (*gaps*) whose inserts failed or got no response;
 - its first unfinished insert. If the process is killed, the outcome of all inserts from there on is unknown.
 
-A process deletes its entry on exit if there is nothing to remember. Otherwise, the next run that inserts merges that
-entry into its own.
+Later runs carry this information forward.
 """
 
 from __future__ import annotations
@@ -55,10 +54,10 @@ class _FirstPendingInsert(NamedTuple):
     """The first insert that a benchmark process has not finished. This insert and all later ones may be missing from
     the table.
 
-    - ``insert``: the insert's sequence number.
-    - ``record``: the number of the record that the insert writes.
-    - ``may_be_sent``: whether the insert might have reached the database.
-    - ``numbering``: the settings that map sequence numbers to record numbers.
+    - ``insert``: how many inserts came before it.
+    - ``record``: the number of the record that it writes.
+    - ``may_be_sent``: whether it might have reached the database.
+    - ``numbering``: the settings needed to compute which records the later inserts write.
 
     Do not rename the fields: they are stored as JSON keys.
     """
@@ -88,13 +87,10 @@ def _metadata_key(shard: int) -> str:
 
 
 def _serialize_shard_state(entry: _ShardInsertState) -> str:
-    """Serialise a shard's unacknowledged inserts as compact JSON.
+    """Serialise a process's unacknowledged inserts as compact JSON.
 
-    Each record range becomes ``[distance from the previous range, length]``, so records 10-12 and 20-21 give ``[[10,
-    3], [7, 2]]``.
-
-    If there are too many ranges, neighbours are merged. A merged range gets a third number: how many of its records may
-    be missing.
+    Record ranges are delta-encoded as ``[distance from the previous range, length]``. If only some inserts in a range
+    may have failed, their maximum count is appended.
     """
     gaps, previous_stop = [], 0
     for gap in entry.unacknowledged_ranges.merge_closest_ranges(MAX_MISSING_RECORD_RANGES):
@@ -175,8 +171,7 @@ def _collect_unacknowledged_ranges(
 def _pending_insert_ranges(pending: _FirstPendingInsert, workload: CoreWorkload, end: int) -> list[range]:
     """Return the record ranges that one process's unfinished inserts would have written.
 
-    In a single-process run, these are all records from ``pending`` to ``end``. In a multi-process run, the process's
-    share of those records is recomputed from its saved settings.
+    They run from ``pending`` to ``end``, without the records assigned to other processes.
     """
     if pending.numbering.shards == 1:
         return [range(pending.record, end)]
@@ -189,10 +184,10 @@ def _pending_insert_ranges(pending: _FirstPendingInsert, workload: CoreWorkload,
 
 
 async def find_end_of_inserted_range(driver: Driver | SyncDriver, table: Table, workload: Workload, loaded: int) -> int:
-    """Return the highest record number that runs have inserted, plus one, according to the metadata.
+    """Return one past the highest record number inserted since the initial load, according to the table's metadata.
 
-    ``loaded`` is the table's record count after its load. Return 0 if no run has added records. Also return 0 if a
-    sample shows that the added records are gone, for example because another tool has reloaded the table.
+    ``loaded`` is the initial record count. Return 0 if no records were added, or if sample reads show that they are
+    gone, for example after a reload by another tool.
     """
     end = max((entry.end_of_acknowledged_records for entry in _read_shard_states(table)), default=0)
     if end > loaded and await estimate_missing_fraction(driver, workload, range(loaded, end)) != 1:
@@ -233,8 +228,8 @@ async def resolve_unacknowledged_inserts(
 ) -> MissingRecordRanges:
     """Return the ranges within ``records`` that readers must skip, because their inserts were never acknowledged.
 
-    For some ranges, only the number of failed inserts was saved. Those ranges are read to find the missing records. If
-    more records are missing than inserts failed, the excess is not skipped, so that data loss is still noticed.
+    If it is only known that, say, 3 inserts in a range failed, the range is read to find them. Only 3 missing records
+    are then skipped, because a fourth would be real data loss.
     """
     known = insert_tracker(workload).possibly_missing_records().clip_to_range(records)
     all_reads = min(max_reads, known.record_count - known.gaps_with_no_acked_inserts().record_count)
@@ -267,8 +262,7 @@ def _add_record_to_gaps(gaps: list[MissingRecordRange], number: int) -> None:
 
 
 class _InsertTracker:
-    """Saves in the database which of this process's inserts were not acknowledged. The saved list also includes the
-    unacknowledged inserts of earlier runs."""
+    """Persists the list of unacknowledged inserts, so that later runs do not report those records as lost."""
 
     def __init__(self, table: Table, workload: CoreWorkload, inherited: MissingRecordRanges, end: int) -> None:
         self._table, self._results = table, insert_tracker(workload)

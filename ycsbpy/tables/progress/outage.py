@@ -31,10 +31,9 @@ _POLL_INTERVAL_S, _PROGRESS_MESSAGE_DELAY_S = 0.5, 5.0
 async def retry_after_outage(
     call: Callable[[], Awaitable[T]], table: Table, config: Config, notify: Callable[[str], None]
 ) -> T:
-    """Await an idempotent ``call``, and retry it after a database outage.
+    """Await an idempotent ``call``, retrying transient database errors with exponential backoff.
 
-    After a transient ``ClusterError``, pause with exponential backoff, and wait until the database responds. Give up
-    once the pauses add up to the configured timeout.
+    Give up if the outage lasts longer than the configured timeout.
     """
     max_outage_s = outage_timeout_s_for_load(config) or None
     pause_s, paused_s, unclassified = _FIRST_PAUSE_S, 0.0, 0

@@ -100,9 +100,8 @@ async def plan_repair(
 def _config_to_reinsert_records(config: Config, part: ShardLoadRange, records: range, min_record: int) -> Config:
     """Return the configuration for a small load that reinserts the lost ``records``.
 
-    In a multi-process load, the configuration normally selects only the batches that this process wrote. It can then
-    include a few records before ``records``, to complete the first batch. Records below ``min_record`` are never
-    included, because they may have been deleted on purpose.
+    The start may be rounded down to a batch boundary. It never goes below ``min_record``, because earlier records may
+    have been deleted on purpose.
     """
     batches, index = divmod(records.start - part.first, part.batch)
     start, shard = records.start - index, Shard((part.shard - batches) % part.shards, part.shards)

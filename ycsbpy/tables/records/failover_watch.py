@@ -20,9 +20,9 @@ __all__ = ["FailoverWatch"]
 
 _STALL_THRESHOLD_NS = 500_000_000
 _LOAD_PROGRESS_HISTORY_LENGTH = 4
-"""The number of progress reports for which a failover is assumed to be able to go unnoticed.
+"""The number of recent progress samples to keep during a data load.
 
-Once a failover is noticed, all records loaded during that many recent reports count as possibly lost.
+A failover may be detected late, so all records written since the oldest sample count as possibly lost.
 """
 
 
@@ -30,10 +30,11 @@ class FailoverWatch:
     """Tracks which records a load was writing when the database may have restarted or failed over."""
 
     def __init__(self, part: ShardLoadRange, workload: Workload, heartbeat_timeout_s: float) -> None:
-        """Start watching a load for failovers.
+        """Start watching a data load for failovers.
 
         - ``part``: the record range that this process loads.
-        - ``heartbeat_timeout_s``: how long this process can be paused before other ycsbpy processes consider it dead.
+        - ``heartbeat_timeout_s``: the duration of this process's lease on the table. If the lease expires, missing data
+          may be due to another process rather than a failover.
         """
         self._part, self._workload, self._heartbeat_timeout_s = part, workload, heartbeat_timeout_s
         self.possibly_lost_ranges = PossiblyLostRanges()
@@ -77,10 +78,7 @@ class FailoverWatch:
     def did_failover_cause_metadata_loss(self) -> bool:
         """Return whether the table's metadata probably vanished in a failover, rather than through ``ycsbpy drop``.
 
-        Both conditions must hold:
-
-        - A database connection was lost.
-        - This process never paused long enough for its heartbeat to expire. A live heartbeat blocks ``ycsbpy drop``.
+        This is true if a connection broke while this process held an unbroken lease on the table, which prevents drops.
         """
         return self.server_loss_count > 0 and not self._has_process_stalled()
 

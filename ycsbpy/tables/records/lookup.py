@@ -2,10 +2,10 @@
 
 A run starts its inserts at the first unused number, so that the table grows. (YCSB always starts at ``recordcount``,
 and overwrites the previous run's inserts.) Records are inserted in numerical order, so a binary search finds that
-number in tens of reads, even among millions of records.
+number in tens of reads.
 
-Failed inserts leave gaps that could be mistaken for the end of the table. Gaps that ycsbpy has recorded are skipped.
-Other tools record none, so an apparent end is confirmed by probing the next numbers and some far ahead.
+Failed inserts leave gaps that could be mistaken for the end of the table. So the result is confirmed by also probing
+higher numbers.
 """
 
 from __future__ import annotations
@@ -53,17 +53,14 @@ _EXPONENTIAL_PROBE_OFFSETS = [
 ]
 
 PROBE_OFFSETS_PAST_LAST_RECORD = [*range(MAX_CONSECUTIVE_MISSING_RECORDS), *_EXPONENTIAL_PROBE_OFFSETS]
-"""The offsets at which to probe past a table's apparent last record, to confirm that it really is the last. They reach
-about 60 million records ahead."""
+"""The distances to look ahead from a missing record number, up to about 60 million. If no record exists at any of them,
+the table ends there."""
 
 
 async def first_unused_record(driver: Driver | SyncDriver, workload: Workload, start: int) -> int:
     """Return the first record number from ``start`` on that is not in the table. Raises ``ClusterError`` if a read
-    fails.
-
-    A stub server for tests may return a record for every key. In that case, return ``start``.
-    """
-    if await _record_exists(driver, workload, MAX_RECORDS_OR_OPERATIONS):  # no run inserts this record
+    fails."""
+    if await _record_exists(driver, workload, MAX_RECORDS_OR_OPERATIONS):  # only a stub server has this record
         return start
     free = start
     if isinstance(workload, CoreWorkload):

@@ -1,9 +1,8 @@
 """Finds acknowledged records that the database has lost, without reading the whole table.
 
-A restart or failover loses the most recent writes, and a load writes records in numerical order. So the lost records
-form a *hole* that ends where the failure happened. The search reads every record around that position, in both
-directions, until it has passed a *margin* of consecutive existing records. The cost depends on the size of the holes,
-not of the table.
+A restart or failover loses the most recent writes. Records are loaded in numerical order, so the lost ones lie close
+together. The search starts at the record that was being written at the time, and reads in both directions until records
+are no longer missing.
 """
 
 from __future__ import annotations
@@ -49,11 +48,8 @@ A stall or a failed insert can indicate a server restart. So the check reads the
 such event, and 192 records written during each stall. Only the first 64 failures are checked.
 """
 _EXPONENTIAL_LOOKBACK_FACTORS = [round(2 ** (step / 4)) for step in range(4, 64)]
-"""Exponentially growing factors that determine how far before a failover to sample for lost records.
-
-For example, with a step size of 4,096 records, the factor 2 samples the record written 8,192 inserts before the
-failover.
-"""
+"""How far back from a failover to sample for lost records. The distances grow exponentially, in units of at least 4,096
+records."""
 _RETRY_PAUSES_S = (0.5, 2.0)
 _PROGRESS_INTERVAL_S = 5.0
 
@@ -61,7 +57,8 @@ _PROGRESS_INTERVAL_S = 5.0
 def count_nearby_records_to_check(settings: RunSettings) -> int:
     """Return how many consecutive records must be found intact before a scan for lost records stops.
 
-    The number grows with the concurrency, because concurrent inserts are applied in any order.
+    Concurrent inserts commit out of order, so lost and intact records can be interleaved. More clients therefore need a
+    larger number.
     """
     return max(_MIN_NEARBY_RECORDS_TO_CHECK, 8 * settings.threadcount * settings.batch)
 
@@ -206,14 +203,11 @@ class LostRecordSearch:
         return sorted(indexes)
 
     async def _scan_for_missing_records(self, start: int, direction: int, *, limit: int, at_least: int) -> int:
-        """Read consecutive records, and add the missing ones to ``self.lost``. Return the index at which the scan
+        """Read consecutive records, and add the missing ones to ``self.lost``. Return the position at which the scan
         stopped.
 
-        - ``start``: the index at which to begin.
-        - ``direction``: 1 to scan upward, or -1 to scan downward.
-        - ``limit``: the index that the scan never passes.
-        - ``at_least``: the minimum number of records to read. After that, a long series of existing records ends the
-          scan.
+        The scan goes from ``start`` towards ``limit``, upward if ``direction`` is 1 and downward if it is -1. After
+        ``at_least`` records, it stops early once several thousand in a row are intact.
         """
         max_distance = (limit - start) * direction
         distance, wanted = 0, at_least + self._margin

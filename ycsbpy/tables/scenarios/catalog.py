@@ -64,14 +64,13 @@ class ScenarioCatalog(Catalog):
 
 
 class KeyValueScenarioCatalog(ScenarioCatalog):
-    """Manages the data of a benchmark script that lists no tables of its own. The script's ``get`` and ``put`` calls
-    use one key-value table, which is created on first use."""
+    """Manages the key-value table behind a benchmark script's ``get`` and ``put`` calls. The table is created on first
+    use."""
 
     async def is_empty(self, table: str) -> bool:
-        """Return whether the benchmark script has no data in the database.
+        """Return whether the benchmark's key-value table has no rows.
 
-        If the script's key-value table exists, check it for rows. Otherwise, the data could be in any table, so assume
-        that there are data unless the metadata shows that nothing was loaded.
+        If that table does not exist, return true only if the metadata shows that no data were loaded.
         """
         if await self.table_manager.has_key_value_table(table):
             return await self._catalog.is_empty(table)

@@ -1,7 +1,7 @@
-"""Drops the tables and other database objects that a scenario has created, and reports what is deleted and what stays.
+"""Drops the tables and other database objects that a benchmark script has created, and reports what is deleted and what
+stays.
 
-A table that has rows is deleted only on request: by ``ycsbpy drop``, by ``dropdata=true``, or by the sweep that loaded
-it. ``ScenarioTableDropper._delete_owned_objects`` enforces this rule for all declared tables and schema objects.
+A table that has rows is dropped only on explicit request, such as ``ycsbpy drop`` or ``dropdata=true``.
 """
 
 from __future__ import annotations
@@ -107,7 +107,7 @@ class ScenarioTableDropper:
         """Save the list of objects that could not be dropped, such as an extension still in use, so that a later drop
         can retry.
 
-        Call this after clearing the table's metadata, because clearing would erase the list too.
+        The list is stored in the table's metadata, so do not clear the metadata afterwards.
         """
         if self._remaining_objects != CreatedObjects():
             await self._inventory.write_created_objects(self._remaining_objects)
@@ -118,8 +118,8 @@ class ScenarioTableDropper:
         """Drop the empty tables of an earlier load, so that the schema can be created again. Raises ``UsageError`` if a
         table has rows.
 
-        Return two collections of database objects that were left in place: those still in use, such as an extension,
-        and those that may be the user's.
+        Return the database objects that were not dropped, as a pair: those still in use, and those that the load is not
+        known to have created.
         """
         ownership, kept = await self._plan_drop(ownership)
         if (
@@ -225,8 +225,8 @@ class ScenarioTableDropper:
         await manager.drop(tables, objects, notify, all_or_nothing=self._can_validate_drop_hook(ownership))
 
     def _can_validate_drop_hook(self, ownership: TableOwnership) -> bool:
-        """Return whether ycsbpy can verify that a benchmark script's cleanup code drops only objects that the script
-        created. That requires a complete list of those objects."""
+        """Return whether ycsbpy can stop a benchmark script's cleanup code from dropping the user's objects. It can if
+        it has recorded every object that the script created."""
         return (
             self._table_manager.has_non_table_objects
             and self._inventory.workload.needs_load
@@ -234,12 +234,10 @@ class ScenarioTableDropper:
         )
 
     def _should_call_cleanup_hook(self, ownership: TableOwnership) -> bool:
-        """Return whether the benchmark script has a cleanup function (``before_drop``) that is safe to call.
+        """Return whether the benchmark script has a cleanup function that is safe to call.
 
-        If schema creation failed, the function's ``DROP TABLE`` could hit a user's table of the same name. In that
-        case, it is called only if ycsbpy can block harmful statements.
-
-        A script without tables or a data load has no recorded schema creation, so its function is always called.
+        Cleanup can be unsafe if the script failed to create its tables: a ``DROP TABLE`` could then hit a user's table
+        of the same name.
         """
         if not self._has_before_drop:
             return False

@@ -1,5 +1,5 @@
-"""Records in the metadata that a scenario's run may have emptied its tables, as a queue consumer does. The next run
-then does not mistake the empty tables for data loss."""
+"""Maintains a flag that distinguishes data loss from tables that a workload emptied on purpose, as a queue consumer
+does."""
 
 from __future__ import annotations
 
@@ -22,16 +22,19 @@ _EMPTY_TABLE_CHECK_TIMEOUT_S = 5.0
 
 
 async def mark_tables_as_possibly_emptied(table: Table) -> None:
-    """Save a flag that this run may delete all rows, so that later runs do not mistake empty tables for data loss. The
-    flag is saved in advance, because the run may be killed."""
+    """Save a flag that keeps later runs from reporting empty tables as data loss.
+
+    Some workloads, such as queue consumers, delete all rows on purpose. The flag is saved before the run, in case the
+    process is killed.
+    """
     await table.write_metadata(TABLES_EMPTIED_METADATA_KEY, _TABLES_EMPTIED_FLAG_JSON)
 
 
 async def save_whether_tables_are_empty(table: Table) -> None:
-    """Update the "tables were emptied" flag after a run: clear it if rows remain, and set it otherwise.
+    """Record whether a run has left its tables empty, so that later commands do not mistake that for data loss.
 
-    The flag keeps later commands from reporting empty tables as data loss. Nothing is done unless this run set the flag
-    when it started. Raises ``ClusterError`` or ``TimeoutError``.
+    Does nothing unless ``mark_tables_as_possibly_emptied`` was called before the run. Raises ``ClusterError`` or
+    ``TimeoutError``.
     """
     if TABLES_EMPTIED_METADATA_KEY not in table.written_metadata or table.is_lost:
         return

@@ -30,10 +30,10 @@ _PRINTABLE_NON_DIGITS_PATTERN = re.compile(rb"[ -/:-~]+")  # printable, but no d
 
 
 def make_scenario_key_matcher(config: ScenarioConfig, *, load_only: bool = False) -> Callable[[bytes], bool] | None:
-    """Return a predicate that matches keys like those that the scenario writes.
+    """Return a predicate that matches keys like those that a benchmark script writes.
 
     Return ``None`` if the keys have no recognisable prefixes, as with random tokens. With ``load_only``, consider only
-    the keys that the load writes.
+    the keys of the initial data load.
     """
     kinds = defaultdict(list)
     for key in _sample_keys(config, load_only=load_only):
@@ -94,8 +94,7 @@ def _common_prefix_regex(keys: Collection[bytes]) -> bytes | None:
 def _regex_for_binary_keys(keys: Collection[bytes]) -> bytes:
     """Return a regular expression that matches binary keys with the same layout as the sample ``keys``.
 
-    If all samples have the same length, a key must have that length. If a byte position holds only a few different
-    letters or symbols, such as ``I`` or ``D``, a key must have one of them there.
+    For example, if all samples have 9 bytes and start with ``I`` or ``D``, a matching key must too.
     """
     expression = b""
     for column in zip(*keys, strict=False):  # as far as the shortest key goes

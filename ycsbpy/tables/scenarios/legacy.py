@@ -1,8 +1,7 @@
-"""Guesses which database objects a benchmark script created, for data loaded by old releases that did not track this
+"""Guesses from a benchmark script's SQL which database objects it created. Old ycsbpy releases did not track this
 reliably.
 
-The guess is based on the SQL in the script's source code. It can be wrong, so it may exempt an object from being
-dropped, but never causes one to be dropped.
+A guess can be wrong, so ycsbpy never drops an object on the basis of one.
 """
 # ruff: noqa: SLF001  these parts of Scenario are hidden from users
 
@@ -29,10 +28,10 @@ _LEGACY_VERSION_PREFIXES = ("0.1.", "0.2.", "0.3.", "0.4.", "0.5.")
 
 
 def infer_created_objects(manifest: str, scenario: Scenario) -> CreatedObjects:
-    """Build default ownership metadata for a load that saved no list of the database objects it created.
+    """Return an empty list of created database objects, as the default when a load has saved no such list.
 
-    Normally such a load created none. Releases before 0.6.0 did not record all objects, so for their loads the result
-    is flagged as incomplete.
+    If a release before 0.6.0 did the load, the list is flagged as incomplete, because those releases did not track all
+    objects.
     """
     stored = json.loads(manifest)
     is_old = str(stored.get("version")).startswith(_LEGACY_VERSION_PREFIXES)
@@ -46,12 +45,10 @@ def infer_created_objects(manifest: str, scenario: Scenario) -> CreatedObjects:
 async def repair_legacy_object_list(
     created_objects: CreatedObjects, manager: ScenarioTableManager, scenario: Scenario
 ) -> tuple[CreatedObjects, ObjectsKeptOnDrop]:
-    """Remove unreliable entries from an old ycsbpy release's list of database objects to drop. Return the corrected
-    list and the removed entries.
+    """Correct a list of database objects to drop that a ycsbpy release before 0.7.0 saved.
 
-    The list should have only objects created by the data load, but releases before 0.7.0 also added objects from
-    per-run setup code. Those are identified from the SQL in the benchmark script's source. If in doubt, an entry is
-    removed, so that its object is not dropped.
+    Those releases listed too many objects. Entries that the data load may not have created are removed. Return the
+    corrected list and the removed entries.
     """
     created_objects = replace(created_objects, ddl_source_checksums={})
     if not (created_objects.objects or scenario._before_run_hooks_that_write):

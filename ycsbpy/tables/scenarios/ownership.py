@@ -38,8 +38,7 @@ class TableOwnership:
     missing."""
 
     created_objects: CreatedObjects
-    """The saved list of tables and other database objects that the benchmark script has created. Objects that an old
-    ycsbpy release may have listed by mistake are excluded."""
+    """The tables and other database objects that the benchmark script is known to have created."""
     objects_in_metadata: CreatedObjects | None
     objects_with_uncertain_owner: ObjectsKeptOnDrop
     """The database objects that an old ycsbpy release listed as created by the benchmark, possibly by mistake. They are
@@ -54,8 +53,7 @@ class TableOwnership:
     missing_tables: Sequence[str]
     """The tables that the benchmark script needs but that do not exist.
 
-    On Redis, a table is only a key prefix, so a missing table looks like an empty one. If it was ever loaded, it is
-    assumed to be empty.
+    On Redis, where a table is a key prefix, deleting all its keys does not make a table count as missing.
     """
 
     @property
@@ -223,9 +221,9 @@ class ScenarioObjectInventory:
         }
 
     async def exclude_user_owned_tables(self, names: Sequence[str], unowned_table_ids: Collection[str]) -> list[str]:
-        """Return the table names in ``names`` that do not refer to one of the user's tables.
+        """Return ``names`` without the tables whose internal id, such as the OID, is in ``unowned_table_ids``.
 
-        Tables are compared by internal id, so a user's table is recognised even after a rename.
+        Comparing ids recognises a table even after a rename.
         """
         present = await self.table_manager.fetch_unique_table_ids(names) if unowned_table_ids else {}
         return [
@@ -294,9 +292,10 @@ class ScenarioObjectInventory:
         return UsageError(f"{await self.explain_unowned_tables(state)}, {consequence}; if nobody needs the data, {way}")
 
     async def _find_load_that_created_tables(self, state: TableOwnership) -> str:
-        """Find out whether the conflicting tables were created by a ``ycsbpy load`` with a different ``--table`` value.
+        """Return the ``--table`` value of another ``ycsbpy load`` that has already created tables with the names this
+        benchmark needs.
 
-        Return that value, or an empty string if no single load created all of them.
+        Return an empty string if no single load created them all.
         """
         foreign = {name: state.existing_tables[name] for name in state.unowned_tables}
         with suppress(ClusterError, UsageError):  # the user may lack permission to read the metadata
@@ -323,8 +322,8 @@ def format_object_names(kind: str, names: Sequence[str]) -> str:
 
 @contextmanager
 def use_schema_guard(guard: DestructiveStatementGuard) -> Iterator[None]:
-    """Within the context, check each statement with ``guard``, which protects the user's objects from the scenario. A
-    rejected statement raises ``UsageError``."""
+    """Within the context, validate the benchmark script's SQL with ``guard``. A statement that would destroy the user's
+    data raises ``UsageError``."""
     token = CURRENT_SCHEMA_GUARD.set(guard)
     try:
         yield

@@ -1,10 +1,10 @@
 """Decides where to resume a benchmark script's interrupted data load.
 
-ycsbpy does not know the script's keys, so it cannot check which records exist. Instead, each batch of records commits
-together with a row in a log table.
+ycsbpy does not know the script's keys, so it cannot check which records exist. Where possible, it reads a log table
+that lists the committed batches.
 
-Some databases have no such log. There, a load starts over after any sign of a failover. A resumed load may also write
-some records twice, so only idempotent calls are allowed (``scenario/idempotent_db.py``).
+Without that log, it uses the last checkpoint, or the first record if a failover may have lost data. Records may then be
+written twice, so only idempotent calls are allowed.
 """
 
 from __future__ import annotations
@@ -49,11 +49,8 @@ class ResumePoint(NamedTuple):
 
 
 def reload_advice(table: Table | None, *, has_only_keys: bool = False) -> str:
-    """Return a hint on how to delete partly loaded data and start over.
-
-    The hint names a ycsbpy command if ycsbpy can locate the data. Otherwise, it asks the user to delete the data by
-    hand.
-    """
+    """Return a hint on how to delete partly loaded data and start over, with a ycsbpy command if possible, or else by
+    hand."""
     if has_only_keys:
         return "to start over, delete its keys with ycsbpy drop, and load without --resume"
     if table is not None and isinstance(table.catalog, ScenarioCatalog) and table.catalog.table_names:

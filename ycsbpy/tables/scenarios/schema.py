@@ -62,8 +62,7 @@ async def _can_reuse_existing_tables(tables: ScenarioCatalog, state: TableOwners
 def _must_drop_old_objects(inventory: ScenarioObjectInventory, state: TableOwnership) -> bool:
     """Return whether the tables and objects of an earlier load must be dropped before the schema is created again.
 
-    If the benchmark script lists its tables, ycsbpy manages them and always recreates them from scratch. For other
-    scripts, only a half-created schema is dropped.
+    This is true if ycsbpy knows the benchmark's table names, or if the earlier schema was only half created.
     """
     return bool(inventory.table_names) or (state.has_ownership_metadata and not state.created_objects.is_schema_ready)
 
@@ -151,12 +150,8 @@ async def guard_schema_changes(
 async def _user_tables_named_in_schema_ddl(
     inventory: ScenarioObjectInventory, state: TableOwnership, created_objects: CreatedObjects, kept: ObjectsKeptOnDrop
 ) -> set[str]:
-    """Return the user's existing tables that have the same name as a table in the benchmark script's ``CREATE``
-    statements.
-
-    The statements are read from the script's current source code, because it may have been edited since the data were
-    loaded.
-    """
+    """Return the user's existing tables whose names also appear in ``CREATE`` statements in the benchmark script's
+    source code."""
     created = (
         await inventory.table_manager.find_objects_named_in_ddl(
             collect_literals(inventory.scenario.schema_steps.values())
@@ -191,8 +186,10 @@ def hooks_changed_since_load(created_objects: CreatedObjects, config: LoadConfig
 
 
 def _compute_ddl_source_checksums(config: LoadConfig) -> dict[str, str]:
-    """Return checksums of the ``schema`` and ``after_load`` hooks, to detect later edits. Built-in scenarios get none,
-    because an upgrade may change their source."""
+    """Return checksums of a benchmark script's DDL functions, to detect when the user edits them.
+
+    The result is empty for built-in benchmarks, so that a ycsbpy upgrade is not mistaken for an edit.
+    """
     if builtin_scenario_version(config.source) is not None:
         return {}
     functions = {"schema": config.scenario.schema_steps, "after_load": config.scenario._after_load_steps}  # noqa: SLF001
@@ -200,8 +197,8 @@ def _compute_ddl_source_checksums(config: LoadConfig) -> dict[str, str]:
 
 
 class _SchemaChangeSupervisor:
-    """Supervises one call of a ``schema``, ``after_load`` or ``before_run`` hook: protects the user's objects, and
-    records the objects that the hook creates."""
+    """Supervises a benchmark script's setup code: rejects SQL that would destroy the user's data, and records which
+    database objects the code creates."""
 
     def __init__(
         self,
@@ -274,11 +271,10 @@ class _SchemaChangeSupervisor:
                 raise UsageError(printable(f"no records were loaded, because a load step {reason}", 600))
 
     async def _save_table_ids_before_ddl(self) -> None:
-        """Save the ids of the benchmark's tables before running DDL, so that they can be dropped even if ycsbpy is
-        killed.
+        """Save the ids of the benchmark's tables before running DDL, in a form that ``ALTER`` and ``TRUNCATE`` do not
+        change.
 
-        ycsbpy drops a table only if its id matches the saved one. ``ALTER`` and ``TRUNCATE`` can change part of the id
-        string, so only the stable part is saved.
+        A later drop can then recognise the tables even if ycsbpy is killed during the DDL.
         """
         before, lasting = self._ownership_before, self._table_manager.to_stable_table_id
         await self._inventory.kept_object_store.write(self._kept_objects)

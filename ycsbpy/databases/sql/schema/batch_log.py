@@ -1,8 +1,7 @@
 """Logs which batches of rows a data load has committed, so that an interrupted load can resume.
 
-Each batch's transaction also inserts a log row into ycsbpy's metadata table. That row holds the batch's range of record
-numbers: the start in the column ``name``, and the end in the column ``note``. ``compact`` merges adjacent ranges, so
-the log does not grow with the data.
+Each batch's transaction also inserts the batch's range of record numbers into ycsbpy's metadata table. Adjacent ranges
+are merged from time to time, so the log does not grow with the data.
 """
 # ruff: noqa: S608  the dialect quotes all names, and the values are numbers or parameters
 
@@ -94,10 +93,10 @@ class SqlLoadProgressLog(NamedTuple):
         ]
 
     async def _read_all_pages(self, connection: SqlConnection) -> list[range]:
-        """Read the whole log page by page, merging the record ranges to limit memory use.
+        """Read all record ranges that have been loaded so far, merging adjacent ranges to limit memory use.
 
-        All pages are read in one snapshot, because a concurrent compaction could otherwise move a range to a page that
-        was already read.
+        All queries use one snapshot, so that no range is missed if another process rewrites the stored ranges
+        meanwhile.
         """
         ranges, unfinished, after = list[range](), list[range](), ""
         async with self._transaction(connection):
@@ -107,10 +106,10 @@ class SqlLoadProgressLog(NamedTuple):
         return ranges + unfinished
 
     async def _merge_rows(self, entries: Sequence[range], connection: SqlConnection) -> None:
-        """Merge the log rows of adjacent record ranges; for example, 0-100 and 100-200 become 0-200.
+        """Merge adjacent record ranges in the table that tracks a load's progress. For example, 0-100 and 100-200
+        become 0-200.
 
-        ``entries`` are the ranges as the caller read them. Nothing is merged if their rows have changed since then,
-        which another process or a failover can cause.
+        Do nothing if the stored ranges no longer equal ``entries``, which another process or a failover can cause.
         """
         names = [str(entry.start) for entry in entries]
         names += names[-1:] * (_LOG_ROWS_PER_QUERY - len(names))  # so that the server prepares each statement only once

@@ -165,10 +165,10 @@ class SchemaObjects(ABC):
 
     @abstractmethod
     async def drop(self, objects: Sequence[DatabaseObject], *, all_or_nothing: bool) -> None:
-        """Drop the objects in dependency order, without CASCADE.
+        """Drop the objects in dependency order, without CASCADE. Raises ``ClusterError`` on failure.
 
-        Raises ``ClusterError`` if an object cannot be dropped, unless its kind is in ``OBJECT_KINDS_KEPT_IF_IN_USE``.
-        With ``all_or_nothing``, the drop is atomic if the server supports that.
+        An extension, schema or placement policy that is still in use is skipped. With ``all_or_nothing``, the drop is
+        atomic if the server supports that.
         """
 
     async def fetch_text_rows(self, sql: str, *values: object) -> list[list[str]]:

@@ -1,12 +1,8 @@
 """Tracks whether the user or the benchmark script created each database object, so that the user's objects are never
 dropped.
 
-An object's owner is looked up in this order:
-
-1. By its internal id, which survives a rename or a rollback. (MySQL may hide ids.)
-2. By its name, among the user's objects.
-3. In the DDL that the script has sent. The script owns what it creates, but a rename changes no owner.
-4. In the saved list of objects that the script created earlier.
+Objects are recognised by the server's internal id, which survives a rename or a rollback. If there is no id (MySQL may
+hide it), they are recognised by name.
 """
 
 from __future__ import annotations
@@ -29,18 +25,16 @@ __all__ = ["ObjectOwnership", "ObjectReference", "OwnershipTracker", "object_ref
 
 
 class ObjectOwnership(IntEnum):
-    """Who a database object belongs to: the user, or the benchmark scenario that created it.
+    """The creator of a database object: the user or the benchmark script.
 
-    The members are ordered from most to least protected. If several owners are possible, the most protected one is
-    assumed.
+    If the creator is uncertain, the lowest possible value is assumed, because lower values give more protection against
+    being dropped.
     """
 
     USER = auto()
     REPLACEABLE_USER_OBJECT = auto()
-    """An object that ``ycsbpy drop`` never deletes, but that the benchmark script may drop and recreate.
-
-    An example is a scratch table that the script rebuilds before each run.
-    """
+    """An object, such as a scratch table, that the benchmark script may recreate. ycsbpy's automatic cleanup skips
+    it."""
     JUST_CREATED_BY_SCENARIO = auto()
     """The object was just created by the benchmark script, in the function that is still running."""
     SCENARIO = auto()
@@ -97,9 +91,9 @@ class OwnershipTracker:
             self._owner_by_table_id[serial] = owner
 
     async def fetch_referenced_objects(self, references: Sequence[ObjectReference]) -> list[DatabaseObject]:
-        """Look up the objects named in SQL statements in the system catalog, and return those that exist.
+        """Query the system catalog for the objects that some SQL statements mention, and return those that exist.
 
-        Objects of unknown origin are remembered as belonging to the user, which protects them from being dropped.
+        Any object that the benchmark is not known to have created is marked as the user's, so that it is never dropped.
         """
         found = await self._objects.find_by_names(
             [reference.to_catalog_lookup_key() for reference in references], self._database
@@ -138,12 +132,12 @@ class OwnershipTracker:
         return bool(owners - {None, ObjectOwnership.USER})
 
     def update_owners_after_ddl(self, references: Sequence[ObjectReference], *, is_certain: bool) -> None:
-        """Update the owners of the database objects that a DDL statement has created, altered, renamed or dropped.
+        """Record which database objects a DDL statement has created, altered, renamed or dropped.
 
-        Pass ``is_certain=False`` if the statement's exact effects are unknown, as after a timeout.
+        Pass ``is_certain=False`` if the outcome is unknown, as after a timeout.
 
-        Unless the statement is a successful plain ``CREATE``, ``fetch_referenced_objects`` must have been called before
-        it was sent. Otherwise, an existing object could be mistaken for a new one.
+        Call ``fetch_referenced_objects`` before sending the statement, so that existing objects are not mistaken for
+        new ones. A successful plain ``CREATE`` does not need that call.
         """
         changed = [self._owner_of_name(each) for each in references if each.action.action_kind is ActionKind.ALTERS]
         for position, reference in enumerate(references):

@@ -163,15 +163,10 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         self._ownership_tracker.assign_owner(self._owned_before, ObjectOwnership.SCENARIO)
 
     def _needs_catalog_lookup(self, reference: ObjectReference, *, is_script: bool) -> bool:
-        """Return whether a statement's target object must be looked up in the system catalog before the statement is
-        sent.
+        """Return whether to check if an object exists before sending DDL that names it.
 
-        A plain ``CREATE`` usually needs no lookup, because its success proves that the object is new. The exceptions
-        are:
-
-        - multi-statement scripts;
-        - ambiguous object names;
-        - tables created at the end of a data load, because a resumed load repeats that ``CREATE``.
+        The check keeps the user's existing objects from being mistaken for new ones. A single plain ``CREATE`` usually
+        needs no check, because it fails if the object exists.
         """
         action = reference.action
         if action.action_kind is ActionKind.WRITES:
@@ -183,10 +178,10 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         return action.object_type == "function" or not action.name or not reference.to_catalog_lookup_key().schema
 
     def _should_skip_replication_setting(self, statement: AnalyzedStatement) -> bool:
-        """Return whether to skip a statement because it changes a replication setting, such as ``sql_log_bin``.
+        """Return whether to skip a statement because it changes a replication setting.
 
-        Such a setting could keep the new tables from reaching a replica, whose replication would then fail at the first
-        write.
+        For example, after ``SET sql_log_bin=0``, a ``CREATE TABLE`` would not reach the replicas. Later writes to that
+        table would then break replication.
         """
         setting = statement.changed_replication_setting
         if not setting or statement.rejection_reason:
@@ -321,10 +316,10 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
             await self.permissions.save_planned_objects(planned)
 
     def _find_access_outside_database(self, statement: AnalyzedStatement, *, is_strict: bool) -> str:
-        """Check that a statement stays inside the benchmark's database. Return an error message, or an empty string.
+        """Return an error message if a statement drops the current database or switches to another; otherwise an empty
+        string.
 
-        Dropping the database, or switching to another one, is always an error. With ``is_strict``, changing an object
-        in another database is an error too, unless the benchmark has a table there.
+        ``is_strict`` also forbids changes in databases that hold no benchmark table.
         """
         home = self._fold_case(self._session_state.database)
         for action in statement.actions:
@@ -468,9 +463,10 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
     # -- while its statements are sent
 
     async def before_send(self, statement: AnalyzedStatement) -> None:
-        """Save the checksum of a DDL statement, so that a resumed load can recognise the statement.
+        """Persist a hash of a DDL statement before sending it.
 
-        This is done before sending, because the server may complete the statement even if ycsbpy is killed.
+        The server may complete the statement even if ycsbpy is killed. When the load is resumed, the hash shows that an
+        "already exists" error from this statement is harmless.
         """
         self._has_run_code |= statement.runs_procedural_code
         if self.permissions.save_ddl_checksums is None or statement.first_keyword not in ("create", "alter"):
@@ -489,11 +485,10 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         )
 
     def record_failure(self, statement: AnalyzedStatement, *, is_certain: bool, is_script: bool) -> None:
-        """Update the list of benchmark-created database objects after a statement has failed.
+        """Record that a statement has failed, and track any database objects that it may still have created.
 
-        A failed statement can still create objects: procedural code can fail halfway, and a statement that timed out
-        (``is_certain=False``) may have succeeded. In both cases, the benchmark is assumed to have created any new
-        object named in the statement.
+        For example, a stored procedure can fail after creating a table, and a ``CREATE`` that timed out
+        (``is_certain=False``) may have succeeded.
         """
         if is_certain and not statement.runs_procedural_code:
             self.permissions.sent_ddl_checksums.discard(_checksum(statement))
@@ -563,12 +558,8 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
     def _is_scenario_table(self, table: DatabaseObject, *, has_failed: bool) -> bool:
         """Return whether the benchmark script, rather than the user, created this table.
 
-        Usually the DDL sent so far shows the creator. Otherwise, the script is assumed to have created the table
-        through a stored procedure. To be safe, the table counts as the user's in these cases:
-
-        - The script's ``CREATE`` for this table failed, so the table probably existed already.
-        - The script altered a user's table, and may have renamed it to this name.
-        - The script failed (``has_failed``), and the effects of all its statements are known.
+        A table that appeared without a visible ``CREATE`` is assumed to come from one of the script's stored
+        procedures. Any sign to the contrary, such as a failed ``CREATE`` for that name, makes the result false.
         """
         ownership = self._ownership_tracker
         if self._is_table_possibly_recreated(table):
@@ -584,8 +575,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
     def _is_table_possibly_recreated(self, found: DatabaseObject) -> bool:
         """Return whether a stored procedure may have replaced a benchmark table with another table of the same name.
 
-        Always false if the server exposes internal table ids, because a replacement is then detected by its different
-        id.
+        This is a fallback check for servers that hide their internal table ids. It returns false on other servers.
         """
         if not self._has_run_code or found.kind != "table" or self._objects.extract_internal_table_id(found.identity):
             return False

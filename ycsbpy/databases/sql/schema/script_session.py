@@ -1,5 +1,5 @@
-"""The SQL session for scenario hooks that run DDL. It accepts multi-statement scripts, and rejects statements that
-could destroy the user's data (``script_guard.py``)."""
+"""The SQL session for a benchmark's setup and cleanup code. It accepts multi-statement scripts, and rejects statements
+that could destroy the user's data."""
 # ruff: noqa: SLF001  a script has a session of its own
 
 from __future__ import annotations
@@ -141,8 +141,8 @@ def _current_script_guard() -> DestructiveSqlGuard:
 
 
 def _is_idempotent(statement: AnalyzedStatement) -> bool:
-    """Return whether a statement is safe to run again when the ``after_load`` hook is retried. A SELECT that calls a
-    function is unsafe, because the function may write."""
+    """Return whether an SQL statement is safe to run twice. A SELECT that calls a function is unsafe, because the
+    function may write."""
     text = statement.source.text
     if statement.first_keyword in ("select", "set"):
         return "(" not in text.lower().replace("version()", "")
@@ -172,10 +172,10 @@ async def _validate_and_send_statement(session: SqlSession, text: str, values: S
 
 
 async def _send_after_index_build(send: Callable[[], Awaitable[Rows]], timeout_s: float) -> Rows:
-    """Send a statement, retrying while TiDB is still building the same index for an interrupted load.
+    """Send a statement that creates an index, and retry while TiDB reports that the same index is already being built.
 
-    TiDB continues an index build after a restart, and meanwhile rejects the statement as a duplicate. That error does
-    not prove that the index will exist, because the build may still fail.
+    Such a build can be left over from an interrupted load. It may still fail, so the statement cannot simply be
+    skipped.
     """
     for _ in range(round(timeout_s / _INDEX_BUILD_POLL_S)):
         try:

@@ -41,10 +41,10 @@ def parse_string_literals_as_sql(
 
 
 async def find_objects_named_in_ddl(texts: Sequence[str], objects: SchemaObjects) -> ObjectsNamedInDdl:
-    """Return the existing database objects that are named in a script's ``CREATE`` and ``RENAME`` statements.
+    """Return the existing database objects named by the ``CREATE`` and ``RENAME`` statements in ``texts``.
 
-    ``texts`` are the string literals in the script's Python source. They are parsed as SQL, but not executed. For
-    ``f"CREATE TABLE {name}"``, every literal in ``texts`` is tried as the table name.
+    ``texts`` are string literals from a benchmark's Python source; nothing is executed. A variable name, as in
+    ``f"CREATE TABLE {name}"``, is assumed to hold one of the other literals.
     """
     state = await objects.session_state()
     statements = list(parse_string_literals_as_sql(texts, objects.dialect.syntax, state))
@@ -82,10 +82,10 @@ async def find_objects_named_in_ddl(texts: Sequence[str], objects: SchemaObjects
 
 
 def _find_renames_of_user_objects(actions: Sequence[SqlActionOnObject]) -> list[SqlActionOnObject]:
-    """Return the renames in an SQL script that may affect the user's objects.
+    """Return all renames in an SQL script if it renames any object that it did not create; otherwise an empty list.
 
-    If the script renames even one object that it did not create, all its renames are returned, because renames can be
-    chained.
+    All are returned because a user's table can be renamed repeatedly: from ``a`` to ``b``, and then from ``b`` to
+    ``c``.
     """
     created = set()
     for action, following in pairwise(actions):
