@@ -167,8 +167,7 @@ async def _detect_lost_records(table: Table, config: LoadConfig, ownership: Tabl
 def _loaded_record_range(table: Table, config: LoadConfig) -> range:
     """Return the range of record numbers that a completed load has written.
 
-    A checkpoint can extend one past the last real record, to show that post-load work such as index creation is done.
-    The result excludes that extra number.
+    Checkpoints count post-load work, such as index creation, as one dummy record, which is excluded here.
     """
     parts = [part for part in read_checkpoints(table, config).values() if part is not None]
     first = min((part.first for part in parts), default=0)

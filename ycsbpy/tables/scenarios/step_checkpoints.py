@@ -1,7 +1,7 @@
-"""Checkpoints for a scenario that has several load functions (steps), or an ``after_load`` hook.
+"""Checkpoints for a data load with several steps, such as filling two tables and then building indexes.
 
-Records are numbered consecutively across the steps (``scenario/load_steps.py``). Changing the steps changes what the
-numbers mean, so each checkpoint lists the steps and their record counts.
+Records are numbered consecutively across the steps. Changing the steps changes what the numbers mean, so each
+checkpoint lists the steps and their record counts.
 """
 
 from __future__ import annotations
@@ -32,8 +32,8 @@ __all__ = [
 
 
 class MultiStepLoadCheckpointer(Checkpointer):
-    """Stores the checkpoints of a multi-step load. The load counts as incomplete until the ``after_load`` hooks have
-    run and ``mark_load_complete`` is called."""
+    """Saves the progress of a data load with several steps, such as filling two tables and then building indexes. Call
+    ``mark_load_complete`` after the last step."""
 
     is_multi_step_load = True
 
@@ -65,8 +65,8 @@ class MultiStepLoadCheckpointer(Checkpointer):
         """Move the checkpoint back to the first batch that the database acknowledged but then lost, and return the
         number of lost records.
 
-        A batch is lost if it is absent from the database's log of committed batches. Call this after all inserts were
-        acknowledged.
+        Each batch also inserts a row into a progress table, so a missing row reveals a lost batch. Call this after all
+        inserts were acknowledged.
         """
         log = await self._table.read_log_of_loaded_batches() if self.has_batch_log else None
         missing = [] if log is None else log.unloaded_ranges(range(self._end_of_records))
@@ -92,10 +92,10 @@ def _record_counts_by_load_step(config: LoadConfig) -> list[list[str | int]]:
 
 
 def check_load_steps_unchanged(table: Table, config: LoadConfig) -> None:
-    """Raise ``UsageError`` if a load cannot resume because the benchmark script's list of data-loading functions, or
-    their record counts, have changed.
+    """Raise ``UsageError`` if a load cannot resume because edits to the benchmark script have invalidated its
+    checkpoint.
 
-    One change is allowed: if there was only one function, more may be added after it.
+    Examples are reordering the data-loading functions, or changing their record counts.
     """
     counts = _record_counts_by_load_step(config)
     parts = {name: part for name, part in read_checkpoints(table, config).items() if part is not None}
@@ -114,10 +114,10 @@ def check_load_steps_unchanged(table: Table, config: LoadConfig) -> None:
 
 
 def describe_added_load_steps(table: Table, config: LoadConfig, parts: list[ShardLoadRange]) -> str:
-    """Return a message if the scenario was edited to load more data than the table has; otherwise an empty string.
+    """Return a message if the benchmark script was edited to load more than the table has; otherwise an empty string.
 
-    This detects a new load step, a higher record count and a new ``after_load`` hook. It ignores renamed and removed
-    steps.
+    This detects a new data-loading function, a higher record count, and new post-load DDL. Renamed and removed
+    functions are ignored.
     """
     assert table.manifest is not None
     as_loaded = config.with_value("recordcount", table.manifest.properties["recordcount"], "")

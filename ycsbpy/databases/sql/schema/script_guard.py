@@ -165,8 +165,9 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
     def _needs_catalog_lookup(self, reference: ObjectReference, *, is_script: bool) -> bool:
         """Return whether to check if an object exists before sending DDL that names it.
 
-        The check keeps the user's existing objects from being mistaken for new ones. A single plain ``CREATE`` usually
-        needs no check, because it fails if the object exists.
+        The check keeps the user's existing objects from being mistaken for new ones. A single plain ``CREATE`` needs no
+        check, because it fails if the object exists. It is still checked if the name is ambiguous, or if a resumed load
+        may send it twice.
         """
         action = reference.action
         if action.action_kind is ActionKind.WRITES:
