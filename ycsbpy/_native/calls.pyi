@@ -37,6 +37,7 @@ class NativeTableAccess:
     """Reads and writes one TiKV table through the native engine.
 
     The table's stored keys begin with ``prefix`` and are below ``end``. ``ttl`` is the default time to live of puts.
+    ``counted_as`` returns a copy whose request times are reported under the given operation type.
     """
 
     def __new__(

@@ -16,8 +16,11 @@ BUCKET_COUNT: Final[int]
 
 @final
 class LatencyCounts:
-    """A histogram of latencies in nanoseconds, with the exact sum, minimum and maximum. Supports the buffer protocol
-    (read-only, ``BUCKET_COUNT`` unsigned 64-bit integers)."""
+    """A histogram of latencies in nanoseconds, with the exact sum, minimum and maximum. ``total`` is the number of
+    latencies.
+
+    Supports the buffer protocol (read-only, ``BUCKET_COUNT`` unsigned 64-bit integers).
+    """
 
     def __init__(self) -> None: ...
     def __buffer__(self, flags: int, /) -> memoryview: ...

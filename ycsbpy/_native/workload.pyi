@@ -413,7 +413,11 @@ class ReadResultDecoder(Generic[_Item]):
     def to_result(self, value: bytes | None, fields: Sequence[str] | None) -> _Item: ...
 
 class OperationDispenserBase:
-    """Hands out operation numbers to the clients of a phase. The native base class of ``OperationDispenser``."""
+    """Hands out operation numbers to the clients of a phase. The native base class of ``OperationDispenser``.
+
+    ``schedule`` has the operations' planned start times. ``stopped_by`` is the reason for stopping, such as "time
+    limit".
+    """
 
     max_operations: Final[int | None]
     shard: Any
