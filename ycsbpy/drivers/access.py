@@ -69,8 +69,8 @@ _UNSUPPORTED_MESSAGES = {
 class AccessError(Exception):
     """A database call has failed.
 
-    ``result`` is ``FAILED`` if nothing was written, otherwise ``UNKNOWN``. If ``is_conflict`` is true, the transaction
-    conflicted with another one and can be retried from its beginning.
+    ``result.outcome`` is ``FAILED`` if nothing was written, or ``UNKNOWN`` if a write may have been applied. If
+    ``is_conflict`` is true, the transaction conflicted with another one and can be retried from its beginning.
     """
 
     more_errors_from_same_call: Sequence[AccessError] = ()
@@ -188,8 +188,10 @@ class KeyValueApi(KeyValueCalls, Protocol):
         """Begin a transaction. Nothing is sent yet."""
 
     def counted_as(self, kind: int) -> KeyValueApi:
-        """Return a handle to the same table that attributes its calls to the operation type ``kind``, so that each type
-        can be timed separately. By default, return ``self``."""
+        """Return a handle to the same table whose calls are recorded in the statistics of the operation type ``kind``.
+
+        A driver that keeps no such statistics need not override this method.
+        """
         return self
 
 

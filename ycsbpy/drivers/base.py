@@ -12,9 +12,9 @@ The rules for drivers, which ``ycsbpy.testing.driver_contract`` checks:
    hold for every attempt: the error of the last attempt proves nothing about an earlier one whose response was lost.
    Reads and scans are never ``UNKNOWN``.
 2. *OK means success.* ``OK`` for a write means that the database acknowledged it.
-3. *Retries do not change the meaning.* A client library may retry internally. But if the response to the first attempt
-   was lost, the result must not become ``OK`` because the second attempt found the record. (It may be ``OK`` if the
-   second attempt wrote the same data again and was acknowledged.)
+3. *Retries must not hide a lost response.* If a write's response is lost, the client library may send the write
+   again. The result is ``OK`` only if the database acknowledges that retry. A reply such as "already exists" is not
+   enough.
 4. ``update`` changes the named fields and keeps the others. If the record does not exist, the result is ``NOT_FOUND``
    and no record is created.
 5. ``insert`` writes the whole record and replaces an existing one. ``delete`` of a missing record may be ``OK``:
@@ -188,11 +188,13 @@ class Driver(DriverBase):
     async def change(
         self, table: str, keys: Sequence[bytes], change: Callable[[Sequence[Row]], Sequence[Row]]
     ) -> Result:
-        """Read several records, and update them with the fields that the callback ``change`` computes from their rows.
-        The callback raises ``ValueError`` if it cannot use a row.
+        """Read several records, compute new field values, and write them back.
 
-        A driver with transactions does this in one transaction. Otherwise, other clients may write in between, and
-        ``UNKNOWN`` may mean that only some records were written.
+        The callback ``change`` takes the rows that were read, and returns the fields to update in each. It raises
+        ``ValueError`` for an invalid row.
+
+        A driver with transactions does all this atomically. Otherwise, other clients may write in between, and if only
+        some writes succeed, the outcome is ``UNKNOWN``.
         """
         reads = [await self.read(table, key, None) for key in keys]
         for read in reads:
@@ -230,7 +232,8 @@ class Driver(DriverBase):
 class SyncDriver(DriverBase):
     """A database driver whose methods block. Each client of the workload calls it from its own OS thread.
 
-    A subclass may define a blocking version of ``Driver.expect_clients``.
+    To open connections before the measurement starts, a subclass may define ``expect_clients(count)``, which receives
+    the number of clients.
     """
 
     @abstractmethod

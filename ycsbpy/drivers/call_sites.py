@@ -18,9 +18,10 @@ because walking the stack is slow."""
 
 
 def record_call_site(call_sites: set[str]) -> None:
-    """Add the calling line of the user's code, such as ``shop.py:12``, to the set.
+    """Find the line of the user's script that made the current database call, and add it to the set, for example as
+    ``shop.py:12``.
 
-    Nothing is added if the call runs in a separate task, or if ycsbpy makes the call itself, as with a commit.
+    Nothing is added if the user's code is not on the stack, as with an automatic commit.
     """
     frame: FrameType | None = sys._getframe(1)  # noqa: SLF001  documented
     while frame is not None and _package_of(frame) == "ycsbpy":

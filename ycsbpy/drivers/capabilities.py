@@ -1,8 +1,7 @@
 """Describes which optional features each database driver supports.
 
 A built-in driver declares its ``Capabilities`` in the attribute ``_ycsbpy_capabilities``. For a plugin, they are
-inferred from its class attributes and overridden methods. If a plugin uses a name such as ``catalog`` for an unrelated
-purpose, that attribute is ignored (see ``ycsbpy.plugin_members``).
+inferred from its class attributes and overridden methods (see ``ycsbpy.plugin_members``).
 """
 
 from __future__ import annotations
@@ -46,9 +45,10 @@ _DRIVER_FLAG_TYPES = {
     "any_loop": int,
     "data_limits": DataLimits,
 }
-"""The expected types of a driver's feature flags, by attribute name. A flag of the wrong type is ignored.
+"""The expected type of each attribute with which a driver declares a capability. An attribute of the wrong type is
+ignored.
 
-Three flags accept any type, for compatibility with early plugins.
+``object`` means that any value is accepted, for compatibility with early plugins.
 """
 
 _TIKV_CATALOG_IMPORT_PATH = "ycsbpy.databases.tikv.catalog:TikvCatalog"
@@ -128,13 +128,12 @@ class ServerStatsWatcher(Protocol):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Capabilities:
-    """The optional features that a database driver supports, and the callbacks that implement them.
-
-    Each callback takes the driver as its first argument. The first six fields are copied from the ``Driver`` attributes
-    of the same names. Among them:
+    """The optional features that a database driver supports, and the callbacks that implement them. Each callback takes
+    the driver as its first argument.
 
     - ``keeps_data``: whether records remain after the process ends.
     - ``batches``: whether the driver implements the ``batch_*`` methods.
+    - ``has_server``: whether the database is a separate server rather than embedded.
     - ``any_loop``: whether the open driver can be used from any event loop.
     """
 
@@ -187,8 +186,8 @@ class Capabilities:
     may_be_tidb: bool = False
 
     def __set_name__(self, driver: type, _name: str) -> None:
-        """Copy flags such as ``has_server`` to the driver class that declares these capabilities, because user code
-        reads them there. Flags with default values are skipped."""
+        """Expose the non-default capabilities as attributes of the driver class, so that users can write, for example,
+        ``MysqlDriver.has_server``."""
         for name in _DRIVER_FLAG_TYPES:
             if getattr(self, name) != getattr(_DEFAULT_CAPABILITIES, name):
                 setattr(driver, name, getattr(self, name))
@@ -230,8 +229,8 @@ def catalog_of(
 ) -> Catalog | None:
     """Return the ``Catalog`` that manages an open driver's tables and metadata, or ``None``.
 
-    ``known_metadata_names`` is only for TiKV. It returns the metadata keys to fetch one by one if they cannot be
-    listed.
+    ``known_metadata_names`` returns the names of the expected metadata entries. The TiKV driver falls back on these
+    names if it cannot scan for the entries.
     """
     if overrides_method(driver, Driver, "catalog") and hasattr(own := driver.catalog(), "write_note"):
         return own

@@ -30,17 +30,18 @@ class Selection(Protocol):
     start: bytes
     """The key prefix to which the deletion is limited. It is normally empty, which means the whole table.
 
-    It is set only if the property ``keyprefix`` contains a colon. For example, with ``keyprefix=b:user``, only keys
-    that begin with ``b:`` are deleted.
+    A colon in the property ``keyprefix`` marks a namespace within the table. For example, with ``keyprefix=b:user``,
+    only keys that begin with ``b:`` are deleted.
     """
 
     async def choose(
         self, keys: Sequence[bytes], rows: Callable[[Sequence[bytes]], Awaitable[Mapping[bytes, Row | None]]]
     ) -> list[bytes]:
-        """Select the keys to delete from one page of a table scan.
+        """Return those of ``keys`` that hold benchmark records, and so may be deleted. Call this for each page of a
+        table scan.
 
-        ``rows`` is a callback that reads the records for given keys. It returns ``None`` for a value that is not in the
-        driver's record format, and omits keys that no longer exist.
+        The callback ``rows`` reads the records for given keys. The callback must omit missing keys, and map undecodable
+        values to ``None``.
         """
 
     def check_fields(self, names: Iterable[str]) -> None:
@@ -71,10 +72,11 @@ class Selection(Protocol):
 
 
 class Catalog(ABC):
-    """Manages an open driver's tables, and stores ycsbpy's metadata about them.
+    """Manages an open driver's tables, and stores ycsbpy's metadata about them, such as a load's progress.
 
-    A metadata entry ("note") is a text of a few kB. Its name is empty, or has up to 32 ASCII letters, digits and
-    hyphens. Store the entries where other ycsbpy processes can read them, but not in the table that they describe.
+    Each metadata entry is a named text of a few kB; the methods call it a "note". A name has 0 to 32 ASCII letters,
+    digits and hyphens. Implementations must store the entries outside the benchmark table, where other ycsbpy processes
+    can read them.
 
     Each method has a timeout, and raises ``ClusterError`` with a one-line message if the database fails.
     """
@@ -82,7 +84,7 @@ class Catalog(ABC):
     separator: ClassVar[str] = ":"
     """The separator between the table name and the record key, for messages that show a stored key."""
     _ycsbpy_drop_is_atomic: ClassVar[bool] = False
-    """Whether ``drop`` is all or nothing: it drops the table in one step, or raises an error."""
+    """Whether ``drop`` is all or nothing. The name's prefix avoids collisions with the attributes of plugins."""
 
     @abstractmethod
     async def notes(self, table: str) -> dict[str, str]:

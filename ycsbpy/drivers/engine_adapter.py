@@ -52,17 +52,14 @@ class EngineRequirements:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RecordConstraints:
-    """The rules that operations generated in Python must meet for the native engine to send them, such as UTF-8 values.
-    They apply in addition to the driver's ``DataLimits``."""
+    """The C++ load generator's restrictions on records for one database, such as "values must be UTF-8". They apply in
+    addition to the driver's ``DataLimits``."""
 
     fields: Sequence[str]
     """The workload's configured field names."""
     is_supported_field_name: Callable[[str], object] = lambda _: True
-    """Returns whether the native engine can send a field with this name.
-
-    It is called when an operation uses an extra field, that is, one not listed in ``fields``. The name is always
-    printable.
-    """
+    """Returns whether the C++ load generator can send a field with this name. It is called only for names other than
+    the configured ``field0``, ``field1`` and so on."""
     stores_field_names: bool = False
     """Whether the encoded record includes the names of extra fields, as on TiKV. Extra fields are those other than the
     configured ``field0``, ``field1`` and so on."""
@@ -139,11 +136,11 @@ class NativeEngineAdapter(ABC):
     def create_phase_engine(
         self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
     ) -> NativeEngine:
-        """Create the C++ engine that runs one benchmark phase. The driver must be open. If ``threads`` is 0, the
+        """Create the C++ load generator for one benchmark phase. The driver must be open. If ``threads`` is 0, the
         adapter chooses the number.
 
-        ``plan`` has the keyword arguments for the engine's constructor, such as the number of clients. Only TiKV's
-        engine accepts ``strict`` and ``retries_inserts``, so other adapters must delete these from ``plan``.
+        ``plan`` has the keyword arguments for the generator's constructor, such as the number of clients. An
+        implementation must remove any that are meant for another database.
         """
 
     def create_adapter_for_custom_sql(self, work: SingleStatementOperation) -> NativeEngineAdapter:
@@ -161,8 +158,8 @@ class NativeEngineAdapter(ABC):
         return False
 
     def create_engine_for_python_clients(self, table: str, clients: int) -> NativeEngine | None:
-        """Create a native engine that only transports the requests of clients that run in Python. Return ``None`` if
-        the driver does not use the engine for this."""
+        """Create a C++ engine that does the network I/O for a workload that runs in Python. Return ``None`` if the
+        driver does its own network I/O."""
         return None
 
     async def route_calls_through(self, engine: NativeEngine) -> None:

@@ -1,8 +1,10 @@
-"""An in-memory driver: the reference implementation of the driver contract, also used to measure ycsbpy's overhead.
+"""An in-memory database driver. It is the reference implementation of the ``Driver`` interface, and is used to measure
+ycsbpy's overhead.
 
-``MemoryTables`` stores the records and implements the contract's calls as plain functions. Async and blocking drivers,
-and the fault-injecting ``ycsbpy.testing.ScriptedDriver``, are thin wrappers around it. The keys are sorted at the first
-scan and kept sorted afterwards, so workloads without scans do not pay for sorting.
+``MemoryTables`` stores the records, and implements read, insert and the other operations. The driver is a thin wrapper
+around it, as is the fault-injecting ``ycsbpy.testing.ScriptedDriver``.
+
+The keys are not sorted until the first scan, so workloads without scans do not pay for sorting.
 """
 
 from __future__ import annotations

@@ -4,7 +4,7 @@ Drivers are entry points of the group ``ycsbpy.drivers``, and are imported on de
 listed here, so that they work in a checkout that is not installed. Plugins can override the drivers in
 ``server_names.py``, but not the TiKV and memory drivers.
 
-``tikv_settings`` is a database name, not a driver name; ``tikv_settings.driver`` selects its driver.
+TiKV has several drivers, and the property ``tikv.driver`` selects one.
 """
 
 from __future__ import annotations
@@ -48,8 +48,7 @@ __all__ = [
 
 ENTRY_POINT_GROUP = "ycsbpy.drivers"
 DATABASE_TIKV = "tikv"
-"""TiKV's name on the command line, as in ``ycsbpy run tikv``. The property ``tikv_settings.driver`` selects the
-driver."""
+"""TiKV's name on the command line, as in ``ycsbpy run tikv``. The property ``tikv.driver`` selects the driver."""
 
 _BUILT_IN_DRIVERS: Mapping[str, str] = {
     "memory": "ycsbpy.drivers.memory:MemoryDriver",
@@ -67,8 +66,7 @@ _DROPDATA_PROPERTY = dataclasses.replace(
 )
 """The definition of the ``dropdata`` property, which drops the table before a load.
 
-It does not apply to TiKV. go-ycsb ignores the property there, so honouring it could make existing scripts delete data
-unexpectedly.
+TiKV drivers ignore ``dropdata``, as in go-ycsb, so that scripts written for go-ycsb do not unexpectedly delete data.
 """
 
 
@@ -84,8 +82,7 @@ class DriverChoice(NamedTuple):
 
 
 def driver_names() -> list[str]:
-    """Return the valid values of the DB argument, sorted: ``tikv_settings`` and all driver names. No driver is
-    imported."""
+    """Return the valid values of the DB argument, sorted: ``tikv`` and all driver names. No driver is imported."""
     return sorted({DATABASE_TIKV, *_BUILT_IN_DRIVERS, *SERVER_DRIVERS, *_entry_points()})
 
 
@@ -132,8 +129,8 @@ def driver_properties(database: str, tikv_driver: str | None = None) -> list[Pro
     """Return the definitions of a database's driver-specific properties, for ``load_config(extra=…)``. This works
     before any configuration is loaded.
 
-    For ``tikv_settings``, only driver plugins add properties. Their names become choices of ``tikv_settings.driver``,
-    and the selected plugin (``tikv_driver``) adds its own properties.
+    For TiKV, the result makes each installed driver plugin a valid value of ``tikv.driver``. If ``tikv_driver`` names a
+    plugin, that plugin's properties are included.
 
     Raises the same errors as ``driver_class``.
     """

@@ -70,8 +70,8 @@ class RowCodec:
     def __init__(self, fields: Sequence[str], *, any_names: bool = False) -> None:
         """Create a codec for ``fields``. Raises ``DriverError`` if a name occurs twice.
 
-        With ``any_names``, a record may also have other fields. They are stored with their names, in columns that
-        go-ycsb ignores.
+        With ``any_names``, a record may also have fields that are not listed in ``fields``. go-ycsb can still read such
+        a record, but does not see the extra fields.
         """
         self._any_names = any_names
         self._names = list(fields)

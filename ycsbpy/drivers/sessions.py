@@ -1,8 +1,7 @@
-"""The session interface through which scenarios use databases such as MySQL and Redis.
+"""The session interface through which benchmark scripts use databases such as MySQL and Redis.
 
-The driver supplies a ``SessionFactory`` through ``Driver.access``. Each operation then gets a ``Session``, which may
-pin a connection. A database overrides the calls that it supports; the others raise an error that suggests an
-alternative.
+Each benchmark operation gets a ``Session`` from the driver's ``SessionFactory``. Each driver subclasses ``Session``,
+and implements the methods that its database supports. The other methods raise an error that suggests an alternative.
 """
 
 from __future__ import annotations
@@ -94,11 +93,10 @@ class StatementCountersByText(dict[str, StatementCounter]):
 
 
 class Session(KeyValueApi):
-    """The database session of one scenario operation. SQL databases add an ``sql`` method, and command-based databases
-    add ``command``.
+    """The database session for one benchmark operation, such as one TPC-C payment. Subclasses add an ``sql`` method, or
+    a ``command`` method for databases such as Redis.
 
-    After a successful operation, the caller uses ``raise_if_transaction_open`` to detect a transaction that was left
-    open. The caller must always ``release`` the session.
+    After a successful operation, call ``raise_if_transaction_open``. Always call ``release`` at the end.
     """
 
     has_used_key_value_api = False
@@ -129,7 +127,7 @@ class Session(KeyValueApi):
     def begin(self, *, pessimistic: bool = False, isolation: str = "") -> Transaction:
         """Begin a transaction. ``pessimistic`` selects locking rather than optimistic concurrency control.
 
-        ``isolation`` is the text of the user's ``transaction=`` option, such as ``"serializable"`` or ``"optimistic"``.
+        ``isolation`` is the text of the user's ``transaction=`` option, such as ``"serializable"``.
         """
         raise self._key_value_unsupported_error()
 
@@ -170,11 +168,8 @@ class SessionFactory(ABC):
     """The timeout of one call, and of a transaction including its retries."""
     statement_counters: StatementCountersByText
     has_scenario_tables = False
-    """Whether the benchmark script declares its own tables with ``tables=``.
-
-    On an SQL server, such a script cannot use key-value calls such as ``db.get``, because ycsbpy then does not manage a
-    key-value table.
-    """
+    """Whether the benchmark script declares its own tables with ``tables=``. On an SQL server, this disables key-value
+    calls such as ``db.get``."""
     skips_row_decoding = False
     """Whether to return result rows as empty tuples. This saves decoding them if the benchmark script never reads their
     values."""
@@ -201,11 +196,10 @@ class SessionFactory(ABC):
 
     @abstractmethod
     def copy_for_setup_and_checks(self, *, only_reads: bool) -> Self:
-        """Return a copy of this factory for a scenario's unmeasured code: schema setup and consistency checks. That
-        code may process whole tables, so the copy has a timeout of days.
+        """Return a copy of this factory with a timeout of days, for schema setup and consistency checks, which may
+        process whole tables.
 
-        With ``only_reads``, a call that is known to write raises ``UsageError``, and reads see every acknowledged
-        write.
+        With ``only_reads``, the copy is read-only: a write raises ``UsageError``. Its reads are also never stale.
         """
 
     def set_on_connect(self, function: Callable[[Session], Awaitable[None]] | None) -> None:  # noqa: B027  only for SQL
@@ -217,7 +211,8 @@ class SessionFactory(ABC):
     async def prepare_statements(self, find_examples: Callable[[], Awaitable[list[ExampleStatement]]]) -> None:  # noqa: B027  only for SQL
         """Prepare statements, without executing them, on each idle connection that has not done so yet.
 
-        A connection stops preparing at its first error. The operations later hit the same error and report it.
+        A connection stops preparing at its first error. The error is not raised until the benchmark executes that
+        statement.
         """
 
     @abstractmethod

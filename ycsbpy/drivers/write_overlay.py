@@ -141,11 +141,10 @@ class UncommittedWrites:
         return found
 
     def tighten_scan_end(self, start: bytes, end: bytes, count: int) -> bytes:
-        """Return an earlier end key for a forward scan, if the transaction's own writes already supply ``count``
-        results before that key. Otherwise return ``end``.
+        """Narrow the range of a forward scan without changing its result, and return the new end key.
 
-        The narrower range gives the same results. It is faster with client libraries that visit every buffered write in
-        the range.
+        For example, if the transaction has written the keys a, b and c, a scan from a with ``count=2`` can end before
+        c. This is faster with client libraries that visit every buffered write in the range.
         """
         keys = _ScanRange(start, end or None, reverse=False).keys_in_range(
             self._present_and_deleted_keys().written_keys

@@ -132,8 +132,8 @@ class DatabaseCallRunner:
     ) -> T:
         """Run an administrative call, such as a catalog query, and raise ``ClusterError`` if it fails.
 
-        The call is ``work(connection, *arguments)``, which may raise ycsbpy's own errors. ``seconds`` overrides the
-        timeout.
+        The call is ``work(connection, *arguments)``. A ``YcsbpyError`` that it raises propagates unchanged. ``seconds``
+        overrides the timeout.
 
         A failure to connect is not retried. An error that indicates a failover, such as "read only", is retried once on
         a new connection.

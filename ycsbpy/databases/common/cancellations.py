@@ -27,13 +27,8 @@ __all__ = ["AbandonedCall", "CallCanceller", "CannotCancelError", "duplicate_soc
 _MAX_CONCURRENT_CANCELS = 8
 """The maximum number of concurrent cancel attempts per server."""
 _MAX_CANCEL_ATTEMPTS = 20
-"""How often to ask the server to cancel one statement before giving up. Only requests that reach a server count.
-
-Several requests may be needed, because a load balancer can send a request to the wrong server.
-
-A request also has no effect while the statement is queued in a connection pooler. To allow for long queues, the count
-restarts whenever another statement has been cancelled.
-"""
+"""The maximum number of cancel requests for one statement. Several may be needed, because a load balancer can send a
+request to the wrong server."""
 _ATTEMPT_TIMEOUT_S = 5.0
 _INITIAL_BACKOFF_S, _MAX_BACKOFF_S = 0.05, 0.5
 _MIN_CANCEL_RETRY_DELAY_S = 0.005
@@ -67,10 +62,9 @@ class AbandonedCall(ABC):
         """
 
     async def wait_for_end(self) -> None:
-        """Wait for the server to signal that the abandoned statement has ended.
+        """Wait for the server to signal that the statement has ended. The caller applies a timeout.
 
-        This is called with a timeout between cancel attempts. The default implementation never returns, which suits
-        servers that send no such signal.
+        Override this if the server sends such a signal. By default, it simply waits until that timeout.
         """
         await asyncio.Event().wait()
 
@@ -97,9 +91,9 @@ class CallCanceller:
             self._pending[call] = asyncio.get_running_loop().create_task(self._run_cancellation(call))
 
     async def wait_for_cancellations(self) -> Problem | None:
-        """Wait for pending cancellations while they make progress, then give up on the rest.
+        """Wait until all pending statements are cancelled. Give up if no cancellation finishes for 3 s.
 
-        Return a warning about the calls that could not be cancelled since the previous ``wait_for_cancellations``.
+        Return a warning about any statements that could not be cancelled since this method last ran.
         """
         try:
             while self._pending:
@@ -153,10 +147,10 @@ class CallCanceller:
             self._record_failure(call)
 
     def _retry_oldest_cancels_sooner(self) -> None:
-        """Shorten the retry delay of the oldest pending cancellations. Called when an abandoned statement has ended.
+        """Make the oldest pending cancel requests retry almost at once.
 
-        This helps behind a connection pooler, where queued statements cannot be cancelled. When one statement ends, the
-        pooler starts the next in its queue, so a retry can now succeed.
+        Call this when a statement has ended. A connection pooler then starts its next queued statement, and only a
+        running statement can be cancelled.
         """
         soon = asyncio.get_running_loop().time() + _MIN_CANCEL_RETRY_DELAY_S
         for call in itertools.islice(self._pending, _MAX_CONCURRENT_CANCELS):
@@ -168,7 +162,9 @@ class CallCanceller:
         attempts, seconds = 0, _INITIAL_BACKOFF_S
         while attempts < _MAX_CANCEL_ATTEMPTS:
             ended_before = self._ended_count
-            # Without jitter, a round-robin balancer would send each retry to the same wrong server.
+            # The attempt count restarts whenever another statement ends: this statement may be queued behind it in a
+            # pooler, where cancelling has no effect. Without jitter, a round-robin balancer would send each retry to
+            # the same wrong server.
             pause_s = seconds * random.uniform(0.5, 1.5)  # noqa: S311  not for secrets
             if await self._cancel_when_reachable(call) or await self._wait_for_call_end(call, pause_s):
                 return True
@@ -190,8 +186,7 @@ class CallCanceller:
     async def _cancel_when_reachable(self, call: AbandonedCall) -> bool:
         """Retry until one cancel request reaches the server, and return whether the statement has ended.
 
-        A semaphore limits the concurrent requests per server. A failed request keeps the semaphore while it sleeps
-        before its retry, so that other requests do not flood an overloaded or unresponsive server.
+        Only a few requests per server may be in progress or waiting to retry, to avoid flooding an overloaded server.
         """
         call.cancel_failure_reason = "it does not respond"
         while call in self._pending:  # a library can swallow the cancellation of this task

@@ -257,8 +257,8 @@ class Pool(ConnectionSource[ConnectionT]):
     def _log_lost_connection(self, connection: ConnectionT) -> None:
         """Log a lost connection for the report.
 
-        If only connections to other servers remain, also log that this server no longer receives requests. At a low
-        request rate, its outage might otherwise go unnoticed.
+        If one of several servers loses its last connection, also log that the benchmark continues without that server.
+        At a low request rate, the outage might otherwise go unnoticed.
         """
         log, lost_server = connection_log(), self.connector.server_label_for_disconnect(connection)
         log.record_lost_connection(lost_server)

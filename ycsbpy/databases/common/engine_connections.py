@@ -102,6 +102,7 @@ class EngineConnectionManager(NativeEngine):
         pass
 
     def cancel(self) -> None:
+        """Cancel all connection attempts, without waiting. Thread-safe."""
         with suppress(RuntimeError):  # the loop is closed
             self._loop.call_soon_threadsafe(self._stop_connecting)
 

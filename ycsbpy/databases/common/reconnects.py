@@ -75,8 +75,7 @@ class ReconnectTracker:
     def needs_reconnect(self, server: str, failover_count_at_connect: int) -> bool:
         """Return whether a connection must be reopened, because it predates the last suspected failover of its server.
 
-        The attribute ``rounds`` counts suspected failovers. Save its value when opening a connection, and pass that
-        value as ``failover_count_at_connect``.
+        ``failover_count_at_connect`` is the number of failovers that had been suspected when the connection was opened.
         """
         last = self._last_rounds.get(server)
         return last is not None and last.sequence_number > failover_count_at_connect

@@ -89,13 +89,13 @@ class NativeProtocolAdapter(NativeEngineAdapter):
         return max(1, min(max_engine_threads(), clients // _MIN_CLIENTS_PER_THREAD))
 
     def default_thread_count(self, clients: int, *, is_closed_loop_run: bool) -> int:
-        """Choose the number of engine threads if the user has not set ``native.threads``.
+        """Choose the number of load generator threads if the user has not set ``native.threads``.
 
         Clients normally share threads. Each client gets its own thread only if:
 
         - there are few clients,
         - the SQL server is on this machine, and ycsbpy may use all CPU cores, and
-        - the phase is a run without a target rate.
+        - the command is ``ycsbpy run``, without a rate limit.
 
         The kernel can then run each client on the same core as its server thread. In other cases, the extra threads
         would only cost CPU time.

@@ -7,9 +7,10 @@ Counters for the whole server:
 
 - ``uptime_s``: the time since the server started.
 - ``requests``, ``writes``: data requests from all clients, and the writes among them.
-- ``syncs``, ``sync_s``: log syncs. ``most_syncs`` replaces ``syncs`` if only an upper bound is known.
-- ``pages``, ``misses``, ``miss_s``: page requests and cache misses.
-- ``untimed_misses``: cache misses during which the server shows the session as running, not as waiting.
+- ``syncs``, ``sync_s``: the number and duration of log fsyncs.
+- ``most_syncs``: an upper bound for the fsyncs, if their number is unknown.
+- ``pages``, ``misses``, ``miss_s``: page requests, cache misses, and the time spent on misses.
+- ``untimed_misses``: cache misses that the server does not report as waits.
 - ``lock_waits``, ``lock_s``: row lock waits.
 - ``conflicts``: writes retried after a conflict.
 - ``deadlocks`` or ``serialization_failures``: transactions aborted by deadlocks, or by other conflicts.
@@ -27,10 +28,11 @@ Counters for one table, command or statement have its name after a colon:
 
 TiDB names a statement by its normalised text or its first keyword, and adds:
 
-- ``executions``, ``read_rows``, ``skipped_rows``: totals per statement.
+- ``executions``, ``read_rows``, ``skipped_rows``: a statement's executions, rows read, and old row versions skipped.
 - ``plan_misses``, ``uncacheable``: plan cache misses per statement, and those due to an uncacheable plan.
 - ``plans``: the maximum number of cached plans that a statement needs per connection.
-- ``commits``, ``written_keys``, ``inserts``, ``timestamps``: totals over the benchmark's statements.
+- ``commits``, ``written_keys``, ``inserts``, ``timestamps``: the benchmark's commits, keys written, INSERT statements,
+  and timestamp requests to PD.
 
 A database may add further counters to verify the durability of writes.
 """
@@ -121,16 +123,12 @@ class ServerStatsSnapshot:
 
     - ``samples``: each server's counters, by address.
     - ``missing_data_reason``: which data could not be read, and why.
-    - ``requests_per_record``: the maximum number of requests for one operation. ``{"INSERT": 2}`` means that inserting
-      a record takes up to two.
-
-    The driver also uses this object to pass on its optional monitoring helpers:
-
-    - ``durability_verifier``: checks the configured durability against the phase's counters.
-    - ``sampler``: polls session activity during the phase.
+    - ``requests_per_record``: for example, ``{"INSERT": 2}`` if inserting a record takes up to two requests.
+    - ``durability_verifier``: a callback that checks the configured durability against the counters.
+    - ``sampler``: polls the server's sessions during the phase.
     - ``extra_stats_collectors``: gather further statistics during the phase. Each key is a label for warnings.
 
-    The last two are used only if supplied before the phase. ``ServerCounters`` documents the other fields.
+    The sampler and the collectors are taken from the snapshot before the phase.
     """
 
     samples: Mapping[str, CounterSample] = field(default_factory=dict)
@@ -289,11 +287,11 @@ class ServerWatcher:
 
 
 def _filter_relevant_counters(growth: Mapping[str, float], summary: Summary) -> dict[str, float]:
-    """Filter out the server counters that cannot help to diagnose a bottleneck: commands that took no time, and full
-    scans of small tables.
+    """Drop the server counters that cannot indicate a bottleneck: commands that took no time, and full scans of small
+    tables.
 
-    Full scans of unrelated tables are merged into one total. A table counts as unrelated if no benchmark statement
-    names it and it was rarely scanned. (Frequent scans may come from the benchmark's foreign keys or triggers.)
+    Other full scans are listed per table if the benchmark's SQL names the table, or if they are frequent, as when a
+    trigger or foreign key causes them. The rest are summed into one total.
     """
     min_scans = max(
         _MIN_FULL_SCANS_TO_NAME_TABLE, min((ended.done for ended in summary.by_kind.values()), default=0) / 2

@@ -72,10 +72,8 @@ def parse_session_identity(response: str, greeting_id: int) -> SessionIdentity |
 
 
 class MysqlAbandonedCall(AbandonedCall):
-    """A MySQL statement that the client has stopped waiting for, and that must be ended with ``KILL``.
-
-    ``connect`` opens the connection that sends the ``KILL``, and returns it with its session identity.
-    """
+    """A MySQL statement that the client has stopped waiting for. It is cancelled by sending ``KILL`` on a new
+    connection."""
 
     manual_kill_advice = "find them with SHOW PROCESSLIST, and end them with KILL"
 
@@ -108,10 +106,10 @@ class MysqlAbandonedCall(AbandonedCall):
     async def end_session(
         self, connection: SqlConnection, session: SessionIdentity, current_session: SessionIdentity
     ) -> bool:
-        """Try to kill ``session`` by sending ``KILL`` on ``connection``, and return whether the session has ended.
+        """Try to ``KILL`` the target ``session``, and return whether it has ended.
 
-        ``current_session`` shows which server process ``connection`` has reached. ``KILL`` is sent only if ``session``
-        belongs to that same process.
+        ``connection`` sends the ``KILL``, and ``current_session`` identifies that connection. Nothing is sent unless it
+        has reached the same server process as the target.
         """
         if current_session.port_and_host != session.port_and_host:
             return False

@@ -197,10 +197,9 @@ class _MysqlDialect(Dialect):
         return connection
 
     async def identify_session(self, connection: SqlConnection) -> None:
-        """Query the session id and server identity that are needed to ``KILL`` this connection.
+        """Fetch and store the session id and server id that are needed to ``KILL`` this connection.
 
-        This also tests whether the server supports the identity query. If it does, each later connection runs the query
-        at login.
+        If the server can supply these ids, each later connection also fetches them at login.
         """
         assert isinstance(connection, MysqlConnection)
         for identity_query in (
@@ -503,8 +502,7 @@ async def _try_create_table(connection: SqlConnection, definition: str) -> bool:
 def _parse_column_type(kind: str, *, is_required: bool) -> Column:
     """Parse a MySQL column type, such as ``varchar(100)``, into a ``Column``.
 
-    Of the fixed-length types, only BINARY returns values padded to the column's length. MySQL strips the trailing
-    spaces of CHAR values.
+    The result has ``is_padded`` set for BINARY but not for CHAR, because MySQL strips the padding from CHAR values.
     """
     text = _TEXT_TYPE_PATTERN.match(kind)
     if text is None:

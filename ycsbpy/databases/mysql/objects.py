@@ -67,16 +67,19 @@ _OBJECT_LIST_QUERIES = {
 }
 """The catalog queries that list schema objects other than tables, by object type.
 
-Each row has the object's type, name and parent table. Two more columns, such as creation time and definition, reveal
-whether the object was dropped and recreated.
+The result columns are: type, name, parent table, creation time or id, and definition. A changed time, id or definition
+shows that the object was recreated.
 """
 _FOREIGN_KEYS_QUERY = """SELECT DISTINCT table_schema, table_name, constraint_name, referenced_table_schema,
     referenced_table_name FROM information_schema.key_column_usage WHERE referenced_table_name IS NOT NULL"""
 
 
 class _TableIdentity(NamedTuple):
-    """The values that distinguish a table from a later table of the same name. Unknown values are empty. A view has a
-    hash of its query in place of the table id."""
+    """A table's comment tag, internal id and creation time. Together they distinguish it from a later table of the same
+    name.
+
+    Unknown values are empty. For a view, a hash of its query serves as the id.
+    """
 
     ownership_marker: str
     table_id: str = ""
@@ -236,10 +239,10 @@ class MysqlObjects(SchemaObjects):
         return [key for key in present if key in same or (key in doubtful and doubtful[key] not in copies)]
 
     async def _find_possible_table_copies(self, tables: Iterable[_TableIdentity]) -> set[_TableIdentity]:
-        """Return the tables that may be ``CREATE TABLE … LIKE`` copies of a table that ycsbpy created.
+        """Return those of ``tables`` that may be clones made with ``CREATE TABLE … LIKE``.
 
-        ycsbpy recognises its tables by a random tag in the table comment, but a copy inherits the comment. So a table
-        may be a copy if another table has the same tag and is at least as old.
+        ycsbpy puts a unique tag into the comment of each table that it creates, and a clone inherits that tag. If
+        several tables share a tag, all but the oldest are suspected clones. If they are equally old, all are.
         """
         if not (
             marked := [

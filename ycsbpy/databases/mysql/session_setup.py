@@ -1,8 +1,8 @@
 """Sets each MySQL, MariaDB or TiDB session to autocommit, strict mode and no row limit, so that results can be trusted.
+An administrator may have configured other defaults.
 
-An administrator may have changed these defaults, through global variables or ``init_connect``. The status flags
-received at login do not reliably show this. They are sent before ``init_connect`` runs, and TiDB always sets the
-autocommit flag.
+Autocommit is set even if the login response reports it as on. TiDB always reports that, and MySQL's ``init_connect``
+may turn it off after the response.
 """
 
 from __future__ import annotations
@@ -41,9 +41,10 @@ MODES_THAT_CHANGE_VALUES = ("PAD_CHAR_TO_FULL_LENGTH", "EMPTY_STRING_IS_NULL")
 
 
 def sql_to_reset_session_variables(select_limit: object, completion_type: object, sql_mode: object) -> list[str]:
-    """Return the SET statements that undo unusual session defaults.
+    """Return SET statements that reset the given session variables if their values would distort the benchmark. For
+    example, a low ``sql_select_limit`` would cut results short.
 
-    They are sent only if needed, because a proxy may treat a session differently once it has set a variable.
+    Needless SET statements are avoided, because they can change how a proxy pools the connection.
     """
     statements = []
     if str(select_limit) != str(_NO_SELECT_LIMIT):  # a read would not find all its records
@@ -60,8 +61,8 @@ async def set_up_session(command: Callable[[str], Awaitable[int]], statements: I
     The callback ``command`` runs one statement. It returns the server's status flags, or 0 if the server rejects the
     statement.
 
-    Rejected statements are ignored. If autocommit stays off as a result, the driver detects that later from the status
-    flags of the workload's statements.
+    Rejected statements are ignored. This is safe even for ``SET autocommit = 1``, because the driver checks that each
+    later write is committed.
     """
     status = 0
     for sql in statements:

@@ -59,10 +59,10 @@ Do not add ``transaction_read_only`` here. It must apply to all connections, bec
 data.
 """
 _MAX_STALE_READ_LAG_S = 30
-"""The maximum time to wait for freshly loaded rows to become visible to stale reads (``tidb_read_staleness``). The
-benchmark starts after this wait.
+"""The maximum time to wait before a benchmark with ``tidb_read_staleness``, so that its stale reads see all loaded
+rows.
 
-30 s is always enough: TiDB reads the newest snapshot that all replicas have, and that snapshot advances every 20 s.
+TiDB serves stale reads from a snapshot that advances every 20 s, so a longer wait is never needed.
 """
 
 

@@ -1,15 +1,12 @@
 """Polls the process list of MySQL or MariaDB to find out what the benchmark's sessions wait for. This needs no
 privilege.
 
-The list has no application names, and the sessions may come from several ycsbpy processes. So a benchmark session is
-recognised in one of two ways:
+The list has no application names, so each benchmark session marks itself by taking a named lock (``GET_LOCK``). That
+lock is missing with proxies and Galera. As a fallback, any session of the same user and database that executes prepared
+statements is assumed to be the benchmark's. Interactive shells and most scripts do not use them.
 
-- It holds a marker lock, which ycsbpy takes with ``GET_LOCK`` at login.
-- It executes a prepared statement with the benchmark's user and database. Shells and most scripts never prepare
-  statements. This rule is for proxies and Galera, where the lock is missing.
-
-The process list does not show row lock waits, so these are read from InnoDB. That requires the ``PROCESS`` privilege.
-Without it, only the total lock wait time is known.
+Row lock waits are read from InnoDB, which requires the ``PROCESS`` privilege. Without it, only the total lock wait time
+is known.
 """
 
 from __future__ import annotations
@@ -92,8 +89,12 @@ def create_mysql_wait_sampler(calls: DatabaseCallRunner, admin_pool: Pool[SqlCon
 def parse_activity_sample(
     sessions: Sequence[Sequence[Any]], row_locks: Sequence[Sequence[Any]], benchmark_sessions: set[int]
 ) -> ActivitySample:
-    """Build an activity sample from the rows of ``SESSIONS_QUERY`` and ``_ROW_LOCKS_QUERY``. Newly recognised benchmark
-    sessions are added to the given set of ids."""
+    """Summarise what the benchmark's sessions are doing or waiting for.
+
+    - ``sessions``: process list rows of (id, command, state, SQL).
+    - ``row_locks``: (id, is waiting) for each session that waits for a row lock or blocks another session.
+    - ``benchmark_sessions``: the ids of the benchmark's sessions. Newly recognised ids are added.
+    """
     waiting = {number for number, waits in row_locks if waits}
     activities: dict[int, SessionActivity] = {}
     found: Counter[tuple[SessionActivity, str]] = Counter()

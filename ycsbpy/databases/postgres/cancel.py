@@ -1,11 +1,12 @@
 """Cancels a statement on PostgreSQL with the protocol's CancelRequest.
 
 The request carries the session's secret key, so it cannot affect another session. But it is never acknowledged, and it
-has no effect if it arrives too early or at the wrong server. So ycsbpy keeps the statement's socket open, and repeats
-the request until the server closes that socket.
+has no effect if it arrives too early or at the wrong server. So it is repeated until the statement has ended.
 
-PgBouncer is a second reason to keep the socket open. After a client disconnects, PgBouncer still runs the client's
-queued statement, but no longer accepts requests to cancel it.
+Meanwhile, the statement's own connection stays open, for two reasons:
+
+- It is needed to detect the end of the statement.
+- PgBouncer still runs a disconnected client's queued statement, but refuses to cancel it.
 """
 
 from __future__ import annotations
@@ -83,11 +84,11 @@ class PostgresAbandonedCall(AbandonedCall):
 
 
 def _drain_socket_until_closed(call_socket: socket.socket, has_ended: asyncio.Event) -> None:
-    """Discard data from an abandoned statement's socket, and set ``has_ended`` when the server closes the connection.
+    """Detect the end of a cancelled statement without parsing the server's messages, which may be encrypted or mere
+    notices.
 
-    Incoming data does not prove that the statement has ended: it may be just a notice, and with TLS it cannot be
-    inspected. So when data arrives, this function shuts down the socket's write side. The server reacts by closing the
-    connection, but only after the statement has ended.
+    Discard any incoming data, and reply with EOF by half-closing the socket. The server reads the EOF only after the
+    statement has ended, and then disconnects. Set ``has_ended`` at that point.
     """
     try:
         if call_socket.recv(1 << 16):

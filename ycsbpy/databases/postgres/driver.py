@@ -279,8 +279,8 @@ class PostgresDialect(Dialect):
     def sql_to_trim_padding(self, column: str) -> str:
         """Return an SQL expression that strips a column's trailing spaces.
 
-        ``column::text`` would strip them too, but its result has the column's name. ``ORDER BY column`` would then sort
-        by that result, and could not use the index.
+        It uses ``rtrim`` rather than a cast. In ``SELECT k::text … ORDER BY k``, PostgreSQL would sort by the cast
+        value, and could not use the index on ``k``.
         """
         return f"rtrim({column})"
 
@@ -339,11 +339,10 @@ class PostgresDialect(Dialect):
 
 
 async def _does_proxy_forward_login(connection: SqlConnection, name: str) -> bool:
-    """Return whether the proxy passed this client's login on to the server, which means that the client has its own
-    session.
+    """Return whether the proxy simply relays this connection to the server, rather than pooling connections.
 
-    The test is whether the session's ``application_name`` at login was ``name``. A connection pooler fails the test,
-    because it logs in by itself and applies the client's name later with ``SET``.
+    ``name`` is the ``application_name`` that this client sent. The proxy is a relay if the server received that name at
+    login. A pooler would send it later, with ``SET``.
     """
     try:
         rows = await connection.fetch_rows(_LOGIN_APPLICATION_NAME_QUERY, [])
@@ -353,11 +352,8 @@ async def _does_proxy_forward_login(connection: SqlConnection, name: str) -> boo
 
 
 async def _is_pgpool(connection: SqlConnection) -> bool:
-    """Return whether the connection goes through Pgpool-II.
-
-    Unlike PgBouncer, Pgpool-II gives each client dedicated server sessions. It needs this separate test, because both
-    proxies can report a false backend pid at login.
-    """
+    """Return whether the connection goes through Pgpool-II, which, unlike PgBouncer, does not share a server session
+    between clients."""
     try:
         await connection.execute_unprepared("SHOW pool_version")
     except asyncpg.PostgresError:
@@ -366,11 +362,11 @@ async def _is_pgpool(connection: SqlConnection) -> bool:
 
 
 def _route_to_primary(sql: str) -> str:
-    """Rewrite a query so that Pgpool-II sends it to the primary.
+    """Rewrite a query so that Pgpool-II sends it to the primary. Two hints are added:
 
-    A ``SELECT`` or ``EXPLAIN`` gets the comment ``/*NO LOAD BALANCE*/``. Pgpool-II ignores this comment if
-    ``allow_sql_comments`` is on. So a ``SELECT`` also gets an unused CTE on a system catalog, because catalog queries
-    always go to the primary. The server does not evaluate the CTE.
+    - The comment ``/*NO LOAD BALANCE*/``. It works unless ``allow_sql_comments`` is on.
+    - For a ``SELECT``, an unused ``WITH`` clause on a system catalog. Pgpool-II sends all catalog queries to the
+      primary.
     """
     if sql.startswith("SELECT"):
         return ROUTE_TO_PRIMARY_HINT + _ROUTE_TO_PRIMARY_SERVER_CTE + sql
@@ -401,11 +397,10 @@ class PostgresAdapter(SqlNativeEngineAdapter):
         self._must_read_leader = must_read_leader()  # the engine's threads and logins run in other contexts
 
     def handle_engine_request(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
-        """Return the settings or the SQL text that the C++ engine requests.
+        """Return the configuration item that the C++ load generator asks for, such as the SQL for ``topic="read"``.
 
-        If reads must go to the primary server, each query is wrapped in a ``SELECT`` that mentions a system catalog.
-        Pgpool-II sends such queries to the primary. (A leading ``WITH`` would not work, because the engine requires
-        queries to begin with ``SELECT``.)
+        If reads must go to the primary, add a reference to a system catalog, which makes Pgpool-II route them there.
+        The reference is in a subquery, because the C++ code requires queries to begin with ``SELECT``.
         """
         response = super().handle_engine_request(topic, args)
         if self._must_read_leader and topic in ("read", "read_many"):
@@ -446,8 +441,11 @@ class PostgresDriver(SqlDriver):
         return cls(PostgresDialect(config), config)
 
     async def open(self) -> None:
-        """Connect to the server. Behind a connection pooler, shrink the pool to one connection for the initial checks,
-        because a pooler in session mode makes surplus connections wait forever."""
+        """Connect to the server.
+
+        Behind a pooler such as PgBouncer, limit the driver's pool to one connection until the benchmark starts. If the
+        pooler has no free server session, a further connection could wait forever.
+        """
         await super().open()
         if self.dialect.has_pooler:
             self._pool.size = 1

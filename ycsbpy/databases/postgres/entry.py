@@ -16,8 +16,11 @@ __all__ = ["POSTGRESQL"]
 
 
 def _read_postgresql_url(url: DatabaseUrl) -> dict[str, str]:
-    """Parse a PostgreSQL URL, which may have several hosts, empty options and old option names. The result always has a
-    ``host``, which is empty if the URL has none."""
+    """Parse a PostgreSQL URL into connection options. The URL may list several hosts, or none, in which case ``host``
+    is empty.
+
+    The legacy options ``ssl`` and ``requiressl`` are converted to ``sslmode``.
+    """
     written = url_to_properties(url, url.address.split(","))
     values = {name: value for name, value in written.items() if value or name in ("options", "password")}
     if values.get("ssl") == "true":

@@ -18,8 +18,8 @@ _REMOTE_STORAGE_SETTING_PREFIXES = ("aurora", "apg_", "neon.", "alloydb.", "pola
 _MANAGED_CLOUD_SETTING_PREFIXES = ("rds.", "cloudsql.", "azure.", "citus.")
 """The prefixes of the server settings that identify RDS, Cloud SQL, Azure and Citus.
 
-On these services, the replica count is unknown. The first three can mirror the disk to another zone, and Citus forwards
-writes to other servers.
+These services can replicate data in ways that PostgreSQL does not show, such as disk mirroring or forwarding writes. So
+ycsbpy reports their replica count as unknown.
 """
 
 _HOSTED_SETTING_PREFIX_PATTERN = "|".join((*_REMOTE_STORAGE_SETTING_PREFIXES, *_MANAGED_CLOUD_SETTING_PREFIXES))

@@ -83,8 +83,8 @@ class HostSelector:
         """Return the server roles that a new connection accepts, such as ``primary`` or ``any``, in order of
         preference.
 
-        If the workload is balanced over all hosts, ycsbpy's own verification queries still prefer the primary, because
-        a standby may lag.
+        The roles come from ``target_session_attrs``, with one exception. When load balancing over all hosts, a
+        connection that must read up-to-date data prefers the primary.
         """
         if self._settings.load_balance_hosts and self._roles == ("any",) and must_read_leader():
             return "primary", "any"

@@ -1,14 +1,13 @@
 """Fills in unset ``pg.*`` properties as libpq does: from a service file, then from environment variables such as
 ``PGOPTIONS``.
 
-These values appear in reports, and are sent to workers on other machines. ``PGPASSWORD`` and file paths are not sent;
+The values appear in reports, and are sent to workers on other machines. ``PGPASSWORD`` and file paths are not sent;
 each machine uses its own.
 
-The environment must not redirect a benchmark to an unintended database. So these variables are ignored, with a warning,
-except in the following cases:
+To avoid benchmarking the wrong database by accident, some variables are ignored with a warning:
 
-- ``PGHOST``, ``PGDATABASE`` and the like apply if the user passes a URL without a host.
-- ``PGUSER`` applies if the user passes any URL.
+- ``PGHOST``, ``PGDATABASE`` and the like, unless the user passes a URL without a host.
+- ``PGUSER``, unless the user passes a URL.
 """
 
 from __future__ import annotations
@@ -110,9 +109,10 @@ def apply_libpq_defaults(config: Config, *, is_url: bool) -> Config:
 
 
 def _unmet_env_var_requirement(variable: str, *, is_url: bool, has_host: bool) -> str:
-    """Check whether a libpq environment variable applies to this command, and return an empty string if it does.
+    """Return what the command line lacks for a libpq environment variable to take effect, or an empty string if it
+    lacks nothing.
 
-    Otherwise, return the end of the warning "it applies only to …", such as ``"a URL"`` for ``PGUSER``.
+    For example, ``PGUSER`` takes effect only if the database is given as a URL. Otherwise the result is ``"a URL"``.
     """
     if variable in _TARGET_ENV_VARIABLES and (has_host or not is_url):
         return "a URL without a host"

@@ -1,8 +1,8 @@
-"""The login handshake for PostgreSQL and CockroachDB. The scramp package computes SCRAM.
+"""The login handshake for PostgreSQL and CockroachDB: TLS negotiation, the startup message and authentication. The
+scramp package computes SCRAM.
 
-All connections use this module to negotiate TLS, send the startup message, and check the server's authentication
-method. Native engine connections also authenticate here. Python connections leave authentication to asyncpg, if it
-supports the settings.
+Both the C++ load generator and the asyncpg driver log in through this module. asyncpg performs the authentication step
+itself, unless the user sets ``channel_binding`` or ``require_auth``.
 """
 
 from __future__ import annotations
@@ -130,10 +130,10 @@ class Handshake:
             await self._channel.start_tls(tls, server.host)
 
     async def start_login(self) -> AuthRequest:
-        """Connect, send the startup message, and return the server's authentication request if the settings allow its
-        method.
+        """Connect, send the startup message, and return the server's authentication request.
 
-        Raises ``NoTlsError`` or ``RejectedBeforeAuthError`` if a retry with TLS toggled might succeed.
+        Raises ``ConnectionError`` if the user's settings forbid the requested authentication method. Raises
+        ``NoTlsError`` or ``RejectedBeforeAuthError`` if a retry with or without TLS might succeed.
         """
         await self.connect()
         parameters = "".join(f"{name}\0{text}\0" for name, text in self._settings.startup_parameters.items())

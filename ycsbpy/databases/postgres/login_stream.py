@@ -1,11 +1,9 @@
-"""Starts a PostgreSQL login, and then hands the connection to asyncpg.
+"""Starts a PostgreSQL login, and then hands the connection to asyncpg, which completes the login.
 
-This adds three features that asyncpg lacks: channel binding, checking the authentication method, and connecting to an
-address under a different host name.
+This adds three libpq options that asyncpg lacks: ``channel_binding``, ``require_auth`` and ``hostaddr``.
 
-asyncpg does not accept a connected socket. So it is given an event loop proxy whose ``create_connection`` returns the
-open connection. The server's latest authentication message is passed on to asyncpg, which continues the login from
-there.
+asyncpg does not accept a connected socket. As a workaround, it is given a wrapper around the event loop, whose
+``create_connection`` returns the existing connection.
 """
 
 from __future__ import annotations

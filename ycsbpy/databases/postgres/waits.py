@@ -35,11 +35,11 @@ UNION ALL (SELECT state, wait_event_type, wait_event, pid::text, 0 FROM queue LE
 WHERE depth > 0 AND pid IS NOT NULL ORDER BY depth DESC LIMIT 1)"""  # noqa: S608  our own name
 """The query that counts the benchmark's sessions by state, wait event and statement.
 
-If sessions wait for locks, an additional row identifies the root blocker of the oldest waiter. That row has the count
-0, and the blocker's pid in the statement column. Other waiters are not traced, because ``pg_blocking_pids`` stalls the
-lock manager.
+It also finds the session that is blocking the longest lock wait. That session is returned as an extra row: (state, wait
+type, wait event, pid, 0).
 
-The query avoids the view ``pg_stat_activity``, whose joins take longer to plan.
+For speed, only one wait is traced (``pg_blocking_pids`` stalls the lock manager), and the view ``pg_stat_activity`` is
+avoided (it is slow to plan).
 """
 
 _ACTIVITY_BY_WAIT_EVENT = {

@@ -170,12 +170,11 @@ class SqlCatalog(Catalog):
     def decide_whether_to_truncate(self, table: str, max_key_bytes: int) -> bool:
         """Decide how to clear a table before a load. Return true to truncate it, or false to drop and recreate it.
 
-        Truncating is preferred, because it keeps all indexes, grants and options, including any that ycsbpy cannot
-        detect. The table is recreated if:
+        Truncating is preferred, because it keeps all indexes, grants and options. The table is recreated if:
 
         - the records do not fit its columns;
         - it contradicts a setting, such as the requested type of primary key; or
-        - only its column count or column sizes differ from those of a new table.
+        - its columns differ from the workload's, and it has no custom indexes, grants or options to lose.
         """
         layout = self._statements.layout(table)
         reason = self._why_table_is_unusable(layout, writes=True) or self.why_inserts_would_fail(layout, max_key_bytes)

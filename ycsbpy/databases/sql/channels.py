@@ -65,8 +65,8 @@ class SqlChannelConnector(Connector[SqlChannel]):
 
     on_connect: Callable[[SqlChannel], Awaitable[None]] | None = None
     session_settings_may_differ = False
-    """Whether some pooled connections may have non-default session settings, because the scenario's setup code (such as
-    its ``schema`` function) has used them."""
+    """Whether some pooled connections may have non-default session settings, because the user's setup code has run SQL
+    on them."""
 
     def __init__(self, dialect: Dialect, adapter: NativeProtocolAdapter, clients: int) -> None:
         """Create the connector. ``clients`` is the total number of clients over all workers."""

@@ -58,6 +58,8 @@ def proves_not_applied(sqlstate: str) -> bool:
 
 
 class NoTlsError(Exception):
+    """The client requested TLS, but the server does not support it."""
+
     def __init__(self) -> None:
         super().__init__("it does not use TLS")
 
@@ -202,11 +204,10 @@ class Dialect(Connector[SqlConnection]):
         ]
 
     def assign_servers_to_connections(self, numbers: range) -> None:
-        """Plan which servers the next ``connect`` calls use, so that the connections of all processes are spread
+        """Assign servers round-robin to the connections that this process is about to open, so that the load is spread
         evenly.
 
-        ``numbers`` are the indexes of the connections that this process is about to open. Any further connections, such
-        as replacements, use the servers in rotation.
+        ``numbers`` are the indexes of the new connections, such as ``range(8)`` for the first eight.
         """
         later = (self.address_for_connection(0, skipped) for skipped in itertools.count())
         self._next_addresses = itertools.chain(map(self.address_for_connection, numbers), later)
@@ -265,6 +266,7 @@ class Dialect(Connector[SqlConnection]):
     def cancel_call(self, connection: SqlConnection) -> None: ...
 
     def abort(self, connection: SqlConnection) -> None:
+        """Close the connection at once, without waiting for the server."""
         connection.abort()
 
     def is_open(self, connection: SqlConnection) -> bool:

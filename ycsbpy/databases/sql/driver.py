@@ -116,8 +116,8 @@ class SqlDriver(Driver):
     async def expect_clients(self, count: int) -> None:
         """Grow the connection pool to serve ``count`` clients.
 
-        Connections left over from the setup are closed beforehand, so that a load balancer spreads all client
-        connections evenly.
+        The first call starts by closing all idle connections. Opening the whole pool afresh lets a load balancer spread
+        it evenly.
         """
         if not self._has_clients:
             await self.release_connections()
@@ -150,6 +150,7 @@ class SqlDriver(Driver):
         return max(1, min(by_size, self.dialect.max_parameters // (1 + count)))
 
     def describe(self) -> Mapping[str, str]:
+        """Return the server version and connection details for the report."""
         dialect = self.dialect
         info = {
             "server": self._server,
@@ -197,6 +198,7 @@ class SqlDriver(Driver):
         return validate_sql_call(self.dialect.syntax, text, values)
 
     def catalog(self) -> SqlCatalog:
+        """Return the object that creates and drops tables, and stores their metadata."""
         return self._catalog
 
     def create_table_manager(self, catalog: SqlCatalog) -> SqlScenarioTableManager:

@@ -66,10 +66,10 @@ class RecoverableTransaction(SqlTransaction):
                 raise
 
     async def _recover_from_expected_error(self) -> None:
-        """Make the transaction usable again after an error that the scenario expects.
+        """Make the transaction usable again after a tolerated error, such as a duplicate key. On PostgreSQL, roll back
+        to the savepoint.
 
-        This runs before the next statement or the commit, not directly after the error. The delay saves a round trip if
-        the scenario does not catch the error, because the whole transaction is then rolled back anyway.
+        Recovery is deferred until the next statement or the commit, because a rollback does not need it.
         """
         if self._must_recover and not self.has_ended:
             assert self.txn_error_state is not None

@@ -25,11 +25,7 @@ __all__ = ["SqlJobChecks"]
 _READ_OPERATIONS = frozenset({"READ", "SCAN", "READ_MODIFY_WRITE"})
 _UPDATE_OPERATIONS = frozenset({"UPDATE", "READ_MODIFY_WRITE"})
 _ALL_OPERATIONS = _READ_OPERATIONS | _UPDATE_OPERATIONS | {"INSERT", "DELETE"}
-"""All YCSB operation types.
-
-The privilege check treats this full set as "unknown", because it is the default for workloads that do not declare their
-operations.
-"""
+"""All YCSB operation types."""
 _DATABASES_WITHOUT_COLUMN_LIMIT = ("cockroach", "cdb")
 """The databases that use PostgreSQL's protocol, but do not have its table width limits."""
 _READ_ONLY_ERRORS = ("option_prevents_statement", "mysql_1792", "mysql_1836")
@@ -68,6 +64,10 @@ class SqlJobChecks:
                 self._warn_if_table_too_wide()
 
     def _operation_types_to_check(self) -> set[str]:
+        """Return the operation types that the job is known to use, such as ``READ``.
+
+        A workload that does not declare its operations lists all types by default, so such a list is ignored.
+        """
         operations = set() if self.planned_job.operations >= _ALL_OPERATIONS else set(self.planned_job.operations)
         return operations | {"INSERT"} if self.planned_job.loads_records else operations
 

@@ -1,18 +1,21 @@
-"""The key-value API for scenarios on an SQL server, with the same snapshot isolation as on TiKV.
-
-No SQL isolation level is enough by itself. At ``REPEATABLE READ``, InnoDB overwrites changes committed since the
-snapshot, and PostgreSQL lets an upsert restore a row deleted since then. Neither locks an absent key exclusively.
+"""Implements key-value calls, such as ``get`` and ``put``, on an SQL server, with the same snapshot isolation as on
+TiKV.
 
 An optimistic transaction reads at ``REPEATABLE READ``, and detects conflicts at its commit:
 
-- To write an existing key, it locks the row and checks that the row's version still matches the snapshot.
+- To write an existing key, it locks the row and checks that the row's version is unchanged.
 - To write a new key, it uses ``INSERT``, which fails if another transaction has created the key.
 
 A pessimistic transaction uses up to two connections:
 
-- One locks and writes at ``READ COMMITTED``, so it sees the newest value after a lock wait. It locks an absent key by
-  inserting a row.
-- The other holds the snapshot for reads without a lock.
+- One locks and writes at ``READ COMMITTED``, so it sees the newest values. It locks an absent key by inserting a row.
+- The other reads from the snapshot.
+
+``REPEATABLE READ`` alone would not be enough:
+
+- InnoDB allows lost updates.
+- PostgreSQL lets an upsert restore a concurrently deleted row.
+- Neither can lock an absent key exclusively.
 """
 
 from __future__ import annotations
@@ -123,8 +126,8 @@ class SqlKeyValueApi(AutoCommitKeyValueApi):
 
 
 class _SnapshotTransaction(BufferedTransaction):
-    """The base class of optimistic and pessimistic key-value transactions, which implements their snapshot reads. The
-    SQL transaction begins at the first statement."""
+    """A key-value transaction that reads from a ``REPEATABLE READ`` snapshot. Subclasses add optimistic or pessimistic
+    writes."""
 
     def __init__(self, session: SqlSession, table: KeyValueTable, *, pessimistic: bool) -> None:
         super().__init__(pessimistic=pessimistic)
@@ -188,8 +191,8 @@ class _PessimisticTransaction(_SnapshotTransaction):
     async def _commit(self) -> None:
         """Apply the buffered writes and commit.
 
-        Every deleted key must be locked, but DELETE takes no lock if the row does not exist. So deleted keys that are
-        not locked yet are first upserted with a NULL value, which locks them.
+        A key to be deleted is first locked by an upsert, so that no other transaction can write it before the commit.
+        DELETE alone would take no lock if the key is absent.
         """
         table, transaction = self._table, self._locking
         writes = sorted(self._writes.items())

@@ -1,9 +1,11 @@
-"""The SQL table behind a scenario's key-value API, and the statements on it.
+"""The SQL table that stores the data of key-value calls such as ``db.put``, and the statements on it.
 
-Each write gives its rows a new random version, which lets a transaction detect concurrent changes. A row with a NULL
-value only locks an absent key, and is deleted before the commit.
+Each write gives its rows a new random version, which lets a transaction detect concurrent changes.
 
-The table is created at the first key-value call, so a scenario that uses only ``db.sql`` never gets one.
+To lock a key that does not exist, a transaction inserts a temporary row with a NULL value. Such rows are never
+committed.
+
+The table is created at the first key-value call.
 """
 # ruff: noqa: S608  the dialect quotes all names, and data are parameters
 

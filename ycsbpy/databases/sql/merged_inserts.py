@@ -1,17 +1,10 @@
 """Speeds up a load by merging single-row inserts into multi-row statements.
 
-Rows are buffered by SQL text, which can reorder them. For example, "order 1, item 1, order 2, item 2" is sent as both
-orders and then both items.
+Merging can reorder rows. For example, "order 1, item 1, order 2, item 2" is sent as one INSERT of both orders and one
+of both items.
 
-A row starts a new buffer if reordering could change the result. The rules depend on whether the rows belong to the same
-record (one unit of the load, such as an order with its items):
-
-- Within a record, two rows keep their order if they go to the same table, a foreign key requires it, or either table
-  has triggers.
-- Between records, two rows keep their order if the earlier row's table has triggers, or column defaults that read data.
-
-Before a statement that cannot be merged, the current record's buffered rows are sent one by one. This keeps
-``LAST_INSERT_ID()`` and ``lastval()`` correct.
+Rows are not reordered where that could change the result because of triggers, foreign keys, or column defaults that
+read data.
 """
 
 from __future__ import annotations
@@ -153,6 +146,11 @@ class LoadBatchTransaction(SqlTransaction):
         )
 
     def _send_all_buffered_rows(self) -> None:
+        """Send all buffered rows, ahead of a statement that cannot be merged.
+
+        The rows of the record being loaded are sent one by one, so that ``LAST_INSERT_ID()`` and ``lastval()`` stay
+        correct.
+        """
         self._send_merged_inserts()
         for insert, values in self._waiting_rows.unbatched_rows:
             self._submit_insert(insert, insert.single_row_statement, values)

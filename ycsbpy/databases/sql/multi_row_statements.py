@@ -1,14 +1,13 @@
-"""Recognises the inserts that a load can merge, and builds multi-row statements from them.
+"""Recognises the single-row INSERTs that a load can merge, and builds multi-row statements from them.
 
-A mergeable ``INSERT`` has one row and no further clauses. The row contains only placeholders, constants, and calls of
-functions that do not depend on earlier statements. Such an insert can be delayed, because its result is known in
-advance: it adds one row, or the transaction fails.
+A mergeable ``INSERT`` has no clause such as ``RETURNING``, so its caller need not wait for a result. Its values are
+placeholders, constants, or simple functions such as ``now()``.
 
 The merged rows are sent in forms that leave no large prepared statement on the server:
 
 - MySQL gets one ``INSERT`` with the values as literals.
-- PostgreSQL gets a ``COPY``, which is three times as fast as an ``INSERT``. If ``COPY`` might store different data, it
-  gets an ``INSERT`` as an unnamed statement.
+- PostgreSQL gets a ``COPY``, which is three times as fast. Rows that ``COPY`` cannot express, such as those with
+  computed values, go into an ``INSERT`` as an unnamed statement.
 """
 
 from __future__ import annotations
@@ -164,7 +163,10 @@ class MergeableInsert(BufferedInsert):
 
     def _build_insert_with_literals(self, batch: InsertBatch, first_row: int) -> tuple[StatementWithValues, int] | None:
         """Build a MySQL multi-row INSERT for the batch's rows, starting at index ``first_row``. Return the statement
-        and its row count, or ``None`` if the starting row must be sent alone."""
+        and its row count.
+
+        Return ``None`` if not even the first row can be included, for example because it exceeds the packet size limit.
+        """
         max_bytes = self._dialect.max_statement_bytes - _PACKET_OVERHEAD_BYTES
         text, rows = build_multirow_insert(
             batch, first_row, self.single_row_statement, self.parts.head.encode(), max_bytes

@@ -21,10 +21,10 @@ if TYPE_CHECKING:
 __all__ = ["SqlNativeEngineAdapter"]
 
 _MAX_CLIENT_THREADS_PER_CORE = {"mysql": 8, "postgres": 4}
-"""The maximum number of threads per CPU core in thread-per-client mode, by database protocol.
+"""The number of clients per CPU core up to which each client gets its own thread, by database protocol.
 
-For example, on 2 cores, up to 16 MySQL clients get a thread each. Clients share threads if there are more, or if the
-server is on another machine (``docs/performance.md``).
+For example, on 2 cores, 16 MySQL clients get a thread each, but 17 clients share threads. With a remote server, clients
+always share threads (``docs/performance.md``).
 """
 
 

@@ -1,6 +1,6 @@
-"""Runs a scenario in the native (C++) engine if its operation is a single SQL statement.
+"""Runs a benchmark script in the C++ load generator, if the script's only operation is a single SQL statement.
 
-Errors and counts have the same meaning as when the scenario runs in Python. The C++ side is
+Errors and counts have the same meaning as when the script runs in Python. The C++ side is
 ``ext/servers/sql/single_statements.hpp``.
 """
 
@@ -33,17 +33,15 @@ if TYPE_CHECKING:
 __all__ = ["CustomSqlAdapter"]
 
 _SQL_DISCOVERY_SAMPLE_SIZE = 20
-"""The number of trial statements to generate per distinct SQL text, when searching for the texts to prepare before a
-run.
+"""Controls how many random statements to generate before a run, to find out which SQL texts to prepare.
 
-The search is needed because an operation may pick its table at random. A text that is missed is prepared at its first
-use.
+For example, if a workload picks one of 8 tables at random, sampling stops after about 8 * 20 statements. A text that is
+missed is prepared at its first use.
 """
 
 
 class CustomSqlAdapter(NativeProtocolAdapter):
-    """Lets the native engine run a scenario operation that consists of one SQL statement. It reuses the login code of
-    the database's regular adapter, ``record_adapter``."""
+    """Lets the C++ load generator run a custom SQL statement instead of the standard YCSB operations."""
 
     connection_setup_timeout_s = 60.0
 
@@ -86,10 +84,10 @@ class CustomSqlAdapter(NativeProtocolAdapter):
         await self._record_adapter.prepare_to_connect()
 
     async def log_in(self, login_socket: LoginSocket, pool: int, connection_index: int) -> CodecArgs:
-        """Log in, and return the values that the native engine needs to take over the connection.
+        """Log in, and return the values that the C++ load generator needs to take over the connection.
 
-        The last value is a flag that makes the engine prepare all statements before it uses the connection. The flag is
-        false for a reconnect during the run, where preparing them all would delay a waiting operation.
+        The last value is whether to prepare all statements up front. After a reconnect, they are prepared on demand
+        instead, so that the running benchmark is not held up.
         """
         login = await self._record_adapter.log_in(login_socket, pool, connection_index)
         prepares_ahead = connection_index not in self._connected and self._channels.statement_cache_size() > 0

@@ -22,9 +22,8 @@ _SAMPLING_QUERY_TIMEOUT_S = 3600.0
 class SamplerConnection:
     """Provides the connection for polling what the server's sessions are doing.
 
-    Polling borrows the connection that the driver keeps for catalog queries, because the server may accept no more
-    connections. If that connection is busy, an extra one is opened. Behind a connection pooler, polling waits instead,
-    because an extra connection would only queue.
+    To save server connections, polling borrows the driver's admin connection. Only if that is busy is an extra
+    connection opened. Behind a connection pooler, polling always waits for the admin connection.
     """
 
     def __init__(self, calls: DatabaseCallRunner, admin_pool: Pool[SqlConnection], *, has_pooler: bool = False) -> None:

@@ -120,6 +120,7 @@ class SqlSessionFactory(SessionFactory):
         return self.script_session_class(self) if self.takes_scripts else SqlSession(self)
 
     def counted_as(self, kind: int) -> Self:
+        """Return a copy of this factory that shares the connections, but keeps separate statistics."""
         other = copy.copy(self)
         other.statement_counters, other.known, other.mergeable_inserts, other.insert_targets = (
             StatementCountersByText(),
@@ -213,8 +214,7 @@ class SqlSessionFactory(SessionFactory):
     def statement(self, text: str, *, report_label: str = "", is_key_value: bool = False) -> SqlStatement:
         """Parse and cache a new SQL text. ``report_label``, if given, replaces the text in the report.
 
-        Pass ``is_key_value`` for SQL that ycsbpy generates for the key-value API. Unlike a user's SELECT, a generated
-        SELECT is known to write nothing. So if its response is lost, the outcome is ``FAILED`` rather than ``UNKNOWN``.
+        Pass ``is_key_value`` for SQL that ycsbpy itself generates for calls such as ``db.get``.
         """
         if not isinstance(text, str):
             raise TypeError(f"a statement must be a str, not {type(text).__name__}")
@@ -240,7 +240,7 @@ class SqlSessionFactory(SessionFactory):
         if parsed.effect is SqlStatementCategory.READS:
             parsed = parsed._replace(
                 effect=SqlStatementCategory.CONTROLS_TRANSACTION
-            )  # so that a lost response is a plain failure
+            )  # unlike a user's SELECT, this one cannot write, so a lost response is a plain failure
         self.known[text] = SqlStatement(**parsed._asdict(), plain_value=syntax.encode_parameter, counts=counts)
         return self.known[text]
 

@@ -1,10 +1,11 @@
 """Cancels a statement on TiDB, where one address usually leads to several nodes. No global privilege is needed.
 
-Connection ids can repeat across nodes, and with ``enable-sem`` all nodes report the same host name. So a session is
-identified by its connection id together with its client address.
+The steps are:
 
-TiDB's ``KILL`` never reports whether it found the session. So the process list is read before ``KILL`` to locate the
-session, and afterwards to confirm that the session has ended.
+1. Find the session in the process list. Its client address must match, because connection ids and host names can repeat
+   across nodes.
+2. Send ``KILL``.
+3. Check that the session has left the process list, because ``KILL`` does not report success.
 """
 # ruff: noqa: S608  the values are numbers
 
@@ -30,11 +31,8 @@ _CLIENT_ADDRESS_QUERY = "SELECT host FROM information_schema.processlist WHERE i
 CLUSTER_SESSION_IDENTITY_QUERY = (
     f"SELECT CONCAT_WS(x'0a', {SESSION_IDENTITY_SQL}, ({_CLIENT_ADDRESS_QUERY}), ({_NODE_IDS_QUERY})) LIMIT 1"
 )
-"""The query that identifies the current session across all TiDB nodes, so that the session can be killed later.
-
-This query fails while PD is down. Cancelling must still work then, so connections opened only to send ``KILL`` skip the
-query.
-"""
+"""The query that identifies the current session across all TiDB nodes, so that the session can be killed later. It
+fails while PD is down, so do not run it while cancelling."""
 
 _NODE_PROCESSLIST, _CLUSTER_PROCESSLIST = "processlist", "cluster_processlist"
 _NODE_ID_SHIFT = 21

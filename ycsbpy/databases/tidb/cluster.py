@@ -55,11 +55,8 @@ async def check_same_cluster(driver: MysqlDriver, tikv: TikvSettings) -> None:
 
 
 class ClusterWatcher(NullObserver):
-    """Monitors a whole TiDB cluster during a phase.
-
-    It wraps the watcher that reads statistics over SQL. It adds metrics from TiKV stores and TiDB nodes, and the Region
-    counts of ``tables``.
-    """
+    """Monitors a whole TiDB cluster during a benchmark phase. It collects SQL statistics, the metrics of TiKV stores
+    and TiDB nodes, and the Region counts of the benchmark's tables."""
 
     def __init__(self, sql: ServerStatsWatcher, driver: MysqlDriver, tikv: TikvSettings, tables: Sequence[str]) -> None:
         self._sql, self._driver, self._tikv, self._tables = sql, driver, tikv, tables

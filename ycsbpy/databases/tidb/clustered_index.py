@@ -38,8 +38,8 @@ class ClusteredIndexSetting:
         """Return a copy of the table options (``design``) that records whether the primary key is clustered.
         ``definition`` is the table's ``CREATE TABLE`` statement.
 
-        If the key may contradict the user's ``tidb.cluster_index`` setting, also record that the table must be
-        recreated rather than truncated.
+        The copy also marks the table for recreation if that may be needed to apply the user's ``tidb.cluster_index``
+        setting.
         """
         if _CLUSTERED_CLAUSE in definition:
             design = replace(design, notable_default_options=(_CLUSTERED_KEY_LABEL,))

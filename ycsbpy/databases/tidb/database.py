@@ -29,6 +29,7 @@ class TidbDatabase(DatabaseUnderTest):
     _scenario_tables: Sequence[str] = ()
 
     def check_job(self, job: Job, warn: Notify) -> None:
+        """Validate the options ``--pd`` and ``--pre-split`` before connecting."""
         _tikv_settings_from_command_line(job)
         if job.should_pre_split_table:
             check_pre_split(job)

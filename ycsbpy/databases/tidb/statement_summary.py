@@ -4,8 +4,8 @@ privilege.
 The summary has a row per node, half-hour window, statement and plan. Most columns are means, which are multiplied by
 the execution count to get totals.
 
-This can overestimate commit times. For example, if only 10 of 100 executions committed a write, TiDB reports the mean
-of those 10, but the count 100. To limit the error, a statement's wait times are capped at its total latency.
+The total commit time can come out too high, because not every execution commits a write. So a statement's wait times
+are capped at its total latency.
 """
 
 from __future__ import annotations
@@ -66,7 +66,8 @@ _FROM_RECENT_SUMMARY_SQL = (
 )
 """The FROM and WHERE clauses that select the last ``{seconds}`` of TiDB's statement summary history.
 
-Keep the upper time bound, although it looks redundant. Without it, TiDB reads only one hour of an on-disk history.
+The condition on ``summary_begin_time`` works around a TiDB quirk: if the time range has no end, TiDB reads only one
+hour of its on-disk history.
 """
 _TRUNCATION_SUFFIX_PATTERN = re.compile(r"\(len:\d+\)$")
 _PLAN_CACHE_ENTRIES_BY_PATTERN = {r" in [( ]+\.\.\.": 16, r" limit [?.]": 100, "": 1}
@@ -253,11 +254,11 @@ def _select_workload_rows(
 
 
 def _match_workload_statement(text: str, known: Collection[str], truncated: Collection[str]) -> str:
-    """Return the benchmark statement in ``known`` that matches an SQL text from TiDB's statement summary. Without a
-    unique match, return the normalised ``text``.
+    """Find an SQL text from TiDB's statement summary among the benchmark's statements (``known``). Return the match, or
+    the normalised ``text`` if there is no unique match.
 
-    Both TiDB and ycsbpy truncate long SQL texts, so these are compared by prefix. ``truncated`` is the subset of
-    ``known`` that ycsbpy has truncated.
+    A text that was cut off for length is matched by prefix. ``truncated`` lists the benchmark statements that were cut
+    off.
     """
     words = normalize_statement(_TRUNCATION_SUFFIX_PATTERN.sub("", text))
     fitting = {ours for ours in truncated if " " in ours and words.startswith(ours.rpartition(" ")[0])}
@@ -294,9 +295,8 @@ def _add_row_to_counters(counters: defaultdict[str, float], statement_key: str, 
 def _latency_by_activity(row: SummaryRow, commit_ns: float | None) -> Mapping[SessionActivity, float]:
     """Divide a statement's total latency into activities, such as lock waits and TiKV reads, in nanoseconds.
 
-    TiDB does not report every lock wait, so some are estimated. Taking a free lock is faster than a commit, so
-    unexplained time far above the mean commit time (``commit_ns``) counts as a lock wait. If ``commit_ns`` is ``None``,
-    this estimate is skipped.
+    ``commit_ns`` is the mean commit time, if known. It serves as a baseline for estimating the lock waits that TiDB
+    does not report.
     """
     sums = row.metric_totals
     met_locks = "txnLock" in row.backoff_types
@@ -322,8 +322,8 @@ def _latency_by_activity(row: SummaryRow, commit_ns: float | None) -> Mapping[Se
     for activity, ns in claims:
         times[activity] += min(ns, sums["ns"] - sum(times.values()))
     left_ns = sums["ns"] - sum(times.values())
-    # TiDB counts a lock wait only if the blocker has committed. Infer the other waits: an uncontended lock costs less
-    # than a commit.
+    # TiDB counts a lock wait only if the blocker has committed, so estimate the other waits. Taking a free lock is
+    # faster than a commit. Unexplained time far above the mean commit time is therefore a lock wait.
     takes_locks = not sums["writing_ns"] and (row.first_keyword in _WRITE_KEYWORDS or " for update" in row.text)
     if takes_locks and commit_ns is not None:
         usual_ns = commit_ns * sums["executions"]

@@ -1,5 +1,4 @@
-"""Turns a scenario's SQL text into a ``SqlStatement`` that the native engine can execute. The statement gets helpers
-that choose its parameter types and expand list parameters."""
+"""Turns the SQL text of a ``db.sql`` call into a ``SqlStatement``, which the C++ client can execute."""
 
 from __future__ import annotations
 
@@ -63,8 +62,11 @@ class StatementBuilder:
         *,
         is_insert_only: bool = False,
     ) -> None:
-        """Create the builder. ``types`` is a shared cache of PostgreSQL parameter types. Pass ``is_insert_only`` for a
-        plain ``INSERT … VALUES``, so that parameters can take the types of their columns."""
+        """Set up the building of ``SqlStatement`` objects for one SQL dialect.
+
+        ``types`` is a shared cache of PostgreSQL parameter types. Pass ``is_insert_only`` for a plain ``INSERT …
+        VALUES``, so that parameters can take the types of their columns.
+        """
         self._known_types = {} if types is None else types
         self._syntax, self._counts, self._is_insert_only = syntax, counts, is_insert_only
 

@@ -21,10 +21,11 @@ _POSTGRES_TABLE_QUERY = """SELECT oid::text FROM pg_class
             SELECT FROM pg_depend JOIN pg_proc ON pg_proc.oid = refobjid AND refclassid = 'pg_proc'::regclass
             WHERE classid = 'pg_attrdef'::regclass AND objid = pg_attrdef.oid AND provolatile <> 'i' AND probin IS NULL
         )))"""
-"""The query that returns a table's OID if inserts into the table can safely be reordered.
+"""The query that returns a table's OID if inserts into the table can safely be reordered. It returns no row if:
 
-It returns no row if the table has triggers, rules or row security, or if a column default may read data. Such a default
-calls ``currval``, ``lastval``, or a user-defined function (unless immutable or written in C).
+- the table has triggers, rules or row security; or
+- a column's DEFAULT may depend on earlier inserts, as with ``currval`` or a user-defined function. Immutable functions
+  and C functions count as safe.
 """
 _POSTGRES_REFERENCED_TABLES_QUERY = (
     "SELECT confrelid::text FROM pg_constraint WHERE conrelid = $1::oid AND contype = 'f'"
@@ -61,7 +62,8 @@ class InsertTarget(NamedTuple):
 
 
 async def inspect_postgres_table(query: Query, name: str) -> InsertTarget | None:
-    """Fetch a PostgreSQL table's columns and foreign keys, which a load needs to reorder inserts and use ``COPY``.
+    """Fetch a PostgreSQL table's columns and foreign keys, so that a bulk load can use ``COPY`` and insert parent rows
+    first.
 
     Return ``None`` in two cases:
 
@@ -83,7 +85,8 @@ async def inspect_mysql_table(query: Query, name: str) -> InsertTarget | None:
     """Fetch the tables that a MySQL table's foreign keys reference, so that a load can insert parent rows first. Return
     ``None`` if inserts may have side effects, such as triggers.
 
-    The names are in lower case and have no database prefix. If two names collide, the load merely merges fewer inserts.
+    The names are in lower case and have no database prefix. So ``a.t`` and ``b.t`` count as one table, which at worst
+    slows the load.
     """
     *given_schema, table = (part.strip('"`') for part in name.split("."))
     [(usual_schema,)] = await query("SELECT DATABASE()")

@@ -34,8 +34,7 @@ class _Column(NamedTuple):
 
 
 def find_datetime_placeholders(text: str) -> Generator[TypeLookupRequest, Sequence[tuple[Any, ...]], set[int]]:
-    """Return the offsets in ``text`` of the placeholders for ``DATETIME`` and ``DATE`` columns. These columns have no
-    time zone, so their values are sent in UTC.
+    """Return the offsets in ``text`` of the placeholders for ``DATETIME`` and ``DATE`` columns.
 
     This generator does no I/O. It yields a query for the column types, which the caller runs. The caller passes the
     rows back with ``send``.

@@ -66,6 +66,7 @@ class ParsedStatement(NamedTuple):
     """A parsed SQL statement, from which the native ``SqlStatement`` is built.
 
     - ``id``: identifies the prepared statement; 0 if it is not prepared.
+    - ``effect``: whether the statement reads, writes or controls a transaction.
     - ``parameter_order``: the indexes of the values to send. On MySQL, ``$2, $1`` becomes ``?, ?`` with the order ``(1,
       0)``.
     - ``returns_modified_rows``: whether each returned row stands for a changed row, as with ``UPDATE … RETURNING``.
@@ -139,10 +140,9 @@ _statement_ids = itertools.count(1)
 
 
 def parse_cache_capacity(text: str) -> int:
-    """Return how many parsed statements to cache, depending on the length of ``text``.
+    """Return the capacity of the statement cache that ``text`` belongs in.
 
-    Short SQL texts have a large cache, enough for the ``oltp`` benchmark on many tables. Long texts have a smaller
-    cache, to limit memory use.
+    There are two caches: a large one for short SQL texts, and a small one for long texts, to limit memory use.
     """
     return _SHORT_SQL_CACHE_SIZE if len(text) <= _MAX_SHORT_SQL_LENGTH else _LONG_SQL_CACHE_SIZE
 
@@ -255,8 +255,8 @@ def _placeholder_context(tokens: Sequence[str], index: int) -> PlaceholderSyntax
 
 
 def _find_opening_paren(tokens: Sequence[str], inside: int) -> int:
-    """Search backwards from the token ``names[inside]`` for the enclosing opening parenthesis, and return its index.
-    Return 0 if there is none within ``_MAX_PAREN_SEARCH_TOKENS`` tokens."""
+    """Return the index of the opening parenthesis that encloses ``tokens[inside]``. Return 0 if there is none within
+    ``_MAX_PAREN_SEARCH_TOKENS`` tokens."""
     depth = 0
     for index in range(inside, max(-1, inside - _MAX_PAREN_SEARCH_TOKENS), -1):
         depth += (tokens[index] == ")") - (tokens[index] == "(")

@@ -6,8 +6,8 @@ There are two obvious approaches, and each has problems:
   matches no procedure that takes a ``smallint``.
 - Let the server infer all types, as pgbench does. ``SELECT $1`` then returns text, and ``quantity * $1`` rejects 1.5.
 
-So the type comes from the Python value, unless the server infers a better one. To find out, the server describes the
-statement without running it, once per parameter and kind of value.
+So this module combines them. For example, a ``float`` is sent as ``float8``, unless the server expects ``numeric``
+there. The expected types are fetched with the protocol's Describe message, and cached.
 
 This module does no I/O. Its generators yield a ``TypeLookupRequest``, and the connection sends back the response.
 """
@@ -126,11 +126,9 @@ class ParameterTypes:
     def __init__(self, text: bytes, parameter_count: int, *, compared: Collection[int], is_insert_only: bool) -> None:
         """Create an empty cache of parameter types for the SQL statement ``text``.
 
-        Two arguments identify the parameters whose type should suit a column:
-
-        - ``compared``: the positions of the parameters in comparisons such as ``id = $1``, where a wrong type prevents
+        - ``compared``: the indexes of the parameters in comparisons such as ``id = $1``, where a wrong type prevents
           index use.
-        - ``is_insert_only``: whether all parameters are values in an INSERT's row.
+        - ``is_insert_only``: whether the statement is a plain ``INSERT … VALUES``.
         """
         self.text, self.parameter_count, self.compared, self.is_insert_only = (
             text,
@@ -147,11 +145,11 @@ class ParameterTypes:
     def resolve_and_cache_types(
         self, values: Sequence[tuple[int, int]], is_in_transaction: bool
     ) -> LookupGenerator[None]:
-        """Choose a PostgreSQL type for each parameter value that has none yet. ``values`` are pairs of parameter index
-        and ``ValueKind``.
+        """Choose and cache the PostgreSQL types of a statement's parameters. ``values`` lists each parameter's index
+        and the kind of its Python value, such as integer or date.
 
-        If the server rejects all candidate types, none is stored. Executing the statement then raises the server's
-        error.
+        If the server rejects the statement with every type tried, nothing is cached. The error then surfaces at
+        execution.
         """
         if is_in_transaction:  # an error would abort the transaction
             yield TypeLookupRequest(b"SAVEPOINT " + _SAVEPOINT_NAME)
@@ -175,11 +173,11 @@ class ParameterTypes:
         return None
 
     def _find_uncached_value_types(self, values: Iterable[tuple[int, int]]) -> list[ValueKind] | None:
-        """Return the Python type (``ValueKind``) of each parameter, as input for the next PostgreSQL type lookup.
-        Return ``None`` if no more lookups are needed.
+        """Return the kind of Python value (integer, date, …) of each parameter, if any still needs a PostgreSQL type.
+        Otherwise return ``None``.
 
-        ``values`` are pairs of parameter index and ``ValueKind``. A lookup handles one type per parameter, so a mixed
-        list such as ``[1, 2.5]`` needs two lookups.
+        ``values`` are (parameter index, kind) pairs. If an index occurs more than once, a kind that has no type yet is
+        preferred.
         """
         kinds = [ValueKind.NULL] * self.parameter_count
         is_missing = False
@@ -191,10 +189,10 @@ class ParameterTypes:
         return kinds if is_missing else None
 
     def _store_types(self, kinds: Sequence[ValueKind], types: Sequence[int]) -> None:
-        """Cache the PostgreSQL type that was chosen for each parameter and ``ValueKind``.
+        """Remember to send parameter ``i`` as the PostgreSQL type ``types[i]`` whenever its Python value is of
+        ``kinds[i]``.
 
-        NULL reuses the type of the first non-NULL value passed for the same parameter, so that it needs no separate
-        prepared statement.
+        A parameter's first type is also used for ``None``, which avoids preparing the statement again.
         """
         for index, (kind, chosen_type) in enumerate(zip(kinds, types, strict=True)):
             first = index * len(ValueKind)
@@ -263,10 +261,8 @@ class _TypeResolver:
         yield (_UNSPECIFIED_OID,) * len(kinds)
 
     def _find_usable_inferred_types(self, best: _DescribeResult) -> LookupGenerator[dict[int, int]]:
-        """Let the server infer the parameter types, and return those that are safe to use, as OIDs by parameter index.
-
-        A type is safe if it does not change the value, such as ``numeric`` for a ``float``.
-        """
+        """Ask the server to infer the parameter types, and return them as OIDs by parameter index. Omit types that
+        would alter the value, such as ``integer`` for 1.5."""
         candidates = [
             index
             for index in range(len(self._kinds))

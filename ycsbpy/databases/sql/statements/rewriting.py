@@ -52,10 +52,9 @@ class _BindMode(Enum):
 class _RewrittenStatement(NamedTuple):
     statement: SqlStatement
     first_placeholder_by_parameter: dict[tuple[int, _BindMode], int]
-    """Maps each original parameter to the index of its first placeholder in the rewritten SQL.
+    """Maps each (original parameter index, bind mode) to the index of its first placeholder in the rewritten SQL.
 
-    The key also says how the parameter is sent, because one statement can use a list both as a single value and
-    expanded in ``IN (…)``.
+    A parameter can have two entries. For example, a list may be bound once as an array and once item by item.
     """
 
 
@@ -145,11 +144,12 @@ class StatementRewriter:
         return self._variants[shapes]
 
     def _build_rewrite(self, shapes: tuple[ParameterShape, ...]) -> _RewrittenStatement:
-        """Build a variant of the statement with new placeholders. ``shapes`` has an SQL template for each parameter, or
-        for each item of a list parameter.
+        """Rewrite the statement's placeholders, for example ``IN ($1)`` to ``IN ($1, $2)``.
 
-        When ``IN ($1)`` expands to ``IN ($1, $2)``, both placeholders reuse the type of the original. This saves a type
-        lookup on the server.
+        ``shapes`` has a format string for each parameter, such as ``"{}"`` or ``"INTERVAL {} MICROSECOND"``. A list
+        parameter has one string per item.
+
+        All items of a list reuse the SQL type information of the first item, which saves round trips.
         """
         text, first_placeholders = self._render_sql(shapes)
         short_shapes = tuple(
@@ -201,11 +201,10 @@ class StatementRewriter:
         return f"{', '.join(items)})" if placeholders else self._render_empty_in_list(items[0], placeholder)
 
     def _render_empty_in_list(self, nulls: str, placeholder: Placeholder) -> str:
-        """Build a substitute for an empty ``IN ()`` list, which is invalid SQL. Return the text after the opening
-        parenthesis.
+        """Return the SQL to put after ``x IN (`` when the list is empty, because ``x IN ()`` is invalid.
 
-        For example, on PostgreSQL, ``x IN ()`` becomes ``x IN (NULL) IS TRUE``. This is always false, so the server
-        need not read the table.
+        On PostgreSQL, the full condition becomes ``x IN (NULL) IS TRUE``. This is always false, so the server need not
+        read the table.
         """
         if placeholder.context is PlaceholderSyntaxRole.OPERAND_OF_NOT_IN:
             return f"{nulls}) IS NOT FALSE"
@@ -225,10 +224,10 @@ def _mysql_time_placeholder_template(value: dt.datetime | dt.timedelta) -> str:
 
 
 def _choose_placeholder_binding(placeholder: Placeholder, shape: ParameterShape) -> tuple[_BindMode, Sequence[str]]:
-    """Return how to send a value at one placeholder, and the SQL templates that replace the placeholder.
+    """Decide whether to bind a parameter unchanged, item by item (a list in ``IN``), or as microseconds (a
+    ``timedelta`` in date arithmetic).
 
-    A list in ``IN (…)`` is sent item by item. A ``timedelta`` is sent as microseconds in date arithmetic, and as a
-    ``TIME`` elsewhere.
+    Return that mode, and a format string for each new placeholder, such as ``"INTERVAL {} MICROSECOND"``.
     """
     if isinstance(shape, tuple) and placeholder.in_clause_column_count:
         return _BindMode.ONE_PARAMETER_PER_ITEM, [
@@ -242,8 +241,12 @@ def _choose_placeholder_binding(placeholder: Placeholder, shape: ParameterShape)
 
 
 def _flatten_in_list(items: Sequence[Any], width: int) -> Sequence[object]:
-    """Flatten an ``IN`` list into parameters. A long list is padded to a round length by repeating its last item, which
-    limits the number of prepared statements."""
+    """Convert the items of an SQL ``IN`` list to a flat list of parameters. ``width`` is the number of columns per
+    item, such as 2 for ``(a, b) IN (…)``.
+
+    Each list length needs its own prepared statement. To need fewer, long lists are padded by repeating the last item,
+    for example from 17 items to 20.
+    """
     if len(items) > _ROUND_UP_IN_CLAUSE_SIZE_ABOVE:
         step = 1 << (len(items).bit_length() - 3)
         missing = -len(items) % step

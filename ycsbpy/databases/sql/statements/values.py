@@ -120,8 +120,10 @@ def _to_builtin_type(value: object) -> object:
 
 
 def _interval_text(interval: dt.timedelta) -> str:
-    """Format a ``timedelta`` as HH:MM:SS, such as ``48:00:00`` for two days. Using hours makes MySQL and PostgreSQL
-    agree even across a daylight saving change."""
+    """Format a ``timedelta`` as HH:MM:SS, such as ``48:00:00`` for two days.
+
+    Days are avoided, because in PostgreSQL a day lasts 23 or 25 hours when the clocks change.
+    """
     seconds, microseconds = divmod(abs(interval) // MICROSECOND, 1_000_000)
     sign = "-" if interval.days < 0 else ""
     fraction = f".{microseconds:06}" if microseconds else ""
