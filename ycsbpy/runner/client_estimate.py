@@ -1,13 +1,10 @@
 """Estimates whether more clients would raise the throughput, and how many are needed.
 
-All "too few clients" advice comes from here, both during a run and in its report.
+All "too few clients" advice comes from here. It is given only if there is no sign of lock contention or an overloaded
+database, because more clients would not help with those.
 
-Busy clients alone prove nothing, because any other bottleneck also keeps them busy. More clients help only if
-operations neither compete for keys nor queue in the cluster.
-
-By Little's law, ``rate * service time`` clients are busy on average. Random arrivals need a few more: with the number
-that ``clients_needed`` returns, at most 0.15 % of Poisson arrivals find all clients busy (Erlang's C formula). Service
-times grow with the load, so the number is a lower bound.
+The estimate uses Little's law: 1,000 operations per second at 10 ms each keep 10 clients busy. Treat it as a minimum,
+because latency grows with the load.
 """
 
 from __future__ import annotations
@@ -69,11 +66,8 @@ _SLOW_WRITE_THRESHOLD_NS = 4_000_000
 """Writes are classified as slow if their median latency exceeds that of reads by this much. That suggests a slow disk
 or replica."""
 _MAX_TIME_FRACTION_IN_SLOW_WRITES = 0.4
-"""Slow writes count as the likely bottleneck if they cause more than this fraction of the total latency.
-
-More clients may not help then, so the report recommends more clients only if server metrics for the writes are
-available.
-"""
+"""The fraction of the total latency above which slow writes are suspected to be the bottleneck. Adding clients may not
+help in that case."""
 _MANY_DB_CALLS_PER_OPERATION = 20
 """An operation counts as large if it makes this many database calls, or reads this many keys. Large operations are
 inherently slow, so they trigger no "too few clients" warning during a run."""
@@ -88,7 +82,11 @@ _SUGGESTED_CLIENT_COUNT_FACTOR = 4
 
 
 def clients_needed(rate: float, service_ns: float) -> int:
-    """Return the number of clients needed to sustain a rate at the given service time."""
+    """Return the number of clients needed to sustain a rate at the given latency.
+
+    The number includes spare clients for random bursts, so that at most 0.15 % of requests find all clients busy
+    (Erlang's C formula).
+    """
     busy = rate * service_ns / NS_PER_SECOND
     return math.ceil(busy + 3 * math.sqrt(busy) + 2)
 
@@ -237,10 +235,10 @@ class TooFewClientsDetector:
 
 
 def _may_have_expensive_operations(summary: Summary) -> bool:
-    """Whether a scripted workload's operations may be inherently slow, because of locks, scans or many database calls.
+    """Whether the operations in a user's workload script may be inherently slow, because of locks, scans or many
+    database calls.
 
-    If so, the "too few clients" warning is not shown during the run, because it could be wrong. The final report
-    diagnoses the cause.
+    A live "too few clients" warning could be wrong for such operations, so that judgement is left to the final report.
     """
     counts = sum(summary.calls.values(), CallCounts())
     if counts.own_ns - counts.own_in_transactions_ns >= _HIGH_USER_CODE_TIME_FRACTION * _total_service_ns(summary):

@@ -30,8 +30,11 @@ class PhaseStartBarrier:
     """
 
     def __init__(self, first: Callable[[Clock], Awaitable[int]]) -> None:
-        """Set up a synchronized start for several load generators. The callback ``first`` returns the first phase's
-        start time in monotonic nanoseconds; it is called once, when that phase is ready."""
+        """Set up a synchronized start for several load generators.
+
+        The argument is an async callback that returns the agreed start time in monotonic nanoseconds. It is called
+        once, when this process is ready to start.
+        """
         self.late_ns = 0
         """How late the most recent phase started."""
         self._get_first_start = first
@@ -48,10 +51,10 @@ class PhaseStartBarrier:
         return cls(first)
 
     async def all_workers_ok(self, is_ok: bool) -> bool:
-        """Wait for all worker processes, and return whether every one of them passed ``is_ok=True``.
+        """Return whether all worker processes report success. ``is_ok`` is this process's own status.
 
-        This base implementation just returns ``is_ok``. It serves processes that were launched separately and cannot
-        communicate.
+        By default there is no connection to other processes, so the result is ``is_ok``. Subclasses override this to
+        wait for every worker's status.
         """
         return is_ok
 
@@ -60,11 +63,10 @@ class PhaseStartBarrier:
         return value
 
     async def wait_to_connect(self) -> None:
-        """Wait until all worker processes have finished their setup, so that they open their client connections
-        together.
+        """Wait until all worker processes have finished their setup and are ready to connect their clients.
 
-        A round-robin load balancer then spreads the clients evenly over the servers. Setup connections opened in
-        between would skew that distribution.
+        A round-robin load balancer spreads the clients evenly only if no process opens unrelated connections at the
+        same time.
         """
         await self.all_workers_ok(is_ok=True)
 

@@ -33,16 +33,19 @@ class PlannedOperationCounts(NamedTuple):
 
 
 class OperationDispenser(OperationDispenserBase):
-    """Hands out operation numbers to the clients of a phase.
+    """Hands out operation sequence numbers to the benchmark's clients. For each operation, a client:
 
-    A client calls ``next_operation_number`` for a number, and waits until ``rate_limited_start_ns``. It then calls
-    ``try_begin_operation``, which fails if the phase has ended.
+    1. Takes a number (``next_operation_number``).
+    2. Sleeps until the operation's start time (``rate_limited_start_ns``).
+    3. Checks that the benchmark is still running (``try_begin_operation``).
 
-    - ``shard``: this process's share of the phase. Only its operations are handed out and counted.
-    - ``count``: the number of operations in the shard, or ``None`` for no limit.
-    - ``schedule``: the due times of the operations of all shards.
-    - ``catch_up``: whether operations more than ``LATE_THRESHOLD_NS`` late are sent at once (``burst``), sent at twice
-      the target rate (``paced``), or dropped (``none``).
+    Arguments:
+
+    - ``count``: the number of operations for this process, or ``None`` for no limit.
+    - ``schedule``: the planned start times of the operations, across all processes.
+    - ``shard``: selects the operations that belong to this process.
+    - ``catch_up``: what to do with late operations: send them at once (``burst``), send them at twice the target rate
+      (``paced``), or drop them (``none``).
     """
 
     __slots__ = ()

@@ -74,9 +74,9 @@ async def connect_native_engine(
 async def start_engine_for_network_io(
     adapter: NativeEngineAdapter, table: str, stop: StopSignal, clients: int = 1
 ) -> EngineStatsReader | None:
-    """Start a native engine that only sends the database requests of clients that run in Python.
+    """Start the C++ engine as a network layer for clients whose logic runs in Python.
 
-    Return ``None`` if the driver needs no such engine, or if a stop was requested.
+    Return ``None`` if the driver does its own networking, or if the benchmark was stopped.
     """
     if (native := adapter.create_engine_for_python_clients(table, clients)) is None:
         return None
@@ -134,7 +134,7 @@ class EngineResult(NamedTuple):
 class EngineStatsReader:
     """Reads the C++ engine's statistics while a benchmark runs.
 
-    If the engine serves only as the network layer for Python clients, it counts just the network requests.
+    When the clients run in Python, these statistics cover only network requests, not whole operations.
     """
 
     def __init__(self, engine: LoadGeneratorBase) -> None:

@@ -1,14 +1,13 @@
 """Generates operations in Python ahead of time, and queues them for the C++ engine to send.
 
 This serves custom ``Workload`` classes and trace replays. Operations are generated in order, once each, on the event
-loop's thread. The engine never blocks on that thread, so slow generation can delay the start of an operation, but not
-its response.
+loop's thread. Slow generation can delay the start of an operation, but not its response.
 
-In two cases, the run falls back to the Python driver once the queued operations have been sent:
+In two cases, the engine drains the queue, and the Python driver sends the remaining operations:
 
 - The engine cannot send an operation, for example because a value is not ``bytes``.
-- The run has a time limit, and the workload auto-increments its insert keys. Inserts still queued at the limit would
-  leave gaps in the keys, and later reads would miss. The fallback generates nothing in advance.
+- A time-limited run inserts auto-incremented keys. When time runs out, queued inserts are discarded. Their keys would
+  then be missing from the table, so such inserts must not be queued.
 """
 
 from __future__ import annotations
@@ -52,8 +51,7 @@ _UNLIMITED_COUNT = 2**62
 
 
 class _NondeterministicInsertKeyError(Exception):
-    """Raised when a workload turns out to take its insert keys from a counter. Its inserts must not be generated in
-    advance, because any that stay unsent would leave gaps in the key sequence."""
+    """Raised if generating the same insert twice gives two different keys, as with an auto-increment counter."""
 
 
 class OperationPregenerator:
@@ -99,10 +97,10 @@ class OperationPregenerator:
         self._watch = SlowOpGenerationDetector(is_paced=self._times is not None)
 
     def _count_operations_to_generate(self) -> int:
-        """Return how many operations to generate for the phase.
+        """Return how many operations to generate.
 
-        A run with both a rate limit and a time limit gets one spare operation. Otherwise the queue would empty just
-        before the time limit, and the run would end early.
+        For example, 10 seconds at 100 operations per second need 1,001. The extra one keeps the run from ending early
+        for lack of work.
         """
         plan = self._plan
         count = _UNLIMITED_COUNT if plan.shard_operation_count is None else plan.shard_operation_count
@@ -122,10 +120,9 @@ class OperationPregenerator:
     # -- generating
 
     def _generate_until_first_insert(self, phase: Phase, number: int) -> Any:
-        """Generate an operation, and check that the workload's inserts are safe to generate in advance.
+        """Generate an operation. Raises ``_NondeterministicInsertKeyError`` if the workload uses auto-incremented keys.
 
-        The first insert is generated twice. Different keys mean that the workload auto-increments its keys, so unsent
-        inserts would leave gaps. That raises ``_NondeterministicInsertKeyError``.
+        To detect such keys, the workload's first insert is requested twice, and the two keys are compared.
         """
         generated = self._generate_once(phase, number)
         if self._generate is self._generate_once or not (keys := _inserted_keys(generated)):
@@ -139,10 +136,10 @@ class OperationPregenerator:
         raise _NondeterministicInsertKeyError
 
     def why_engine_cannot_start(self) -> str:
-        """Check whether the native engine can send the phase's first operations. Return the reason if not, or an empty
-        string if it can.
+        """Generate the workload's first operations, and test whether the C++ engine supports them. Return the reason if
+        it does not, or else an empty string.
 
-        The generated operations are saved, so that Python clients can send them if the engine cannot.
+        The operations are kept, in case the Python driver has to send them instead.
         """
 
         def generate_and_keep(phase: Phase, number: int) -> Any:
@@ -201,7 +198,8 @@ class OperationPregenerator:
             loop.remove_reader(self.queue.not_full_event_fd())
 
     def _generate_and_enqueue(self, generate: Callable[[Phase, int], Any], count: int) -> int:
-        """Add a few more operations to the C++ engine's queue, unless ``count`` operations have already been generated.
+        """Generate the next chunk of operations, and queue them for the C++ engine. ``count`` limits the total across
+        all calls.
 
         If clients were waiting for work, return the time at which their wait began; otherwise return 0.
         """
@@ -249,8 +247,8 @@ class OperationPregenerator:
         return "" if _has_phase_ended(state) else self._unsupported_reason()
 
     def workload_for_rest_of_phase(self) -> Workload:
-        """Return the workload for the Python clients that take over a phase from the C++ engine. It first yields the
-        operations that were generated for the engine but never sent."""
+        """Return the remaining operations as a workload, so that the Python driver can finish a run that the C++ engine
+        cannot. Operations that were already generated but not sent come first."""
         generated = self._unsent_operations
         if not generated and self.queue.unsupported_reason:
             generated = [self.queue.unsupported_operation]
@@ -270,8 +268,8 @@ class OperationPregenerator:
 
 
 class _PartlyPregeneratedWorkload(Workload):
-    """Wraps a workload when a phase falls back from the native engine to Python. Operations that were generated for the
-    engine but not sent are returned first."""
+    """A workload that first produces a list of already generated operations, and then continues with the wrapped
+    workload. This way, no operation is lost when a run switches from the C++ engine to the Python driver."""
 
     def __init__(self, workload: Workload, generated: Iterable[Operation], *, generates_on_demand: bool) -> None:
         self._workload, self._generated = workload, deque(generated)
@@ -280,12 +278,15 @@ class _PartlyPregeneratedWorkload(Workload):
         self._ycsbpy_generates_ops_lazily = generates_on_demand
 
     def draw(self, phase: Phase, number: int) -> Operation:
+        """Return the next pregenerated operation, or generate a new one if none is left."""
         return self._generated.popleft() if self._generated else self._workload.draw(phase, number)
 
     def draw_as(self, kind: OpKind, phase: Phase, number: int) -> Operation:
+        """Return the next pregenerated operation, or generate one of type ``kind`` if none is left."""
         return self._generated.popleft() if self._generated else self._workload.draw_as(kind, phase, number)
 
     def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
+        """Return the wrapped workload's custom operation handlers, by operation type."""
         return self._workload.own_calls(driver, phase)
 
 

@@ -1,7 +1,7 @@
-"""The interface for running a benchmark phase (load, warm-up or run), either in this process or in worker processes.
+"""Defines ``PhaseRunner``: a function that runs a benchmark phase (load, warm-up or run), in this process or in worker
+processes.
 
-Monitoring is added by wrapping one ``PhaseRunner`` in another. A search for the maximum throughput
-(``CapacitySearchRunner``) runs one phase for each rate that it tries.
+Such functions can be wrapped, for example to add monitoring, or to repeat a phase at rising request rates.
 """
 
 from __future__ import annotations

@@ -68,11 +68,10 @@ class PhaseState:
         in_engine: bool = False,
         origin_ns: int | None = None,
     ) -> None:
-        """Create the schedule, counters and latency recorders of a phase that starts at ``origin_ns`` (by default,
-        now).
+        """Create the schedule, counters and latency recorders of a benchmark phase that starts at ``origin_ns`` (by
+        default, now).
 
-        ``in_engine`` means that the native engine runs the clients. The engine forms its own batches, so the workload
-        needs no batching wrapper.
+        Pass ``in_engine=True`` if the clients run in C++. Operations are then batched there, rather than in Python.
         """
         self.plan = plan
         self.workload = workload
@@ -187,8 +186,8 @@ class ResultChecker:
     def check(self, workload: Workload, operation: Operation, result: Result) -> Result:
         """Verify an operation's result, and log any error. Return the result, or a failure if the data is wrong.
 
-        If ``workload`` read a nonexistent key on purpose, "not found" counts as a success, and ``operation.kind`` is
-        changed so that such reads are reported separately.
+        Some workloads read nonexistent keys on purpose. For those reads, "not found" counts as a success. Their
+        ``operation.kind`` is changed, to give them a separate line in the report.
         """
         if workload.checks and result.outcome in (Outcome.OK, Outcome.NOT_FOUND):
             violation = workload.check(operation, result)

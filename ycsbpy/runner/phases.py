@@ -342,11 +342,11 @@ class _PhaseRun:
         return max(last_ended_ns, self._state.origin_ns + self._schedule_duration_ns())
 
     def _schedule_duration_ns(self) -> int:
-        """Return the length of the period in which the phase could start operations.
+        """Return the minimum duration to report for the benchmark phase.
 
         - If the phase was stopped, as by its time limit: the time until the stop.
-        - If it sent all operations at a target rate: the planned duration.
-        - If it sent all operations without a target rate: 0, because there was no schedule.
+        - If it completed at a target rate: the planned duration.
+        - Otherwise: 0, for no minimum.
         """
         plan, schedule = self._plan, self._dispenser.schedule
         if self._dispenser.stopped_at_ns:

@@ -24,13 +24,19 @@ __all__ = ["InsertRetryPolicy", "PhasePlan"]
 
 @dataclass(frozen=True, slots=True)
 class InsertRetryPolicy:
-    """How often a failed insert is retried, and the pause before each retry in seconds (varied by up to 20%)."""
+    """The settings for retrying failed inserts. There are two alternative modes:
+
+    - A fixed number of retries (``max_retries``), ``retry_interval_s`` apart.
+    - Retries of transient errors with a backoff (``backoff_delays_s``).
+
+    Each pause varies randomly by up to 20%.
+    """
 
     max_retries: int = 0
     retry_interval_s: float = 3.0
     backoff_delays_s: tuple[float, ...] = ()
-    """The pauses in seconds before the first, second, … retry of a transient error in a load. Further retries reuse the
-    last pause. Not used if ``max_retries`` is set."""
+    """The pauses in seconds before the first, second, … retry of a transient error while loading data. Further retries
+    reuse the last pause."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,21 +93,17 @@ class PhasePlan:
     total_client_count: int = 0
     """The total client count of all shards; 0 if the phase is not sharded."""
     load_step_sizes: tuple[DataLoadStepSize, ...] = ()
-    """The record count and batch size of each data-loading function in a workload script. Empty unless this phase loads
-    a script's data.
-
-    If set, ``max_operations`` is the total record count and ``batch_size`` is the largest batch size.
-    """
+    """The record count and batch size of each data-loading function in the user's workload script. Empty unless such a
+    script is loading data."""
     aborts_if_table_empty: bool = False
     """Whether to abort the phase if the table appears to be empty, because all lookups so far returned "not found".
     Applies only with ``missing_records_are_errors``."""
     starts_with_empty_table: bool = False
     """Whether the run starts without records, and so can only find those that it inserts."""
     max_outage_s: float | None = None
-    """The longest database outage to tolerate before aborting the phase, in seconds.
+    """The longest database outage to tolerate before aborting the benchmark, in seconds.
 
-    ``no_progress_timeout_s`` is used instead if no operation has succeeded yet, or if a load has hit a non-retryable
-    error.
+    It applies once an operation has succeeded. Non-retryable errors while loading data do not count as an outage.
     """
 
     def build_summary(self, counts: PhaseCounts) -> Summary:

@@ -2,12 +2,11 @@
 
 There is one detector for each way of running the clients:
 
-- Coroutines share one thread. While that thread computes or blocks, responses wait, which inflates the latency. The
-  detector measures the thread's CPU time, and samples its stack 50 times a second to find blocking calls. Sampling
-  needs the GIL, so it mostly catches blocking calls, which release the GIL.
-- Threads compete for the GIL. The detector checks whether they use a full core in total. A busy machine may not grant a
-  full core, so a probe thread also measures waits for the GIL.
-- With the C++ engine, Python only generates the operations. The detector checks whether they start late.
+- Coroutines: a busy or blocked event loop delays all responses. The detector measures the loop's CPU time, and samples
+  its stack to find blocking calls.
+- Threads: the GIL limits them to one core. The detector measures their CPU time. It also measures waits for the GIL,
+  because a busy machine may not grant a full core.
+- The C++ engine: Python only generates the operations. The detector checks whether they are generated too late.
 """
 
 from __future__ import annotations
@@ -44,20 +43,14 @@ _SATURATED_CPU_UTILIZATION = 0.75
 """The CPU utilization at which the Python thread counts as saturated. By queueing theory, waiting time is then three
 times the processing time: 0.75 / (1 - 0.75)."""
 _HIGH_PYTHON_SHARE_OF_LATENCY = 0.2
-"""The threshold for warning that the Python client is overloaded, as the fraction of latency spent queueing in the
-client.
-
-Above this threshold, the warning appears even at moderate CPU use, because bursts of responses can still queue.
-"""
+"""The fraction of the latency that responses may spend waiting for the Python thread. Beyond it, the client is reported
+as overloaded, even if its CPU use is only moderate."""
 _LOW_PYTHON_SHARE_OF_LATENCY = 0.05
-"""If queueing in the Python client causes less than this fraction of the latency, the client is not reported as
-overloaded.
-
-High CPU use alone does not prove overload, because frequent wake-ups also use CPU time.
-"""
+"""The fraction of the latency below which delays inside the Python client are negligible. No overload warning is shown
+then, however busy the client's CPU is."""
 _MAX_CORES_USABLE_UNDER_GIL = 1.5
-"""The highest CPU use, in cores, that threads limited by the GIL can plausibly reach. Higher use means that the
-database library releases the GIL, so CPU time is then no evidence of contention."""
+"""The most CPU cores that Python threads can plausibly use while the GIL is their bottleneck. Higher use means that the
+database library runs outside the GIL."""
 _MIN_GIL_WAIT_NS = 1_000_000
 """The minimum wake-up delay after a sleep that counts as a wait for the GIL. Time spent waiting for a CPU is subtracted
 first."""
@@ -129,6 +122,8 @@ class EventLoopDelayDetector:
         )
 
     def _sample_stacks(self, thread: int) -> None:
+        """Sample the event loop's stack periodically, to find user code that blocks the loop. Blocking calls are easy
+        to catch, because they release the GIL and so let this thread run."""
         last_ns, last_begun = time.monotonic_ns(), -1
         while not self._stopped.wait(_SAMPLE_INTERVAL_S):
             location = _user_code_location(sys._current_frames().get(thread))  # noqa: SLF001  documented

@@ -23,10 +23,10 @@ __all__ = ["with_read_update_timing"]
 
 
 def with_read_update_timing(methods: DispatchTable, phase: PhaseState) -> DispatchTable:
-    """Return the dispatch table with its read-modify-write handler replaced by one that times the read and the update
-    separately.
+    """Return the operation handlers ``methods``, changed so that a read-modify-write also records separate latencies
+    for its read and its update.
 
-    The times go to ``phase.inner_recorder``. If the driver reads and writes in one call, the table is unchanged.
+    Nothing changes if the driver reads and writes in one call.
     """
     driver = phase.driver
     if not splits_read_modify_write(driver) or phase.plan.batch_size > 1:

@@ -1,17 +1,13 @@
 """Retries the failed operations of clients that run in Python.
 
-By default, only the load phase retries. It retries transient errors with a backoff, until the phase is aborted for lack
-of progress. The C++ engine does the same.
+By default, transient errors are retried with a backoff, and only while loading data. The C++ engine does the same.
 
-If YCSB's ``core_workload_insertion_retry_limit`` is set, inserts are retried after any error, in all phases. An insert
-with an unknown outcome, as after a timeout, is a special case:
+With YCSB's ``core_workload_insertion_retry_limit``, inserts are retried after any error, in all phases.
 
-- The load phase retries the insert, because nothing else changes the record. If the retry fails, the outcome remains
-  ``UNKNOWN``.
-- The run phase does not retry, because the delayed first attempt could overwrite another client's later update.
+An insert that timed out may still be applied later. After a successful retry, that late write could overwrite another
+client's update. So such inserts are retried only while loading, when there are no updates.
 
-A retried insert counts as one operation, whose latency includes all attempts and pauses. Attempts are counted
-separately.
+A retried insert counts as one operation, whose latency includes all attempts and pauses.
 """
 
 from __future__ import annotations

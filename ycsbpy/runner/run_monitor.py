@@ -44,11 +44,8 @@ STALL_THRESHOLD_NS = 2 * NS_PER_SECOND
 """How long a phase may go without a successful operation before ycsbpy checks for unreachable TiKV stores."""
 
 SCRIPT_ERROR_LIMIT_AT_LOW_RATE, NOT_FOUND_LIMIT_AT_LOW_RATE, LOWER_STOP_THRESHOLDS_AFTER_NS = 3, 10, 3 * NS_PER_SECOND
-"""Lower error limits, so that a broken benchmark is aborted promptly even at a low request rate.
-
-A benchmark is normally aborted after 10 script errors or 100 missing records. Once it has run for 3 seconds, these
-lower limits apply instead.
-"""
+"""Thresholds for aborting a broken benchmark promptly, even if it sends few requests. Once it has run for 3 seconds, 3
+script errors (normally 10) or 10 missing records (normally 100) are enough."""
 
 SHUTDOWN_GRACE_PERIOD_NS = 5 * NS_PER_SECOND
 """How long to wait for stalled operations after Ctrl-C or SIGTERM. It is well below Docker's 10 s grace period, so that

@@ -1,6 +1,6 @@
-"""Detects the problems of a phase, which its report shows above the metrics.
+"""Produces the errors and warnings at the top of a benchmark report, such as failed operations or a missed target rate.
 
-The problems are derived from the plan and the summary only, so they are the same for every runner and driver.
+They are derived only from the settings and the results, so the same rules apply to every database.
 """
 
 from __future__ import annotations
@@ -216,10 +216,10 @@ def missing_records_problem(
 
 
 def count_misses_if_table_seems_empty(plan: PhasePlan, by_kind: Mapping[str, Accounting]) -> int:
-    """Return the number of "not found" results if the table seems empty, and otherwise 0.
+    """Return the number of "not found" results if the table seems not to have been loaded, and otherwise 0.
 
-    The table seems empty if no lookup has found a record, or if the run started without records. Operation types that
-    never return "not found" are ignored.
+    The table seems not loaded if every lookup missed, or if it is known to have been empty when the run began.
+    Operation types that never miss, such as inserts, are ignored.
     """
     missing = sum((outcomes for outcomes in by_kind.values() if outcomes.not_found), Accounting())
     return missing.not_found if plan.starts_with_empty_table or not missing.ok else 0
@@ -282,9 +282,9 @@ def late_start_problem(late_ns: int) -> Problem:
 
 
 def commonest_error(errors: Iterable[ErrorCount]) -> ErrorCount | None:
-    """Return an example of the most frequent error across all operation kinds and outcomes.
+    """Find the most frequent error, and return its first entry in ``errors``.
 
-    A scenario's exceptions count as the same error only if the same line raised them.
+    Entries are grouped by error name. Exceptions from the user's script are also grouped by source line.
     """
     same_errors: dict[tuple[str, str], list[ErrorCount]] = {}
     for error in errors:

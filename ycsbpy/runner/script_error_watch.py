@@ -1,7 +1,7 @@
-"""Decides whether to stop a phase early because of a bug in the scenario's script.
+"""Decides whether to abort a benchmark because of a bug in the user's workload script.
 
-Failures often finish sooner than successes, so the finished operations are a biased sample. Each operation in flight
-therefore counts as a success until it finishes.
+To avoid false alarms, operations that are still running are assumed to succeed. Failures tend to finish first, so
+counting only finished operations would overstate the failure rate.
 """
 
 from __future__ import annotations

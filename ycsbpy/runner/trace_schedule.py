@@ -20,7 +20,6 @@ class TraceSchedule:
     """Schedules operations at the times recorded in a trace, starting over after the last one.
 
     ``seconds`` are the sorted timestamps, of which at least two must differ. A ``speed`` of 2 replays twice as fast.
-    The methods match those of the native ``Schedule``.
     """
 
     end_ns = NEVER_NS

@@ -96,8 +96,8 @@ class BatchLoader:
     batch_size: int
     seed: int
     record_number_offset: int
-    """The offset of this load step's records within the whole load. For example, it is 100 if the earlier steps load
-    100 records. Committed batches are logged with this offset added."""
+    """The number of records that the script's earlier data-loading functions write. It is added to record numbers when
+    progress is saved, to keep them unique across functions."""
     committed_batch_log: CommittedBatchLog | None
     before_batch: Callable[[], Awaitable[None]]
     _retry_state_by_batch: dict[int, _BatchRetryState] = field(default_factory=dict)
@@ -213,13 +213,11 @@ class BatchLoader:
     async def _wait_and_read_committed_batches(
         self, session: Any, log: CommittedBatchLog, first_record: int
     ) -> CommittedBatchLog:
-        """Find out which batches are committed, after a transaction has failed on the client side.
+        """Wait for a failed transaction to end on the server, and then read which batches are committed.
 
-        The server may still commit that transaction, so this method first waits for it to end, and only then rereads
-        the table of committed batches.
-
-        The wait uses a row lock. The failed transaction began by inserting the key ``first_record`` into that table, so
-        inserting the same key blocks until it ends. This second insert is rolled back.
+        The wait is needed because a transaction can still commit after the client has timed out. While it runs, the
+        transaction locks row ``first_record`` of the progress table. This method waits for that lock with a dummy
+        insert, which it rolls back.
         """
         transaction = session.begin()
         try:

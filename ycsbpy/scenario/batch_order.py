@@ -17,13 +17,14 @@ _GOLDEN_RATIO = 0.618
 
 
 class RoundRobinBatchOrder:
-    """Reorders a load's ``count`` batches so that concurrent writes are spread over the key space.
+    """Reorders the batches of a data load, so that concurrent writes are spread over the key space.
 
     The key space is cut into contiguous ranges, and batches are taken from them round-robin.
 
-    ``shards`` is the number of loading processes. Normally each process gets whole ranges, so a slow process leaves no
-    holes in the others' ranges. With ``keeps_shards``, batch ``i`` stays with process ``i % shards``, so each process
-    can resume independently.
+    - ``count``: the number of batches.
+    - ``shards``: the number of loading processes. By default, each range is written by one process, so it fills in key
+      order.
+    - ``keeps_shards``: never move a batch to another process. Set this if each process tracks its own progress.
     """
 
     def __init__(self, count: int, shards: int, *, keeps_shards: bool) -> None:

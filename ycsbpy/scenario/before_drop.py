@@ -59,8 +59,8 @@ class _DbForBeforeDropHooks(Db):
     """
 
     def __init__(self, table: object, calls: object) -> None:
-        """Create empty lists for the statements to retry (``blocked``) and for ignored "does not exist" errors
-        (``skipped``). The Cython base class handles the arguments."""
+        """Start with empty lists of postponed and skipped ``DROP`` statements. The arguments are used only by the
+        Cython base class."""
         self.blocked: list[_StatementToRetry] = []
         self.skipped: list[str] = []
         self.split_script: Callable[[tuple[object, ...]], list[str] | None] = lambda _: None
@@ -168,10 +168,10 @@ async def drop_with_hooks(
 async def _drop_with_retries(
     drop_tables: Callable[[], Awaitable[None]], retry_blocked: Callable[[], Awaitable[bool]]
 ) -> None:
-    """Drop the tables, and retry the user's own ``DROP`` statements that failed earlier because of dependencies.
+    """Drop the tables and the user's other database objects, retrying until their dependencies are resolved.
 
-    ``retry_blocked`` retries those statements once, and returns whether it made progress. Several rounds may be needed,
-    because dependencies can form a chain: a view uses a function, which uses a table, which uses a type.
+    ``retry_blocked`` tries to drop the remaining objects, and returns whether it made progress. Several rounds may be
+    needed, because dependencies can form a chain: a view uses a function, which uses a table, which uses a type.
     """
     while True:
         try:

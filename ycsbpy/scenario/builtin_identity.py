@@ -38,11 +38,10 @@ class BuiltinScenarioVersion(NamedTuple):
     """A hand-maintained version id that is saved with this benchmark's results. Change it when the benchmark starts to
     send different requests. Until 0.5.0, it was the source file's checksum, hence the name."""
     params_in_all_ycsbpy_versions: tuple[str, ...] = ()
-    """The benchmark's original data-loading parameters, such as ``warehouses``, which every ycsbpy version saves with
-    the loaded tables.
+    """The names of the parameters, such as ``warehouses``, that every ycsbpy release saves in a loaded table's
+    metadata.
 
-    Do not extend this list. Parameters that are not listed are treated as newer, and get a fallback value when old
-    tables are read.
+    Do not add new parameters here, because tables loaded by older releases lack them.
     """
     legacy_checksum_v0_4: str = ""
     """The checksum of this benchmark's source file in ycsbpy 0.4.0, so that results from that release are recognised as

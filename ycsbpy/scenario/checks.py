@@ -26,11 +26,11 @@ _FIRST_PROGRESS_DELAY_S = 10.0
 
 
 async def run_checks(scenario: Scenario, config: Config, driver: DriverBase, notify: Callable[[str], None]) -> str:
-    """Run all of a scenario's consistency checks, and return a one-line summary.
+    """Run the data consistency checks in a user's workload script, and return a one-line summary.
 
     Raises:
 
-    - ``DataIntegrityError`` if a check fails, or if the table is empty, so that a pass would prove nothing.
+    - ``DataIntegrityError`` if a check fails, or if there is no data to check.
     - ``ClusterError`` if the data cannot be read.
     - ``RunError`` if a check has a bug.
     """
@@ -78,8 +78,8 @@ class _EmptyTableError(Exception):
 async def _run_check_on_nonempty_table(db: Db, check: AsyncUserFunction) -> object:
     """Run a user-defined consistency check and return its result.
 
-    Raises ``_EmptyTableError`` if the key-value table is empty, because a pass would prove nothing. Checks that use
-    only SQL or native Redis or MongoDB commands are exempt, because they read other tables.
+    Raises ``_EmptyTableError`` if the check uses the key-value API and the table is empty, because there is nothing to
+    verify.
     """
     if not db._table.has_session_per_client:  # noqa: SLF001  hidden from users
         await _raise_if_table_empty(db)

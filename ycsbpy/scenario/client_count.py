@@ -16,10 +16,9 @@ TOTAL_CLIENT_COUNT = ContextVar("all_clients", default=0)
 
 @contextmanager
 def override_client_count(count: int) -> Iterator[None]:
-    """Make the user's functions receive ``count`` as their ``threadcount``, within the ``with`` block.
+    """Temporarily override the number of clients (``threadcount``) that the user's workload script sees.
 
-    Scripts assume that every client index is below ``threadcount``. The configured value would be too low when a phase
-    runs extra clients, as in a capacity search.
+    This keeps the value accurate when more clients run than were configured, as in a search for the maximum throughput.
     """
     token = TOTAL_CLIENT_COUNT.set(count)
     try:

@@ -136,6 +136,7 @@ class ScenarioConfig(LoadConfig):
             raise self.error(name, "ycsbpy never drops tables that another tool has prepared; use that tool's cleanup")
 
     def with_defaults_for_command(self, command: Command) -> Config:
+        """Return the configuration with the defaults and warnings for ``ycsbpy load`` or ``ycsbpy run`` added."""
         if command == "load" and (name := traits.find_external_table_param(self.scenario, self)):
             raise self.error(name, "is for tables that another tool has prepared; leave it out to load ycsbpy's own")
         config = traits.adjust_for_partial_load(self) if command == "load" else self
@@ -189,10 +190,10 @@ def _row_count_and_table_callbacks(scenario: Scenario) -> list[RegisteredFunctio
 def load_config_with_scenario(
     files: Sequence[str | Scenario], *more: Any, extra: Sequence[Property] = (), **options: Any
 ) -> Config:
-    """Load a configuration from property files and at most one scenario.
+    """Load a configuration from property files and at most one scenario (a workload scripted in Python).
 
-    The scenario is an object, a Python file, or the name of a built-in scenario. A property file cannot name a
-    scenario, because reading one must not run code. Other arguments go to ``load_config``.
+    Pass the scenario in ``files``, as an object, a Python file or a built-in name. For safety, property files cannot
+    refer to scenarios, so they never run code. Other arguments go to ``load_config``.
     """
     others = [file for file in files if isinstance(file, str) and not is_scenario_script(file)]
     named = [file for file in files if file not in others]
@@ -224,12 +225,10 @@ def load_config_with_scenario(
 def upgrade_legacy_settings(settings: Mapping[str, str]) -> dict[str, str]:
     """Update the settings saved with a result from an earlier release, so that it can be compared with new results.
 
-    If the result is from a built-in benchmark that still sends the same requests:
+    This applies only to built-in benchmarks whose behaviour has not changed since that release:
 
     - The checksum that identifies the benchmark's script is replaced by the current one.
-    - Settings introduced since then get the values that reproduce the old behaviour.
-
-    The settings of any other result are returned unchanged.
+    - Settings that did not exist yet are filled in.
     """
     if (builtin := find_builtin_by_checksum(settings.get(CHECKSUM_PROPERTY, ""))) is None:
         return dict(settings)
@@ -313,8 +312,8 @@ def _with_computed_operation_mix(config: Config, scenario: Scenario) -> Config:
 
 
 def _with_computed_transaction_modes(scenario: Scenario, config: Config) -> Scenario:
-    """Decide which operations run in a transaction, and return the updated scenario. This evaluates the user's
-    callbacks, such as ``transaction=lambda skip_trx: not skip_trx``."""
+    """Return the workload script's definition, with each ``transaction=`` callback replaced by its result. These
+    callbacks let a setting decide whether an operation runs in a transaction."""
     chosen = {
         name: replace(
             step, transaction=validate_transaction_mode(call_with_scenario_parameters(function, scenario, config), name)

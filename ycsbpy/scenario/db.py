@@ -1,6 +1,6 @@
-"""The ``Db`` object, through which a scenario's functions call the database. It tracks the outcome of each call.
+"""The ``Db`` object, through which a user's workload script calls the database. It tracks the outcome of each call.
 
-Key-value calls, ``sql``, the counters and the transaction retry loop are in Cython (``ext/bindings/db.pxi``).
+The performance-critical methods are in Cython (``ext/bindings/db.pxi``).
 """
 
 from __future__ import annotations
@@ -63,10 +63,10 @@ class MissingAwaitError(UsageError):
 
 @dataclass(frozen=True, slots=True)
 class TableHandle:
-    """The database access and transaction settings that a workload script's calls use.
+    """A database client, together with the transaction settings for a workload script.
 
-    - ``backend``: a key-value client, or a ``SessionFactory`` if ``has_session_per_client``.
-    - ``has_session_per_client``: whether each client has its own database session.
+    - ``backend``: a key-value client that all clients share, or a factory for per-client sessions.
+    - ``has_session_per_client``: whether ``backend`` is a session factory.
     - ``max_retries``, ``timeout_s``: the limits on retrying a transaction.
     """
 
@@ -383,10 +383,10 @@ def _count_expected_error(db: Db, error: BaseException) -> None:
 
 
 async def _run_body_without_transaction(work: Awaitable[ResultT]) -> ResultT:
-    """Await the user's ``work`` directly, as a fallback when ``db.transaction`` cannot begin a transaction.
+    """Run the body of a user's transaction without sending ``BEGIN`` or ``COMMIT``.
 
-    That happens in non-transactional mode, and inside a bulk load's open transaction. Raises ``UsageError`` if ``work``
-    requests a rollback.
+    This is used if transactions are turned off, or if ycsbpy has already begun one to load data. Raises ``UsageError``
+    if the body requests a rollback.
     """
     try:
         return await work
@@ -395,10 +395,10 @@ async def _run_body_without_transaction(work: Awaitable[ResultT]) -> ResultT:
 
 
 def db_error_as_operation_result(db: Db, error: AccessError | None = None) -> Result | None:
-    """Return the result to record for an operation whose database call failed, or ``None`` if no call failed.
+    """Convert an operation's database error to the result to record. Return ``None`` if there was no error.
 
-    The result describes ``error`` if given, or else the first error on ``db``. Its outcome is ``UNKNOWN`` if any of the
-    operation's writes may have been applied.
+    ``error`` defaults to the operation's first database error. The outcome is ``UNKNOWN`` if any of the operation's
+    writes may have been applied.
     """
     failure = error or db._unhandled_db_error
     if failure is None:

@@ -73,14 +73,13 @@ class RegisteredFunction:
     """Whether this function may write to the database. Applies only to functions registered with
     ``@scenario.before_run``."""
     weight_function: RegisteredFunction | None = None
-    """A function that computes the operation's weight from the scenario's parameters. If set, ``weight`` is the weight
-    for the default parameter values."""
+    """An optional callback that computes the operation's relative frequency from the workload's settings."""
     _transaction_mode_callback: RegisteredFunction | None = None
     """A callback that decides, from the script's parameters, whether the operation runs in a transaction, and with
     which isolation level or locking mode."""
     _argument_values_callback: RegisteredFunction | None = None
-    """A callback that lists the arguments with which to call this function, one per call. For example, it can list
-    table names for a function that indexes one table."""
+    """A callback that lists the items to process after loading, such as the tables to index. The user's ``after_load``
+    function is called once per item."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,23 +109,28 @@ the tables."""
 
 
 class Scenario:
-    """A custom workload that models your application. You register Python functions that create tables, load data, run
-    operations and verify the data.
+    """A custom workload that models your application. Use its decorators to register Python functions that create
+    tables, load data, run operations and verify the data.
 
-    - ``name``: the scenario's name, which is also its default table.
+    General options:
+
+    - ``name``: the workload's name, which is also its default table.
     - ``recordcount``: the default number of records that each ``@scenario.load`` function writes.
-    - ``tables``: the tables, collections or Redis key prefixes that your functions create with ``db.sql`` or
-      ``db.command``. The command ``ycsbpy drop`` deletes these, and the other SQL objects that your
-      ``@scenario.schema`` functions have created. If the names depend on parameters, pass a function that takes those
-      parameters by name and returns the names.
-    - ``transactions``: use the transactional key-value API instead of the raw one. This is automatic if any decorator
-      has an option such as ``transaction=True``.
-    - ``read_timestamps``: if false, a ``get`` of transactional data outside a transaction does not fetch a timestamp
-      from PD.
-    - ``atomic``: use TiKV's atomic mode for raw data, which ``compare_and_swap`` needs.
-    - ``properties``: further defaults, such as ``{"threadcount": 64}``.
+    - ``properties``: other default settings, such as ``{"threadcount": 64}``.
 
-    The methods declare the parts of the scenario. Most of them are decorators.
+    For SQL, MongoDB and Redis commands:
+
+    - ``tables``: the names of the tables, collections or key prefixes that you create. To compute the names from
+      parameters, pass a function that takes those parameters by name. ``ycsbpy drop`` deletes the tables, and any other
+      SQL objects that your ``@scenario.schema`` functions created.
+
+    For the key-value API:
+
+    - ``transactions``: use the transactional API instead of the raw one. Passing ``transaction=True`` to any decorator
+      implies this.
+    - ``read_timestamps``: whether a ``get`` outside a transaction first fetches a timestamp from TiKV's PD. Applies
+      only to the transactional API.
+    - ``atomic``: use TiKV's atomic mode for raw data, which ``compare_and_swap`` needs.
     """
 
     def __init__(
@@ -174,8 +178,8 @@ class Scenario:
 
     @property
     def loads_in_blocks(self) -> bool:
-        """Whether the load writes records in batches. This requires a ``@scenario.schema`` function that creates the
-        tables, and their names in ``Scenario(tables=…)``."""
+        """Whether the initial data is written in batches ("blocks") rather than record by record. True if the scenario
+        creates its own tables (``@scenario.schema``) and lists them in ``tables``."""
         return bool(self.schema_steps) and self._has_tables
 
     @property
@@ -254,12 +258,13 @@ class Scenario:
             raise UsageError(str(error)) from None
 
     def derive(self, name: str, function: Callable[..., object]) -> None:
-        """Declare a value that is computed from parameters before the measurement starts. The value is passed to each
-        function that has an argument called ``name``.
+        """Declare a value that is computed from the workload's settings before the measurement starts.
 
-        ``function`` computes the value, as in ``lambda warehouses: 10 * warehouses``. It is a plain function or a class
-        whose arguments are named after parameters. It may be called more than once, and can raise ``UsageError`` to
-        reject the parameters.
+        For example, ``derive("districts", lambda warehouses: 10 * warehouses)`` reads the parameter ``warehouses``.
+        Your decorated functions can then take an argument ``districts`` to receive the result.
+
+        ``function`` is a plain function or a class, and may be called more than once. It can raise ``UsageError`` to
+        reject the settings.
         """
         _check_name(name, "a derived value")
         if name in ("db", "draw") or name in self._derived or find_property(name.lower()) is not None:
@@ -381,14 +386,16 @@ class Scenario:
         transaction: TransactionMode = False,
         count: RecordCountOrCallback | None = None,
     ) -> Callable[..., Any]:
-        """Declare a function that writes the initial data. Decorate ``async def NAME(db, draw)``.
+        """Declare a function that writes one record of the initial data. A record may span several rows or keys.
 
-        Each call writes one logical record, which may span several rows or keys. ``draw`` generates random values, and
-        ``draw.number`` is the record's number.
+        Decorate ``async def NAME(db, draw)``. ``db`` is the database handle, and ``draw`` is a random value generator.
+        ``draw.number`` is the number of the record to write, starting at 0.
 
-        The function is called for each number below ``count``, in any order, and ``--resume`` may call it again for
-        some numbers. ``count`` defaults to ``recordcount``. It is a number, or a callback such as ``lambda recordcount:
-        recordcount // 10``. Several load functions run one after another.
+        ``count`` is the number of records; by default, the setting ``recordcount``. It can also be a callback, such as
+        ``lambda recordcount: recordcount // 10``.
+
+        Records are written in any order, and ``--resume`` may write some again. Several load functions run one after
+        another.
         """
 
         def add(function: AsyncUserFunction) -> AsyncUserFunction:
@@ -415,9 +422,9 @@ class Scenario:
         Decorate ``async def NAME(db)``, which is called once, outside a transaction. If it fails, the load is
         incomplete, and ``--resume`` calls it again.
 
-        To call it once per item, decorate ``async def NAME(db, item)`` and pass a callback that lists the items. For
-        example, ``for_each=lambda tables: range(tables)`` uses the scenario's parameter ``tables``. Up to
-        ``min(threadcount, 16)`` items are processed in parallel.
+        To call it once per item, decorate ``async def NAME(db, item)`` and pass a callback such as ``for_each=lambda:
+        ["orders", "stock"]``. The callback can take the scenario's parameters by name. Up to ``min(threadcount, 16)``
+        items are processed in parallel.
         """
 
         def add(function: AsyncUserFunction) -> AsyncUserFunction:
@@ -460,12 +467,12 @@ class Scenario:
         return add if function is None else add(function)
 
     def before_drop(self, function: Decorated, /) -> Decorated:
-        """Declare a hook that removes objects that ``ycsbpy drop`` would leave behind, such as a role.
+        """Declare a cleanup function for database objects that ``ycsbpy drop`` would leave behind, such as a role.
 
-        Decorate ``async def NAME(db)``, which is called only when ycsbpy deletes the scenario's data.
+        Decorate ``async def NAME(db)``, which is called just before ycsbpy drops the tables.
 
-        If the hook cannot drop an object because a table depends on it, the statement is retried after the tables are
-        dropped. If the object does not exist or belongs to someone else, the statement is skipped.
+        You can drop an object that a table still uses: ycsbpy postpones that statement until the tables are gone.
+        Objects that do not exist or belong to someone else are skipped.
         """
         _add_step(self._drop_steps, _make_step(function, ("db",), "", transaction=False))
         return function
@@ -503,39 +510,39 @@ class Scenario:
         tpmc: str = "",
         validate: Callable[..., Sequence[str] | None] | None = None,
     ) -> None:
-        """Set advanced options for loading and running this workload. All are optional.
+        """Give ycsbpy optional hints about this workload. Call this once, at the end of your script.
 
-        Call this once, at the end of the file. Callbacks can also take the scenario's parameters as named arguments.
+        Hints for running the benchmark:
 
-        Running:
+        - ``stateless``: True if your functions depend only on their arguments, and change only the database. ycsbpy can
+          then run them in several processes, and call them with a fake database to find the SQL to prepare.
+        - ``growing``: the names of the operations that add rows; by default, all. In a series of runs (``ycsbpy
+          sweep``), the data is reloaded after such operations.
+        - ``shrinking``: the names of the operations that delete rows which later runs need.
+        - ``tpmc``: the name of the operation to report as tpmC, TPC-C's transactions per minute.
+        - ``validate``: a callback that checks the settings. It receives ``"load"`` or ``"run"``, and returns warnings
+          or raises ``UsageError``.
 
-        - ``stateless``: set this if your functions depend only on their arguments, and change only the database. ycsbpy
-          then uses several processes (``workers=auto``). It also runs the operations against a fake database, to find
-          the SQL to prepare.
-        - ``growing``: the operations that add rows; by default, all. ``ycsbpy sweep`` reloads the data between runs
-          that use them.
-        - ``shrinking``: the operations that delete rows which later runs need.
-        - ``tpmc``: the operation whose throughput per minute is reported as tpmC.
-        - ``validate``: a callback ``def NAME(command)`` that checks the settings for ``"load"`` or ``"run"``. It
-          returns warnings or raises ``UsageError``.
+        Hints for loading data:
 
-        Loading:
+        - ``key_ranges``: a callback that returns the maximum of each primary key column, by table. For example,
+          ``{"stock": [10, 500]}`` means keys from (1, 1) to (10, 500). ycsbpy uses this to spread the writes, and to
+          split tables in advance (``--pre-split``).
+        - ``batch_sizes``: the records per batch for each ``@scenario.load`` function, such as ``{"orders": 100}``. With
+          more than 16 clients, batches are smaller.
+        - ``partial_load``: the parameter values to use when a command loads only part of the data (``--shard`` or
+          ``insertstart``). Such a command cannot run ``@scenario.after_load`` functions. Choose values with which your
+          script needs none, for example by creating its indexes first.
 
-        - ``key_ranges``: a callback that maps each large table to the highest value of each primary key column. Values
-          begin at 1. This enables ``--pre-split``, and spreads the writes over the key space.
-        - ``batch_sizes``: the default number of records per batch, by the name of the load function. With more than 16
-          clients, batches are smaller.
-        - ``partial_load``: parameter overrides for loading only some of the records (``--shard`` or ``insertstart``).
-          ``after_load`` functions cannot run then, so the overrides must make them unnecessary. For example,
-          ``{"index_first": True}`` could make your script create its indexes up front.
+        Hints for using tables that another tool, such as sysbench, has created:
 
-        Using tables that another tool, such as sysbench, has created:
+        - ``external``: the names of your parameters that select such tables. If the user changes one, ycsbpy never
+          loads or drops the tables.
+        - ``find_size``: a callback ``async def NAME(db, given)`` that queries the size of tables that ycsbpy did not
+          load. It returns settings, such as ``{"recordcount": 10000}``. ``given`` names the settings that the user
+          chose; those are not overwritten.
 
-        - ``external``: the parameters that select such tables. If one differs from its default, ycsbpy never loads or
-          drops the tables.
-        - ``find_size``: a callback ``async def NAME(db, given)`` that measures tables for which ycsbpy has no metadata.
-          It returns parameter values, such as ``{"recordcount": 10000}``. ``given`` names the parameters that the user
-          has set, which keep their values.
+        Every callback can also take your script's parameters as named arguments.
         """
         batch_sizes, partial_load = batch_sizes or {}, partial_load or {}
         for names, declared, noun in (
@@ -606,8 +613,8 @@ def _parse_record_count(count: RecordCountOrCallback | None, name: str) -> int |
 
 
 def _wrap_parameter_callback(name: str, function: Callable[..., object]) -> RegisteredFunction:
-    """Package a callback such as ``lambda warehouses: 10 * warehouses`` with its argument names, so that it can later
-    be called with the configured values."""
+    """Store a user's callback together with its argument names. The names select the settings to pass: ``lambda
+    warehouses: …`` will receive the setting ``warehouses``."""
     arguments = inspect.signature(function).parameters.values()
     named = (one for one in arguments if one.kind not in (one.VAR_POSITIONAL, one.VAR_KEYWORD))
     return RegisteredFunction(name, cast("AsyncUserFunction", function), tuple(named))

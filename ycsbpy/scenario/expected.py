@@ -44,10 +44,8 @@ _NON_SERVER_ERRORS = frozenset(
         *("cancelled", "interrupted", "transaction_ended"),
     }
 )
-"""The names of client-side errors, such as timeouts, which a workload script may not declare harmless.
-
-They are listed by name because their status, ``FAILED``, can be the same as for a server error.
-"""
+"""The names of errors that arise in the client, such as timeouts. A workload script may declare server errors harmless,
+but not these."""
 
 
 class Rollback(Exception):  # noqa: N818  it is no error

@@ -78,9 +78,9 @@ async def call_hook(
 async def call_hook_with_db(
     db: Db, step: RegisteredFunction, scenario: Scenario, config: Config, *arguments: object
 ) -> Any:
-    """Call a scenario's hook with the given ``db`` and ``arguments``, and return its result.
+    """Call a user's setup or cleanup function with the database handle ``db``, and return its result.
 
-    Raises ``ClusterError`` if the database fails, and ``RunError`` for a script error.
+    Raises ``ClusterError`` if the database fails, and ``RunError`` for a bug in the function.
     """
     try:
         return await call_and_check_db_errors(db, bind_parameters(step, scenario, config), *arguments)

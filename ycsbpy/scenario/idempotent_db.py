@@ -47,8 +47,7 @@ class IdempotencyEnforcingDb(Db):
     _table: RetrySafeTableHandle
 
     def __init__(self, table: object, calls: object) -> None:
-        """Start tracking reads, to detect read-modify-writes such as an increment, which a retry would apply twice. The
-        Cython base class handles the arguments."""
+        """Start with an empty record of the values read, which is used to detect read-modify-writes."""
         self._reads: dict[bytes, bytes] = {}
 
     @property
@@ -95,6 +94,7 @@ class IdempotencyEnforcingDb(Db):
         return super().sql(text, *values)
 
     def command(self, *words: object) -> Coroutine[Any, Any, Any]:
+        """Send a Redis or MongoDB command. Raises ``StatementError`` if it is not idempotent."""
         if not hasattr(self._session, "command"):
             return super().command(*words)
         self._check_idempotent(words, "command")

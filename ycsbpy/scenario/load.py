@@ -87,11 +87,7 @@ class _RecordLoader(UserFunctionExecutor):
 
 
 class ScenarioDataLoader(ScenarioWorkload):
-    """The workload that writes a script's initial data, by calling the script's ``@scenario.load`` functions.
-
-    Each function's records are numbered from 0. An operation that writes records 200 to 299 has ``Operation.number``
-    200.
-    """
+    """The workload that writes the initial data, by calling the ``@scenario.load`` functions in the user's script."""
 
     _committed_batch_log: CommittedBatchLog | None = None
     _is_idempotent: Callable[[object], bool] | None = None
@@ -149,6 +145,8 @@ class ScenarioDataLoader(ScenarioWorkload):
         )
 
     def draw(self, phase: int, number: int) -> Operation:
+        """Return the operation that loads the next record or batch. Its ``number`` attribute is the first record to
+        write."""
         if phase != Phase.LOAD:  # explain shows a run too
             return super().draw(phase, number)
         task = self._tasks[bisect_right(self._first_operations, number) - 1]
@@ -162,6 +160,7 @@ class ScenarioDataLoader(ScenarioWorkload):
         return Operation(first_record, task.operation_kind, b"")
 
     def completed(self, phase: int, operation: Operation, result: Result) -> None:
+        """Update the load's progress after an operation has finished."""
         task, first_record = self._by_kind[operation.kind], operation.number
         number = self._in_flight.pop((task.operation_kind, first_record))
         if result.outcome:
@@ -217,11 +216,12 @@ class ScenarioDataLoader(ScenarioWorkload):
         )
 
     def loaded_operations(self) -> int:
+        """Return how many records this process has loaded, up to its first failed or unfinished write."""
         return self._count_leading_successful_operations() * self.config.integer("batch.size")
 
     def first_unloaded_record(self) -> int:
-        """Return the record number from which this process's load could be resumed: it has written all of its records
-        below that number. Records are numbered consecutively across all load steps."""
+        """Return the record number from which this process could resume loading: all of its earlier records are
+        written. The number counts from the start of the whole load, across all tables."""
         return self.records_to_load.start + batch_count_to_record_count(
             self.sizes, self._ops_to_skip_on_resume(self._first_unfinished_operation() - self._shard.index)
         )
@@ -235,11 +235,10 @@ class ScenarioDataLoader(ScenarioWorkload):
         return int(min(*self._in_flight.values(), self._next_operation, self._first_failed))
 
     def _ops_to_skip_on_resume(self, operations: int) -> int:
-        """Return a safe restart position for an interrupted load whose first ``operations`` writes have succeeded.
+        """Return how many writes a resumed load can skip, given that ``operations`` writes have succeeded.
 
-        If records are written in key order, that is simply ``operations``. If they are written out of order, it is the
-        start of the current ``@scenario.load`` function. The resumed load then queries the database for the batches to
-        skip.
+        Writes that were sent in key order can all be skipped. An unfinished loading function that wrote out of order
+        must start over, and look up in the database which batches are still missing.
         """
         striped = (task.operation_numbers for task in self._tasks if task.batch_order is not None)
         return next((numbers.start for numbers in striped if operations in numbers), operations)
@@ -280,6 +279,7 @@ class ScenarioDataLoader(ScenarioWorkload):
                 )
 
     def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
+        """Return the async functions that write the records, keyed by operation type."""
         table = make_table_handle(self.scenario, self.config, driver)
         if self._is_idempotent is not None:
             table = RetrySafeTableHandle.from_table(table, self._is_idempotent)

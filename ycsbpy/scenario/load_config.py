@@ -44,10 +44,9 @@ class LoadConfig(ConfigWithWorkload):
 
     @abstractmethod
     def apply_settings_to_scenario(self, scenario: Scenario) -> Scenario:
-        """Return the workload script's definition with the user's settings applied.
+        """Return the user's workload script, specialized for this configuration.
 
-        Setup functions that these settings make unnecessary are removed. Callbacks that decide whether an operation
-        uses a transaction are evaluated.
+        For example, the settings may turn off an operation's transaction, or remove the step that creates the tables.
         """
 
     def assign_records_to_load_steps(self) -> list[LoadStepRange]:
@@ -91,8 +90,8 @@ class LoadConfig(ConfigWithWorkload):
     def batch_size_for_step(self, load_step: LoadStepRange) -> int:
         """Return the number of records per batch for one of the script's data-loading functions.
 
-        An explicit ``batch.size`` applies to all functions. Otherwise each function has its own default. With many
-        clients, all defaults shrink by the same factor: for example, from 1000 and 100 to 500 and 50.
+        An explicit ``batch.size`` applies to all functions. Otherwise each function has its own default, which is
+        scaled down to save memory if there are many clients.
         """
         size = self.integer("batch.size")
         if self.has_explicit_batch_size():
@@ -108,8 +107,8 @@ class LoadConfig(ConfigWithWorkload):
     def _declared_batch_sizes(self) -> Mapping[str, int]:
         """Return the batch sizes that the workload script recommends, keyed by data-loading function.
 
-        If only some records are loaded, as with ``--shard``, the result is empty. The batch size determines which
-        records each shard gets, and that assignment must stay the same across ycsbpy versions.
+        A partial load (such as ``--shard``) gets an empty mapping, and so uses the standard sizes. Its other parts may
+        be loaded by another ycsbpy version, and all parts must agree on the batch boundaries.
         """
         return {} if self.setting_that_limits_load_range() else self.scenario._traits.batch_size_by_load_function  # noqa: SLF001  ours
 
@@ -140,11 +139,11 @@ class LoadConfig(ConfigWithWorkload):
         return steps[-1].record_numbers.stop + int(self.has_after_load_hooks)
 
     def validate_load_settings(self) -> None:
-        """Raise ``UsageError`` if the load cannot run with these settings:
+        """Raise ``UsageError`` if the data cannot be loaded with these settings:
 
         - There are no records to load.
-        - The load's steps must run in order, but the records are divided among separate commands, as with ``--shard``.
-          Unlike ``--workers``, separate commands cannot wait for each other between steps.
+        - The load has ordered stages, such as inserting and then indexing, but is split over independent processes
+          (``--shard``). Those processes cannot wait for each other.
         """
         if self.integer("recordcount") and not self._total_records_to_load():
             raise UsageError("each load step has the count 0, so there is nothing to load")

@@ -64,8 +64,10 @@ _unawaited_coroutine_hook = _UnawaitedCoroutineHook()
 
 @contextmanager
 def detect_missing_awaits() -> Iterator[ClientContext]:
-    """Detect coroutines that are never awaited within the ``with`` block. Each is blamed on the current operation, so
-    the calling task must run one operation at a time."""
+    """Within the ``with`` block, make a benchmark operation fail if it forgets to await a coroutine.
+
+    The calling task must run one operation at a time, or the wrong operation could fail.
+    """
     client = ClientContext()
     token = CURRENT_CLIENT.set(client)
     _unawaited_coroutine_hook.install()

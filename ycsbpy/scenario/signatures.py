@@ -20,18 +20,16 @@ __all__ = ["check_signature"]
 
 _POSITIONAL_ARGUMENTS = ("db", "draw")
 _DB_ARGUMENT_ALIASES = ("table", "target")
-"""Accepted alternative names for the ``db`` argument of a user's function.
-
-ycsbpy also has settings with these names. Without this list, ``async def read(table, …)`` would be rejected for
-omitting ``db``.
-"""
+"""Other names that a user's function may give its first argument, the database handle, as in ``async def read(table,
+…)``. They are listed so that they are not mistaken for the ycsbpy settings of the same names."""
 
 
 def check_signature(step: RegisteredFunction, scenario: Scenario) -> None:
-    """Raise ``UsageError`` if a user's function omits a leading argument: the database handle or the random generator.
+    """Raise ``UsageError`` if a user's function does not start with the required arguments, such as the database handle
+    ``db``.
 
-    An omission is recognised by a setting's name in that position. So call this only after the script has declared all
-    its settings.
+    For example, if ``price`` is a setting, ``async def setup(price)`` has evidently forgotten ``db``. Call this after
+    the script has declared all its settings.
     """
     takes_draw = step in scenario.operations.values() or step in scenario.load_steps
     roles = _POSITIONAL_ARGUMENTS if takes_draw else _POSITIONAL_ARGUMENTS[:1]

@@ -1,12 +1,11 @@
 """A fast path for built-in benchmarks in which each operation is one SQL statement, such as sysbench's
 ``point_select``.
 
-The operation's Python function runs against a fake database, which only captures the statement. The statement is then
-queued for the C++ engine to send. This takes half the CPU time of running each operation as a coroutine.
+The operation's Python function runs against a fake database, which captures the statement. The C++ engine then sends
+the statement, and checks whether it found a row. This takes half the CPU time of running each operation as a coroutine.
 
-The function never sees the real result. So it must be stateless, and may use the result only to check that a row was
-found. The operations that qualify are listed here by hand. ``test_single_statements.py`` runs each of them with and
-without the fast path.
+Only stateless functions that ignore the returned values qualify. They are listed here by hand.
+``test_single_statements.py`` runs each with and without the fast path.
 """
 
 from __future__ import annotations

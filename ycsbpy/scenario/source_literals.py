@@ -1,8 +1,8 @@
-"""Finds the SQL statements of a scenario's functions by reading their source code.
+"""Finds the SQL statements in a user's workload script by reading its source code.
 
-The functions are not called, because a schema function can have any side effect, such as starting a migration tool. The
-result is therefore approximate. It has each function's literals, plus those of the constants, helper functions in the
-same folder, and SQL or JSON files that the function refers to.
+Running the code would be more exact, but could have side effects, such as starting a migration tool. The search
+collects each function's literals. It also follows references to constants, to helper functions in the same folder, and
+to SQL or JSON files.
 """
 
 from __future__ import annotations
@@ -33,8 +33,7 @@ _STATEMENT_PATTERN = re.compile(r"\b(create|alter|rename|insert|replace|update|d
 _TOKEN_OR_COMMENT_PATTERN = re.compile(
     r"(?:--|#\s|\\(?:un)?restrict)[^\n]*|/\*(?![MT]?!).*?\*/|('[^']*'|\w+|\S)", re.DOTALL
 )
-"""Splits SQL into tokens (captured) and comments (not captured), so that editing a comment does not count as changing
-the SQL.
+"""Splits SQL into tokens (captured) and comments (not captured), so that a checksum of the SQL can ignore comments.
 
 pg_dump's ``restrict`` lines count as comments, because they hold a random key. ``/*! … */`` does not, because MySQL
 executes it.
@@ -135,10 +134,10 @@ class _LiteralCollector:
             yield from self._visit_node(child, variables)
 
     def _visit_variable(self, name: str, value: object) -> list[str]:
-        """Return the strings and numbers held by a variable in the user's script, if the variable looks constant.
+        """Return the literals found by following a name in the user's script.
 
-        It looks constant if its name is upper-case, or its value is callable or contains SQL. Any other variable gives
-        an empty list, because it may hold changing state, such as a counter.
+        Only upper-case constants, helper functions and variables that contain SQL are followed. Other variables give an
+        empty list, because their values may change at run time.
         """
         texts = list(self.visit_value(value))
         if name.isupper() or callable(value) or any(map(_STATEMENT_PATTERN.search, texts)):

@@ -1,7 +1,7 @@
-"""Discovers a scenario's SQL statements, so that connections can prepare them before the measurement starts.
+"""Finds the SQL statements that a workload script sends, so that they can be prepared before the measurement starts.
 
-The operations are called with a fake ``db``, which records each statement and returns made-up rows. This is done only
-for a scenario that declares itself stateless, because other code may have side effects.
+The script runs against a fake database, which records each statement and returns made-up rows. This extra run happens
+only if the script declares that it has no side effects (``stateless``).
 """
 
 from __future__ import annotations
@@ -42,10 +42,10 @@ _FAKE_COLUMN_VALUES: dict[str, tuple[object, ...]] = {
     "SUM(ol_amount)": (Decimal("1.00"),),
     **{f"s_dist_{district:02}": ("text",) for district in range(1, 11)},
 }
-"""The values that the fake database returns for certain TPC-C columns while SQL statements are being discovered.
+"""Made-up query results for certain TPC-C columns, used when TPC-C runs without a database to list its SQL statements.
 
-Most columns are simply returned as 1. These need realistic values, because they determine which statement TPC-C sends
-next, or the types of its parameters.
+Other columns get the value 1. These need realistic values, because they determine TPC-C's next statement or its
+parameter types.
 """
 
 
@@ -97,8 +97,8 @@ class _RecordingDb:
     def _make_fake_rows(self, query: str, keys: object) -> list[tuple[object, ...]]:
         """Make up result rows for a ``SELECT``, so that the calling script can continue without a real database.
 
-        ``keys`` is the query's first bind value. A list, as for ``WHERE id IN (…)``, gives one row per item, starting
-        with that item. Any other value gives one row.
+        ``keys`` is the query's first bind value. A list such as ``[7, 8]`` gives the rows ``(7, …)`` and ``(8, …)``.
+        Any other value gives one row.
         """
         columns = query.removeprefix("SELECT").partition("FROM")[0].split(",")
         row = tuple(self._draw.choice(_FAKE_COLUMN_VALUES.get(column.strip(), (1,))) for column in columns)

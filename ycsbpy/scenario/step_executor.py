@@ -54,8 +54,8 @@ _OK_RESULT = Result(Outcome.OK)
 
 
 def make_table_handle(scenario: Scenario, config: Config, driver: DriverBase) -> TableHandle:
-    """Bundle the database backend and the transaction settings that a script's database calls need. Raises
-    ``NotSupportedError`` if the driver has no key-value API."""
+    """Create the handle through which a user's workload script accesses the database, with the configured transaction
+    settings. Raises ``NotSupportedError`` if the driver has no key-value API."""
     if not isinstance(driver, Driver):
         raise NotSupportedError(f"{driver.name} has no key-value API, which a scenario needs")
     settings = DatabaseCallSettings.from_config(config, capabilities_of(driver))
@@ -136,12 +136,12 @@ def table_names(scenario: Scenario, config: Config) -> tuple[str, ...]:
 
 
 class UserFunctionExecutor(ScenarioFunctionCaller):
-    """Runs one of a scenario's functions as a benchmark operation, and counts its database calls. The scenario's
-    parameters must already be bound to ``function``."""
+    """Runs a function from the user's workload script as a benchmark operation, and counts its database calls."""
 
     def __init__(
         self, step: RegisteredFunction, function: AsyncUserFunction, table: TableHandle, seed: int, phase: Phase
     ) -> None:
+        """Prepare to run the user's ``function``. Any settings that it takes as arguments must already be bound."""
         self._step = step
         if phase != Phase.LOAD:
             table = replace(table, expected_errors=step.expected | {ROLLBACK_COUNTER_NAME})

@@ -2,8 +2,6 @@
 
 A client that is ready for the next function waits until all clients have finished the current one. The wait does not
 count as latency.
-
-The barrier subclasses ``PerKeySequencer``, the interface through which clients already wait for earlier operations.
 """
 
 from __future__ import annotations
@@ -26,8 +24,8 @@ class LoadStepBarrier(PerKeySequencer):
     finished."""
 
     def __init__(self, operations: Mapping[int, int]) -> None:
-        """Create the barrier, initially closed. ``operations`` has the number of operations that this process must run
-        in each stage of the load, keyed by stage id."""
+        """Create a barrier that runs the data-loading functions one at a time, with none started yet. ``operations``
+        maps each function's id to the number of writes that this process must run for it."""
         super().__init__()
         self._remaining = dict(operations)
         self._has_failure = False
@@ -36,6 +34,7 @@ class LoadStepBarrier(PerKeySequencer):
         self._has_clients = asyncio.Event()
 
     def new_client_handle(self) -> SameKeyWaitHandle:
+        """Create the object with which one client waits at this barrier."""
         self._has_clients.set()
         return _BarrierWaiter(self)
 

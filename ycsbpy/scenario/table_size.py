@@ -21,12 +21,11 @@ __all__ = ["with_detected_table_size"]
 
 
 async def with_detected_table_size(config: LoadConfig, driver: DriverBase) -> Config:
-    """Query the size of the existing tables, and return the configuration with that size filled in. The script's
-    ``find_size`` callback runs the queries. Values that the user set are kept.
+    """Query the size of the existing tables, and return the configuration with that size filled in. Values that the
+    user set are kept.
 
-    Raises ``ClusterError`` if the database fails. Missing or unusable tables raise ``RunError`` only if the user chose
-    tables prepared outside ycsbpy, as by sysbench. Otherwise the configuration is returned unchanged, and a later check
-    reports the error.
+    Raises ``ClusterError`` if the database fails, and ``RunError`` if tables from another tool, such as sysbench, are
+    unusable. Errors in ycsbpy's own tables are left for a later check to report.
     """
     scenario = config.scenario
     step = scenario._traits.table_size_callback

@@ -99,11 +99,10 @@ def without_unused_load_functions(scenario: Scenario, config: Config) -> Scenari
 
 
 def adjust_for_partial_load(config: LoadConfig) -> Config:
-    """Return the configuration adjusted for loading only some of the records, as with ``--shard``.
+    """Apply the workload script's special defaults for loading only part of the data, as with ``--shard``.
 
-    One shard cannot tell when the others have finished, so it cannot do post-load work such as building indexes. The
-    workload's ``partial_load`` option supplies overrides that avoid such work, for example by creating the indexes
-    first.
+    For example, a script may create its indexes before the load rather than after it, because no shard can tell when
+    the whole load is done.
     """
     if not config.setting_that_limits_load_range() or not config.has_sequential_steps or config.is_resumed_load():
         return config
@@ -117,11 +116,8 @@ def adjust_for_partial_load(config: LoadConfig) -> Config:
 
 
 def params_changed_for_partial_load(config: Config) -> list[str]:
-    """Return the names of the settings that were changed automatically to allow a sharded load, such as
-    ``index_first``.
-
-    The user did not choose these values, so it is no error if an existing table was loaded with different ones.
-    """
+    """Return the names of the settings that ycsbpy changed automatically because only part of the data is being
+    loaded."""
     return [name for name in config.settings if config.origin(name) is Origin.MULTIPART_LOAD_DEFAULT]
 
 

@@ -72,8 +72,8 @@ def _lines_without_await(definition: _FunctionNode) -> Iterator[int]:
 def _consumes_coroutine(function: ast.expr, awaited: set[str]) -> bool:
     """Whether a coroutine that is passed to ``function`` will be run, and so needs no ``await`` of its own.
 
-    This holds for ``create_task``, ``ensure_future`` and ``gather``. It also holds for ``calls.append`` if the code
-    awaits the list ``calls``. ``awaited`` has the names of such variables.
+    This holds for ``create_task``, ``ensure_future`` and ``gather``. It also holds for ``x.append`` if ``x`` is in
+    ``awaited``, the names of the variables that the code awaits.
     """
     makes_task = isinstance(function, ast.Attribute) and function.attr in ("create_task", "ensure_future", "gather")
     return makes_task or bool(_referenced_names(function) & awaited)

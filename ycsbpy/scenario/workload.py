@@ -169,9 +169,10 @@ class ScenarioWorkload(OperationChooser, Workload):
             bind_parameters(step, self.scenario, self.config)
 
     def check_load_apis_supported(self) -> None:
-        """Dry-run the start of the load, and raise ``NotSupportedError`` if it uses an API that the database lacks.
+        """Simulate the start of the data load, and raise ``NotSupportedError`` if it uses an API that the database
+        lacks, such as SQL on Redis.
 
-        Scenarios that were not read from a file are not checked.
+        The simulation imports a fresh copy of the user's script, so it is skipped if there is no source file.
         """
         if self.script is None:
             return
@@ -183,9 +184,11 @@ class ScenarioWorkload(OperationChooser, Workload):
                 raise NotSupportedError(done.result.detail)
 
     async def check_table(self, driver: DriverBase, say: Callable[[str], None]) -> str:
+        """Run the script's data consistency checks, and return a one-line summary."""
         return await run_checks(self.scenario, self.config, driver, say)
 
     def dry_run(self, commands: Collection[str]) -> Iterable[str]:
+        """Yield the lines that ``--dry-run`` prints. ``commands`` contains ``"load"``, ``"run"`` or both."""
         yield f"scenario {self.script.path if self.script else self.scenario.name}"
         yield from dry_run_lines(
             self.scenario,
@@ -252,8 +255,8 @@ class ScenarioWorkload(OperationChooser, Workload):
         """A separately imported copy of the user's script, so that dry runs cannot disturb the real run's state, such
         as an open file.
 
-        Without a source file, no copy can be made, and this is the original. In that case, avoid dry runs that are not
-        essential.
+        A script without a source file cannot be imported again, and is returned uncopied. Avoid optional dry runs of
+        such a script.
         """
         return self.config.apply_settings_to_scenario(self.script.load_fresh_copy()) if self.script else self.scenario
 

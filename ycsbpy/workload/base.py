@@ -64,8 +64,8 @@ class Workload(ABC):
     appends_from: int = 0
     """The record number at which a run starts inserting new records, or 0 if it inserts none.
 
-    If you set this, also implement ``key`` and ``with_inserts_from``. ycsbpy uses them to skip the records that earlier
-    runs inserted.
+    Earlier runs may have used this number already. So if you set it, also implement ``key``, with which ycsbpy looks
+    for the first unused number, and ``with_inserts_from``, which makes the inserts start there.
     """
     describes_table: bool = False
     """Whether a load stores metadata about its table in the database.
@@ -95,8 +95,8 @@ class Workload(ABC):
     _ycsbpy_generates_ops_lazily: bool = False
     """Whether each operation is generated just before it is sent, rather than in advance.
 
-    Set this if every generated operation must be sent: pregenerated operations are discarded when the phase ends. This
-    flag cannot be combined with ``key_order``.
+    Set this if every generated operation must be sent: pregenerated operations are discarded when the phase ends. Not
+    supported for workloads that preserve the order of operations on each key.
     """
 
     @classmethod
@@ -165,8 +165,8 @@ class Workload(ABC):
         return [f"workload {type(self).__name__} creates its operations in Python"]
 
     def explanation(self) -> WorkloadEstimates | None:
-        """Return estimates of the data size, operation mix and key skew, for ``--dry-run`` to show. With ``None``, the
-        text from the ``dry_run`` method is shown instead."""
+        """Return estimates of the data size, operation mix and key skew, for ``--dry-run`` to show. Return ``None`` if
+        there are no estimates; the text from the ``dry_run`` method is then shown."""
         return None
 
     def with_seed(self, seed: int) -> Self:
@@ -204,8 +204,8 @@ class Workload(ABC):
         return self
 
     def _ycsbpy_loaded_record_counts(self) -> Mapping[str, int]:
-        """Return how many records each of a script's data-loading functions has written so far, by function name. Empty
-        unless a script is loading in batches."""
+        """Return how many records each user-defined ``@scenario.load`` function has written so far, by function name.
+        Empty unless such functions are loading data in batches."""
         return {}
 
     def _ycsbpy_is_safe_to_retry(self, operation: Operation, result: Result) -> bool:

@@ -50,6 +50,7 @@ class BankTransferWorkload(CoreWorkload):
         super().__init__(settings, seed, _source=_source)
 
     def draw(self, phase: Phase, number: int) -> Operation:
+        """Generate an operation. While loading, it inserts an account with the initial balance."""
         operation = super().draw(phase, number)
         if phase != Phase.LOAD:
             return operation
@@ -62,6 +63,7 @@ class BankTransferWorkload(CoreWorkload):
         return self._ycsbpy_enabled_operation_names(phase)
 
     def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
+        """Return a handler that executes each read-modify-write as a transfer between two accounts."""
         if not isinstance(driver, Driver):
             raise NotSupportedError(f"closedeconomy: {driver.name} cannot change two records together")
         change = driver.change if overrides_method(driver, Driver, "change") else partial(Driver.change, driver)

@@ -127,10 +127,10 @@ class _ZipfKeys(Keys):
 
 @dataclass(frozen=True, slots=True)
 class ZipfianKeys(_ZipfKeys):
-    """YCSB's Zipfian key distribution, with the hot records scattered over the table.
+    """A Zipfian key distribution, with the hot records scattered over the table.
 
-    YCSB's algorithm is used only for its standard ``exponent`` of 0.99. Any other exponent gives the exact Zipfian
-    distribution.
+    With the default ``exponent`` of 0.99, it matches YCSB, which only approximates Zipf's law. With any other exponent,
+    it follows the law exactly.
     """
 
     law: ClassVar[str] = "zipfian"

@@ -122,7 +122,7 @@ class CoreWorkload(Workload):
     def with_inserts_from(self, number: int) -> Self:
         """Return a copy of this workload whose inserts start at record ``number``.
 
-        The copy's reads skip the records that earlier runs inserted, so that repeated runs read the same data set.
+        Records that earlier runs added to the loaded data are never read. This keeps repeated runs comparable.
         """
         return self._ycsbpy_copy_with_seed(self.seed, number)
 
@@ -222,9 +222,9 @@ def possibly_missing_records(workload: Workload) -> MissingRecordRanges:
 
 
 def reset_insert_tracking(workload: CoreWorkload, gaps: MissingRecordRanges, end: int) -> None:
-    """Reset a workload's insert tracking to the state in the table's metadata.
+    """Initialize a workload's information about which records exist, with values from the table's metadata.
 
-    ``gaps`` are the records that may be missing, and ``end`` is one past the highest acknowledged record number.
+    ``gaps`` are the records that may be missing, and ``end`` is one past the highest record number known to exist.
     """
     insert_tracker(workload).reset_for_new_job(workload.source, workload._ycsbpy_numbering, gaps, end)  # noqa: SLF001
 

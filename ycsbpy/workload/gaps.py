@@ -117,8 +117,10 @@ class MissingRecordRanges:
         return record
 
     def merge_closest_ranges(self, count: int) -> MissingRecordRanges:
-        """Return at most ``count`` ranges of possibly missing records, by merging the closest neighbours. A merged
-        range also spans existing records, so it stores how many of its records can really be missing."""
+        """Reduce the ranges of possibly missing records to at most ``count``, by merging the closest neighbours.
+
+        For example, records 1-2 and 5-6 become "records 1-6, of which at most 4 are missing".
+        """
         gaps = self.gaps
         if len(gaps) <= count:
             return self

@@ -19,8 +19,11 @@ merged."""
 
 
 class InsertSequenceSettings(NamedTuple):
-    """The settings that determine which record numbers one load generator inserts, and in what order. ``firstinsert``
-    is the first new record number, and ``proportions`` is the operation mix."""
+    """The settings needed to reproduce one load generator's sequence of inserts.
+
+    ``firstinsert`` is the first new record number. ``seed`` and the operation mix, ``proportions``, determine which
+    operations are inserts.
+    """
 
     firstinsert: int
     seed: int
@@ -32,10 +35,10 @@ class InsertSequenceSettings(NamedTuple):
 
 
 class InsertTracker:
-    """Tracks the records that may be missing because their inserts were not acknowledged.
+    """Tracks the records that may be missing because the database did not acknowledge their inserts.
 
-    Reseeding a workload creates a copy that shares this tracker. Only the newest copy is tracked, so older copies must
-    stop inserting.
+    The tracker follows one operation generator at a time. After a switch to a new generator, the old one must not
+    insert any more.
     """
 
     def __init__(self, source: OperationSource, numbering: InsertSequenceSettings) -> None:
@@ -117,10 +120,8 @@ class InsertTracker:
         return self.source.records_written_by_inserts(insert, insert + 1)[0].start
 
     def exclude_reinserted_records(self, gaps: MissingRecordRanges) -> MissingRecordRanges:
-        """Return the possibly missing records in ``gaps``, minus those that this run has inserted again.
-
-        Inserts that failed again are subtracted too, because this run's failures are tracked separately.
-        """
+        """Return the record ranges ``gaps``, minus the records that this run has tried to insert again. For those
+        records, the new outcome replaces the old one."""
         return gaps.exclude_range(self._finished_records)
 
     def unacked_inserts_of_this_job(self) -> MissingRecordRanges:

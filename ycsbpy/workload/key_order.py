@@ -61,10 +61,10 @@ class SameKeyWaitHandle:
         self._entry: _SameKeyOperationGroup | None = None
 
     def enqueue_operation(self, operation: Operation) -> None:
-        """Queue ``operation`` behind all unfinished operations on the same key. This also marks the client's previous
-        operation as finished.
+        """Queue ``operation`` behind all unfinished operations on the same key.
 
-        Across all clients, operations must be queued in the order in which they were generated.
+        A client runs one operation at a time, so its previous operation is removed from the queue first. Across all
+        clients, operations must be queued in the order in which they were generated.
         """
         self.finish_operation()
         key, reads, last = operation.key, operation.kind in _READ_KINDS, self._order.last

@@ -50,10 +50,10 @@ _METHOD_RETURN_TYPES: Mapping[str, tuple[tuple[Phase, ...], Any]] = {
     "operation_names": ((Phase.RUN,), Collection),
     "load_bytes": ((), Real),
 }
-"""Test calls that distinguish a plugin's real override from an unrelated method of the same name.
+"""The plugin methods whose return type is verified by calling them, as ``name: (arguments, expected type)``.
 
-Each entry is ``method name: (arguments, expected return type)``. A method that returns another type is ignored. The
-calls are safe, because every benchmark makes them anyway.
+A method that returns another type has its name only by coincidence, and is ignored. The calls are safe, because every
+benchmark makes them anyway.
 """
 _METHODS_RETURNING_COPIES = ("for_thread", "with_seed", "with_inserts_from")
 _WORKLOAD_MEMBERS = {name for name in vars(Workload) if not name.startswith("_")} - {"from_config"}

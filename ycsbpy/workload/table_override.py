@@ -48,9 +48,9 @@ _overrides_by_workload_id: dict[int, _TableNameOverride] = {}
 
 
 def instantiate_workload(workload_class: type[Workload], config: Config, seed: int) -> Workload:
-    """Instantiate a workload class and set its table to the configured one.
+    """Instantiate a workload class, and point it at the configured table.
 
-    The table is left alone if the class's ``from_config`` already derives it from the ``table`` property.
+    A class that reads the ``table`` setting itself, for example to add a suffix, keeps the name that it computed.
     """
     workload = workload_class.from_config(config, seed)
     table = _effective_table(workload.table, config)
@@ -95,8 +95,8 @@ def copy_user_chosen_table_name(original: Workload, copy: Workload) -> Workload:
 def with_default_table(config: Config, table: str, origin: str) -> Config:
     """Return the configuration with its table name replaced by ``table``.
 
-    The new name inherits the old name's precedence. It overrides a workload class's own table only if the old name came
-    from an explicit option such as ``--table``.
+    A workload class that declares its own table still keeps that table, unless the user passed an option such as
+    ``--table``.
     """
     changed = config.with_value("table", table, origin)
     if _is_table_explicit(config):

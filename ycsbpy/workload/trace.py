@@ -57,7 +57,8 @@ def generate_trace_lines(
     In a run with inserts, keys depend on all earlier inserts. The operations before ``first`` are then generated and
     discarded. This changes the workload's state, so do not reuse the workload.
 
-    Raises ``UsageError`` if that would take minutes, judging by the record size ``record_bytes``.
+    Raises ``UsageError`` if there are too many operations to discard. The limit is lower for large records
+    (``record_bytes``).
     """
     names = workload.operation_names(phase)
     inserts = phase != Phase.LOAD and (OpKind.INSERT.name in names or OpKind.BATCH_INSERT.name in names)
@@ -79,9 +80,6 @@ def generate_trace_lines(
 class ReplayWorkload(Workload):
     """A workload that replays a recorded trace, starting over when it reaches the end.
 
-    Normally ``store`` holds the whole trace. If ``stream`` is given, the trace is read from its files during the
-    replay, and ``store`` holds only its beginning.
-
     Some traces give only the size of a written value. The replay then writes that many random bytes to the record's
     first field.
     """
@@ -97,7 +95,13 @@ class ReplayWorkload(Workload):
         stream: TraceStream | None = None,
         as_text: bool = False,
     ) -> None:
-        """Prepare the replay. ``as_text`` makes generated values printable, for databases that store only text."""
+        """Prepare to replay a trace.
+
+        - ``store``: the parsed trace.
+        - ``stream``: if given, reads the trace from its files during the replay. ``store`` then needs only the trace's
+          beginning.
+        - ``as_text``: generate printable values, for databases that store only text.
+        """
         self.table = config.text("table")
         self.key_order = PerKeySequencer()
         self._store, self._operations, self._count = store, store.operations(), store.operation_count
@@ -186,6 +190,7 @@ class TraceWorkload(ReplayWorkload):
         return self._count
 
     def draw(self, phase: Phase, number: int) -> Operation:
+        """Return the trace's operation at index ``number``."""
         return super().draw(Phase.RUN, number)  # a load repeats the trace, too
 
     @property

@@ -3,8 +3,8 @@
 A trace is read before its replay begins. So an invalid line is found before anything is sent, parsing delays no
 operation, and even a trace from a pipe can be sorted and read repeatedly. The file is deleted when the process ends.
 
-Each SQLite row holds many operations, because one row per operation would be slower than parsing the trace. Queries
-over single operations, such as sorting, build a temporary table.
+For speed, many operations are packed into each SQLite row. They are unpacked into a temporary table when they must be
+sorted or searched.
 """
 
 from __future__ import annotations

@@ -26,27 +26,28 @@
 
 namespace ycsbpy::engine {
 
-/// The event loop that runs the simulated clients of one engine thread.
+/// The event loop that runs many simulated database clients on one thread.
 ///
 /// This base class schedules, times and records operations. A subclass for each database does the network I/O.
 ///
-/// - `Worker`: the subclass (CRTP).
-/// - `Client`: one client's state: `ClientStateBase` plus the field `wait`.
-/// - `Shared`: the state shared by all threads: `SharedPhaseState` plus the settings, `plan`.
+/// Template parameters:
 ///
-/// `Client::wait` is the awaited event: `nothing`, the start time (`due`), or a database-specific event.
+/// - `Worker`: the subclass (CRTP).
+/// - `Client`: one client's state. Derive it from `ClientStateBase`, and add an enum field `wait` for what the client
+///   is waiting for. The enum needs the values `nothing` and `due` (waiting to start an operation).
+/// - `Shared`: the state shared by all threads. Derive it from `SharedPhaseState`, and add a field `plan` with the
+///   benchmark's settings.
 ///
 /// The subclass must implement:
 ///
 /// - `begin_operation`: send the first request, and call `end_operation` later.
 /// - `on_operation_timeout`: end the operation, or restart its timeout.
 /// - `abort_operation`: end the operation.
-/// - `process_events_and_timers`: handle I/O events, call `run_timers`, and send.
+/// - `process_events_and_timers`: handle I/O events, call `run_timers`, and send. If the operation queue woke the loop
+///   (`kQueueEventId`), also call `clear_wakeup_notifications`.
 /// - `flush_all`: send buffered requests.
 /// - `next_poll_ns`: return the latest time for the next loop iteration.
 /// - `shut_down`: close the connections.
-///
-/// On the event `kQueueEventId`, the subclass must call `clear_wakeup_notifications`.
 template <class Worker, class Client, class Shared>
 class ClientLoop : public LoopThread {
   public:

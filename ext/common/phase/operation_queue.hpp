@@ -50,17 +50,15 @@ class OperationQueue {
         _workload_info->field_names.resize(_field_count + kMaxExtraFields);
     }
 
-    /// The accessor for the keys and values of queued operations.
+    /// Return the object that client threads call to get a queued operation's key and values.
     [[nodiscard]] const OperationSource& source() const noexcept { return _source; }
     [[nodiscard]] bool has_due_times() const noexcept { return _settings.has_due_times; }
 
     // ---- for Python
 
-    /// Register a field name that the workload's configuration does not list. Returns its index, or -1 beyond
-    /// `kMaxExtraFields`.
+    /// Register an extra column name and return its index, or -1 if there are too many.
     ///
-    /// No lock is needed: the list never reallocates, and threads read a name only after taking an operation that uses
-    /// it.
+    /// This is safe without a lock: it fills a preallocated slot, whose index no other thread has seen yet.
     [[nodiscard]] std::int64_t add_field(std::string name) {
         if (_field_count == _workload_info->field_names.size()) {
             return -1;

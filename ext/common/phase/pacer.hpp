@@ -25,9 +25,9 @@ class Pacer {
 
     /// Return when to start an operation that is scheduled for `due`.
     ///
-    /// For a late operation, the configured policy decides: start at once, catch up at twice the target rate, or drop
-    /// it (`pacing::kNever`). The callback `gap()` returns the scheduled nanoseconds since this process's previous
-    /// operation.
+    /// Depending on the settings, a late operation starts at once, is dropped (`pacing::kNever`), or is rescheduled.
+    /// Rescheduled operations start `gap() / 2` apart, where `gap()` is this process's normal interval between
+    /// operations.
     template <class Gap>
     [[nodiscard]] std::int64_t apply_late_start_policy(Gap&& gap, std::int64_t due, std::int64_t now) {
         if (now - due <= pacing::kLateThresholdNs || _plan.catch_up == pacing::CatchUp::burst) [[likely]] {
@@ -46,7 +46,7 @@ class Pacer {
     /// Reserve a start time for an overdue operation, so that the backlog is sent at twice the target rate.
     ///
     /// `gap` is the normal time between two operations, so start times are spaced `gap / 2` apart, across all threads.
-    /// The result may be slightly in the past, so that a thread that overslept can catch up with a short burst.
+    /// A start time may have just passed, which means "send now". This makes up for a thread that woke up late.
     [[nodiscard]] std::int64_t schedule_overdue_operation(std::int64_t gap, std::int64_t now) noexcept {
         std::int64_t last = _shared.last_catch_up_start_ns.load(std::memory_order_relaxed);
         std::int64_t start = 0;

@@ -52,7 +52,7 @@ struct PhasePlan {
     std::vector<std::string> transient;             ///< errors to retry after the thread's first success
     std::vector<std::string> transient_from_start;  ///< errors to retry before the thread's first success
 
-    /// Number of operations in this engine's shard. A batch counts as one operation, even if it is not full.
+    /// The number of operations that this process must run. A batch of rows counts as one operation, even if not full.
     [[nodiscard]] std::uint64_t planned_operation_count() const noexcept {
         if (count == kNoCount) {
             return kNoCount;

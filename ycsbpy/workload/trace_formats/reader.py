@@ -138,10 +138,11 @@ class _TraceFile:
         self._lines.close()
 
     def _detect_format(self, table: str) -> tuple[list[LineFormat], list[tuple[int, str]]]:
-        """Detect the trace format from the file's first lines.
+        """Detect the trace format from the file's first lines, and return ``(parsers, lines)``.
 
-        Return ``([parser], lines)``, or ``([], [])`` for an empty file. ``lines`` are the ``(line number, text)`` pairs
-        that detection has consumed and the caller must still parse.
+        - ``parsers``: the matching parser, or none for an empty file. The caller appends to this list if the format
+          changes later in the file.
+        - ``lines``: the ``(line number, text)`` pairs that were read here and must still be parsed.
 
         A preamble of unrelated text is skipped if a CSV header or YCSB's output follows it.
         """
