@@ -53,7 +53,7 @@ MYSQL = {"mysql", "mariadb"}
 SQL = {*MYSQL, "pg", "postgresql"}
 WITHOUT_SERVER = [
     (OTHERS - MYSQL, f"{LOAD} --pre-split 4", "presplit: needs TiKV or TiDB"),
-    (MYSQL, f"{LOAD} --pre-split 4 -P scenario.py", "splits no table of a scenario"),
+    (MYSQL, f"{LOAD} --pre-split 4 -P scenario.py", "presplit: needs a scenario that loads its tables"),
     ({"tikv", *MYSQL}, f"{LOAD} --pre-split 4 -p workload=own:Plain", "which keys it loads"),
     ({"redis", "mongodb"}, f"{LOAD} -P scenario.py", "no key-value API"),
     (ALL, f"{LOAD} -p workload=own:Plain -p batch.size=2", "generates no batches"),
