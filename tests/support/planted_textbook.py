@@ -195,4 +195,5 @@ def scan_that_locks_all_rows(table):
     async def restock(db, draw):
         await db.sql("UPDATE item SET stock = stock + 1 WHERE code = $1", draw.between(1, ROWS))
 
-    return perform(with_items(table), restock, threads=8)
+    # The scans run one at a time. In a fixed duration, a busy machine would finish too few of them for a diagnosis.
+    return perform(with_items(table), restock, threads=8, operationcount=250, duration=60)
