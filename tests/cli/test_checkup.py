@@ -124,11 +124,11 @@ def test_a_missing_package_is_a_failure(monkeypatch: pytest.MonkeyPatch) -> None
 
 def test_few_open_files_are_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("resource.getrlimit", lambda _which: (256, 512))
-    check = doctor_checks.check_open_files()
+    check = doctor_checks.check_open_file_limit()
     assert (check.state, check.details) == (CheckStatus.WARN, {"soft": 256, "hard": 512})
     for hard in (4096, resource.RLIM_INFINITY):  # commands raise the soft limit
         monkeypatch.setattr("resource.getrlimit", lambda _which, hard=hard: (256, hard))
-        assert doctor_checks.check_open_files().state is CheckStatus.OK
+        assert doctor_checks.check_open_file_limit().state is CheckStatus.OK
 
 
 @pytest.mark.parametrize(("quota", "warns"), [(None, False), (0.5, True), (99.0, False)])

@@ -383,6 +383,6 @@ def test_a_closed_standard_input_is_empty() -> None:
 def test_a_terminal_without_unicode_shows_the_result_all_the_same() -> None:
     old = io.TextIOWrapper(io.BytesIO(), "latin-1")
     with mock.patch("sys.stdout", old), mock.patch("sys.stderr", io.TextIOWrapper(io.BytesIO())):
-        streams.wrap_standard_streams()
+        streams.install_stdio_error_handling()
         print("✓ 4.8 µs", flush=True)
         assert old.buffer.getvalue() == b"? 4.8 \xb5s\n"

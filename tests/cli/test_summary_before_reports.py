@@ -14,7 +14,7 @@ def test_a_page_that_fails_after_the_summary_fails_the_command(summary, monkeypa
     def fail(*_):
         raise RunError("the disk is full")
 
-    monkeypatch.setattr(job_runner, "_LONG_RUN_MIN_SAMPLES", -1)
+    monkeypatch.setattr(job_runner, "_LONG_RUN_MIN_TIME_SERIES_POINTS", -1)
     monkeypatch.setattr(finalize, "_write_html", fail)
     command = f"load memory -p recordcount=5 {summary} --report {tmp_path}/page.html"
     result = CliRunner().invoke(app, command)

@@ -150,7 +150,7 @@ class LazyGroup(click.Group):
             if word.startswith("-") and f"-{word}" in flags:  # Java YCSB's flags have one dash
                 ctx.fail(f'unknown flag "{word}"; did you mean "-{word}"?')
         if "--prop" in flags and {"-p", "--prop"} & set(rest) and not ctx.resilient_parsing:
-            _reject_secret_missing_equals(rest)
+            _reject_space_separated_password(rest)
         ctx.meta[SHORT_HELP_CONTEXT_KEY] = "-h" in rest
         return name, command, rest
 
@@ -184,7 +184,7 @@ def _report_missing_native_module() -> Iterator[None]:
         raise CliError(DriverError(str(error))) from error
 
 
-def _reject_secret_missing_equals(args: list[str]) -> None:
+def _reject_space_separated_password(args: list[str]) -> None:
     """Reject ``-p db.password SECRET`` before click can print the secret as an unexpected argument."""
     from ycsbpy.config.masking import mask_unless_property_name, resembles_secret_name
     from ycsbpy.drivers.registry import driver_names

@@ -24,7 +24,7 @@ def main() -> None:
     from ycsbpy.cli.app import app
     from ycsbpy.cli.terminal import streams
 
-    streams.wrap_standard_streams()
+    streams.install_stdio_error_handling()
 
     signal.signal(signal.SIGINT, signal.default_int_handler)
     app(prog_name="go-ycsb" if sys.argv[0].rpartition("/")[2] == "go-ycsb" else "ycsbpy")

@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 __all__ = ["execute_load", "execute_run", "run_and_report"]
 
 _CLOSED_OUTPUT_ERRNOS = (errno.EPIPE, errno.EIO)
-_LONG_RUN_MIN_SAMPLES = 10_000
+_LONG_RUN_MIN_TIME_SERIES_POINTS = 10_000
 """The number of time-series samples above which a run's summary is printed before its reports are saved.
 
 Saving so many samples takes seconds, and the user should not have to wait. If the process dies while saving, ``ycsbpy
@@ -127,7 +127,7 @@ def _save_and_print_result(
 ) -> Document:
     def show(result: Document, comparison: list[str]) -> None:
         if _script_errors_that_failed_job(result):
-            printer.print_failed_script_result(result)
+            printer.print_result_after_workload_bug(result)
         else:
             printer.print_result(result)
             if comparison:
@@ -163,7 +163,7 @@ def run_and_report(
     """
     job = with_report_files(job, arguments.json_file, arguments.html_file, baseline, junit_file)
     line = make_live_progress()
-    printer = make_result_printer(job, line, verbose=arguments.verbose, summary=arguments.force_readable_output)
+    printer = make_result_printer(job, line, verbose=arguments.verbose, summary=arguments.force_human_readable)
 
     unprinted_warnings = list(job.config.warnings)
 
@@ -194,7 +194,7 @@ def run_and_report(
         with line or nullcontext(), _print_warnings_on_failure(unprinted_warnings, printer.notify):
             document = run_job(job, observer=printer, notify=printer.notify, stop=stop, executor=executor)
         document = add_checks(document)
-        is_long = sum(len(phase.windows) for phase in document.phases) > _LONG_RUN_MIN_SAMPLES
+        is_long = sum(len(phase.windows) for phase in document.phases) > _LONG_RUN_MIN_TIME_SERIES_POINTS
         document = _save_and_print_result(job, document, printer, show_before_saving=is_long)
         if not (script_errors := _script_errors_that_failed_job(document)):
             _announce_written_files(job, document, printer.notify)

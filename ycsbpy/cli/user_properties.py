@@ -9,12 +9,12 @@ import click
 
 from ycsbpy.errors import UsageError
 
-__all__ = ["find_user_properties"]
+__all__ = ["find_user_config_file"]
 
 USER_PROPERTIES_FILE_NAME = "ycsbpy.properties"
 
 
-def find_user_properties() -> Path | None:
+def find_user_config_file() -> Path | None:
     """Return the file given by ``--config``, else the user's ``ycsbpy.properties`` if it exists.
 
     Raises ``UsageError`` if the file given by ``--config`` does not exist.

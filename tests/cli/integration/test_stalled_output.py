@@ -115,7 +115,7 @@ def test_only_the_newest_lines_wait(
         monkeypatch.setattr(streams, "MAX_QUEUED_WRITES", 3)
         monkeypatch.setattr(sys, "stdout", stdout)
         monkeypatch.setattr(sys, "stderr", stderr)
-        streams.wrap_standard_streams()
+        streams.install_stdio_error_handling()
         with streams.tolerate_output_errors(lambda error: pytest.fail(str(error))):
             for number in range(10):
                 click.echo(number)

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from click.shell_completion import CompletionItem
 
 from ycsbpy.cli.completion.scripts import COMPLETION_BY_SHELL, NO_TRAILING_SPACE
-from ycsbpy.cli.user_properties import find_user_properties
+from ycsbpy.cli.user_properties import find_user_config_file
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -30,9 +30,9 @@ __all__ = [
     "complete_properties",
     "complete_property_files",
     "complete_property_names",
-    "complete_shells",
     "complete_tables",
     "complete_tags",
+    "suggest_shell_names",
 ]
 
 DEFAULT_PD_ADDRESS = "127.0.0.1:2379"
@@ -121,7 +121,7 @@ def complete_pd_addresses(_ctx: click.Context, _parameter: click.Parameter, pref
     return _matching_completions(_known_pd_addresses(), prefix)
 
 
-def complete_shells(_ctx: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
+def suggest_shell_names(_ctx: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
     """Complete the argument of ``ycsbpy completion`` with the supported shells."""
     return _matching_completions(COMPLETION_BY_SHELL, prefix)
 
@@ -161,7 +161,7 @@ def _known_tables(ctx: click.Context) -> list[str]:
     given = ctx.params.get("property_files") or (), ctx.params.get("properties") or ()
     try:
         with ctx:
-            written = written_value("table", *given, user_file=find_user_properties())
+            written = written_value("table", *given, user_file=find_user_config_file())
     except YcsbpyError:  # the command itself reports the error
         written = None
     return list(dict.fromkeys([*([written] if written else []), "usertable", *tables_in_history()]))

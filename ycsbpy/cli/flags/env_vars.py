@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "ENV_PREFIX",
-    "OptionWithSharedEnvVar",
+    "OptionWithGlobalEnvVar",
     "RepeatableOption",
     "assign_env_vars",
     "list_env_vars",
@@ -33,11 +33,11 @@ __all__ = [
 ENV_PREFIX = "YCSBPY"
 
 
-class OptionWithSharedEnvVar(click.Option):
+class OptionWithGlobalEnvVar(click.Option):
     """A flag that has the same meaning and the same environment variable in every command."""
 
 
-class RepeatableOption(OptionWithSharedEnvVar):
+class RepeatableOption(OptionWithGlobalEnvVar):
     """A repeatable flag. Values from its environment variable precede those from the command line."""
 
     def consume_value(self, ctx: click.Context, opts: Mapping[str, Any]) -> tuple[Any, ParameterSource]:
@@ -68,7 +68,7 @@ def assign_env_vars(command: click.Command, path: Sequence[str]) -> None:
     """
     for option in command.params:
         if isinstance(option, click.Option) and (not option.hidden or option.callback):  # includes deprecated flags
-            shared = isinstance(option, OptionWithSharedEnvVar)
+            shared = isinstance(option, OptionWithGlobalEnvVar)
             option.envvar = "_".join(
                 [ENV_PREFIX, *([] if shared else map(_to_env_name, path)), _env_var_suffix(option)]
             )

@@ -33,7 +33,7 @@ _COMMAND_SYNONYMS = {
     "compare": "diff",
     "--version": "version",
 }
-_DATABASE_URL_HINT = "URL"
+_DATABASE_URL_ARGUMENT = "URL"
 _FLAG_SYNONYMS = {
     "--threads": "-c --connections",
     "--target": "-R --tx-rate",
@@ -53,7 +53,7 @@ _FLAG_SYNONYMS = {
     "-p test=select_only with -P tpcb": "--select-only",
     "-p weight.OPERATION=N with -P tpcc": "--weight",
     "-p txn.retries=N": "--max-tries",
-    _DATABASE_URL_HINT: "-H -U -db --host --port --user --username --password --db "
+    _DATABASE_URL_ARGUMENT: "-H -U -db --host --port --user --username --password --db "
     "--dbname --database --db-driver --url --server "
     "--driver",
 }
@@ -65,7 +65,7 @@ _FLAG_SYNONYMS_BY_SCENARIO = {
     "tpcc": {
         "--threads": "-T",
         "-p warehouses=N": "-s --scale --table-size --warehouses",
-        _DATABASE_URL_HINT: "-d -D",
+        _DATABASE_URL_ARGUMENT: "-d -D",
     },
     "tpcb": {
         "--duration": "-T",
@@ -86,7 +86,7 @@ _AMBIGUOUS_SHORT_FLAGS = {
     "-S": {"pgbench": "-p test=select_only with -P tpcb"},
 }
 """Short flags whose meaning differs between benchmark tools, with ycsbpy's equivalent for each tool."""
-_CAPACITY_FLAG_REPLACEMENTS = {"--duration": "--minutes", "--target": "--max-rate", "-p operationcount": "--minutes"}
+_RUN_FLAG_TO_CAPACITY_FLAG = {"--duration": "--minutes", "--target": "--max-rate", "-p operationcount": "--minutes"}
 """Maps flags of ``run`` to the flag to suggest for ``ycsbpy capacity``, which chooses rates and durations itself."""
 _CONNECTION_FLAG_PATTERN = re.compile(r"--(mysql|pgsql|pg|postgres|redis)-(host|port|user|password|db)")
 _OLTP_PARAMETER_PATTERN = re.compile(
@@ -136,7 +136,7 @@ def with_hint(error: click.UsageError, arguments: Collection[str]) -> click.Usag
 def _unknown_flag_hint(flag: str, command: click.Command, arguments: Collection[str]) -> str:
     usages = _usage_by_flag(command)
     meant = _equivalent_ycsbpy_flag(flag, arguments)
-    if meant == _DATABASE_URL_HINT:
+    if meant == _DATABASE_URL_ARGUMENT:
         return _server_address_hint(usages)
     if usage := _format_suggested_flag(command, meant):
         return f"; write {usage}"
@@ -161,7 +161,7 @@ def _equivalent_ycsbpy_flag(flag: str, arguments: Collection[str]) -> str:
             if flag.replace("_", "-") in others.split():
                 return equivalent
     if _CONNECTION_FLAG_PATTERN.fullmatch(flag):
-        return _DATABASE_URL_HINT
+        return _DATABASE_URL_ARGUMENT
     if _OLTP_PARAMETER_PATTERN.fullmatch(parameter := flag.lstrip("-").replace("-", "_")):
         return f"-p {parameter}=… with -P oltp"
     entry = PROPERTY_TABLE.get(guess_property(flag.lstrip("-"), PROPERTY_TABLE))
@@ -174,7 +174,7 @@ def _equivalent_ycsbpy_flag(flag: str, arguments: Collection[str]) -> str:
 def _format_suggested_flag(command: click.Command, equivalent: str) -> str:
     """Return how to write a suggested flag, such as ``--target OPS``, or "" if the command has no such flag."""
     if command.name == "capacity":
-        equivalent = _CAPACITY_FLAG_REPLACEMENTS.get(equivalent.partition("=")[0], equivalent)
+        equivalent = _RUN_FLAG_TO_CAPACITY_FLAG.get(equivalent.partition("=")[0], equivalent)
     usages = _usage_by_flag(command)
     if equivalent.partition(" ")[0] not in usages:
         return ""

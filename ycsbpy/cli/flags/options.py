@@ -12,9 +12,9 @@ import click
 
 from ycsbpy.cli.completion import completers
 from ycsbpy.cli.flags.duration_type import DurationRange
-from ycsbpy.cli.flags.env_vars import OptionWithSharedEnvVar, RepeatableOption, tag_with_source_env_var
+from ycsbpy.cli.flags.env_vars import OptionWithGlobalEnvVar, RepeatableOption, tag_with_source_env_var
 from ycsbpy.cli.terminal import echo
-from ycsbpy.cli.user_properties import find_user_properties
+from ycsbpy.cli.user_properties import find_user_config_file
 from ycsbpy.deprecated import hide_flag_if_deprecated
 from ycsbpy.errors import ClusterError, UsageError
 
@@ -32,7 +32,8 @@ __all__ = [
     "MEASUREMENT_FLAGS",
     "PATH_TYPE",
     "BenchArguments",
-    "ack_log_option",
+    "add_acked_writes_log_option",
+    "add_html_report_option",
     "bench_options",
     "configured_pd_endpoints",
     "connect_to_pd",
@@ -43,7 +44,6 @@ __all__ = [
     "pre_split_option",
     "regression_threshold_option",
     "remove_options",
-    "report_option",
     "warmup_option",
     "warn_of_wrong_extension",
     "workers_option",
@@ -88,7 +88,7 @@ class BenchArguments:
     - ``properties``: the ``-p name=value`` arguments.
     - ``flags``: the values of other flags, keyed by the property that each sets.
     - ``allow_unknown_properties``: whether unknown properties are tolerated.
-    - ``force_readable_output``: whether to force human-readable output.
+    - ``force_human_readable``: whether to force human-readable output.
     """
 
     database: str = "tikv"
@@ -101,9 +101,9 @@ class BenchArguments:
     html_file: str = ""
     user_defaults_file: Path | None = None
     """The user's default properties file, which has the lowest precedence."""
-    as_go_ycsb: bool = False
+    go_ycsb_compatibility_mode: bool = False
     """Whether the program was started through a link named ``go-ycsb``."""
-    force_readable_output: bool = False
+    force_human_readable: bool = False
 
     def config(self) -> Config:
         """Read the property files, apply ``-p`` and the flags, and return the configuration. Raises ``UsageError``."""
@@ -127,7 +127,7 @@ class BenchArguments:
             user_file=self.user_defaults_file,
             lenient=self.allow_unknown_properties,
             extra=extra,
-            as_go_ycsb=self.as_go_ycsb,
+            as_go_ycsb=self.go_ycsb_compatibility_mode,
         )
 
 
@@ -161,20 +161,20 @@ def database_options(command: Callable[..., None]) -> Callable[..., None]:
     @partial(pd_option, text=BENCHMARK_PD_FLAG_HELP)
     @click.option(
         "--table",
-        cls=OptionWithSharedEnvVar,
+        cls=OptionWithGlobalEnvVar,
         metavar="NAME",
         help="Table to use. [default: usertable]",
         shell_complete=completers.complete_tables,
     )
     @click.option(
         "--ignore-manifest",
-        cls=OptionWithSharedEnvVar,
+        cls=OptionWithGlobalEnvVar,
         is_flag=True,
         help="Ignore the manifest, in which the load stored the table's properties.",
     )
     @click.option("--force", is_flag=True, help="Continue even if a safety check warns of harm to the cluster.")
     @click.option(
-        "--lenient", cls=OptionWithSharedEnvVar, is_flag=True, help="Warn about unknown properties instead of failing."
+        "--lenient", cls=OptionWithGlobalEnvVar, is_flag=True, help="Warn about unknown properties instead of failing."
     )
     @wraps(command)
     def wrapped(
@@ -191,7 +191,7 @@ def database_options(command: Callable[..., None]) -> Callable[..., None]:
         from ycsbpy.drivers.database_names import parse_database_name_or_url
 
         database, flags = parse_database_name_or_url(database)
-        if _is_scenario(database):
+        if _is_workload_script_name(database):
             database, property_files = "tikv", (database, *property_files)
         _reject_workload_as_database(database)
         given = {"tikv.pd": ("pd", pd), "table": ("table", table)}
@@ -204,10 +204,10 @@ def database_options(command: Callable[..., None]) -> Callable[..., None]:
         if ignore_manifest:
             flags["ignoremanifest"] = tag_with_source_env_var("ignore_manifest", "true")
         arguments = BenchArguments(
-            database, property_files, properties, flags, lenient, user_defaults_file=find_user_properties()
+            database, property_files, properties, flags, lenient, user_defaults_file=find_user_config_file()
         )
         as_go_ycsb = click.get_current_context().find_root().info_name == "go-ycsb"
-        command(replace(arguments, as_go_ycsb=as_go_ycsb), **rest)
+        command(replace(arguments, go_ycsb_compatibility_mode=as_go_ycsb), **rest)
 
     return wrapped
 
@@ -223,7 +223,7 @@ def _reject_conflicting_pd(pd: str | None, properties: tuple[str, ...]) -> None:
         raise UsageError(f"{pd.place}={pd} and -p tikv.pd={named} name different clusters; write --pd to choose one")
 
 
-def _is_scenario(name: str) -> bool:
+def _is_workload_script_name(name: str) -> bool:
     from ycsbpy.config.builtin_workloads import is_scenario_script
     from ycsbpy.drivers.registry import driver_names
 
@@ -250,7 +250,7 @@ def warn_of_wrong_extension(
     return file
 
 
-def report_option(command: Callable[..., None]) -> Callable[..., None]:
+def add_html_report_option(command: Callable[..., None]) -> Callable[..., None]:
     """Add the flag ``--report FILE`` to a command. The command's function receives the path as its argument
     ``html_file``."""
     return click.option(
@@ -268,62 +268,62 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
 
     @database_options
     @click.option(
-        "--threads", cls=OptionWithSharedEnvVar, metavar="N", help="Number of concurrent clients. [default: 1]"
+        "--threads", cls=OptionWithGlobalEnvVar, metavar="N", help="Number of concurrent clients. [default: 1]"
     )
     @click.option(
         "--target",
-        cls=OptionWithSharedEnvVar,
+        cls=OptionWithGlobalEnvVar,
         metavar="OPS",
         help="Total target rate of all clients, in operations per second (open loop). [default: no limit]",
     )
     @click.option(
         "--duration",
-        cls=OptionWithSharedEnvVar,
+        cls=OptionWithGlobalEnvVar,
         metavar="TIME",
         help="Duration of the run, such as 30s or 5m. Overrides the operationcount of a workload file.",
     )
     @click.option(
         "--stages",
-        cls=OptionWithSharedEnvVar,
+        cls=OptionWithGlobalEnvVar,
         metavar="LENGTH:RATE,…",
         help="Ramp the target rate during the run, linearly from 0: '30s:1000, 2m:5000'. A length of 0 is a step.",
     )
     @click.option(
         "--arrivals",
-        cls=OptionWithSharedEnvVar,
+        cls=OptionWithGlobalEnvVar,
         metavar="NAME",
         help="Start operations at fixed intervals (uniform) or at random (poisson). [default: uniform]",
     )
     @click.option(
         "--catchup",
-        cls=OptionWithSharedEnvVar,
+        cls=OptionWithGlobalEnvVar,
         metavar="NAME",
         help="Send late operations at once (burst), at twice the rate (paced), or drop them (none). [default: burst]",
     )
     @click.option(
-        "--interval", cls=OptionWithSharedEnvVar, metavar="TIME", help="Time between interval reports. [default: 10s]"
+        "--interval", cls=OptionWithGlobalEnvVar, metavar="TIME", help="Time between interval reports. [default: 10s]"
     )
     @click.option(
         "--seed",
-        cls=OptionWithSharedEnvVar,
+        cls=OptionWithGlobalEnvVar,
         metavar="N",
         help="Seed for the random choices; the same seed repeats the same operations. [default: random]",
     )
     @click.option(
         "--shard",
-        cls=OptionWithSharedEnvVar,
+        cls=OptionWithGlobalEnvVar,
         metavar="I/N",
         help="Do only part I of N, counted from 0, while other machines do the other parts. [default: the whole]",
     )
     @click.option(
         "--start-at",
-        cls=OptionWithSharedEnvVar,
+        cls=OptionWithGlobalEnvVar,
         metavar="TIME",
         help="Begin at this time, for example 2027-01-31T14:00:00Z, so that several machines begin together.",
     )
     @click.option(
         "--allow-errors",
-        cls=OptionWithSharedEnvVar,
+        cls=OptionWithGlobalEnvVar,
         metavar="N[%]",
         help="Allowed number or percentage of failed operations. [default: 0]",
     )
@@ -337,26 +337,26 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
     )
     @click.option(
         "--slo-abort",
-        cls=OptionWithSharedEnvVar,
+        cls=OptionWithGlobalEnvVar,
         metavar="TIME",
         help="End a run that misses an SLO for this long, such as 10s. [default: never]",
     )
     @click.option(
         "--give-up-after",
-        cls=OptionWithSharedEnvVar,
+        cls=OptionWithGlobalEnvVar,
         metavar="TIME",
         help="Stop after this time without a successful operation; 0 for never. [default: 60; 10m once a load "
         "has made progress]",
     )
     @click.option(
         "--no-diagnosis",
-        cls=OptionWithSharedEnvVar,
+        cls=OptionWithGlobalEnvVar,
         is_flag=True,
         help="Do not read the servers' metrics, and do not look for the bottleneck.",
     )
     @click.option(
         "--no-events",
-        cls=OptionWithSharedEnvVar,
+        cls=OptionWithGlobalEnvVar,
         is_flag=True,
         help="Do not ask PD what happens in the cluster during the run.",
     )
@@ -368,10 +368,10 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
         callback=partial(warn_of_wrong_extension, "JSON"),
         help="Write the full report, histograms included, as JSON.",
     )
-    @report_option
+    @add_html_report_option
     @click.option(
         "--summary",
-        cls=OptionWithSharedEnvVar,
+        cls=OptionWithGlobalEnvVar,
         is_flag=True,
         help="Print the summary table even if the output is not a terminal.",
     )
@@ -383,13 +383,13 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
     @click.option(
         "-v",
         "--verbose",
-        cls=OptionWithSharedEnvVar,
+        cls=OptionWithGlobalEnvVar,
         is_flag=True,
         help="Print all properties. By default, none are printed on a terminal, and only changed ones in a pipe.",
     )
     @click.option(
         "--exporter",
-        cls=OptionWithSharedEnvVar,
+        cls=OptionWithGlobalEnvVar,
         metavar="NAME",
         help="Print results in a format of Java YCSB: text, json or jsonarray.",
     )
@@ -436,7 +436,7 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
         if no_events:
             flags["events"] = tag_with_source_env_var("no_events", "false")
         arguments = replace(
-            arguments, flags={**arguments.flags, **flags}, verbose=verbose, force_readable_output=summary
+            arguments, flags={**arguments.flags, **flags}, verbose=verbose, force_human_readable=summary
         )
         command(replace(arguments, json_file=json_file or "", html_file=html_file or ""), **rest)
 
@@ -467,7 +467,7 @@ def pre_split_option(command: Callable[..., None]) -> Callable[..., None]:
     """
     return click.option(
         "--pre-split",
-        cls=OptionWithSharedEnvVar,
+        cls=OptionWithGlobalEnvVar,
         metavar="N",
         help="First split the table into N Regions (or auto) and distribute them. [default: 1]",
     )(command)
@@ -480,13 +480,13 @@ def warmup_option(command: Callable[..., None]) -> Callable[..., None]:
     """
     return click.option(
         "--warmup",
-        cls=OptionWithSharedEnvVar,
+        cls=OptionWithGlobalEnvVar,
         metavar="TIME",
         help="Warm up for this long before measuring. [default: 0]",
     )(command)
 
 
-def ack_log_option(command: Callable[..., None]) -> Callable[..., None]:
+def add_acked_writes_log_option(command: Callable[..., None]) -> Callable[..., None]:
     """Add the flag ``--log``, which records acknowledged writes in a file.
 
     The command also needs the decorator ``@bench_options``, which copies the flag's value into the configuration.
@@ -503,7 +503,7 @@ def workers_option(command: Callable[..., None]) -> Callable[..., None]:
     """Add the flag ``--workers``, which splits a job over several processes or machines."""
     return click.option(
         "--workers",
-        cls=OptionWithSharedEnvVar,
+        cls=OptionWithGlobalEnvVar,
         metavar="N|auto|ADDRESS",
         help="Use N processes, as many as help (auto), or all workers of a Dask scheduler like tcp://10.0.0.1:8786.",
     )(command)
@@ -565,7 +565,7 @@ def pd_option(command: Callable[..., None], text: str = PD_FLAG_HELP) -> Callabl
     """Add the flag ``--pd``, with ``text`` as its help."""
     option = click.option(
         "--pd",
-        cls=OptionWithSharedEnvVar,
+        cls=OptionWithGlobalEnvVar,
         metavar="HOST:PORT",
         help=text,
         shell_complete=completers.complete_pd_addresses,
@@ -602,7 +602,7 @@ def _default_tls_files() -> TlsFiles | None:
     """Return the TLS files set in the user's default properties file, if any."""
     from ycsbpy.config import TikvSettings, load_config, written_value
 
-    file = find_user_properties()
+    file = find_user_config_file()
     if file is None or not written_value("tikv.ca", user_file=file):
         return None
     return TikvSettings.from_config(load_config(user_file=file)).tls_files
@@ -615,7 +615,7 @@ def configured_pd_endpoints(pd: str | None) -> tuple[str, ...]:
     """
     from ycsbpy.config import written_value
 
-    origin, file = "--pd", find_user_properties()
+    origin, file = "--pd", find_user_config_file()
     if pd is None and file is not None:
         origin, pd = f"{file}: tikv.pd", written_value("tikv.pd", user_file=file) or None
     arguments = tuple(address.strip() for address in pd.split(",") if address.strip()) if pd else ()

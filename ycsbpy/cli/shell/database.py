@@ -54,7 +54,7 @@ class ShellDatabase:
 
     def __enter__(self) -> Self:
         self._loop_task: asyncio.Task[None] | None = None
-        with _record_interrupts() as interrupts:
+        with _collect_sigint_signals() as interrupts:
             self._thread.start()
             _wait_interruptibly(self._opened, interrupts)
         try:
@@ -85,7 +85,7 @@ class ShellDatabase:
             self._writable_tables.add(table)
         function: Callable[..., Any] = getattr(self._driver, method)
         catalog = catalog_of(self._driver, self._config) if method == "insert" and not self._driver.needs_tikv else None
-        with _record_interrupts() as interrupts:
+        with _collect_sigint_signals() as interrupts:
             if isinstance(self._driver, SyncDriver):
                 function = partial(self._loop.run_in_executor, self._executor, function)
             future = asyncio.run_coroutine_threadsafe(self._call_driver(catalog, function, *arguments), self._loop)
@@ -140,7 +140,7 @@ class ShellDatabase:
 
 
 @contextmanager
-def _record_interrupts() -> Iterator[list[int]]:
+def _collect_sigint_signals() -> Iterator[list[int]]:
     """Yield a list that records each Ctrl-C, instead of raising ``KeyboardInterrupt``.
 
     ``KeyboardInterrupt`` could arrive while this thread holds a future's internal lock. The lock would never be

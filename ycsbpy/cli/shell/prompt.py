@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.cli.shell.shell import Shell
 
-__all__ = ["ShellHistory", "completion_candidates", "history_file", "read_prompt_lines", "tables_in_history"]
+__all__ = ["ShellHistory", "completion_candidates", "history_file", "read_interactive_input", "tables_in_history"]
 
 MAX_HISTORY_LINES = 2_000
 """The number of lines kept in the history."""
@@ -35,7 +35,7 @@ def history_file() -> Path:
     return state_folder() / "shell_history"
 
 
-def read_prompt_lines(shell: Shell) -> Iterator[str]:
+def read_interactive_input(shell: Shell) -> Iterator[str]:
     """Read lines until Ctrl-D. Ctrl-C discards the current line."""
     history = ShellHistory(_import_readline(), history_file())
     history.load()

@@ -9,7 +9,7 @@ from typing import Any
 import click
 
 from ycsbpy.cli.flags.duration_type import DurationRange
-from ycsbpy.cli.flags.options import FILE_NAME_TYPE, BenchArguments, playground_options, report_option
+from ycsbpy.cli.flags.options import FILE_NAME_TYPE, BenchArguments, add_html_report_option, playground_options
 from ycsbpy.cli.job_runner import run_and_report
 from ycsbpy.cli.subcommands.verify import verify_logged_writes
 from ycsbpy.cli.terminal import echo
@@ -41,7 +41,7 @@ POSITIVE_INT = click.IntRange(1)
 @click.option("--transactions", is_flag=True, help="Use transactions, and also transfer money.")
 @click.option("--history", type=click.Path(path_type=Path), metavar="FILE", help="Keep the history of all calls.")
 @click.option("--json", "json_file", type=FILE_NAME_TYPE, metavar="FILE", help="Write the full report as JSON.")
-@report_option
+@add_html_report_option
 def chaos(
     seconds: float, records: int | None, threads: int, seed: int | None, transactions: bool, history: Path | None,
     json_file: str | None, html_file: str | None, scenario: str | None, given: tuple[str, ...], **flags: Any,

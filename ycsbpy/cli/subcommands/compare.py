@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from ycsbpy.cli.flags.options import FILE_NAME_TYPE, regression_threshold_option, report_option
+from ycsbpy.cli.flags.options import FILE_NAME_TYPE, add_html_report_option, regression_threshold_option
 from ycsbpy.cli.terminal import echo
 from ycsbpy.commands import compare_reports
 from ycsbpy.errors import UsageError
@@ -56,7 +56,7 @@ def _repeat_flag_before_each_file(arguments: Sequence[str]) -> Iterator[str]:
 @click.option(
     "--junit", "junit_file", metavar="FILE", type=FILE_NAME_TYPE, help="Write the result as JUnit XML, for CI."
 )
-@report_option
+@add_html_report_option
 def compare(files: tuple[str, ...], old: tuple[str, ...], new: tuple[str, ...], markdown: bool, **rest: Any) -> None:
     """Compare new runs with old ones to detect regressions and improvements.
 

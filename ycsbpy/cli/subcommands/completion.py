@@ -15,7 +15,7 @@ __all__ = ["completion"]
 
 
 @click.command()
-@click.argument("shell", required=False, metavar="[bash|zsh|fish]", shell_complete=completers.complete_shells)
+@click.argument("shell", required=False, metavar="[bash|zsh|fish]", shell_complete=completers.suggest_shell_names)
 @click.pass_context
 def completion(ctx: click.Context, shell: str | None) -> None:
     """Print the shell script that completes commands, flags, properties and their values.

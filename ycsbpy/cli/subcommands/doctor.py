@@ -14,7 +14,7 @@ from ycsbpy.cli.flags.tls import tls_options
 from ycsbpy.cli.subcommands import doctor_checks
 from ycsbpy.cli.subcommands.doctor_checks import CheckStatus, DoctorCheck
 from ycsbpy.cli.terminal import echo
-from ycsbpy.cli.user_properties import find_user_properties
+from ycsbpy.cli.user_properties import find_user_config_file
 from ycsbpy.config.user_folders import state_folder
 from ycsbpy.errors import DriverError, of_exit_code
 from ycsbpy.version import __version__
@@ -58,14 +58,14 @@ def doctor(ctx: click.Context, pd: str | None, as_json: bool, tls: TlsFiles | No
 
 
 def _run_all_checks(ctx: click.Context, endpoints: tuple[str, ...], tls: TlsFiles | None) -> list[DoctorCheck]:
-    user_file_check, config = doctor_checks.check_user_properties(find_user_properties())
+    user_file_check, config = doctor_checks.check_user_properties(find_user_config_file())
     names = _list_cli_env_var_names(ctx)
     return [
         *doctor_checks.check_installation(),
         user_file_check,
         *([] if names is None else doctor_checks.check_env_vars(names)),
         *doctor_checks.check_drivers(config),
-        doctor_checks.check_open_files(),
+        doctor_checks.check_open_file_limit(),
         doctor_checks.check_cores(),
         doctor_checks.check_clock(),
         *doctor_checks.check_writable_folders(state_folder()),

@@ -43,7 +43,7 @@ __all__ = [
     "check_drivers",
     "check_env_vars",
     "check_installation",
-    "check_open_files",
+    "check_open_file_limit",
     "check_pd",
     "check_tikv_programs",
     "check_user_properties",
@@ -224,7 +224,7 @@ def _check_driver(name: str, config: Config) -> DoctorCheck:
     return DoctorCheck(f"driver {name}", CheckStatus.OK, f"works, by {driver.package} {version}")
 
 
-def check_open_files() -> DoctorCheck:
+def check_open_file_limit() -> DoctorCheck:
     """Check the limit of open files, which also limits connections. Commands raise the soft limit to the hard one."""
     try:
         import resource

@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.baseline import Baseline
     from ycsbpy.workload.base import Workload
 
-__all__ = ["dry_run", "explain_command", "print_explanation"]
+__all__ = ["dry_run", "explain_command", "print_benchmark_plan"]
 
 MIB = 1 << 20
 _MAX_SPLIT_KEYS_SHOWN = 3
@@ -59,7 +59,9 @@ def explain_command(arguments: BenchArguments) -> None:
     ycsbpy explain -P workloada
     ycsbpy explain -P workloade -p recordcount=10000000 -p fieldlength=50
     """
-    print_explanation({command: _job_or_error(command, arguments) for command in ("load", "run")}, arguments)
+    print_benchmark_plan(
+        {command: _try_build_benchmark_job(command, arguments) for command in ("load", "run")}, arguments
+    )
 
 
 remove_options(explain_command, *MEASUREMENT_FLAGS, "arrivals")
@@ -76,7 +78,7 @@ def dry_run(
     resume: bool = False,
 ) -> None:
     """Implement ``--dry-run``: validate a load or run without connecting, then print its plan and driver."""
-    job = _job_or_error(command, arguments)
+    job = _try_build_benchmark_job(command, arguments)
     if isinstance(job, UsageError):
         raise job
     if resume:
@@ -86,12 +88,12 @@ def dry_run(
         check_no_overwrites(baseline.report_files, list_report_files(arguments.json_file))
     is_local = not make_launcher(job, workers).uses_remote_workers
     database = check_job(job, lambda line: echo.notify(f"warning: {line}"), is_local=is_local, is_dry_run=True)
-    print_explanation({command: job}, arguments)
+    print_benchmark_plan({command: job}, arguments)
     driver = ", ".join(filter(None, (database.choice.name, database.describe_address())))
     echo.print_result(f"driver   {driver}\nNothing was sent: this is a dry run.")
 
 
-def print_explanation(jobs: dict[Command, Job | UsageError], arguments: BenchArguments) -> None:
+def print_benchmark_plan(jobs: dict[Command, Job | UsageError], arguments: BenchArguments) -> None:
     """Print what the load and the run would do, and write the estimates as JSON if requested.
 
     ``jobs`` maps each command to its job, or to the error in its arguments. If all are errors, the first is raised.
@@ -107,16 +109,16 @@ def print_explanation(jobs: dict[Command, Job | UsageError], arguments: BenchArg
     if not isinstance(plan, WorkloadEstimates):
         if arguments.json_file:
             raise NotSupportedError("--json: this workload is explained only as text")
-        echo.print_result("\n".join(_format_job(name, job) for name, job in jobs.items()))
+        echo.print_result("\n".join(_describe_job_or_error(name, job) for name, job in jobs.items()))
         for line in workload.dry_run([job.command for job in usable]):
             echo.print_result(line)
         return
     operations = _format_operation_mix(plan) if "run" in jobs else []
-    splits = [key.decode(errors="backslashreplace") for key in _pre_split_keys(jobs, workload)]
+    splits = [key.decode(errors="backslashreplace") for key in _compute_region_split_keys(jobs, workload)]
     lines = [
         *_format_record_sizes(plan, has_regions=_targets_tikv(usable[0])),
         *_format_split_keys(splits),
-        *(_format_job(name, job) for name, job in jobs.items()),
+        *(_describe_job_or_error(name, job) for name, job in jobs.items()),
         *operations,
     ]
     run = jobs.get("run")
@@ -128,7 +130,7 @@ def print_explanation(jobs: dict[Command, Job | UsageError], arguments: BenchArg
         write_whole(arguments.json_file, [text, "\n"], private=False)
 
 
-def _job_or_error(command: Command, arguments: BenchArguments) -> Job | UsageError:
+def _try_build_benchmark_job(command: Command, arguments: BenchArguments) -> Job | UsageError:
     """Build the load or run job. If the arguments are invalid, return the error instead of raising it."""
     try:
         if "seed" not in arguments.flags:
@@ -165,7 +167,7 @@ def _format_record_sizes(plan: WorkloadEstimates, *, has_regions: bool) -> list[
     return lines
 
 
-def _pre_split_keys(jobs: dict[Command, Job | UsageError], workload: Workload) -> list[bytes]:
+def _compute_region_split_keys(jobs: dict[Command, Job | UsageError], workload: Workload) -> list[bytes]:
     """Return the keys at which the load would pre-split the table.
 
     The cluster is not contacted, so ``--pre-split auto`` assumes a typical number of stores.
@@ -190,7 +192,7 @@ def _format_split_keys(boundaries: list[str]) -> list[str]:
     return [f"splits   {len(boundaries) + 1:,} Regions, split at {shown}{more}"]
 
 
-def _format_job(name: str, job: Job | UsageError) -> str:
+def _describe_job_or_error(name: str, job: Job | UsageError) -> str:
     if isinstance(job, UsageError):
         return f"{name:<8} not possible: {job}"
     settings = job.settings

@@ -10,7 +10,7 @@ import click
 from ycsbpy.cli.flags.options import (
     FILE_NAME_TYPE,
     BenchArguments,
-    ack_log_option,
+    add_acked_writes_log_option,
     bench_options,
     pre_split_option,
     regression_threshold_option,
@@ -55,7 +55,7 @@ def regression_check_options(command: Callable[..., None]) -> Callable[..., None
 
 @click.command()
 @bench_options
-@ack_log_option
+@add_acked_writes_log_option
 @pre_split_option
 @click.option("--resume", is_flag=True, help="Continue an interrupted load with the properties that it has stored.")
 @workers_option
@@ -81,7 +81,7 @@ def load(arguments: BenchArguments, dry_run: bool, workers: str | None, resume: 
 @bench_options
 @warmup_option
 @click.option("--check", flag_value="true", default=None, help="Run the checks of a scenario afterwards.")
-@ack_log_option
+@add_acked_writes_log_option
 @workers_option
 @regression_check_options
 @dry_run_option

@@ -11,7 +11,7 @@ import click
 
 from ycsbpy.cli.flags.options import BenchArguments, database_options
 from ycsbpy.cli.shell.database import ShellDatabase
-from ycsbpy.cli.shell.prompt import read_prompt_lines
+from ycsbpy.cli.shell.prompt import read_interactive_input
 from ycsbpy.cli.shell.shell import Shell
 from ycsbpy.config.input_files import MIB, numbered_lines
 from ycsbpy.config.masking import make_record_text_printable
@@ -58,9 +58,9 @@ def shell(arguments: BenchArguments, commands: tuple[str, ...], as_json: bool) -
             _print_to_stderr(
                 f"{arguments.database} by {database.driver_name}; type help for all commands, Ctrl-D to leave"
             )
-            _run_interactive(session, read_prompt_lines(session))
+            _run_interactive(session, read_interactive_input(session))
             return
-        code = _run_non_interactive(session, _input_lines(commands))
+        code = _run_non_interactive(session, _read_lines_with_locations(commands))
     if code:
         click.get_current_context().exit(code)
 
@@ -75,7 +75,7 @@ def _run_interactive(session: Shell, lines: Iterable[str]) -> None:
             _print_to_stderr(f"ycsbpy: {error}")
 
 
-def _input_lines(commands: tuple[str, ...]) -> Iterator[tuple[str, str]]:
+def _read_lines_with_locations(commands: tuple[str, ...]) -> Iterator[tuple[str, str]]:
     """Yield ``(location, line)`` for each ``-c`` command, or else for each line of standard input."""
     if commands:
         yield from (("-c", line) for line in commands)

@@ -83,7 +83,7 @@ def verify_replication_command(pd: str | None, timeout: float | None, as_json: b
     PD reports where the replicas are. Because PD reports dead stores as Up for a while, a key of each Region is also
     read through its leader, within 20 s for each 20,000 Regions. The exit code is 4 if the check fails.
     """
-    result = _run_cluster_check(pd, tls, partial(verify_replication, timeout_s=timeout or 0.0))
+    result = _verify_replication_or_balance(pd, tls, partial(verify_replication, timeout_s=timeout or 0.0))
     _report_check_result("replication", result, as_json=as_json)
 
 
@@ -126,7 +126,7 @@ def verify_region_balance_command(
     check = partial(
         verify_balance, new_stores=new_stores, tolerance=tolerance, timeout_s=timeout_s, stable_s=stable, rest_s=rest_s
     )
-    result = _run_cluster_check(pd, tls, check)
+    result = _verify_replication_or_balance(pd, tls, check)
     _report_check_result("balance", result, as_json=as_json)
 
 
@@ -255,7 +255,7 @@ def verify_linearizability_command(file: Path) -> None:
     echo.print_result(f"history: {check_history(file, echo.print_result)}")
 
 
-def _run_cluster_check(
+def _verify_replication_or_balance(
     pd: str | None, tls: TlsFiles | None, verify: Callable[..., VerificationResult]
 ) -> VerificationResult:
     http = connect_to_pd(pd, tls)

@@ -13,7 +13,7 @@ import click
 
 from ycsbpy.cli.flags.duration_type import DurationRange
 from ycsbpy.cli.flags.fraction_type import FRACTION_TYPE
-from ycsbpy.cli.flags.options import FILE_NAME_TYPE, playground_options, report_option
+from ycsbpy.cli.flags.options import FILE_NAME_TYPE, add_html_report_option, playground_options
 from ycsbpy.cli.terminal.cluster_view import live_cluster_view
 from ycsbpy.cli.terminal.echo import notify, wrap_for_terminal
 from ycsbpy.cli.terminal.progress import ProgressLine, progress_observer
@@ -69,7 +69,7 @@ POSITIVE_INT = click.IntRange(1)
 @click.option("--timeout", type=DurationRange(1), default=600.0, show_default=True,
               help="Timeout for balancing.")  # fmt: skip
 @click.option("--keep", is_flag=True, help="Keep the cluster running at the end.")
-@report_option
+@add_html_report_option
 @click.option(
     "--json",
     "json_file",
@@ -90,17 +90,19 @@ def walk(json_file: str | None, html_file: str | None, timeout: float, **flags: 
     spec = Spec(**{field.name: flags.pop(field.name) for field in fields(Spec) if field.name in flags})
     plan = Plan(spec=spec, timeout_s=timeout, **flags)
     check_outputs_safe_to_write(playground_files(spec), list_report_files(json_file, html_file))
-    waiting = _ClusterCheckDisplay()
+    waiting = _RegionProgressDisplay()
 
     last: list[Step] = []
 
     def begins(step: Step) -> None:
-        _print_step_line(f"..   {step.name:<18} {'':9}  ", step.expects)
+        _print_with_hanging_indent(f"..   {step.name:<18} {'':9}  ", step.expects)
 
     def done(step: Step) -> None:
         last[:] = [step]
         waiting.clear()
-        _print_step_line(f"{'ok  ' if step.good else 'FAIL'} {step.name:<18} {step.seconds:7.1f} s  ", step.saw)
+        _print_with_hanging_indent(
+            f"{'ok  ' if step.good else 'FAIL'} {step.name:<18} {step.seconds:7.1f} s  ", step.saw
+        )
 
     try:
         with waiting, sigterm_as_interrupt():
@@ -124,7 +126,7 @@ def walk(json_file: str | None, html_file: str | None, timeout: float, **flags: 
     click.echo(f"walk: all {len(proof.steps)} steps passed")
 
 
-class _ClusterCheckDisplay:
+class _RegionProgressDisplay:
     """Shows the progress of a cluster check: a live view on a terminal, otherwise periodic log lines."""
 
     def __init__(self) -> None:
@@ -167,7 +169,7 @@ def _print_to_stderr(line: str) -> None:
     click.echo(wrap_for_terminal(line, sys.stderr), err=True)
 
 
-def _print_step_line(columns: str, text: str) -> None:
+def _print_with_hanging_indent(columns: str, text: str) -> None:
     """Print one progress line: the fixed-width prefix ``columns`` (status, step name, duration), then ``text``.
 
     On a terminal, long text wraps with a hanging indent.

@@ -26,7 +26,7 @@ def listen_for_quit_key() -> Iterator[Callable[[float], bool]]:
     Inside the block, the terminal does not echo keys. If standard input is not a terminal, the function only sleeps.
     """
     if not sys.stdin.isatty():
-        yield _sleep_and_report_no_keypress
+        yield _sleep_ignoring_keyboard
         return
     terminal_fd = sys.stdin.fileno()
     before = termios.tcgetattr(terminal_fd)
@@ -37,7 +37,7 @@ def listen_for_quit_key() -> Iterator[Callable[[float], bool]]:
         termios.tcsetattr(terminal_fd, termios.TCSADRAIN, before)
 
 
-def _sleep_and_report_no_keypress(seconds: float) -> bool:
+def _sleep_ignoring_keyboard(seconds: float) -> bool:
     time.sleep(seconds)
     return False
 

@@ -91,7 +91,7 @@ class ResultPrinter(ABC):
     def print_result(self, document: Document) -> None:
         """Print the final result."""
 
-    def print_failed_script_result(self, document: Document) -> None:  # noqa: B027  people need nothing
+    def print_result_after_workload_bug(self, document: Document) -> None:  # noqa: B027  people need nothing
         """Called instead of ``print_result`` if a bug in the scenario script failed the job. The default prints
         nothing."""
 
@@ -136,14 +136,14 @@ class ResultPrinter(ABC):
 
         This keeps the two messages from repeating or contradicting each other.
         """
-        if self._few_clients_warning is None or not self._is_on_screen(self._few_clients_warning):
+        if self._few_clients_warning is None or not self._was_recently_printed(self._few_clients_warning):
             return problem
         for phase in document.phases:
             if problem.kind == ProblemKind.TARGET_MISSED and problem in phase.problems:
                 return mention_too_few_clients_warning(problem, phase)
         return problem
 
-    def _is_on_screen(self, warning: object) -> bool:
+    def _was_recently_printed(self, warning: object) -> bool:
         """Return whether the warning was already printed during the run."""
         return sanitize_for_output(str(warning)) in self._printed_messages
 
@@ -177,7 +177,7 @@ class HumanReadablePrinter(ResultPrinter):
             text: self._lines_since_message.get(text, 0) + 1 for text in self._printed_messages
         }
 
-    def _is_on_screen(self, warning: object) -> bool:
+    def _was_recently_printed(self, warning: object) -> bool:
         """Return whether the warning was printed during the run and has not scrolled off the screen."""
         text = sanitize_for_output(str(warning))
         return text in self._printed_messages and self._lines_since_message.get(text, 0) < _ASSUMED_SCREEN_LINES
@@ -188,10 +188,12 @@ class HumanReadablePrinter(ResultPrinter):
         if self._verbose:
             properties = format_properties(self._job.display_properties(include_defaults=True))
             click.echo("\n".join(properties))
-        problems = [one for one in document.headlines if one.exit_code or not self._is_on_screen(one)]
+        problems = [one for one in document.headlines if one.exit_code or not self._was_recently_printed(one)]
         known = set(map(sanitize_for_output, self._job.warnings))
         warnings = [
-            text for text in deduplicated_warnings(document) if text not in known and not self._is_on_screen(text)
+            text
+            for text in deduplicated_warnings(document)
+            if text not in known and not self._was_recently_printed(text)
         ]
         problems = [self._reword_missed_rate_warning(one, document) for one in problems]
         if document.capacity is not None:
@@ -237,7 +239,7 @@ class MachineReadablePrinter(ResultPrinter):
             self._print_header_once()
         super().progress(progress)
 
-    def print_failed_script_result(self, document: Document) -> None:
+    def print_result_after_workload_bug(self, document: Document) -> None:
         """Print the metrics of a job that failed because of a bug in the user's workload script.
 
         If the bug aborted the run or no operation succeeded, the metrics mean little. They are then printed only if the

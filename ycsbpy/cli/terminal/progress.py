@@ -29,22 +29,22 @@ if TYPE_CHECKING:
 
 __all__ = ["MessageThrottle", "ProgressLine", "progress_observer"]
 
-MESSAGE_INTERVAL_S = 10.0
+PROGRESS_LOG_INTERVAL_S = 10.0
 
 
 class MessageThrottle:
-    """Limits messages to one every ``MESSAGE_INTERVAL_S`` seconds."""
+    """Limits messages to one every ``PROGRESS_LOG_INTERVAL_S`` seconds."""
 
     def __init__(self, now: Callable[[], float] = time.monotonic) -> None:
         self._now = now
-        self._next_due = now() + MESSAGE_INTERVAL_S
+        self._next_due = now() + PROGRESS_LOG_INTERVAL_S
 
     def is_due(self) -> bool:
         """Return whether the next message is due, and if so restart the interval."""
         now = self._now()
         if now < self._next_due:
             return False
-        self._next_due = now + MESSAGE_INTERVAL_S
+        self._next_due = now + PROGRESS_LOG_INTERVAL_S
         return True
 
 

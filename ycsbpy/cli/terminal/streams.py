@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
     WriteErrorHandler = Callable[[OSError], object]
 
-__all__ = ["FailSafeOutputBuffer", "tolerate_output_errors", "wrap_standard_streams"]
+__all__ = ["FailSafeOutputBuffer", "install_stdio_error_handling", "tolerate_output_errors"]
 
 MAX_QUEUED_WRITES = 10_000
 """The maximum number of writes queued for a slow reader. Beyond this, the oldest are dropped."""
@@ -120,12 +120,12 @@ def _detect_broken_pipe(output: FailSafeOutputBuffer) -> OSError | None:
     return BrokenPipeError(errno.EPIPE, os.strerror(errno.EPIPE)) if is_lost else None
 
 
-def wrap_standard_streams() -> None:
+def install_stdio_error_handling() -> None:
     """Wrap standard output and standard error to handle write errors. Failed writes to standard error are ignored."""
     _reopen_closed_streams()
     if sys.stdin is None:  # it was closed when Python started
         sys.stdin = Path(os.devnull).open(encoding="utf-8")  # noqa: SIM115  it stays open
-    sys.stdout, sys.stderr = _wrap_stream(sys.stdout), _wrap_stream(sys.stderr)
+    sys.stdout, sys.stderr = _with_write_error_handling(sys.stdout), _with_write_error_handling(sys.stderr)
     if isinstance(sys.stderr.buffer, FailSafeOutputBuffer):
         sys.stderr.buffer.on_write_error = _ignore_error
     sys.excepthook = _show_traceback
@@ -149,7 +149,7 @@ def _reopen_closed_streams() -> None:
             os.open(os.devnull, os.O_RDWR)  # uses the lowest free number
 
 
-def _wrap_stream(stream: TextIO | None) -> TextIO:
+def _with_write_error_handling(stream: TextIO | None) -> TextIO:
     if stream is None:  # it was closed when Python started
         return Path(os.devnull).open("w", encoding="utf-8")
     if not isinstance(stream, TextIOWrapper):
