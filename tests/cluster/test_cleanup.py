@@ -1,4 +1,4 @@
-"""``clean`` removes what a playground created, and nothing else."""
+"""``stop_and_remove_cluster`` removes what a playground created, and nothing else."""
 
 from __future__ import annotations
 
@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 import pytest
 
 from ycsbpy.cluster import statedir
-from ycsbpy.cluster.cleanup import clean
-from ycsbpy.cluster.host import DATA_LOCK, Host, ParentProcess, _lock_data_dir
+from ycsbpy.cluster.cleanup import stop_and_remove_cluster
+from ycsbpy.cluster.host import DATA_LOCK, Host, PipesToParentProcess, _lock_data_dir
 from ycsbpy.cluster.marker_file import TOPOLOGY_FILE_NAME, read_data_dir_topology
 from ycsbpy.cluster.topology import Instance, Phase, Role, Spec, Topology
 from ycsbpy.errors import ClusterError
@@ -55,7 +55,7 @@ def files(folder: Path) -> set[str]:
 
 
 def test_its_own_folders_go_and_others_stay(data: Path) -> None:
-    clean(stopped(data), print)
+    stop_and_remove_cluster(stopped(data), print)
     assert files(data.parent) == {"data/tikv-9/file", "lib-2/file"}
     assert not (data / TOPOLOGY_FILE_NAME).exists()
     assert statedir.list_playgrounds() == []
@@ -69,7 +69,7 @@ def test_a_name_that_no_process_has_is_refused(name: str, data: Path) -> None:
     with pytest.raises(ClusterError, match=r"playground\.json cannot be used: .* is not the name of a tikv process"):
         read_data_dir_topology(data)
     said: list[str] = []
-    clean(home, said.append)
+    stop_and_remove_cluster(home, said.append)
     assert files(data.parent) == {f"data/{one}/file" for one in ("pd-0", "tikv-0", "tikv-9")} | {"lib-2/file"}
     assert any("were kept" in line for line in said)
 
@@ -79,7 +79,7 @@ def test_a_name_that_no_process_has_is_refused(name: str, data: Path) -> None:
 )
 def test_data_of_another_playground_are_kept(state: Topology, data: Path) -> None:
     said: list[str] = []
-    clean(stopped(data, state), said.append)
+    stop_and_remove_cluster(stopped(data, state), said.append)
     assert len(files(data)) == 3
     assert f"Data in {data} were kept: playground t1 did not create them" in said
 
@@ -88,7 +88,7 @@ def test_data_that_another_playground_uses_are_kept(data: Path, monkeypatch: pyt
     monkeypatch.setattr("ycsbpy.cluster.statedir.LOCK_TRIES", 1)
     said: list[str] = []
     with _lock_data_dir(data):
-        clean(stopped(data), said.append)
+        stop_and_remove_cluster(stopped(data), said.append)
     assert len(files(data)) == 3
     assert (data / TOPOLOGY_FILE_NAME).exists()
     assert f"Data in {data} were kept: another playground uses them" in said
@@ -100,7 +100,7 @@ def test_links_are_not_followed(data: Path) -> None:
     (data / "tikv-0").rmdir()
     (data / "tikv-0").symlink_to(elsewhere)
     (data / "pd-0" / "link").symlink_to(elsewhere)
-    clean(stopped(data), print)
+    stop_and_remove_cluster(stopped(data), print)
     assert files(data.parent) == {"data/tikv-9/file", "lib-2/file"}
 
 
@@ -118,7 +118,7 @@ def test_a_start_that_fails_keeps_data_whose_state_is_lost(data: Path) -> None:
     (home.data_dir / TOPOLOGY_FILE_NAME).write_text(json.dumps(STOPPED.to_json()))
     (home.path / "state.json").write_text("{")
     with ProcessSupervisor() as supervisor:
-        Host(Spec(tag="t1"), home, print, ParentProcess())._prepare_data_dir(supervisor)
+        Host(Spec(tag="t1"), home, print, PipesToParentProcess())._prepare_data_dir(supervisor)
     assert (home.data_dir / TOPOLOGY_FILE_NAME).exists()
 
 
@@ -126,7 +126,7 @@ def test_files_of_an_interrupted_first_start_are_named_and_kept(data: Path) -> N
     home = statedir.create_playground_dir(Spec(tag="t1"))
     (home.data_dir / "pd-0").mkdir(parents=True)
     with ProcessSupervisor() as supervisor, pytest.raises(ClusterError, match="remove them with: ycsbpy clean t1"):
-        Host(Spec(tag="t1"), home, print, ParentProcess())._prepare_data_dir(supervisor)
+        Host(Spec(tag="t1"), home, print, PipesToParentProcess())._prepare_data_dir(supervisor)
     assert (home.data_dir / "pd-0").exists()
 
 
@@ -141,7 +141,7 @@ def test_data_are_locked_until_the_processes_have_ended(data: Path, monkeypatch:
 
     monkeypatch.setattr(Host, "_start_cluster", start)
     monkeypatch.setattr(Host, "_stop_cluster", end)
-    host = Host(Spec(tag="t1"), statedir.create_playground_dir(Spec(tag="t1")), print, ParentProcess())
+    host = Host(Spec(tag="t1"), statedir.create_playground_dir(Spec(tag="t1")), print, PipesToParentProcess())
     with ProcessSupervisor() as supervisor, pytest.raises(ClusterError, match="no start"):
         asyncio.run(host._run_cluster(supervisor, None, data))
     assert locked == [True]

@@ -7,7 +7,7 @@ import socket
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.cluster import control
-from ycsbpy.cluster.host import ParentProcess
+from ycsbpy.cluster.host import PipesToParentProcess
 from ycsbpy.cluster.statedir import PlaygroundDir
 
 if TYPE_CHECKING:
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 def test_nothing_is_written_after_ready_because_nobody_reads_it() -> None:
     read, write = os.pipe()
-    owner = ParentProcess(startup_message_fd=write)
+    owner = PipesToParentProcess(startup_message_fd=write)
     lines: list[dict[str, Any]] = [{"message": "Start"}, {"ready": {}}, {"message": "tikv-0 quit"}]
     for line in lines:
         owner.send(line)

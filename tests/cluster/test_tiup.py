@@ -19,8 +19,8 @@ from ycsbpy.cluster.backends.tiup import (
     TiupBackend,
     _guess_store_addresses,
     _read_command_line_flags,
-    build_command_json,
-    new_output_lines,
+    build_tiup_request_body,
+    extract_unread_output_lines,
     parse_endpoints,
     parse_process_table,
 )
@@ -43,11 +43,11 @@ def test_endpoints() -> None:
 
 def test_what_tiup_says_is_passed_on_line_by_line() -> None:
     said = "\x1b]0;TiUP Playground: t\x07Start pd instance: v9\r\ndownload 1 %\rdownload 100 %\n\nGrafana: x\nStart ti"
-    lines, read_to = new_output_lines(said, 0)
+    lines, read_to = extract_unread_output_lines(said, 0)
     assert lines == ["Start pd instance: v9", "download 100 %"]
-    assert new_output_lines(said, read_to) == ([], read_to)
+    assert extract_unread_output_lines(said, read_to) == ([], read_to)
     whole = said + "kv instance: v9\nPD Endpoints:   127.0.0.1:1\nreceive command: display\n"
-    assert new_output_lines(whole, read_to) == (["Start tikv instance: v9"], len(whole))
+    assert extract_unread_output_lines(whole, read_to) == (["Start tikv instance: v9"], len(whole))
 
 
 def test_display() -> None:
@@ -57,7 +57,7 @@ def test_display() -> None:
 
 
 def test_commands() -> None:
-    assert build_command_json("scale-out", ComponentID="tikv", Num=1) == {
+    assert build_tiup_request_body("scale-out", ComponentID="tikv", Num=1) == {
         "CommandType": "scale-out", "PID": 0, "ComponentID": "tikv", "Num": 1,
     }  # fmt: skip
 

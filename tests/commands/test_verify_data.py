@@ -26,7 +26,7 @@ def test_it_does_not_verify_a_cluster_that_it_would_have_to_start(monkeypatch: p
     def started() -> None:
         raise AssertionError("a cluster was started")
 
-    monkeypatch.setattr(locating, "locate", nothing)
+    monkeypatch.setattr(locating, "find_tikv_cluster", nothing)
     monkeypatch.setattr(ycsbpy.minicluster, "MiniCluster", started)
     result = CliRunner().invoke(app, ["verify", "data", "-P", "workloada"])
     assert result.exit_code == 4, result.output

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from ycsbpy.cluster.locate import ClusterSource, locate
+from ycsbpy.cluster.locate import ClusterSource, find_tikv_cluster
 from ycsbpy.cluster.ports import with_port_offset
 from ycsbpy.config.user_folders import config_folder, state_folder
 from ycsbpy.errors import UsageError
@@ -21,7 +21,7 @@ from ycsbpy.errors import UsageError
 
 def test_no_cluster_of_the_user_is_used() -> None:
     assert with_port_offset(2379) != 2379
-    located = asyncio.run(locate([]))
+    located = asyncio.run(find_tikv_cluster([]))
     assert located.kind is ClusterSource.EMBEDDED
     with pytest.raises(ConnectionRefusedError):
         socket.create_connection(("127.0.0.1", with_port_offset(2379)), 5)

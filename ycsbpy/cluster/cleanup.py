@@ -26,13 +26,13 @@ if TYPE_CHECKING:
 
     from ycsbpy.cluster.topology import Instance, Topology
 
-__all__ = ["clean", "surviving_processes"]
+__all__ = ["stop_and_remove_cluster", "surviving_processes"]
 
 STOP_TIMEOUT_S = 60.0
 KILL_TIMEOUT_S = 30.0
 
 
-def clean(
+def stop_and_remove_cluster(
     home: statedir.PlaygroundDir, notify: Callable[[str], None], *, stop_timeout_s: float = STOP_TIMEOUT_S
 ) -> None:
     """Stop a playground if it is running, kill its remaining processes, and remove its folders.

@@ -66,7 +66,7 @@ STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT)
 
 
 @dataclass
-class ParentProcess:
+class PipesToParentProcess:
     """The pipes between a local cluster's background supervisor and the process that started it.
 
     ``liveness_pipe_fd`` closes when the parent exits. ``startup_message_fd`` carries startup messages to the parent.
@@ -75,7 +75,7 @@ class ParentProcess:
 
     liveness_pipe_fd: int | None = None
     startup_message_fd: int | None = None
-    failure_logs: Path | None = None
+    failure_log_dir: Path | None = None
     """The folder in which the servers' logs are saved if the local cluster fails."""
 
     def send(self, line: Mapping[str, Any]) -> None:
@@ -97,7 +97,7 @@ def run(
     spec: Spec,
     notify: Callable[[str], None],
     home: statedir.PlaygroundDir | None = None,
-    owner: ParentProcess | None = None,
+    owner: PipesToParentProcess | None = None,
 ) -> None:
     """Run a local TiKV cluster until it is stopped.
 
@@ -108,7 +108,7 @@ def run(
     home = home or statedir.create_playground_dir(spec)
     try:
         with home.lock():
-            asyncio.run(Host(spec, home, notify, owner or ParentProcess()).run())
+            asyncio.run(Host(spec, home, notify, owner or PipesToParentProcess()).run())
     finally:
         if not spec.tag:
             home.remove_if_dead()
@@ -118,7 +118,7 @@ class Host:
     """Supervises a local TiKV cluster: starts its servers, serves control commands, and stops the servers."""
 
     def __init__(
-        self, spec: Spec, home: statedir.PlaygroundDir, notify: Callable[[str], None], owner: ParentProcess
+        self, spec: Spec, home: statedir.PlaygroundDir, notify: Callable[[str], None], owner: PipesToParentProcess
     ) -> None:
         self._spec = spec
         self._home = home
@@ -207,8 +207,8 @@ class Host:
                 except YcsbpyError:
                     if self._stopping.is_set() and self._topology.phase is not Phase.RUNNING:
                         raise Interrupted("stopped before the playground was ready") from None
-                    if self._owner.failure_logs is not None:
-                        save_logs(data_dir, self._topology.instances, self._owner.failure_logs)
+                    if self._owner.failure_log_dir is not None:
+                        save_logs(data_dir, self._topology.instances, self._owner.failure_log_dir)
                     raise
 
     async def _start_cluster(
@@ -485,7 +485,7 @@ def _lock_data_dir(data_dir: Path) -> Iterator[None]:
 
 @contextlib.contextmanager
 def _watch_stop_requests(
-    on_signal: Callable[[int], None], on_parent_exit: Callable[[], None], parent_process: ParentProcess
+    on_signal: Callable[[int], None], on_parent_exit: Callable[[], None], parent_process: PipesToParentProcess
 ) -> Iterator[None]:
     loop = asyncio.get_running_loop()
     parent = os.getppid()
@@ -532,7 +532,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     parser.add_argument("--ready-fd", type=int, required=True)
     parser.add_argument("--failure-logs", type=Path)
     arguments = parser.parse_args(argv)
-    parent_process = ParentProcess(arguments.owner_fd, arguments.ready_fd, arguments.failure_logs)
+    parent_process = PipesToParentProcess(arguments.owner_fd, arguments.ready_fd, arguments.failure_logs)
 
     def notify(line: str) -> None:
         print(line, flush=True)

@@ -32,7 +32,7 @@ __all__ = [
     "ClusterSource",
     "LocatedCluster",
     "PdInfo",
-    "locate",
+    "find_tikv_cluster",
     "probe_pd",
     "running_playground",
 ]
@@ -53,7 +53,7 @@ class ClusterSource(enum.Enum):
 
     USER_SPECIFIED = "given"
     PLAYGROUND = "playground"
-    DEFAULT_PD_ADDRESS = "found"
+    FOUND_AT_DEFAULT_ADDRESS = "found"
     EMBEDDED = "embedded"
 
 
@@ -105,7 +105,7 @@ def running_playground() -> LocatedCluster | None:
         info = probe_pd(topology.endpoints, RESPONSE_TIMEOUT_S)
     except ClusterError as error:
         raise ClusterError(f"the playground {tag} ({topology.backend}) is running, but {error}") from None
-    located = _make_located_cluster(
+    located = _cluster_from_pd_info(
         ClusterSource.PLAYGROUND, topology.endpoints, info, f"using the playground {tag} (PD {info.leader})"
     )
     return dataclasses.replace(
@@ -113,7 +113,7 @@ def running_playground() -> LocatedCluster | None:
     )
 
 
-async def locate(
+async def find_tikv_cluster(
     pd: Sequence[str],
     *,
     tls: TlsFiles | None = None,
@@ -134,7 +134,7 @@ async def locate(
     """
     if pd:
         info = await asyncio.to_thread(probe_pd, pd, RESPONSE_TIMEOUT_S, tls)
-        return _make_located_cluster(ClusterSource.USER_SPECIFIED, pd, info, f"PD at {','.join(pd)}")
+        return _cluster_from_pd_info(ClusterSource.USER_SPECIFIED, pd, info, f"PD at {','.join(pd)}")
     if tls is not None:
         raise UsageError("TLS needs the address of a cluster: add --pd HOST:PORT")
     located = await asyncio.to_thread(playground)
@@ -150,13 +150,13 @@ async def locate(
         except ClusterError:
             reason = f"no --pd given and no PD responds at {default}"
         else:
-            return _make_located_cluster(
-                ClusterSource.DEFAULT_PD_ADDRESS, [default], info, f"using the PD at {default}"
+            return _cluster_from_pd_info(
+                ClusterSource.FOUND_AT_DEFAULT_ADDRESS, [default], info, f"using the PD at {default}"
             )
     return LocatedCluster(ClusterSource.EMBEDDED, (), reason)
 
 
-def _make_located_cluster(kind: ClusterSource, endpoints: Sequence[str], info: PdInfo, reason: str) -> LocatedCluster:
+def _cluster_from_pd_info(kind: ClusterSource, endpoints: Sequence[str], info: PdInfo, reason: str) -> LocatedCluster:
     facts = {"cluster_id": info.cluster_id, "version": info.version}
     return LocatedCluster(kind, tuple(endpoints), reason, facts)
 

@@ -67,7 +67,7 @@ class PortRegistry:
         starting at ``default``. Raises ``ClusterError`` if a requested or previous port is in use.
         """
         fixed = requested or previous
-        with self._locked_reservations() as reservations:
+        with self._edit_reserved_ports() as reservations:
             if fixed:
                 if fixed in reservations or not is_port_free(host, fixed):
                     why = "" if requested else ", the port of its last start"
@@ -80,7 +80,7 @@ class PortRegistry:
 
     def release(self) -> None:
         """Release all ports of this process."""
-        with contextlib.suppress(ClusterError), self._locked_reservations() as reservations:
+        with contextlib.suppress(ClusterError), self._edit_reserved_ports() as reservations:
             for port in [
                 port for port, owner in reservations.items() if owner == (self._pid, self._process_start_time)
             ]:
@@ -96,7 +96,7 @@ class PortRegistry:
         raise ClusterError(f"there is no free port on {host}")
 
     @contextlib.contextmanager
-    def _locked_reservations(self) -> Iterator[dict[int, tuple[int, str]]]:
+    def _edit_reserved_ports(self) -> Iterator[dict[int, tuple[int, str]]]:
         try:
             self._file.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
             handle = os.open(self._file, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)

@@ -57,7 +57,7 @@ __all__ = [
 ]
 
 STATE_FILE_FORMAT = VersionedFormat("playground folder")
-TAG_PATTERN = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
+CLUSTER_NAME_PATTERN = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 LOCK_TRIES, LOCK_PAUSE_S = 40, 0.05
 """The number of attempts to lock a playground's folder, and the pause between them.
 
@@ -80,7 +80,7 @@ def boot_id() -> str:
 
 def validate_tag(tag: str) -> str:
     """Return ``tag``, or raise ``UsageError`` if it is not a safe folder name."""
-    if not TAG_PATTERN.fullmatch(tag):
+    if not CLUSTER_NAME_PATTERN.fullmatch(tag):
         raise UsageError(f"a tag has 1 to 64 letters, digits, dots, dashes or underscores, not {tag[:80]!r}")
     return tag
 
@@ -230,7 +230,7 @@ def list_playgrounds() -> list[PlaygroundDir]:
         return [
             PlaygroundDir(path)
             for path in sorted(playgrounds_root().iterdir())
-            if path.is_dir() and TAG_PATTERN.fullmatch(path.name)
+            if path.is_dir() and CLUSTER_NAME_PATTERN.fullmatch(path.name)
         ]
     except OSError:
         return []

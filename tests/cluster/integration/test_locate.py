@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 import grpc
 import pytest
 
-from ycsbpy.cluster.locate import ClusterSource, LocatedCluster, PdInfo, locate, probe_pd
+from ycsbpy.cluster.locate import ClusterSource, LocatedCluster, PdInfo, find_tikv_cluster, probe_pd
 from ycsbpy.config.tls import TlsFiles
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.proto import pdpb_pb2 as pdpb
@@ -70,7 +70,7 @@ def grpc_server(answer: pdpb.GetMembersResponse | str | None) -> Iterator[str]:
 
 def test_what_the_user_says_wins(cluster: MiniCluster) -> None:
     never = LocatedCluster(ClusterSource.PLAYGROUND, ("x:1",), "not asked")
-    found = asyncio.run(locate([cluster.pd_address], playground=lambda: never))
+    found = asyncio.run(find_tikv_cluster([cluster.pd_address], playground=lambda: never))
     assert (found.kind, found.endpoints) == (ClusterSource.USER_SPECIFIED, (cluster.pd_address,))
     assert found.details_for_report["cluster_id"] == cluster.cluster_id
     assert found.details_for_report["version"].startswith("v8.5.0")
@@ -78,18 +78,18 @@ def test_what_the_user_says_wins(cluster: MiniCluster) -> None:
 
 def test_then_a_playground() -> None:
     playground = LocatedCluster(ClusterSource.PLAYGROUND, ("127.0.0.1:1",), "the playground t1")
-    assert asyncio.run(locate([], playground=lambda: playground)) is playground
+    assert asyncio.run(find_tikv_cluster([], playground=lambda: playground)) is playground
 
 
 def test_then_a_pd_where_go_ycsb_would_look(cluster: MiniCluster) -> None:
-    found = asyncio.run(locate([], default=cluster.pd_address))
-    assert (found.kind, found.endpoints) == (ClusterSource.DEFAULT_PD_ADDRESS, (cluster.pd_address,))
+    found = asyncio.run(find_tikv_cluster([], default=cluster.pd_address))
+    assert (found.kind, found.endpoints) == (ClusterSource.FOUND_AT_DEFAULT_ADDRESS, (cluster.pd_address,))
     assert cluster.pd_address in found.selection_reason
     assert found.details_for_report["cluster_id"] == cluster.cluster_id
 
 
 def test_else_none_is_there() -> None:
-    found = asyncio.run(locate([], default=CLOSED))
+    found = asyncio.run(find_tikv_cluster([], default=CLOSED))
     assert found == LocatedCluster(ClusterSource.EMBEDDED, (), f"no --pd given and nothing at {CLOSED}")
 
 
@@ -97,7 +97,7 @@ def test_a_server_that_is_not_pd_is_not_used(monkeypatch: pytest.MonkeyPatch) ->
     monkeypatch.setattr("ycsbpy.cluster.locate.RESPONSE_TIMEOUT_S", 0.3)
     with listener() as silent, grpc_server(None) as etcd:
         for address in (silent, etcd):
-            found = asyncio.run(locate([], default=address))
+            found = asyncio.run(find_tikv_cluster([], default=address))
             assert found == LocatedCluster(ClusterSource.EMBEDDED, (), f"no --pd given and no PD responds at {address}")
 
 
@@ -114,7 +114,7 @@ def test_a_pd_that_is_not_ready_is_not_replaced_by_an_embedded_cluster(
 ) -> None:
     """Otherwise a load would write its data to a cluster that is deleted at the end."""
     with grpc_server(answer) as address, pytest.raises(ClusterError, match=text):
-        asyncio.run(locate([], default=address))
+        asyncio.run(find_tikv_cluster([], default=address))
 
 
 def test_a_pd_is_asked_who_it_is(cluster: MiniCluster) -> None:
@@ -171,7 +171,7 @@ def test_tls(tmp_path: Path, cluster: MiniCluster) -> None:
 
 def test_tls_without_a_cluster_is_refused(tmp_path: Path) -> None:
     with pytest.raises(UsageError, match="TLS needs the address of a cluster"):
-        asyncio.run(locate([], tls=TlsFiles(tmp_path / "ca.pem")))
+        asyncio.run(find_tikv_cluster([], tls=TlsFiles(tmp_path / "ca.pem")))
 
 
 def test_grpc_does_not_write_to_the_terminal(capfd: pytest.CaptureFixture[str]) -> None:

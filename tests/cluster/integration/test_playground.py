@@ -21,7 +21,7 @@ from standins import free_port, make_binaries, make_tiup
 from ycsbpy.cli.app import app
 from ycsbpy.cluster import Playground, control, statedir
 from ycsbpy.cluster.backends.tiup import tiup_home
-from ycsbpy.cluster.cleanup import clean
+from ycsbpy.cluster.cleanup import stop_and_remove_cluster
 from ycsbpy.cluster.locate import ClusterSource, running_playground
 from ycsbpy.cluster.topology import Topology
 from ycsbpy.errors import ClusterError, UsageError
@@ -48,7 +48,7 @@ def state(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
     yield tmp_path
     alive = [home for home in statedir.list_playgrounds() if home.is_running()]
     for home in alive:  # of a test that failed
-        clean(home, print)
+        stop_and_remove_cluster(home, print)
     assert not alive
 
 

@@ -583,12 +583,12 @@ def connect_to_pd(pd: str | None, tls: TlsFiles | None = None) -> PdHttp:
     """
     import asyncio
 
-    from ycsbpy.cluster.locate import ClusterSource, locate
+    from ycsbpy.cluster.locate import ClusterSource, find_tikv_cluster
     from ycsbpy.observe.pd_http import PdHttp
 
     if tls is None:
         tls = _default_tls_files()
-    located = asyncio.run(locate(configured_pd_endpoints(pd), tls=tls))
+    located = asyncio.run(find_tikv_cluster(configured_pd_endpoints(pd), tls=tls))
     if located.kind is ClusterSource.EMBEDDED:
         raise ClusterError(f"{located.selection_reason}, and no playground is running: "
 "choose a cluster with --pd HOST:PORT, or "

@@ -330,13 +330,13 @@ async def check_pd(endpoints: tuple[str, ...], config: Config, tls: TlsFiles | N
 
     A missing cluster is a failure only if the user specified a PD. ``tls`` overrides the configured TLS settings.
     """
-    from ycsbpy.cluster.locate import ClusterSource, locate
+    from ycsbpy.cluster.locate import ClusterSource, find_tikv_cluster
     from ycsbpy.observe.clock_check import clock_skew_warnings
 
     tikv = TikvSettings.from_config(config)
     tls = tikv.tls_files if tls is None else tls
     try:
-        located = await locate(endpoints or tikv.pd, tls=tls)
+        located = await find_tikv_cluster(endpoints or tikv.pd, tls=tls)
     except (ClusterError, UsageError) as error:
         return [DoctorCheck("pd", CheckStatus.FAIL, str(error), must_pass=True, exit_code=error.exit_code)]
     if located.kind is ClusterSource.EMBEDDED:

@@ -191,7 +191,7 @@ def ps(as_json: bool) -> None:
 @click.option("--all", "everything", is_flag=True, help="All your playgrounds, including running ones.")
 def clean(tags: Sequence[str], everything: bool) -> None:
     """Stop playgrounds and remove all their files, including the data."""
-    from ycsbpy.cluster.cleanup import clean as clean_one
+    from ycsbpy.cluster.cleanup import stop_and_remove_cluster as clean_one
 
     if bool(tags) == everything:
         raise UsageError("give the tags of the playgrounds to clean, or --all")

@@ -22,7 +22,7 @@ __all__ = ["AUTO_BACKEND", "BACKEND_NAMES", "choose_backend", "create_backend"]
 
 AUTO_BACKEND = "auto"
 BACKEND_NAMES = ("tiup", "binaries", "minicluster")
-TIKV_SELECTION_FLAGS: dict[str, tuple[str, tuple[str, ...]]] = {
+TIKV_VERSION_AND_PATH_FLAGS: dict[str, tuple[str, tuple[str, ...]]] = {
     "--version": ("version", ("tiup",)),
     "--tiup": ("tiup", ("tiup",)),
     "--bin-dir": ("bin_dir", ("binaries",)),
@@ -37,7 +37,7 @@ Each maps to the name of the setting that holds its value, and to the cluster la
 
 BACKEND_IMPORT_PATHS = {
     "tiup": "ycsbpy.cluster.backends.tiup:TiupBackend",
-    "binaries": "ycsbpy.cluster.backends.binaries:BinariesBackend",
+    "binaries": "ycsbpy.cluster.backends.binaries:InstalledTikvBackend",
     "minicluster": "ycsbpy.cluster.backends.minicluster:MiniClusterBackend",
 }
 
@@ -48,7 +48,11 @@ def choose_backend(spec: Spec) -> tuple[str, str]:
     Raises ``UsageError`` if the user's ``--backend`` is unknown or cannot install a requested TiKV version. Raises
     ``ClusterError`` if no suitable launcher is available.
     """
-    if spec.version and spec.backend in BACKEND_NAMES and spec.backend not in TIKV_SELECTION_FLAGS["--version"][1]:
+    if (
+        spec.version
+        and spec.backend in BACKEND_NAMES
+        and spec.backend not in TIKV_VERSION_AND_PATH_FLAGS["--version"][1]
+    ):
         raise UsageError(f"the backend {spec.backend} cannot choose a version ({spec.version}): use --backend tiup")
     if spec.backend in BACKEND_NAMES:
         availability = _backend_class(spec.backend).availability(spec)
@@ -60,7 +64,9 @@ def choose_backend(spec: Spec) -> tuple[str, str]:
         raise UsageError(
             f'unknown backend "{spec.backend}" (choose from {AUTO_BACKEND}, {", ".join(BACKEND_NAMES)}){near}'
         )
-    given = {flag: supporting for flag, (field, supporting) in TIKV_SELECTION_FLAGS.items() if getattr(spec, field)}
+    given = {
+        flag: supporting for flag, (field, supporting) in TIKV_VERSION_AND_PATH_FLAGS.items() if getattr(spec, field)
+    }
     unavailable_reasons: list[str] = []
     named = not given.keys().isdisjoint({"--pd.binpath", "--kv.binpath"})
     order = sorted(BACKEND_NAMES, key="binaries".__ne__) if named else BACKEND_NAMES

@@ -43,7 +43,7 @@ class ClusterLaunchContext:
     - ``data_dir``: the existing folder for the servers' files.
     - ``notify``: shows a message to the user.
     - ``previous_topology``: the servers of the last start, whose ports are reused; ``None`` at the first start.
-    - ``owns_data``: whether this playground created the data, and so may delete a store's folder.
+    - ``may_delete_store_data``: whether this playground created the data, and so may delete a store's folder.
     - ``stopping``: set when shutdown is requested. Code that waits must check it.
     """
 
@@ -53,7 +53,7 @@ class ClusterLaunchContext:
     notify: Callable[[str], None]
     ports: PortRegistry
     previous_topology: Topology | None = None
-    owns_data: bool = True
+    may_delete_store_data: bool = True
     stopping: threading.Event = field(default_factory=threading.Event)
 
     def create_folder(self, name: str) -> Path:
@@ -70,7 +70,9 @@ class ClusterLaunchContext:
         except FileExistsError:
             if not known:
                 raise ClusterError(f"{path} already exists and does not belong to this playground") from None
-            if path.is_symlink() or (not self.owns_data and any(entry.is_symlink() for entry in path.rglob("*"))):
+            if path.is_symlink() or (
+                not self.may_delete_store_data and any(entry.is_symlink() for entry in path.rglob("*"))
+            ):
                 raise ClusterError(
                     f"{path} contains symbolic links, which could point outside the data folder"
                 ) from None
@@ -84,7 +86,7 @@ class ClusterLaunchContext:
     def remove_store_folder(self, folder: Path) -> None:
         """Remove the folder of a TiKV store that has left the local cluster. Data that this cluster did not create are
         kept."""
-        if self.owns_data:
+        if self.may_delete_store_data:
             shutil.rmtree(folder, ignore_errors=True)
         else:
             self.notify(f"{folder} was kept: this playground did not create the data in {self.data_dir}")

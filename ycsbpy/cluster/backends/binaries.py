@@ -23,12 +23,12 @@ if TYPE_CHECKING:
     from ycsbpy.cluster.server_config import ServerFolderAndPorts
     from ycsbpy.cluster.topology import Spec
 
-__all__ = ["BinariesBackend"]
+__all__ = ["InstalledTikvBackend"]
 
 PD_PROGRAM, TIKV_PROGRAM = "pd-server", "tikv-server"
 
 
-class BinariesBackend(ProcessBackend):
+class InstalledTikvBackend(ProcessBackend):
     """A playground backend that runs installed pd-server and tikv-server binaries."""
 
     name = "binaries"

@@ -57,9 +57,9 @@ class LaunchSpec:
 class _ServerProcess:
     """A PD or store process that this backend has started."""
 
-    instance: Instance
+    server_info: Instance
     layout: ServerFolderAndPorts
-    child: Child
+    process_handle: Child
     exit_reported: bool = False
 
 
@@ -110,7 +110,7 @@ class ProcessBackend(ABC):
 
     @property
     def endpoints(self) -> tuple[str, ...]:
-        return (self._pd.instance.address,) if self._pd is not None else ()
+        return (self._pd.server_info.address,) if self._pd is not None else ()
 
     def start(self) -> None:
         deadline = time.monotonic() + self._context.cluster_spec.wait_s
@@ -123,7 +123,7 @@ class ProcessBackend(ABC):
         pd = PdHttp(self.endpoints)
         self._wait_until(pd.healthy, [self._pd], deadline, "PD has no leader")
         self._restart_previous_stores([instance for instance in previous.values() if instance.role is Role.TIKV], pd)
-        staying = [running for running in self._stores if not running.instance.leaving]
+        staying = [running for running in self._stores if not running.server_info.leaving]
         while len(staying) < self._context.cluster_spec.kv:
             staying.append(self._start_server(self._allocate_tikv_folder_and_ports(None), Role.TIKV))
             self._stores.append(staying[-1])
@@ -146,65 +146,65 @@ class ProcessBackend(ABC):
                 self._stores.append(running)
             self._wait_for_stores_up(new, deadline)
         except ClusterError as error:
-            up = sum(running.instance.store_id != 0 for running in new)
+            up = sum(running.server_info.store_id != 0 for running in new)
             for running in new:
-                if not running.instance.store_id and self._is_absent_from_pd(running):
+                if not running.server_info.store_id and self._is_absent_from_pd(running):
                     self._stop_and_delete_store(running)
             raise ClusterError(f"only {up} of {store_count} new stores joined: {error}") from None
-        return [running.instance for running in new]
+        return [running.server_info for running in new]
 
     def scale_in(self, instance: Instance) -> str:
-        running = next((store for store in self._stores if store.instance.name == instance.name), None)
-        if running is None or not running.instance.store_id:
+        running = next((store for store in self._stores if store.server_info.name == instance.name), None)
+        if running is None or not running.server_info.store_id:
             raise ClusterError(f"{instance.name} is not a store of this cluster")
-        PdHttp(self.endpoints).delete_store(running.instance.store_id)
-        running.instance = replace(running.instance, leaving=True)
+        PdHttp(self.endpoints).delete_store(running.server_info.store_id)
+        running.server_info = replace(running.server_info, leaving=True)
         return "tikv will be stop when tombstone"
 
     def restart_store(self, instance: Instance, down_s: float) -> Instance:
-        index = next((at for at, store in enumerate(self._stores) if store.instance.name == instance.name), None)
+        index = next((at for at, store in enumerate(self._stores) if store.server_info.name == instance.name), None)
         if index is None:
             raise ClusterError(f"{instance.name} is not a store of this cluster")
         killed = self._stores[index]
         killed.exit_reported = True
-        killed.child.kill()
-        self._context.supervisor.untrack(killed.child)
+        killed.process_handle.kill()
+        self._context.supervisor.untrack(killed.process_handle)
         self._context.stopping.wait(down_s)
         self._stores[index] = running = self._start_server(killed.layout, Role.TIKV)
         self._wait_for_stores_up([running], time.monotonic() + self._context.cluster_spec.wait_s)
-        return running.instance
+        return running.server_info
 
     def instances(self) -> Sequence[Instance]:
-        return [_instance_with_exit_status(running) for running in self._processes()]
+        return [_server_info_with_exit_status(running) for running in self._processes()]
 
     def handle_process_exits(self) -> None:
         for running in self._processes():
-            status = running.child.returncode
+            status = running.process_handle.returncode
             if status is not None and not running.exit_reported:
                 running.exit_reported = True
-                self._context.notify(f"{running.instance.name} quit: {describe_exit_status(status)}")
-                for line in log_tail(running.child.log).splitlines():
+                self._context.notify(f"{running.server_info.name} quit: {describe_exit_status(status)}")
+                for line in log_tail(running.process_handle.log).splitlines():
                     self._context.notify(f"  {line}")
-                self._context.notify(f"check detail log from: {running.instance.log}")
-        for running in [store for store in self._stores if store.instance.leaving]:
+                self._context.notify(f"check detail log from: {running.server_info.log}")
+        for running in [store for store in self._stores if store.server_info.leaving]:
             with contextlib.suppress(ClusterError):  # tried again at the next call
-                if running.instance.store_id not in {view.id for view in PdHttp(self.endpoints).stores()}:
-                    self._context.notify(f"stop tombstone tikv {running.instance.address}")
+                if running.server_info.store_id not in {view.id for view in PdHttp(self.endpoints).stores()}:
+                    self._context.notify(f"stop tombstone tikv {running.server_info.address}")
                     self._stop_and_delete_store(running)
 
     def stop(self, grace_s: float) -> None:
         """Stop the stores in parallel, then PD, which the stores need until they end."""
         for group in ([*self._stores], [self._pd] if self._pd is not None else []):
             deadline = time.monotonic() + grace_s
-            here = [running for running in group if running.child.returncode is None]
+            here = [running for running in group if running.process_handle.returncode is None]
             for running in here:
-                self._context.notify(f"Wait {running.instance.role}({running.child.pid}) to quit...")
-                running.child.request_stop()
+                self._context.notify(f"Wait {running.server_info.role}({running.process_handle.pid}) to quit...")
+                running.process_handle.request_stop()
             for running in group:
-                running.child.stop(max(0.0, deadline - time.monotonic()))
-                self._context.supervisor.untrack(running.child)
+                running.process_handle.stop(max(0.0, deadline - time.monotonic()))
+                self._context.supervisor.untrack(running.process_handle)
             for running in here:
-                self._context.notify(f"{running.instance.name} quit")
+                self._context.notify(f"{running.server_info.name} quit")
 
     # ---- internals ----
 
@@ -224,7 +224,7 @@ class ProcessBackend(ABC):
             running = self._start_server(self._allocate_tikv_folder_and_ports(instance), Role.TIKV)
             if state == "Offline":
                 self._context.notify(f"{instance.name} is still being removed")
-                running.instance = replace(running.instance, store_id=instance.store_id, leaving=True)
+                running.server_info = replace(running.server_info, store_id=instance.store_id, leaving=True)
             self._stores.append(running)
 
     def _allocate_pd_folder_and_ports(self, previous: Instance | None) -> ServerFolderAndPorts:
@@ -262,7 +262,7 @@ class ProcessBackend(ABC):
         status = ports.reserve(name, spec.host, usual + STATUS_PORT_OFFSET, previous=old_status)
         layout = ServerFolderAndPorts(name, self._context.data_dir / name, spec.host, port, status)
         if previous is None:
-            marker_file.record_new_store(self._context.data_dir, _unstarted_instance(layout, Role.TIKV))
+            marker_file.record_new_store(self._context.data_dir, _server_info_before_start(layout, Role.TIKV))
         self._context.create_folder(name)
         return layout
 
@@ -279,7 +279,7 @@ class ProcessBackend(ABC):
             stop_signal=launch.stop_signal,
         )
         instance = replace(
-            _unstarted_instance(layout, role),
+            _server_info_before_start(layout, role),
             pid=child.pid,
             start=reaper.start_time(child.pid),
             started_at=started_at,
@@ -298,13 +298,13 @@ class ProcessBackend(ABC):
         def up() -> bool:
             views = {view.address: view for view in answer_or(pd.stores, ())}
             for running in stores:
-                view = views.get(running.instance.address)
-                if view is not None and view.state == "Up" and view.started_at >= int(running.instance.started_at):
-                    running.instance = replace(running.instance, store_id=view.id)
-            return all(running.instance.store_id for running in stores)
+                view = views.get(running.server_info.address)
+                if view is not None and view.state == "Up" and view.started_at >= int(running.server_info.started_at):
+                    running.server_info = replace(running.server_info, store_id=view.id)
+            return all(running.server_info.store_id for running in stores)
 
         for running in stores:
-            running.instance = replace(running.instance, store_id=0)
+            running.server_info = replace(running.server_info, store_id=0)
         assert self._pd is not None
         self._wait_until(up, [self._pd, *stores], deadline, "not every store is Up")
 
@@ -316,7 +316,7 @@ class ProcessBackend(ABC):
         while True:
             self._raise_if_stopping()
             for running in needed:
-                status = running.child.returncode
+                status = running.process_handle.returncode
                 if status is not None:
                     raise ClusterError(self._exit_reason(running, status))
             if condition():
@@ -332,11 +332,13 @@ class ProcessBackend(ABC):
     def _exit_reason(self, running: _ServerProcess, status: int) -> str:
         """Describe why a process exited, in one line, using its error message or the end of its log."""
         running.exit_reported = True
-        reason = self._startup_error(running.child)
+        reason = self._startup_error(running.process_handle)
         if reason:
-            return f"{running.instance.name}: {reason}"
-        tail = log_tail(running.child.log, 1) or log_tail(running.layout.folder / f"{running.instance.role}.log", 1)
-        return format_exit_message(running.instance.name, describe_exit_status(status), tail)
+            return f"{running.server_info.name}: {reason}"
+        tail = log_tail(running.process_handle.log, 1) or log_tail(
+            running.layout.folder / f"{running.server_info.role}.log", 1
+        )
+        return format_exit_message(running.server_info.name, describe_exit_status(status), tail)
 
     def _startup_error(self, child: Child) -> str:
         """Return the error message of a server process that failed to start, or "" if none is available."""
@@ -347,12 +349,12 @@ class ProcessBackend(ABC):
         if self._context.stopping.is_set():
             return False
         views = answer_or(PdHttp(self.endpoints).stores, None)
-        return views is not None and running.instance.address not in {view.address for view in views}
+        return views is not None and running.server_info.address not in {view.address for view in views}
 
     def _stop_and_delete_store(self, running: _ServerProcess) -> None:
         """Stop a TiKV process that failed to join the cluster or has been removed from it, and delete its data."""
-        running.child.stop()
-        self._context.supervisor.untrack(running.child)
+        running.process_handle.stop()
+        self._context.supervisor.untrack(running.process_handle)
         if self._is_absent_from_pd(running):  # it may have joined just before it ended
             self._stores.remove(running)
             self._context.remove_store_folder(running.layout.folder)
@@ -362,7 +364,7 @@ def _parse_port(address: str) -> int:
     return int(address.rpartition(":")[2]) if address else 0
 
 
-def _unstarted_instance(layout: ServerFolderAndPorts, role: Role) -> Instance:
+def _server_info_before_start(layout: ServerFolderAndPorts, role: Role) -> Instance:
     """Build the ``Instance`` record for a process that has not started yet."""
     return Instance(
         name=layout.name,
@@ -374,9 +376,9 @@ def _unstarted_instance(layout: ServerFolderAndPorts, role: Role) -> Instance:
     )
 
 
-def _instance_with_exit_status(running: _ServerProcess) -> Instance:
-    status = running.child.returncode
-    return running.instance if status is None else replace(running.instance, ended=describe_exit_status(status))
+def _server_info_with_exit_status(running: _ServerProcess) -> Instance:
+    status = running.process_handle.returncode
+    return running.server_info if status is None else replace(running.server_info, ended=describe_exit_status(status))
 
 
 SHUTDOWN_SIGNAL = signal.SIGTERM

@@ -53,8 +53,8 @@ if TYPE_CHECKING:
 
 __all__ = [
     "TiupBackend",
-    "build_command_json",
-    "new_output_lines",
+    "build_tiup_request_body",
+    "extract_unread_output_lines",
     "parse_endpoints",
     "parse_process_table",
     "remove_tiup_data",
@@ -63,7 +63,7 @@ __all__ = [
 TIUP_TAG_PREFIX = "ycsbpy-"
 POLL_INTERVAL_S = 0.2
 COMMAND_TIMEOUT_S = 60.0
-CLEAN_TIMEOUT_S = 60.0
+DATA_REMOVAL_TIMEOUT_S = 60.0
 ANSI_ESCAPE_PATTERN = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]|\x1b\][^\x07]*\x07")
 ENDPOINTS_PATTERN = re.compile(r"^PD (?:API )?Endpoints:\s*(\S+)\s*$", re.MULTILINE)
 SKIPPED_LINE_PATTERN = re.compile(r"PD .*Endpoints:|Grafana:|receive command:")
@@ -93,7 +93,7 @@ def _find_server_exit_message(output: str) -> str:
     return format_exit_message(ended["name"], ended["how"], log["last_line"] if log else "")
 
 
-def new_output_lines(output: str, start: int) -> tuple[list[str], int]:
+def extract_unread_output_lines(output: str, start: int) -> tuple[list[str], int]:
     """Return the lines of TiUP's output to show to the user, and the offset at which to continue next time.
 
     Only complete lines from offset ``start`` are returned, without terminal codes. Two kinds are skipped: server
@@ -108,7 +108,7 @@ def new_output_lines(output: str, start: int) -> tuple[list[str], int]:
     return [line for line in lines if line and not SKIPPED_LINE_PATTERN.match(line)], end
 
 
-def build_command_json(kind: str, **fields: Any) -> dict[str, Any]:
+def build_tiup_request_body(kind: str, **fields: Any) -> dict[str, Any]:
     """Build the JSON body of a command for TiUP's playground."""
     return {"CommandType": kind, "PID": 0, "ComponentID": "", **fields}
 
@@ -190,7 +190,7 @@ class TiupBackend:
         self._wait_until(self._try_read_pd_endpoints, deadline, "TiUP has not printed the PD endpoints", hint)
         pd = PdHttp(self._endpoints)
         self._wait_until(
-            lambda: _count_up_stores(pd) >= self._store_count_to_start(), deadline, "not every store is Up"
+            lambda: _count_online_stores(pd) >= self._store_count_to_start(), deadline, "not every store is Up"
         )
         self._wait_until(lambda: answer_or(pd.leaderless, 1) == 0, deadline, "some Regions have no leader")
         self._forward_output()
@@ -213,7 +213,7 @@ class TiupBackend:
 
         try:
             for _ in range(store_count):  # one request per store, as tiup does
-                self._post_command(build_command_json("scale-out", ComponentID="tikv", **fields))
+                self._post_command(build_tiup_request_body("scale-out", ComponentID="tikv", **fields))
             self._wait_until(joined, deadline, "TiUP's new stores are not Up")
         except ClusterError as error:
             self._refresh_instances()
@@ -227,7 +227,7 @@ class TiupBackend:
                 "TiUP cannot start a playground again after a store has left it, "
                 "so stores can only be removed from a TiUP playground without --tag"
             )
-        return self._post_command(build_command_json("scale-in", PID=instance.pid, ComponentID="tikv")).strip()
+        return self._post_command(build_tiup_request_body("scale-in", PID=instance.pid, ComponentID="tikv")).strip()
 
     def restart_store(self, instance: Instance, down_s: float) -> Instance:
         raise NotSupportedError("tiup playground cannot restart a store")
@@ -322,7 +322,7 @@ class TiupBackend:
 
     def _forward_output(self) -> None:
         """Forward TiUP's output to the user, because a download can take minutes."""
-        lines, self._forwarded_offset = new_output_lines(self._read_output(), self._forwarded_offset)
+        lines, self._forwarded_offset = extract_unread_output_lines(self._read_output(), self._forwarded_offset)
         for line in lines:
             self._context.notify(line)
 
@@ -350,7 +350,7 @@ class TiupBackend:
 
         New processes are registered with the supervisor, so that they are killed if this process dies.
         """
-        rows = parse_process_table(self._post_command(build_command_json("display")))
+        rows = parse_process_table(self._post_command(build_tiup_request_body("display")))
         views = {view.address: view for view in PdHttp(self._endpoints).stores()}
         known, instances = self._instances, dict[int, Instance]()
         for pid, role, uptime in rows:
@@ -467,7 +467,7 @@ def run_tiup_clean(program: str, tag: str, notify: Callable[[str], None]) -> Non
         completed = subprocess.run(
             [program, "clean", tag],
             capture_output=True,
-            timeout=CLEAN_TIMEOUT_S,
+            timeout=DATA_REMOVAL_TIMEOUT_S,
             check=False,
             text=True,
             stdin=subprocess.DEVNULL,
@@ -511,5 +511,5 @@ def _read_command_line_flags(pid: int) -> dict[str, str]:
     return flags
 
 
-def _count_up_stores(pd: PdHttp) -> int:
+def _count_online_stores(pd: PdHttp) -> int:
     return sum(view.state == "Up" for view in answer_or(pd.stores, ()))

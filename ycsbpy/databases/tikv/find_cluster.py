@@ -44,9 +44,9 @@ async def find_or_start_cluster(
     config: Config, tikv: TikvSettings, notify: Notify, *, may_start: bool = True
 ) -> AsyncIterator[Cluster]:
     """Find the cluster that the user names or that runs on this machine, or start one for the job."""
-    from ycsbpy.cluster.locate import ClusterSource, locate
+    from ycsbpy.cluster.locate import ClusterSource, find_tikv_cluster
 
-    located = await locate(tikv.pd, tls=tikv.tls_files)
+    located = await find_tikv_cluster(tikv.pd, tls=tikv.tls_files)
     info = {"kind": located.kind.value, "why": located.selection_reason, "pd": ",".join(located.endpoints)}
     info |= {name: str(fact) for name, fact in located.details_for_report.items()}
     if located.kind is not ClusterSource.EMBEDDED:
