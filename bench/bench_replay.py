@@ -28,7 +28,7 @@ from harness import machine
 from servers import Redis
 
 import ycsbpy
-from ycsbpy.commands.replay import replay_job
+from ycsbpy.commands.replay import prepare_trace_replay
 from ycsbpy.config import make_config
 
 if TYPE_CHECKING:
@@ -66,7 +66,7 @@ def write_trace(path: Path, line_of: Callable[[str, float, bool], str], count: i
 
 def reading_us(trace: Path) -> float:
     began = time.process_time()
-    with replay_job(trace, "memory", make_config({})):
+    with prepare_trace_replay(trace, "memory", make_config({})):
         return (time.process_time() - began) / LINES * 1e6
 
 

@@ -29,7 +29,7 @@ from typing import TYPE_CHECKING, TypeAlias
 
 from ycsbpy.commands.compare_reports import compare
 from ycsbpy.commands.find_capacity import build_capacity_job, make_capacity_search_executor
-from ycsbpy.commands.replay import replay_job
+from ycsbpy.commands.replay import prepare_trace_replay
 from ycsbpy.commands.verify_data import Verification
 from ycsbpy.commands.verify_data import verify_data as verified
 from ycsbpy.config import Config, Placed
@@ -258,7 +258,7 @@ def replay(
     """
     call = _ApiCall(files, database, {**(properties or {}), **more}, driver, report_path=save)
     config = call.build_config()
-    with replay_job(
+    with prepare_trace_replay(
         trace, call.database_name, config, speed=speed, preload=preload, keep_misses=keep_misses, driver=driver
     ) as job:
         return _last_phase_summary(call.run(job))

@@ -13,8 +13,8 @@ from phasekit import OK, SECOND, Numbered, Scripted
 
 from ycsbpy.commands.find_capacity import (
     RateSearch,
-    capacity_job_from_config,
     make_capacity_search_executor,
+    max_rate_search_from_config,
     validate_slos,
 )
 from ycsbpy.config import make_config
@@ -97,7 +97,9 @@ def search(
     ids=str,
 )
 def test_a_search_names_the_settings_that_it_replaces(setting):
-    job = capacity_job_from_config("memory", make_config({"recordcount": 10, "slo": "p99<5ms", **setting}), minutes=1)
+    job = max_rate_search_from_config(
+        "memory", make_config({"recordcount": 10, "slo": "p99<5ms", **setting}), minutes=1
+    )
     assert [warning.split(": ")[1] for warning in job.warnings] == list(setting)
 
 

@@ -10,7 +10,7 @@ import pytest
 from unit_pictures import GOOD
 
 from ycsbpy._native.recording import LatencyCounts
-from ycsbpy.commands.walk import Plan, Proof, Step, scale_out_metrics
+from ycsbpy.commands.walk import Plan, Proof, Step, metrics_during_scale_out
 from ycsbpy.commands.walk_page import render_tutorial_report_html
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.summary import Accounting, Summary
@@ -54,7 +54,7 @@ def during(windows: tuple[Window, ...] = (), **counts: Any) -> dict[str, Any]:
         phase="RUN", started_wall_ns=1_005_000_000_000, elapsed_ns=10**9, cpu_ns=0, clients=1, target=None,
         accounting=Accounting(**counts), by_kind={}, series={}, windows=windows,
     )  # fmt: skip
-    return scale_out_metrics(phase, 1000.0, 7.0)
+    return metrics_during_scale_out(phase, 1000.0, 7.0)
 
 
 def test_a_workload_of_which_nothing_succeeded_has_no_latency() -> None:

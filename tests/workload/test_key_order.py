@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given, seed, settings
 from hypothesis import strategies as st
 
-from ycsbpy.commands.replay import replay_job
+from ycsbpy.commands.replay import prepare_trace_replay
 from ycsbpy.config import make_config
 from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
@@ -76,7 +76,7 @@ def test_a_replay_with_many_clients_finds_what_it_has_written(tmp_path, driver, 
     lines = [json.dumps({"kind": kind, "key": f"k{key}", "size": 3}) for key in range(50) for kind in kinds]
     (tmp_path / "trace").write_text("\n".join(lines))
     config = make_config({"threadcount": 16, "target": target})
-    with replay_job(tmp_path / "trace", "memory", config, driver=driver()) as job:
+    with prepare_trace_replay(tmp_path / "trace", "memory", config, driver=driver()) as job:
         document = run_job(job)
     assert document.phases[0].accounting.ok == 200
     if driver is SlowInserts and not target:

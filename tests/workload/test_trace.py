@@ -10,7 +10,7 @@ from click.testing import CliRunner
 from phasekit import MS, OK, go
 
 from ycsbpy.cli.app import app
-from ycsbpy.commands.replay import replay_job
+from ycsbpy.commands.replay import prepare_trace_replay
 from ycsbpy.config import make_config
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.plan import PhasePlan
@@ -34,7 +34,7 @@ def test_a_trace_contains_what_a_run_sends(tmp_path: Path) -> None:
     workload, same = (CoreWorkload.from_config(make_config(MIX), seed=5) for _ in range(2))
     file = tmp_path / "run.trace"
     file.write_text("\n".join(generate_trace_lines(same, Phase.RUN, 20, 200)))
-    with replay_job(file, "memory", make_config()) as job:
+    with prepare_trace_replay(file, "memory", make_config()) as job:
         assert job.settings.operations == 200
         replayed = [job.workload.draw(Phase.RUN, number) for number in range(200)]
     for number in range(220):

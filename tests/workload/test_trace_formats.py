@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 
 import ycsbpy
 from ycsbpy.cli.app import app
-from ycsbpy.commands.replay import replay_job
+from ycsbpy.commands.replay import prepare_trace_replay
 from ycsbpy.config import make_config
 from ycsbpy.errors import UsageError
 from ycsbpy.jobs.execute import run_job
@@ -45,7 +45,7 @@ def job_of(tmp_path_factory):
 
     def job_of(text, properties=None, **how):
         file.write_bytes(text if isinstance(text, bytes) else text.encode())
-        return replay_job(file, "memory", make_config(properties), **how)
+        return prepare_trace_replay(file, "memory", make_config(properties), **how)
 
     return job_of
 
@@ -226,7 +226,7 @@ def test_only_the_needed_part_of_an_endless_pipe_is_read(monkeypatch, limit):
             return b"%d,a,1,1,1,get,0\n" % self.second * 100
 
     monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(Endless()))
-    with replay_job("-", "memory", make_config(limit)):
+    with prepare_trace_replay("-", "memory", make_config(limit)):
         assert sys.stdin.buffer.second < 250
 
 
@@ -269,7 +269,7 @@ def test_a_wrong_line_that_was_only_read_ahead_is_a_warning(job_of, monkeypatch)
 @pytest.mark.parametrize(("lines", "is_named"), [(3, False), (30, True)])
 def test_a_run_says_if_it_repeats_only_a_part_of_the_trace(job_of, monkeypatch, lines, is_named):
     monkeypatch.setattr("ycsbpy.commands.replay._READ_AHEAD_OPERATIONS", 0)
-    monkeypatch.setattr("ycsbpy.commands.replay._max_operations_needed", lambda _: 5)
+    monkeypatch.setattr("ycsbpy.commands.replay._max_operations_to_replay", lambda _: 5)
     with job_of("a,set,1\n" * lines, {"operationcount": 6}, preload=True) as job:
         problems = run_job(job).phases[0].problems
     assert any("only the first 5 operations were read" in problem.text for problem in problems) == is_named

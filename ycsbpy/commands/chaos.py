@@ -53,7 +53,7 @@ REPLICATION_OK_MESSAGE = "every Region has its replicas and a leader"
 
 _FAULT_KINDS = ("pause", "kill", "cut connections", "move leaders", "split")
 _FIRST_FAULT_AT_S = 2.0
-_MAX_DOWNTIME_S = 5.0
+_MAX_STORE_DOWNTIME_S = 5.0
 _MIN_FAULT_GAP_S = 2.0
 """The minimum gap between faults, in seconds, so that the cluster can recover."""
 
@@ -64,13 +64,13 @@ class Fault(NamedTuple):
     - ``at_s``: when to inject the fault, in seconds from the start.
     - ``kind``: "pause", "kill", "cut connections", "move leaders" or "split".
     - ``downtime_s``: how long a paused or killed store stays down.
-    - ``target_choice_seed``: a random number that picks the fault's target, such as the store to kill.
+    - ``victim_selection_seed``: a random number that picks the fault's target, such as the store to kill.
     """
 
     at_s: float
     kind: str
     downtime_s: float
-    target_choice_seed: int
+    victim_selection_seed: int
 
 
 def generate_fault_schedule(seed: int, seconds: float) -> list[Fault]:
@@ -81,7 +81,7 @@ def generate_fault_schedule(seed: int, seconds: float) -> list[Fault]:
     while at_s < seconds - _MIN_FAULT_GAP_S:
         kinds = kinds or rng.sample(_FAULT_KINDS, len(_FAULT_KINDS))
         kind = kinds.pop()
-        downtime_s = rng.uniform(1, _MAX_DOWNTIME_S) if kind in ("pause", "kill") else 0.0
+        downtime_s = rng.uniform(1, _MAX_STORE_DOWNTIME_S) if kind in ("pause", "kill") else 0.0
         faults.append(Fault(at_s, kind, downtime_s, rng.randrange(2**32)))
         at_s += downtime_s + _MIN_FAULT_GAP_S + rng.uniform(0, _MIN_FAULT_GAP_S)
     return faults
@@ -228,7 +228,7 @@ class FaultInjector:
         stores = {store.store_id: store for store in self._playground.display().topology.instances if store.store_id}
         leaders = [region.leader for region in self._fetch_regions(next(self._table_cycle)) if region.leader in stores]
         candidates = leaders or list(stores)
-        return stores[candidates[fault.target_choice_seed % len(candidates)]]
+        return stores[candidates[fault.victim_selection_seed % len(candidates)]]
 
     def _pause_store(self, fault: Fault) -> None:
         store = self._choose_store(fault)
@@ -261,7 +261,7 @@ class FaultInjector:
                 continue
             try:
                 self._pd.start_operator(
-                    "transfer-leader", region.id, to_store_id=others[fault.target_choice_seed % len(others)]
+                    "transfer-leader", region.id, to_store_id=others[fault.victim_selection_seed % len(others)]
                 )
                 moved += 1
             except ClusterError as error:
@@ -273,7 +273,7 @@ class FaultInjector:
 
     def _split_region(self, fault: Fault) -> None:
         table = self._tables[0]
-        whole = f"{table}:".encode() + self._split_keys[fault.target_choice_seed % len(self._split_keys)]
+        whole = f"{table}:".encode() + self._split_keys[fault.victim_selection_seed % len(self._split_keys)]
         name, key = repr(whole)[2:-1], self._codec.to_pd_key(whole)
         for region in self._fetch_regions(table):
             if region.start <= key and (key < region.end or not region.end):

@@ -20,7 +20,7 @@ from ycsbpy.commands.chaos import (
 )
 from ycsbpy.commands.chaos_scenario import run_checks_after_recovery, validate_chaos_scenario
 from ycsbpy.commands.verify_economy import verify_total_balance
-from ycsbpy.commands.verify_history import check_history
+from ycsbpy.commands.verify_history import check_linearizability
 from ycsbpy.config import load_config
 from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.errors import ClusterError
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import JobExecutor, Notify
     from ycsbpy.report.document import Document
 
-__all__ = ["ChaosPlan", "ChaosRun"]
+__all__ = ["ChaosPlan", "PreparedChaosTest"]
 
 _REPLICATION_TIMEOUT_S = 120.0
 _LINEARIZABILITY_TEST_PROPERTIES = {"table": "history", "recordcount": "10"}
@@ -46,19 +46,19 @@ _BANK_TRANSFER_TEST_PROPERTIES = {"table": "economy", "recordcount": "100"}
 _TRANSACTION_PROPERTIES = {"tikv.type": "txn", "txn.retries": "1000"}
 
 
-class ChaosRun(NamedTuple):
-    """A prepared chaos test. ``executor`` runs ``job`` under faults, and ``run_consistency_checks`` then verifies the
+class PreparedChaosTest(NamedTuple):
+    """A prepared chaos test. ``executor`` runs ``job`` under faults, and ``consistency_checker`` then verifies the
     data."""
 
     job: Job
     executor: JobExecutor
-    run_consistency_checks: Callable[[Document], Document]
+    consistency_checker: Callable[[Document], Document]
 
 
 class ChaosPlan:
     """Prepares a fault injection test: a local TiKV cluster, the workloads and the fault schedule.
 
-    The cluster runs inside the ``with`` block of ``prepare_builtin_workloads`` or ``prepare_scenario``.
+    The cluster runs inside the ``with`` block of ``set_up_builtin_chaos_test`` or ``set_up_scripted_chaos_test``.
     """
 
     def __init__(
@@ -84,9 +84,9 @@ class ChaosPlan:
         }
 
     @contextmanager
-    def prepare_builtin_workloads(
+    def set_up_builtin_chaos_test(
         self, check_logs: Callable[[Config, Sequence[str]], str], notify: Notify, show: Notify
-    ) -> Iterator[ChaosRun]:
+    ) -> Iterator[PreparedChaosTest]:
         """Start a local cluster, load the built-in workloads' data, and yield the chaos test, ready to run.
 
         The test logs its acknowledged writes to files. After the run, it calls ``check_logs(config, log_files)`` to
@@ -103,9 +103,9 @@ class ChaosPlan:
             recorded = load_config(["workloada"], flags=properties | _LINEARIZABILITY_TEST_PROPERTIES)
             others = [Job.from_config("run", "tikv", _with_properties(recorded, **tolerant, history=str(file)))]
             checks: list[Callable[[], str]] = [
-                partial(_check_replication, playground),
+                partial(_await_and_describe_replication, playground),
                 partial(check_logs, config, logs),
-                partial(check_history, file, show),
+                partial(check_linearizability, file, show),
             ]
             if self._transactions:
                 economy = load_config(["closedeconomy"], flags=properties | _BANK_TRANSFER_TEST_PROPERTIES)
@@ -115,7 +115,9 @@ class ChaosPlan:
             tables = [config.text("table"), *(other.config.text("table") for other in others)]
             faults = partial(inject_faults, playground, self._faults, tables, KeyCodec(is_txn=self._transactions))
             job = Job.from_config("run", "tikv", _with_properties(config, **tolerant, writelog=logs[1]))
-            yield ChaosRun(job, partial(run_jobs_under_faults, others, faults), partial(run_consistency_checks, checks))
+            yield PreparedChaosTest(
+                job, partial(run_jobs_under_faults, others, faults), partial(run_consistency_checks, checks)
+            )
 
     def scenario_property_overrides(self) -> dict[str, str]:
         """Return the chaos test's settings, such as the thread count and seed, as properties for a user's workload
@@ -124,7 +126,7 @@ class ChaosPlan:
         return self._common_properties | {name: str(value) for name, value in given if value}
 
     @contextmanager
-    def prepare_scenario(self, config: Config, notify: Notify) -> Iterator[ChaosRun]:
+    def set_up_scripted_chaos_test(self, config: Config, notify: Notify) -> Iterator[PreparedChaosTest]:
         """Start a local cluster, load a scenario's data, and yield the chaos test, ready to run.
 
         Raises ``UsageError`` if the scenario defines no function that checks its data.
@@ -138,8 +140,8 @@ class ChaosPlan:
                 _load_table(config.without("target", "slo"))
             codec, keys = KeyCodec(is_txn=config.text("tikv.type") == "txn"), sorted(job.workload.load_keys())
             inject = partial(inject_faults, playground, self._faults, [job.workload.table], codec, keys=keys)
-            checked = partial(run_checks_after_recovery, config, partial(_check_replication, playground))
-            yield ChaosRun(job, partial(run_jobs_under_faults, (), inject), checked)
+            checked = partial(run_checks_after_recovery, config, partial(_await_and_describe_replication, playground))
+            yield PreparedChaosTest(job, partial(run_jobs_under_faults, (), inject), checked)
 
 
 def _load_table(config: Config) -> None:
@@ -153,7 +155,7 @@ def _with_properties(config: Config, **properties: str) -> Config:
     return config
 
 
-def _check_replication(playground: Playground) -> str:
+def _await_and_describe_replication(playground: Playground) -> str:
     result = verify_replication(PdHttp(playground.endpoints), timeout_s=_REPLICATION_TIMEOUT_S)
     if not result.good:
         raise ClusterError(f"the cluster has not recovered: {result.why}")

@@ -7,7 +7,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.commands.chaos import run_consistency_checks
-from ycsbpy.commands.verify_data import run_workload_data_checks
+from ycsbpy.commands.verify_data import verify_workload_invariants
 from ycsbpy.config import Rank
 from ycsbpy.errors import RunError, UsageError
 from ycsbpy.jobs.job import Job
@@ -44,7 +44,7 @@ def _run_scenario_checks(config: Config, document: Document) -> str:
     - The scenario's own code raised an exception during the test. Injected faults should not cause that.
     - One type of operation never succeeded, so the checks may have passed only because the data did not change.
     """
-    proof, run = run_workload_data_checks("tikv", config), document.phases[-1]
+    proof, run = verify_workload_invariants("tikv", config), document.phases[-1]
     for error in run.errors:
         if is_error_from_python_exception(error.error):
             raise RunError(f"the checks hold, but {error.kind} has raised exceptions")

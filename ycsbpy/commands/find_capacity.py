@@ -68,12 +68,12 @@ if TYPE_CHECKING:
 __all__ = [
     "RateSearch",
     "build_capacity_job",
-    "capacity_job_from_config",
     "make_capacity_search_executor",
+    "max_rate_search_from_config",
     "validate_slos",
 ]
 
-_PEAK_RATE_PROBE_S = 2
+_FULL_SPEED_RUN_DURATION_S = 2
 _CLIENT_HEADROOM_FACTOR = 4
 """The safety factor for the number of clients in a capacity search.
 
@@ -83,7 +83,7 @@ grows with load, and spare clients are cheap.
 _MIN_CLIENTS, _MAX_CLIENTS, _MAX_THREADS = 64, 4096, 256
 _SATURATED_CLIENT_BUSY_FRACTION, _MAX_SLOWDOWN_RATIO = 0.95, 1.2
 _SAME_RATE_TOLERANCE_FACTOR = 1.005
-_MAX_UPPER_TO_LOWER_BOUND_RATIO = 1.12
+_WIDE_CONFIDENCE_INTERVAL_RATIO = 1.12
 """A capacity estimate gets a warning if its upper confidence bound exceeds the lower one by more than this factor."""
 _MAX_SLO_LATENCY_NS = NS_PER_SECOND
 """The largest latency limit that an SLO may have in a capacity search.
@@ -113,11 +113,11 @@ def build_capacity_job(
 
     Unset properties, such as ``recordcount``, are read from the metadata that ``ycsbpy load`` stored in the database.
     """
-    make = partial(capacity_job_from_config, database, minutes=minutes, driver=driver, workload=workload)
+    make = partial(max_rate_search_from_config, database, minutes=minutes, driver=driver, workload=workload)
     return build_run_job(make, database, config, driver) if workload is None else make(config)
 
 
-def capacity_job_from_config(
+def max_rate_search_from_config(
     database: str, config: Config, minutes: float, *, driver: DriverBase | None = None, workload: Workload | None = None
 ) -> Job:
     """Build a capacity search job without reading the table's metadata. Raises ``UsageError`` for invalid settings."""
@@ -372,7 +372,11 @@ class _RateTrialRunner:
     async def probe_peak_rate(self, max_rate: float | None) -> Summary:
         """Estimate peak throughput with a short run at full speed, or at ``max_rate`` if given."""
         plan = replace(
-            self._plan, target_rate=max_rate, time_limit_s=_PEAK_RATE_PROBE_S, clients=self.clients, arrival_seed=None
+            self._plan,
+            target_rate=max_rate,
+            time_limit_s=_FULL_SPEED_RUN_DURATION_S,
+            clients=self.clients,
+            arrival_seed=None,
         )
         return await self._run_phase(replace(self._order, plan=plan))
 
@@ -673,7 +677,7 @@ def _has_fatal_problem(summary: Summary) -> bool:
 
 
 def _all_operations_failed_problem(summary: Summary) -> Problem:
-    text = f"none succeeded in {_PEAK_RATE_PROBE_S} s{describe_top_error(summary.errors, summary.calls)}"
+    text = f"none succeeded in {_FULL_SPEED_RUN_DURATION_S} s{describe_top_error(summary.errors, summary.calls)}"
     return make_problem(ProblemKind.OPERATIONS_FAILED, text, RunError.exit_code)
 
 
@@ -728,7 +732,7 @@ def _search_result_problems(
             yield make_problem(ProblemKind.RARE_STALLS, f"{text}; {longer} averages over more of them")
         elif (
             estimate.end_reason is not SearchEndReason.FINAL_RATE_NOT_SUSTAINED
-            and estimate.rate_upper_bound / estimate.rate_lower_bound > _MAX_UPPER_TO_LOWER_BOUND_RATIO
+            and estimate.rate_upper_bound / estimate.rate_lower_bound > _WIDE_CONFIDENCE_INTERVAL_RATIO
         ):
             yield make_problem(
                 ProblemKind.WIDE_INTERVAL, f"the time was too short to narrow it down; {longer} gives more time"

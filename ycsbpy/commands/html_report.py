@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 __all__ = ["make_html_report", "write_sweep_reports"]
 
-_REPORTS_PER_PROGRESS_MESSAGE = 50
+_LOG_PROGRESS_EVERY_N_FILES = 50
 """The number of reports read between progress messages."""
 
 
@@ -67,6 +67,6 @@ def _collect_reports(names: Sequence[str], notify: Notify) -> SweepResult:
     reports = [name for name in names if Path(name).name != STATE_FILE] or names  # a glob may match the state file
     for number, report in enumerate(read_reports(reports), 1):
         points[os.path.realpath(report.name)] = SweepRunResult.from_report(report)
-        if not number % _REPORTS_PER_PROGRESS_MESSAGE:
+        if not number % _LOG_PROGRESS_EVERY_N_FILES:
             notify(f"read {number:,} reports …")
     return SweepResult(group_into_variants(list(points.values())), is_sweep=False)

@@ -44,7 +44,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.workload.trace_formats.request import TraceRequest
 
-__all__ = ["replay_job"]
+__all__ = ["prepare_trace_replay"]
 
 _ASSUMED_MAX_OPS_PER_SECOND = 300_000
 """The highest replay rate that is expected in practice.
@@ -57,12 +57,12 @@ _READ_AHEAD_OPERATIONS = 10_000
 """How many trace operations to read beyond the replay's expected end, because timestamps may be out of order."""
 _MAX_OPERATIONS_VALIDATED_AHEAD = 50_000
 """The number of operations validated up front when a trace is streamed during the run."""
-_MIN_BLOCKED_OPS_TO_WARN, _BLOCKED_OPS_WARNING_FRACTION = 100, 0.1
+_MIN_KEY_CONFLICTS_TO_WARN, _KEY_CONFLICT_WARNING_FRACTION = 100, 0.1
 _PROGRESS_INTERVAL_S = 2.0
 
 
 @contextmanager
-def replay_job(
+def prepare_trace_replay(
     trace: FilePath | Sequence[FilePath],
     database: str,
     config: Config,
@@ -191,7 +191,7 @@ def _read_trace_up_to_run_limit(
     for count, request in enumerate(reader, 1):
         yield request
         if count == 1 and limits is not None:
-            limit = _max_operations_needed(limits) + _READ_AHEAD_OPERATIONS
+            limit = _max_operations_to_replay(limits) + _READ_AHEAD_OPERATIONS
             if speed and limits.max_seconds and request.timestamp_s is not None:
                 last_at = request.timestamp_s + limits.max_seconds * speed
         if (
@@ -214,7 +214,7 @@ def _read_trace_up_to_run_limit(
             notify(f"{reader.name}: {count:,} operations read …{' (--duration reads only a part)' * (limits is None)}")
 
 
-def _max_operations_needed(limits: RunSettings) -> float:
+def _max_operations_to_replay(limits: RunSettings) -> float:
     if limits.stages:
         return 1.01 * mean_rate(limits.stages) * sum(stage.seconds for stage in limits.stages)
     in_time = (
@@ -289,13 +289,13 @@ async def _run_replay(
     summary = await run_in_process(replace(phase_request, plan=replace(plan, trace_schedule=schedule)))
     ended, problems = summary.accounting, list(summary.problems)
     waits = min(workload.key_order.waits, ended.done)
-    if waits > _BLOCKED_OPS_WARNING_FRACTION * ended.done:
+    if waits > _KEY_CONFLICT_WARNING_FRACTION * ended.done:
         waited = f"{waits:,} of {ended.done:,} operations waited for an earlier one on their key"
         missed = next((problem for problem in problems if problem.kind == ProblemKind.TARGET_MISSED), None)
         has_cause = is_client_bound(summary) or total_stall_ns(summary)
         if missed is not None and not has_cause:  # the generic reason mistakes waiting clients for slow ones
             problems[problems.index(missed)] = missed_target_problem(summary, ProblemCause.POPULAR_KEYS, waited)
-        elif waits >= _MIN_BLOCKED_OPS_TO_WARN:
+        elif waits >= _MIN_KEY_CONFLICTS_TO_WARN:
             problems.append(
                 make_problem(ProblemKind.POPULAR_KEYS, f"{waited}, so fewer were in flight than there are clients")
             )

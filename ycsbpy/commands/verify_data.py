@@ -33,8 +33,8 @@ __all__ = [
     "FULL_TABLE_READ_PROPERTIES",
     "Verification",
     "check_all_records_read",
-    "run_workload_data_checks",
     "verify_data",
+    "verify_workload_invariants",
 ]
 
 FULL_TABLE_READ_PROPERTIES = {
@@ -101,7 +101,7 @@ def verify_data(
         if make_workload(config, 0).checks_table:
             for warning in config.warnings:
                 notify(f"warning: {warning}")
-            return Verification(run_workload_data_checks(database, config, notify, driver))
+            return Verification(verify_workload_invariants(database, config, notify, driver))
         if isinstance(config, ConfigWithWorkload):
             raise UsageError(f"the {config.text('workload')} has no checks; add one with its decorator check")
     expected_records = RecordsToVerify([config])
@@ -175,17 +175,17 @@ def _verify_record_range(
     document, count = execute_job(job), job.settings.shard.operations_in_shard(count)
     if workload is None or workload.strict_data is None:
         text = _format_record_counts(document, count) if document.phases and not document.phases[-1].stopped_by else ""
-        return Verification(text, count, _run_check_and_get_error(check_all_records_read, document, count))
+        return Verification(text, count, _find_data_verification_error(check_all_records_read, document, count))
     result, first = collect_verification_result(workload.strict_data), config.integer("insertstart")
     error, part = (
-        _run_check_and_get_error(result.raise_if_failed, document, count),
+        _find_data_verification_error(result.raise_if_failed, document, count),
         f", from record {first:,} on" if first else "",
     )
     text = "" if error else f"no acknowledged write is lost; {format_count(count, 'record')} checked{part}"
     return Verification(text, count, error, result.wrong_records, result.keys_with_ambiguous_last_write)
 
 
-def run_workload_data_checks(
+def verify_workload_invariants(
     database: str, config: Config, notify: Notify = lambda _: None, driver: DriverBase | None = None
 ) -> str:
     """Run the workload's own checks of its table, and return their result. Raises ``DataIntegrityError`` if one
@@ -212,7 +212,7 @@ def _config_for_full_read(config: Config) -> Config:
     return config.without(*IGNORED_PROPERTIES)
 
 
-def _run_check_and_get_error(
+def _find_data_verification_error(
     check: Callable[[Document, int], object], document: Document, count: int
 ) -> YcsbpyError | None:
     try:

@@ -16,10 +16,10 @@ if TYPE_CHECKING:
 
     from ycsbpy.history.calls import LoggedOperation
 
-__all__ = ["check_history"]
+__all__ = ["check_linearizability"]
 
 
-def check_history(file: Path, show: Callable[[str], None]) -> str:
+def check_linearizability(file: Path, show: Callable[[str], None]) -> str:
     """Check that a history file is linearizable, and return a one-line summary.
 
     If it is not, passes the conflicting calls to ``show`` and raises ``DataIntegrityError``.

@@ -64,7 +64,7 @@ __all__ = ["Plan", "Proof", "Step", "walk"]
 
 REPLICATION_TIMEOUT_S = 120.0
 WORKLOAD_STOP_TIMEOUT_S = 30.0
-STALL_TIMEOUT_S = 60.0
+WORKLOAD_STALL_TIMEOUT_S = 60.0
 MIN_SAMPLING_INTERVAL_S = 0.5
 """The minimum duration of a throughput and latency sample, in seconds. Shorter samples have too few operations to be
 reliable, and are dropped."""
@@ -278,9 +278,7 @@ class _TutorialRunner:
         step.saw = f"{phase.accounting.ok:,} records, {phase.throughput:,.0f} per second"
 
     def _verify_replication(self, step: Step) -> None:
-        result = verify_replication(
-            self._pd_client, timeout_s=REPLICATION_TIMEOUT_S, progress=self._report_check_progress
-        )
+        result = verify_replication(self._pd_client, timeout_s=REPLICATION_TIMEOUT_S, progress=self._show_region_status)
         self._record_check_result(step, result)
         step.saw = f"{_format_region_count(result.snapshot)}, {result.snapshot.max_replicas} voters each"
 
@@ -300,7 +298,7 @@ class _TutorialRunner:
                 timeout_s=self.plan.timeout_s,
                 stable_s=STABLE_S,
                 rest_s=REST_S,
-                progress=self._report_check_progress,
+                progress=self._show_region_status,
             )
             step.facts["added"] = list(added)
             self._record_check_result(step, result)
@@ -310,7 +308,7 @@ class _TutorialRunner:
                 last = log_tail(report.with_suffix(".log"), 1).strip()
                 raise ClusterError(f"the workload ended early without a result: {last or 'its log is empty'}")
             during = document.phases[-1]
-        step.facts["during"] = scale_out_metrics(during, self.proof.timeline.started_at, joined_s)
+        step.facts["during"] = metrics_during_scale_out(during, self.proof.timeline.started_at, joined_s)
         ended = during.accounting
         if ended.failed + ended.not_found or not ended.ok:
             first = f"; the first error: {during.errors[0].error}" if during.errors else ""
@@ -346,7 +344,7 @@ class _TutorialRunner:
     def _pd_client(self) -> PdHttp:
         return PdHttp(self._playground.endpoints)
 
-    def _report_check_progress(self, _snapshot: Snapshot, verdict: Verdict) -> None:
+    def _show_region_status(self, _snapshot: Snapshot, verdict: Verdict) -> None:
         self._progress(self.proof.timeline, verdict)
 
     def _record_check_result(self, step: Step, result: VerificationResult) -> None:
@@ -369,7 +367,7 @@ class _TutorialRunner:
             "threadcount": plan.threads,
             "tikv.conncount": plan.conncount,
             "dataintegrity": "true",
-            "giveupafter": STALL_TIMEOUT_S,
+            "giveupafter": WORKLOAD_STALL_TIMEOUT_S,
         }
 
     def _run_job(self, command: Command, values: dict[str, object]) -> Document:
@@ -395,7 +393,7 @@ class _TutorialRunner:
 
 def _wait_for_first_metrics(load: Child, log: Path) -> None:
     """Wait until the benchmark process logs its first throughput line. On a busy machine, it takes a while to start."""
-    until = time.monotonic() + STALL_TIMEOUT_S
+    until = time.monotonic() + WORKLOAD_STALL_TIMEOUT_S
     while load.returncode is None and time.monotonic() < until and " ops/s" not in log_tail(log):
         time.sleep(0.1)
 
@@ -422,7 +420,7 @@ def _cluster_snapshot_to_json(snapshot: Snapshot) -> dict[str, Any]:
     return {"regions": len(snapshot.regions), "stores": [store.to_json() for store in stores]}
 
 
-def scale_out_metrics(phase: Summary, timeline_began_at: float, joined_s: float) -> dict[str, Any]:
+def metrics_during_scale_out(phase: Summary, timeline_began_at: float, joined_s: float) -> dict[str, Any]:
     """Return a benchmark's operation counts and latencies while TiKV stores were being added, in total and per second.
 
     - ``phase``: the benchmark's result.

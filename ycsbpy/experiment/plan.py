@@ -14,7 +14,7 @@ from functools import cached_property
 from itertools import product
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ycsbpy.commands.find_capacity import capacity_job_from_config, make_capacity_search_executor
+from ycsbpy.commands.find_capacity import make_capacity_search_executor, max_rate_search_from_config
 from ycsbpy.config import Config, Placed
 from ycsbpy.config.builtin_workloads import find_builtin_workload
 from ycsbpy.config.masking import MASK, masked, register_secrets, secret_fingerprint
@@ -129,7 +129,7 @@ class SweepOptions:
     def make_job(self, database: str, config: Config) -> Job:
         """Build the job for one run. Raises ``UsageError``."""
         return (
-            capacity_job_from_config(database, config, self.minutes)
+            max_rate_search_from_config(database, config, self.minutes)
             if self.capacity
             else Job.from_config("run", database, config)
         )

@@ -196,7 +196,7 @@ def test_a_port_that_is_taken() -> None:
 @pytest.mark.usefixtures("quick")
 def test_a_full_disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Two of three stores fail. The load ends after some time without a successful operation."""
-    monkeypatch.setattr(walk_module, "STALL_TIMEOUT_S", 2.0)
+    monkeypatch.setattr(walk_module, "WORKLOAD_STALL_TIMEOUT_S", 2.0)
     if os.geteuid() != 0:
         pytest.skip("mounting a disk: the system does not allow it without root")
     data = tmp_path / "data"

@@ -74,12 +74,12 @@ def chaos(
         config = BenchArguments(
             property_files=(scenario,), properties=given, flags=plan.scenario_property_overrides()
         ).config()
-        prepared = plan.prepare_scenario(config, echo.notify)
+        prepared = plan.set_up_scripted_chaos_test(config, echo.notify)
     elif given:
         raise UsageError("-p: only a scenario takes properties here")
     else:
-        prepared = plan.prepare_builtin_workloads(
+        prepared = plan.set_up_builtin_chaos_test(
             lambda config, logs: verify_logged_writes(config, BenchArguments(), logs), echo.notify, echo.print_result
         )
     with prepared as run:
-        run_and_report(run.job, outputs, executor=run.executor, add_checks=run.run_consistency_checks)
+        run_and_report(run.job, outputs, executor=run.executor, add_checks=run.consistency_checker)

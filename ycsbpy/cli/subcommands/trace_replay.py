@@ -14,7 +14,7 @@ from ycsbpy.cli.completion import completers
 from ycsbpy.cli.flags.options import MEASUREMENT_FLAGS, BenchArguments, bench_options, remove_options
 from ycsbpy.cli.job_runner import run_and_report
 from ycsbpy.cli.terminal import echo
-from ycsbpy.commands.replay import replay_job
+from ycsbpy.commands.replay import prepare_trace_replay
 from ycsbpy.config.builtin_workloads import is_scenario_script
 from ycsbpy.config.database_url import is_url
 from ycsbpy.config.properties import MAX_RECORDS_OR_OPERATIONS
@@ -148,7 +148,7 @@ def replay(arguments: BenchArguments, files: list[Path], **how: Any) -> None:
     ycsbpy replay workloadf.trace --threads 64 --speed 2.5
     ycsbpy replay cluster52.0.zst --threads 256 --preload --duration 5m
     """
-    with replay_job(files, arguments.database, arguments.config(), notify=echo.notify, **how) as job:
+    with prepare_trace_replay(files, arguments.database, arguments.config(), notify=echo.notify, **how) as job:
         run_and_report(job, arguments)
 
 

@@ -250,9 +250,9 @@ def verify_linearizability_command(file: Path) -> None:
 
     The exit code is 3 if the responses for a record contradict each other. The calls that show it are printed.
     """
-    from ycsbpy.commands.verify_history import check_history
+    from ycsbpy.commands.verify_history import check_linearizability
 
-    echo.print_result(f"history: {check_history(file, echo.print_result)}")
+    echo.print_result(f"history: {check_linearizability(file, echo.print_result)}")
 
 
 def _verify_replication_or_balance(
