@@ -24,7 +24,7 @@ from ycsbpy.config.builtin_workloads import (
     find_builtin_workload,
     is_scenario_script,
 )
-from ycsbpy.config.input_files import file_name
+from ycsbpy.config.input_files import path_for_display
 from ycsbpy.config.masking import (
     MASK,
     is_secret,
@@ -34,11 +34,11 @@ from ycsbpy.config.masking import (
     sanitize_for_output,
 )
 from ycsbpy.config.no_effect_warnings import PropertyWarning, no_effect_warning
-from ycsbpy.config.origins import FileOrigin, Origin, builtin_workload_name_of, is_origin_one_of
+from ycsbpy.config.origins import ConfigFileLocation, Origin, builtin_workload_name_of, is_setting_source_one_of
 from ycsbpy.config.properties import MAX_RECORDS_OR_OPERATIONS, PROPERTY_TABLE, find_property
 from ycsbpy.config.properties_file import read_properties
 from ycsbpy.config.property_class import Property
-from ycsbpy.config.property_hints import UnsupportedDriverProperty, hint_for_argument, hint_for_property
+from ycsbpy.config.property_hints import UnsupportedDriverProperty, hint_for_misspelt_kwarg, hint_for_property
 from ycsbpy.config.values import AllowedErrors, Kind, MeasurementInterval, Value, format_value, printable
 from ycsbpy.config.variable_expansion import expand_references, find_references
 from ycsbpy.errors import DriverError, NotSupportedError, PropertyError, UsageError, did_you_mean
@@ -308,7 +308,7 @@ def load_config(
     raw = [
         *(_RawSetting(name, text, Origin.URL_SCHEME, Rank.USER) for name, text in by_scheme.items()),
         *_settings_from_user_file(user_file, warnings),
-        *_settings_from_program_name(as_go_ycsb=as_go_ycsb),
+        *_go_ycsb_compatibility_defaults(as_go_ycsb=as_go_ycsb),
         *_settings_from_files(files, warnings, as_go_ycsb=as_go_ycsb),
         *_settings_from_overrides(overrides),
         *_settings_from_kwargs(arguments or {}, extra),
@@ -352,7 +352,7 @@ def written_value(
     return _expand_variables(last_by_name[name.lower()], last_by_name).setting.text
 
 
-def _settings_from_program_name(*, as_go_ycsb: bool) -> Iterator[_RawSetting]:
+def _go_ycsb_compatibility_defaults(*, as_go_ycsb: bool) -> Iterator[_RawSetting]:
     """Yield the defaults that apply when the program is invoked as ``go-ycsb``."""
     if not as_go_ycsb:
         return
@@ -395,7 +395,7 @@ def _settings_from_user_file(path: Path | None, warnings: list[str]) -> Iterator
 def _settings_from_file(path: Path, display_name: str, rank: Rank, warnings: list[str]) -> Iterator[_RawSetting]:
     lines: dict[str, int] = {}
     for entry in read_properties(path, display_name):
-        where = FileOrigin(f"{display_name}:{entry.line}", str(path), builtin_workload_name_of(display_name))
+        where = ConfigFileLocation(f"{display_name}:{entry.line}", str(path), builtin_workload_name_of(display_name))
         if (name := entry.name.lower()) in lines:
             warnings.append(
                 f"{where}: {printable(entry.name)}: already set in line {lines[name]}; the last value is used"
@@ -409,7 +409,7 @@ def _find_property_file(name: str) -> tuple[Path, str]:
 
     ``workloads/NAME`` also finds a built-in workload, because that is its path in YCSB's repository.
     """
-    display_name, origin = file_name(name), _setting_source_label(name, "-P")
+    display_name, origin = path_for_display(name), _setting_source_label(name, "-P")
     if name == "-":
         return Path(name), display_name
     try:
@@ -431,7 +431,7 @@ def _find_property_file(name: str) -> tuple[Path, str]:
         )
     base = path.name if str(path.parent) == "workloads" else name
     if base == Path(base).name and (builtin := find_builtin_workload(base)) is not None:
-        return builtin, FileOrigin(f"shipped {base}", str(builtin), builtin.name)
+        return builtin, ConfigFileLocation(f"shipped {base}", str(builtin), builtin.name)
     known = [*builtin_workload_names(), *builtin_scenario_paths()]
     hint = did_you_mean(base, [*known, *OLTP_TEST_BY_SYSBENCH_NAME]) or (
         f"; the built-in ones are {', '.join(known)}" if known else ""
@@ -506,12 +506,12 @@ class _InterpolatedSetting(NamedTuple):
     """A property after each ``${name}`` in its text has been replaced."""
 
     setting: _RawSetting
-    variable_is_defined: dict[str, bool]
+    variable_name_to_is_defined: dict[str, bool]
     """Maps each referenced ``${name}`` to whether it is set."""
 
 
 def _expand_variables(item: _RawSetting, last_by_name: Mapping[str, _RawSetting]) -> _InterpolatedSetting:
-    if is_origin_one_of(item.origin, Origin.PYTHON_ARGUMENT, Origin.URL) or not find_references(item.text):
+    if is_setting_source_one_of(item.origin, Origin.PYTHON_ARGUMENT, Origin.URL) or not find_references(item.text):
         return _InterpolatedSetting(item, {})
     try:
         text, used = expand_references(
@@ -531,7 +531,7 @@ def _build_config(
     settings = {name: _default_setting(entry) for name, entry in table.items()}
     last_by_name, in_lower_case = _last_assignment_by_name(raw), {name.lower(): entry for name, entry in table.items()}
     variables = {name.lower() for item in raw for name in find_references(item.text)}
-    foreign = go_ycsb.OTHER_DATABASE_PREFIXES - {name.partition(".")[0] for name in in_lower_case}
+    foreign = go_ycsb.NON_TIKV_PROPERTY_PREFIXES - {name.partition(".")[0] for name in in_lower_case}
     secrets = {name for name, entry in in_lower_case.items() if entry.secret}
     for declared in extra:
         register_secrets(declared.name, declared.default or "", secret=declared.secret)
@@ -558,7 +558,7 @@ def _build_config(
             unset = [one for one, is_set in used.items() if not is_set]
             warnings += _unset_variable_warnings(item, unset, has_secret=_has_secret(item, entry))
             if entry.name.endswith(".*"):
-                entry = _define_property_from_pattern(entry, item)
+                entry = _instantiate_wildcard_property(entry, item)
                 table[entry.name] = entry
             settings[entry.name] = _parse_setting(entry, final, warnings)
     if len(warnings) > _MAX_WARNINGS:
@@ -567,7 +567,7 @@ def _build_config(
     return Config(table, settings, tuple(warnings), unknown, _unused=unused)
 
 
-def _define_property_from_pattern(wildcard: Property, item: _RawSetting) -> Property:
+def _instantiate_wildcard_property(wildcard: Property, item: _RawSetting) -> Property:
     """Create the definition of a concrete property from the wildcard definition that matches its name.
 
     For example, ``mysql.session.sql_mode`` gets a renamed copy of ``mysql.session.*``. A property needs a definition of
@@ -608,7 +608,7 @@ def _report_unknown_property(
     name = printable(item.name)
     hint = hint_for_property(name, table, extra) if with_hint or not lenient else ""
     if item.origin is Origin.PYTHON_ARGUMENT:
-        hint = hint_for_argument(name) or hint
+        hint = hint_for_misspelt_kwarg(name) or hint
     if (
         not hint and not lenient and (item.precedence is Rank.FILE or item.origin is Origin.URL)
     ):  # other tools may use it
@@ -673,7 +673,7 @@ def _default_setting(entry: Property) -> Setting:
 
 def _parse_and_validate(entry: Property, raw: _RawSetting) -> Setting:
     try:
-        value = entry.parse(go_ycsb.translate_go_ycsb_off_value(entry.name, raw.text))
+        value = entry.parse(go_ycsb.normalize_disabled_setting(entry.name, raw.text))
     except ValueError as error:
         hidden = entry.secret or is_secret(raw.name)
         reason = f"its value is not valid ({entry.kind.value})" if hidden else sanitize_for_output(str(error))

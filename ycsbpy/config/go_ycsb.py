@@ -12,11 +12,11 @@ if TYPE_CHECKING:
 __all__ = [
     "GO_YCSB_MODE_DEFAULTS",
     "GO_YCSB_ONLY_DATABASES",
-    "OTHER_DATABASE_PREFIXES",
+    "NON_TIKV_PROPERTY_PREFIXES",
     "PROGRAM_NAME",
     "WORKLOAD_OVERRIDES",
+    "normalize_disabled_setting",
     "should_use_default",
-    "translate_go_ycsb_off_value",
 ]
 
 PROGRAM_NAME = "go-ycsb"
@@ -29,7 +29,7 @@ WORKLOAD_OVERRIDES = {
 }
 """The values in go-ycsb's workload files that differ from the built-in workloads of the same name."""
 
-OTHER_DATABASE_PREFIXES = frozenset({
+NON_TIKV_PROPERTY_PREFIXES = frozenset({
     "aerospike", "badger", "bolt", "cassandra", "dynamodb", "es", "etcd", "fdb", "meta_servers", "minio", "mongodb",
     "mysql", "pg", "redis", "rocksdb", "s3", "spanner", "sqlite", "tidb",
 })  # fmt: skip
@@ -41,7 +41,7 @@ GO_YCSB_ONLY_DATABASES = frozenset({
 })  # fmt: skip
 """The databases that go-ycsb supports, and for which ycsbpy needs a plugin."""
 
-_VALUE_THAT_DISABLES_PROPERTY = {
+_DISABLING_VALUE_BY_PROPERTY = {
     "target": "0",
     "warmuptime": "0",
     "maxexecutiontime": "0",
@@ -67,7 +67,7 @@ def should_use_default(entry: Property, text: str) -> bool:
     return bool(entry.tools) and not text.strip() and not is_name
 
 
-def translate_go_ycsb_off_value(name: str, text: str) -> str:
+def normalize_disabled_setting(name: str, text: str) -> str:
     """Translate go-ycsb's way of disabling a setting, zero or a negative number, to ycsbpy's equivalent.
 
     For example, "no batching" is ``batch.size=0`` in go-ycsb, but ``1`` (one record per operation) in ycsbpy. Other
@@ -75,4 +75,4 @@ def translate_go_ycsb_off_value(name: str, text: str) -> str:
     """
     number = text.strip()
     is_off = number == "0" or (number.startswith("-") and number[1:].isdecimal())
-    return _VALUE_THAT_DISABLES_PROPERTY.get(name, text) if is_off else text
+    return _DISABLING_VALUE_BY_PROPERTY.get(name, text) if is_off else text

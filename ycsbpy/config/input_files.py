@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Generator, Iterator
     from os import PathLike
 
-__all__ = ["MAX_JSON_DEPTH", "MIB", "file_name", "numbered_lines", "parse_json", "read_json", "read_text"]
+__all__ = ["MAX_JSON_DEPTH", "MIB", "numbered_lines", "parse_json", "path_for_display", "read_json", "read_text"]
 
 MIB = 2**20
 MAX_JSON_DEPTH = 32
@@ -56,7 +56,7 @@ _NON_JSON_OUTPUT_PREFIXES = {
 _BOM = "\ufeff"
 
 
-def file_name(path: str | PathLike[str]) -> str:
+def path_for_display(path: str | PathLike[str]) -> str:
     """Return a file's name for use in messages; ``-`` becomes "standard input"."""
     return "standard input" if str(path) == "-" else printable(str(path))
 
@@ -64,7 +64,7 @@ def file_name(path: str | PathLike[str]) -> str:
 def read_text(path: str | PathLike[str], limit: int, display_name: str = "") -> str:
     """Read a whole file of at most ``limit`` characters. ``display_name`` is its name in messages. Raises
     ``UsageError``."""
-    display_name = display_name or file_name(path)
+    display_name = display_name or path_for_display(path)
     too_large = UsageError(f"{display_name}: is too large; the limit is {limit / MIB:,g} MiB")
     blocks, size = [], 0
     with _open_text(path, display_name) as file:
@@ -85,7 +85,7 @@ def numbered_lines(path: str | PathLike[str], max_length: int) -> Generator[tupl
 
     Only one line is held in memory. Raises ``UsageError`` if reading fails or a line exceeds ``max_length`` characters.
     """
-    display_name, number = file_name(path), 0
+    display_name, number = path_for_display(path), 0
     with _open_text(path, display_name) as file:
         while line := file.readline(max_length + 1):
             number += 1
@@ -102,11 +102,11 @@ def read_json(path: str | PathLike[str], limit: int) -> Any:
     """Read a file of at most ``limit`` characters with ``parse_json``. Raises ``UsageError``."""
     text = read_text(path, limit)
     if form := next((form for beginning, form in _NON_JSON_OUTPUT_PREFIXES.items() if text.startswith(beginning)), ""):
-        raise UsageError(f"{file_name(path)}: is {form}; give the JSON report of the run, which --json writes")
+        raise UsageError(f"{path_for_display(path)}: is {form}; give the JSON report of the run, which --json writes")
     try:
         return parse_json(text)
     except ValueError as error:
-        raise UsageError(f"{file_name(path)}: {error}") from None
+        raise UsageError(f"{path_for_display(path)}: {error}") from None
 
 
 def parse_json(text: str) -> Any:
@@ -149,7 +149,7 @@ _JSON_DECODER = json.JSONDecoder(
 )
 
 
-class _SniffingReader(io.RawIOBase):
+class _FormatDetectingReader(io.RawIOBase):
     """A stream wrapper that detects the format from the leading magic bytes, without consuming them.
 
     It needs no seeking, so it works for pipes. Closing the wrapper leaves the stream open.
@@ -185,11 +185,11 @@ def _open_text(path: str | PathLike[str], display_name: str) -> Iterator[IO[str]
     try:
         with ExitStack() as stack:
             raw = sys.stdin.buffer if str(path) == "-" else stack.enter_context(Path(path).open("rb"))
-            source = _SniffingReader(raw, _DECOMPRESSOR_BY_MAGIC)
+            source = _FormatDetectingReader(raw, _DECOMPRESSOR_BY_MAGIC)
             data = io.BufferedReader(source, _READ_CHUNK_SIZE)
             if source.detected_format:
                 data = stack.enter_context(import_module(source.detected_format).open(data))
-            source = _SniffingReader(data, _ENCODING_BY_BOM)
+            source = _FormatDetectingReader(data, _ENCODING_BY_BOM)
             yield io.TextIOWrapper(
                 io.BufferedReader(source, _READ_CHUNK_SIZE), source.detected_format or "utf-8", "surrogateescape"
             )

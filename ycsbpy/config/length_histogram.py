@@ -39,13 +39,13 @@ class LengthHistogram:
     ``counts[b]`` is the frequency of values with ``(b + 1) * block_size`` bytes. Trailing empty buckets are omitted.
     """
 
-    block_size: int
+    bucket_width_bytes: int
     counts: tuple[int, ...]
 
     @property
     def max_length(self) -> int:
         """The length of the longest value in bytes."""
-        return len(self.counts) * self.block_size
+        return len(self.counts) * self.bucket_width_bytes
 
 
 def read_length_histogram(path: Path) -> LengthHistogram:

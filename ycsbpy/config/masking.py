@@ -35,9 +35,9 @@ if TYPE_CHECKING:
 __all__ = [
     "MASK",
     "is_secret",
-    "legacy_mask_property_value",
     "make_record_text_printable",
     "mask_command_line",
+    "mask_secrets_by_legacy_rules",
     "mask_unless_property_name",
     "masked",
     "register_secrets",
@@ -57,7 +57,7 @@ _NON_SECRET_NAME_PATTERN = re.compile(
     r"([._-](file|path|dir|type|kind|mode|method)|distribution)$|^(.*[._-])?(tokeni[sz]er?|secretary|require_auth)$",
     re.IGNORECASE,
 )
-_NUMERIC_PROPERTY_NAME_PATTERN = re.compile(
+_NON_SECRET_QUANTITY_PATTERN = re.compile(
     r"token[._-]?[a-z]|(password|secret|credential|key)s|(^|[._-])(per|max|min|num|n)[._-]"
     r"|((?<!ac)count|length|len|size|bytes|bits|rate|ttl|timeout|rounds|retries|share|fraction|proportion)$",
     re.IGNORECASE,
@@ -70,16 +70,18 @@ _BOOLEAN_VALUE_PATTERN = re.compile(r"(?:true|false|none)[,;:.)]*", re.IGNORECAS
 _ADDRESS_NAME_PATTERN = re.compile(
     r"ur[il]|dsn|addr|host|endpoint|conn|server|proxy|instances|(^|[._-])(pd|db)$", re.IGNORECASE
 )
-_LABEL_NAME_PATTERN = re.compile(r"(label|image|tag|version|build|branch|commit|title|note|comment)s?$", re.IGNORECASE)
-_ACCOUNT_NAME_PATTERN = re.compile(r"\.(user|username|db|authdb|database|host)$|^database$", re.IGNORECASE)
+_FREE_TEXT_PROPERTY_PATTERN = re.compile(
+    r"(label|image|tag|version|build|branch|commit|title|note|comment)s?$", re.IGNORECASE
+)
+_USER_DB_OR_HOST_PROPERTY_PATTERN = re.compile(r"\.(user|username|db|authdb|database|host)$|^database$", re.IGNORECASE)
 _SCHEME_OR_DSN_PATTERN = re.compile(r"^\s*[\w+:.-]++://|@(?:tcp|unix)\(")
 _ENDS_INSIDE_URL_PATTERN = re.compile(r"://\S*\Z")
-_AT_HOST_PATTERN = re.compile(r"@(?!sha\d+:)(?:[\w.-]*+(?::[0-9]|/|\()|\[|(?:[0-9]+\.){3}[0-9])")
+_HOST_AFTER_AT_SIGN_PATTERN = re.compile(r"@(?!sha\d+:)(?:[\w.-]*+(?::[0-9]|/|\()|\[|(?:[0-9]+\.){3}[0-9])")
 """Matches the ``@host`` of ``user:password@host``.
 
 To avoid false matches such as ``tikv:v8@prod``, the host must be an IP address, or be followed by a port or path.
 """
-_PASSWORD_LOOKALIKE_PATTERN = re.compile(
+_IMAGE_TAG_OR_TIME_PATTERN = re.compile(
     r"[^@]*@sha\d+:|(?:[0-9]+/[^@:]*:)?(?:v?[0-9]+\.[0-9][\w.+-]*|latest|nightly)@|[0-5][0-9](?::[0-5][0-9])?@"
 )
 _PORT_AND_PATH_PATTERN = re.compile(r"[0-9]{2,5}/(?:[^@]*/|[^@]*[?&]\w+=[^@&]*)?")
@@ -119,7 +121,7 @@ def is_secret(name: str, text: str = "") -> bool:
     """Return whether a property or flag appears to be a secret, judging by its name and, if given, its value."""
     if not _is_name_of_secret(name) or _BOOLEAN_VALUE_PATTERN.fullmatch(text.strip()):
         return False
-    return not (_NUMERIC_PROPERTY_NAME_PATTERN.search(name) and _NUMERIC_VALUE_PATTERN.fullmatch(text.strip()))
+    return not (_NON_SECRET_QUANTITY_PATTERN.search(name) and _NUMERIC_VALUE_PATTERN.fullmatch(text.strip()))
 
 
 @lru_cache(maxsize=1024)
@@ -155,7 +157,7 @@ def register_secrets(name: str, text: str, *, secret: bool = False) -> None:
     With ``secret``, the whole value is a secret regardless of the property's name.
     """
     spans = set(_secret_spans(text, name))
-    if _is_non_address_property(name) and not secret:
+    if _never_holds_server_address(name) and not secret:
         _known_non_secrets.update(
             text[begin:end]
             for begin, end in _password_spans(text, _ADDRESS_IN_TEXT_PATTERN)
@@ -180,13 +182,13 @@ def masked(name: str, text: str) -> str:
     # The password "ycsb" must not hide profile=ycsb or mysql.user=ycsb, which would even give it away.
     is_setting = (
         (name in PROPERTY_TABLE and name != "label")
-        or _ACCOUNT_NAME_PATTERN.search(name)
+        or _USER_DB_OR_HOST_PROPERTY_PATTERN.search(name)
         or _NUMERIC_VALUE_PATTERN.fullmatch(text)
     )
     return _mask_detected_secrets(text if is_setting else _mask_known_secrets(text), name)
 
 
-def legacy_mask_property_value(name: str, text: str) -> str:
+def mask_secrets_by_legacy_rules(name: str, text: str) -> str:
     """Mask a property's value exactly as earlier releases did, which hid more than is hidden now.
 
     The result is compared with masked values that those releases stored, so this function must not change.
@@ -302,31 +304,33 @@ def _secret_spans(text: str, name: str) -> Iterator[tuple[int, int]]:
         yield from (one.span(2) for one in _AUTH_PROPERTY_PATTERN.finditer(text, *option.span(1)) if is_secret(one[1]))
     is_address = (
         bool(name)
-        and not _is_non_address_property(name)
+        and not _never_holds_server_address(name)
         and bool(_ADDRESS_NAME_PATTERN.search(name) or _SCHEME_OR_DSN_PATTERN.search(text))
     )
     for begin, end in _password_spans(text, _ADDRESS_IN_VALUE_PATTERN if is_address else _ADDRESS_IN_TEXT_PATTERN):
-        if _ENDS_INSIDE_URL_PATTERN.search(text, max(0, begin - 300), begin) or _AT_HOST_PATTERN.match(text, end):
+        if _ENDS_INSIDE_URL_PATTERN.search(text, max(0, begin - 300), begin) or _HOST_AFTER_AT_SIGN_PATTERN.match(
+            text, end
+        ):
             is_password = not _PORT_AND_PATH_PATTERN.fullmatch(text, begin, end)
         elif is_address:
             is_password = True
         else:
             is_password = not (
-                _is_non_address_property(name)
+                _never_holds_server_address(name)
                 or text[begin:end] in _known_non_secrets
-                or _PASSWORD_LOOKALIKE_PATTERN.match(text, begin)
+                or _IMAGE_TAG_OR_TIME_PATTERN.match(text, begin)
             )
         if is_password:
             yield begin, end
 
 
-def _is_non_address_property(name: str) -> bool:
+def _never_holds_server_address(name: str) -> bool:
     """Return whether a property is known not to hold a server address, such as ``label`` or ``keyprefix``.
 
     In these properties, a value like ``tikv:v8@prod`` should not be mistaken for ``user:password@host``.
     """
     return not _ADDRESS_NAME_PATTERN.search(name) and (
-        name in PROPERTY_TABLE or _LABEL_NAME_PATTERN.search(name) is not None
+        name in PROPERTY_TABLE or _FREE_TEXT_PROPERTY_PATTERN.search(name) is not None
     )
 
 

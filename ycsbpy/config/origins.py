@@ -2,7 +2,7 @@
 
 ``Config.origin`` returns a label for messages, such as ``workloada:12``. Code must not parse a label, because its
 wording may change. Instead, compare it with a member of ``Origin`` using ``is``, or read the fields of a
-``FileOrigin``.
+``ConfigFileLocation``.
 """
 
 from __future__ import annotations
@@ -10,7 +10,13 @@ from __future__ import annotations
 from enum import StrEnum, unique
 from typing import Self
 
-__all__ = ["FileOrigin", "Origin", "builtin_workload_name_of", "is_origin_one_of", "is_setting_from_resumed_load"]
+__all__ = [
+    "ConfigFileLocation",
+    "Origin",
+    "builtin_workload_name_of",
+    "is_setting_from_resumed_load",
+    "is_setting_source_one_of",
+]
 
 
 @unique
@@ -26,23 +32,23 @@ class Origin(StrEnum):
     """Marks a setting that is implied by the database URL's scheme (the text before ``://``). The user can override
     it."""
     SCENARIO = "the scenario"
-    DERIVED_FROM_LOAD_SIZE = "the size of the load"
+    AUTOMATIC_BATCH_SIZE = "the size of the load"
     """A ``batch.size`` that was chosen automatically."""
     DETECTED_FROM_TABLES = "the contents of the tables"
     """Marks a size parameter that the workload script detected by inspecting the existing tables."""
     MULTIPART_LOAD_DEFAULT = "a load in parts"
     """The setting was chosen automatically because the table is loaded in parts, by several ``ycsbpy load``
     commands."""
-    READ_FROM_EXISTING_TABLES = "your tables"
+    TABLES_LOADED_BY_USER = "your tables"
     """The setting was read from tables that the user had loaded before starting ``ycsbpy sweep``."""
     RESUME = "--resume"
     """A value that a resumed load restored from its checkpoint."""
-    RESUMED_LOAD_WITH_OVERLAP = "--resume, which repeats records"
+    RESUME_WITH_REPEATED_INSERTS = "--resume, which repeats records"
     """Marks an ``insertcount`` that ``load --resume`` computed, when some of the records to insert may already exist in
     the table."""
 
 
-class FileOrigin(str):
+class ConfigFileLocation(str):
     """The origin of a setting from a property file: a label such as ``workloada:12``, plus the file's path."""
 
     __slots__ = ("builtin_workload", "path")
@@ -56,7 +62,7 @@ class FileOrigin(str):
         return origin
 
 
-def is_origin_one_of(origin: str, *members: Origin) -> bool:
+def is_setting_source_one_of(origin: str, *members: Origin) -> bool:
     """Return whether a setting came from one of the given sources, such as ``Origin.URL``.
 
     Only real ``Origin`` members match. A plain string never does, even if it has the same text as a member.
@@ -66,9 +72,9 @@ def is_origin_one_of(origin: str, *members: Origin) -> bool:
 
 def is_setting_from_resumed_load(origin: str) -> bool:
     """Return whether a setting's value was computed by ``load --resume``, which continues an interrupted load."""
-    return is_origin_one_of(origin, Origin.RESUME, Origin.RESUMED_LOAD_WITH_OVERLAP)
+    return is_setting_source_one_of(origin, Origin.RESUME, Origin.RESUME_WITH_REPEATED_INSERTS)
 
 
 def builtin_workload_name_of(setting_origin: str) -> str:
     """Return the name of the built-in workload that set a value, or an empty string."""
-    return setting_origin.builtin_workload if isinstance(setting_origin, FileOrigin) else ""
+    return setting_origin.builtin_workload if isinstance(setting_origin, ConfigFileLocation) else ""

@@ -10,7 +10,7 @@ if TYPE_CHECKING:
 __all__ = ["outage_timeout_s_for_load", "outage_timeout_s_for_run", "retry_delays_for_load"]
 
 _LOAD_RETRY_DELAYS_S = (0.05, 0.1, 0.2, 0.4, 0.8)
-_MAX_LOAD_OUTAGE_S = 600.0
+_MAX_OUTAGE_WHILE_LOADING_S = 600.0
 
 
 def retry_delays_for_load(config: Config) -> tuple[float, ...]:
@@ -31,7 +31,7 @@ def retry_delays_for_load(config: Config) -> tuple[float, ...]:
 def outage_timeout_s_for_load(config: Config) -> float:
     """Return how many seconds a load waits for a database that has stopped responding; 0 for no limit."""
     if retry_delays_for_load(config) and not config.was_set("giveupafter"):
-        return _MAX_LOAD_OUTAGE_S
+        return _MAX_OUTAGE_WHILE_LOADING_S
     return config.number("giveupafter")
 
 

@@ -65,7 +65,7 @@ class OutputSettings:
     def from_config(cls, config: Config) -> OutputSettings:
         """Read and check the settings. Raises ``PropertyError``."""
         raw = config.text("measurementtype") in _RAW_MEASUREMENT_TYPES
-        raw_file, tables_file = _raw_and_summary_files(config, raw=raw)
+        raw_file, tables_file = _latency_log_and_summary_paths(config, raw=raw)
         exporter, style = config.text("exporter"), config.text("outputstyle")
         if exporter != "none" and config.was_set("outputstyle") and style != "plain":
             raise conflicting_properties_error(
@@ -122,7 +122,7 @@ def _histogram_unit_warnings(config: Config) -> tuple[str, ...]:
     return ()
 
 
-def _raw_and_summary_files(config: Config, *, raw: bool) -> tuple[str, str]:
+def _latency_log_and_summary_paths(config: Config, *, raw: bool) -> tuple[str, str]:
     """Return the output files for raw latencies and for result tables."""
     output, raw_file, export = (
         config.text(name) for name in ("measurement.output_file", "measurement.raw.output_file", "exportfile")

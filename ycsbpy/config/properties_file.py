@@ -51,7 +51,7 @@ def read_properties(path: Path, display_name: str = "") -> list[PropertyEntry]:
     Raises ``UsageError`` if the file cannot be read or contains a malformed ``\uXXXX`` escape.
     """
     display_name = display_name or str(path)
-    pipe = _file_identity_if_pipe(path)
+    pipe = _cache_key_if_pipe(path)
     text = (
         read_text(path, _MAX_FILE_SIZE, display_name) if pipe is None else _read_pipe_cached(path, display_name, pipe)
     )
@@ -62,7 +62,7 @@ def read_properties(path: Path, display_name: str = "") -> list[PropertyEntry]:
     return parse_properties(text, display_name)
 
 
-def _file_identity_if_pipe(path: Path) -> object:
+def _cache_key_if_pipe(path: Path) -> object:
     """Return a cache key for a pipe or standard input, which can be read only once. Return None for other files."""
     if str(path) == "-":
         return sys.stdin

@@ -13,7 +13,7 @@ from ycsbpy.errors import did_you_mean
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["UnsupportedDriverProperty", "guess_property", "hint_for_argument", "hint_for_property"]
+__all__ = ["UnsupportedDriverProperty", "guess_property", "hint_for_misspelt_kwarg", "hint_for_property"]
 
 _PROPERTY_SYNONYMS = {
     "threadcount": ("thread", "clients", "client", "concurrency", "numthreads", "vus", "users"),
@@ -103,7 +103,7 @@ def hint_for_property(name: str, table: Mapping[str, Property], extra: Sequence[
     return did_you_mean(name.lower(), get_close_matches(name.lower(), known, cutoff=_MIN_SIMILARITY))
 
 
-def hint_for_argument(name: str) -> str:
+def hint_for_misspelt_kwarg(name: str) -> str:
     """Return a hint if an unknown Python keyword resembles an argument of ``ycsbpy.run``, else an empty string."""
     if name in (*_RUN_ARGUMENT_SYNONYMS, "junit"):
         return f"; {name}= is an argument of some functions, such as ycsbpy.run"

@@ -170,7 +170,7 @@ class WorkloadSettings:
         arguments = {field.name: getattr(self, field.name) for field in fields(self) if field.name not in others}
         lengths = self.fieldlengths
         arguments["fieldlengthhistogram"] = () if lengths is None else lengths.counts
-        arguments["fieldlengthblocksize"] = 1 if lengths is None else lengths.block_size
+        arguments["fieldlengthblocksize"] = 1 if lengths is None else lengths.bucket_width_bytes
         if self.go_ycsb_values:
             arguments["go_ycsb_values"] = True
         return arguments
@@ -245,7 +245,7 @@ class RunSettings:
             )
         paced = paced or bool(target or stages)
         latency, latency_warnings = _choose_latency_to_show(config, paced=paced)
-        warnings += [*latency_warnings, *_missing_prerequisite_warnings(config, paced=paced)]
+        warnings += [*latency_warnings, *_ineffective_setting_warnings(config, paced=paced)]
         if command == "run":
             _check_operation_mix(config)
             warnings += [*_proportion_sum_warnings(config), *_zero_duration_warnings(config, operations)]
@@ -612,7 +612,7 @@ def _check_dataintegrity_settings(config: Config) -> None:
             config, "records that expire would count as lost", "dataintegrity", "tikv.ttl"
         )
     if kind == "strict":
-        _check_strict_integrity(config)
+        _validate_strict_mode_settings(config)
         return
     if config.number("value.compressibility"):
         raise conflicting_properties_error(
@@ -625,7 +625,7 @@ def _check_dataintegrity_settings(config: Config) -> None:
             )
 
 
-def _check_strict_integrity(config: Config) -> None:
+def _validate_strict_mode_settings(config: Config) -> None:
     if config.integer("fieldlength") < INTEGRITY_HEADER_BYTES:
         raise conflicting_properties_error(
             config, f"stamps need values of {INTEGRITY_HEADER_BYTES} bytes or more", "dataintegrity", "fieldlength"
@@ -732,7 +732,7 @@ def _zero_duration_warnings(config: Config, operations: int | None) -> list[str]
     return [f"with a duration of 0, the run ends after the workload's operationcount of {operations:,}; {advice}"]
 
 
-def _missing_prerequisite_warnings(config: Config, *, paced: bool) -> list[str]:
+def _ineffective_setting_warnings(config: Config, *, paced: bool) -> list[str]:
     """Return warnings for properties that have no effect without a target rate or an SLO."""
     needs = {} if paced else dict.fromkeys(("arrivals", "catchup"), "a target rate (--target or --stages)")
     if not config.items("slo"):

@@ -307,7 +307,7 @@ def _parse_allowed_errors(text: str, _bounds: Bounds) -> AllowedErrors:
     return AllowedErrors(percent=percent)
 
 
-def _parse_text(text: str, bounds: Bounds) -> str:
+def _validate_utf8_and_length(text: str, bounds: Bounds) -> str:
     try:
         text.encode()
     except UnicodeEncodeError:  # a command-line argument in another encoding
@@ -324,7 +324,7 @@ def _parse_path(text: str, bounds: Bounds) -> str:
 
 
 def _parse_list(text: str, bounds: Bounds) -> tuple[str, ...]:
-    items = tuple(item for part in _parse_text(text, Bounds()).split(",") if (item := part.strip()))
+    items = tuple(item for part in _validate_utf8_and_length(text, Bounds()).split(",") if (item := part.strip()))
     _check_length(len(items), "items", bounds)
     return items
 
@@ -343,7 +343,7 @@ _PARSERS: dict[Kind, Callable[[str, Bounds], Value]] = {
     Kind.FLOAT: _parse_number,
     Kind.BOOL: _parse_boolean,
     Kind.CHOICE: _parse_choice,
-    Kind.TEXT: _parse_text,
+    Kind.TEXT: _validate_utf8_and_length,
     Kind.PATH: _parse_path,
     Kind.LIST: _parse_list,
     Kind.INTERVAL: _parse_interval,

@@ -19,7 +19,7 @@ __all__ = ["expand_references", "find_references"]
 
 _REFERENCE_PATTERN = re.compile(r"\$\{([^{}]{1,200})\}")
 _MAX_REFERENCES = 100
-_MAX_VARIABLE_CHARS = 2**16
+_MAX_VARIABLE_VALUE_CHARS = 2**16
 
 
 def find_references(text: str) -> list[str]:
@@ -48,9 +48,9 @@ def expand_references(text: str, values: Mapping[str, str]) -> tuple[str, dict[s
         if name in ancestors:
             raise ValueError(f"${{{printable(name)}}} refers to itself")
         value = values.get(name, os.environ.get(name))
-        if count > _MAX_REFERENCES or len(value or "") > _MAX_VARIABLE_CHARS:
+        if count > _MAX_REFERENCES or len(value or "") > _MAX_VARIABLE_VALUE_CHARS:
             raise ValueError(
-                f"a value can use ${{…}} {_MAX_REFERENCES} times, each for up to {_MAX_VARIABLE_CHARS:,} characters"
+                f"a value can use ${{…}} {_MAX_REFERENCES} times, each for up to {_MAX_VARIABLE_VALUE_CHARS:,} characters"
             )
         used[name] = value is not None
         return replaced(value or "", (*ancestors, name))

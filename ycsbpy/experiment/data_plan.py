@@ -113,7 +113,7 @@ class SweepDatasetPlanner:
         """
         values = self._existing_data(case).dataset_properties
         for name, text in (self._size_properties.get(self.dataset_key[case], {}) if values is None else values).items():
-            config = config.with_value(name, text, Origin.READ_FROM_EXISTING_TABLES)
+            config = config.with_value(name, text, Origin.TABLES_LOADED_BY_USER)
         return config
 
     def uses_existing_tables(self, case: SweepCase) -> bool:

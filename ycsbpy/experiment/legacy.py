@@ -6,7 +6,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.masking import legacy_mask_property_value
+from ycsbpy.config.masking import mask_secrets_by_legacy_rules
 from ycsbpy.experiment.plan import checksum
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.script import ScenarioSourceFile
@@ -95,5 +95,5 @@ def _settings_checksum_before_v0_4(plan: SweepPlan, case: SweepCase) -> str:
         scenario_checksum = case.scenario_identity.checksum
     elif isinstance(config, ScenarioConfig) and isinstance(config.source, ScenarioSourceFile):
         scenario_checksum = replace(config.source, modules_checksum="").checksum
-    settings = {name: legacy_mask_property_value(name, text) for name, text in case.non_default_settings.items()}
+    settings = {name: mask_secrets_by_legacy_rules(name, text) for name, text in case.non_default_settings.items()}
     return plan.checksum_from_settings(replace(case, secret_fingerprints=()), settings, scenario_checksum)

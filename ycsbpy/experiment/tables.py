@@ -120,7 +120,7 @@ class SweepTableManager:
         if size := {
             name: text
             for name, text in config.everything().items()
-            if config.origin(name) is Origin.READ_FROM_EXISTING_TABLES
+            if config.origin(name) is Origin.TABLES_LOADED_BY_USER
         }:
             line += f" with {printable(variant_name(size), 400)}"
         self._notify(

@@ -15,7 +15,7 @@ from contextlib import closing
 from hashlib import blake2b
 from typing import TYPE_CHECKING, Any, NamedTuple, TextIO
 
-from ycsbpy.config.input_files import MIB, file_name, numbered_lines
+from ycsbpy.config.input_files import MIB, numbered_lines, path_for_display
 from ycsbpy.config.json_lines import get_enum_field, get_field_of_type, parse_json_object
 from ycsbpy.errors import UsageError
 from ycsbpy.formats import VersionedFormat
@@ -94,7 +94,7 @@ def read_history(path: Path) -> tuple[list[LoggedOperation], bool]:
     - In the incomplete file of a killed run, reads of a value whose write was not logged.
     """
     with closing(numbered_lines(path, MIB)) as lines:
-        return _parse_calls(lines, file_name(path))
+        return _parse_calls(lines, path_for_display(path))
 
 
 def _parse_calls(lines: Iterator[tuple[int, str]], name: str) -> tuple[list[LoggedOperation], bool]:

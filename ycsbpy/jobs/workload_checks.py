@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config import Rank
 from ycsbpy.config.builtin_workloads import builtin_scenario_paths
 from ycsbpy.config.masking import MASK
-from ycsbpy.config.origins import FileOrigin, Origin
+from ycsbpy.config.origins import ConfigFileLocation, Origin
 from ycsbpy.config.property_class import Section
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.leader_reads import force_leader_reads
@@ -108,7 +108,7 @@ def _build_verify_command(job: Job, document: Document) -> str:
     models = {str(path): name for name, path in builtin_scenario_paths().items()}
     args = ["ycsbpy", "verify", "data", job.database]
     user_origins = [config.origin(name) for name in config.settings if config.rank(name) == Rank.USER]
-    user_files = {origin.path for origin in user_origins if isinstance(origin, FileOrigin)}
+    user_files = {origin.path for origin in user_origins if isinstance(origin, ConfigFileLocation)}
     for file in config.files:
         if file not in user_files:  # every command reads the user's settings file anyway
             args += ["-P", models.get(file, file.removeprefix(f"{Path.cwd()}/"))]

@@ -17,7 +17,7 @@ from functools import cache
 from importlib.metadata import PackageNotFoundError, version
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.config.input_files import MIB, file_name, read_json
+from ycsbpy.config.input_files import MIB, path_for_display, read_json
 from ycsbpy.config.masking import (
     MASK,
     mask_command_line,
@@ -261,13 +261,15 @@ def _stream_windows_as_json(windows: Sequence[Window]) -> Iterator[str]:
 def read_document(path: str) -> Document:
     """Read a JSON report written by this or an earlier ycsbpy version. Raises ``UsageError`` if it is unreadable."""
     try:
-        document = from_json(read_json(path, _MAX_REPORT_BYTES), file_name(path))
+        document = from_json(read_json(path, _MAX_REPORT_BYTES), path_for_display(path))
         for index, phase in enumerate(document.phases):
             from_json_value(validate_summary, phase, "phases", index)
         if document.capacity is not None:
             from_json_value(_validate_capacity_result, document.capacity, "capacity")
     except InvalidFieldError as error:
-        raise UsageError(f"{file_name(path)}: not a report that ycsbpy can read: {printable(str(error))}") from error
+        raise UsageError(
+            f"{path_for_display(path)}: not a report that ycsbpy can read: {printable(str(error))}"
+        ) from error
     return replace(document, private=True) if has_restricted_read_access(path) else document
 
 

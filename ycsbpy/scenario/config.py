@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.config.builtin_workloads import OLTP_TEST_BY_SYSBENCH_NAME, is_scenario_script
 from ycsbpy.config.config import Config, Rank, Setting, load_config, make_config
 from ycsbpy.config.no_effect_warnings import no_effect_warning
-from ycsbpy.config.origins import Origin, is_origin_one_of
+from ycsbpy.config.origins import Origin, is_setting_source_one_of
 from ycsbpy.config.property_class import Property, Section
 from ycsbpy.config.values import Kind, format_value, printable
 from ycsbpy.errors import PropertyError, UsageError
@@ -88,7 +88,7 @@ class ScenarioConfig(LoadConfig):
     def is_example(self, name: str) -> bool:
         """Whether a setting's value is a default from the workload script or from the data size, rather than the user's
         choice."""
-        return is_origin_one_of(self.origin(name), Origin.SCENARIO, Origin.DERIVED_FROM_LOAD_SIZE)
+        return is_setting_source_one_of(self.origin(name), Origin.SCENARIO, Origin.AUTOMATIC_BATCH_SIZE)
 
     def params_affecting_loaded_data(self) -> Sequence[str]:
         scenario = self.scenario
@@ -169,7 +169,7 @@ class ScenarioConfig(LoadConfig):
                 no_effect_warning("batch.size", "it is for the scenario's load")
             )
         if command == "load" and not self.was_set("batch.size"):
-            return config.with_value("batch.size", str(self.default_batch_size()), Origin.DERIVED_FROM_LOAD_SIZE)
+            return config.with_value("batch.size", str(self.default_batch_size()), Origin.AUTOMATIC_BATCH_SIZE)
         return config
 
     def make_workload(self, seed: int) -> ScenarioWorkload:

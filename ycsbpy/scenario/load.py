@@ -252,7 +252,7 @@ class ScenarioDataLoader(ScenarioWorkload):
         scenario_tables = capabilities_of(driver).create_table_manager
         if self.scenario.loads_in_blocks and scenario_tables is not None:
             await self._prepare_batches(scenario_tables(driver))
-        if self.config.origin("insertcount") is Origin.RESUMED_LOAD_WITH_OVERLAP:
+        if self.config.origin("insertcount") is Origin.RESUME_WITH_REPEATED_INSERTS:
             self._is_idempotent = (
                 await scenario_tables(driver).make_statement_idempotency_test() if scenario_tables else lambda _: False
             )

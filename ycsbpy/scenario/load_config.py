@@ -72,7 +72,7 @@ class LoadConfig(ConfigWithWorkload):
     def has_explicit_batch_size(self) -> bool:
         """Whether ``batch.size`` was set explicitly, by the user or the workload script, rather than chosen
         automatically."""
-        return self.origin("batch.size") is not Origin.DERIVED_FROM_LOAD_SIZE and not is_setting_from_resumed_load(
+        return self.origin("batch.size") is not Origin.AUTOMATIC_BATCH_SIZE and not is_setting_from_resumed_load(
             self.origin("batch.size")
         )
 

@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ycsbpy.config import Config
-from ycsbpy.config.origins import Origin, is_origin_one_of
+from ycsbpy.config.origins import Origin, is_setting_source_one_of
 from ycsbpy.errors import UsageError, did_you_mean
 from ycsbpy.garbage import restore_gc_for_user_code
 from ycsbpy.workload.base import Workload
@@ -133,7 +133,7 @@ def _import_workload_class(name: str, origin: str) -> type[Workload]:
             module, _, attribute = name.partition(":")
             with (
                 _cwd_on_import_path()
-                if is_origin_one_of(origin, Origin.PROPERTY_FLAG, Origin.VARY_FLAG)
+                if is_setting_source_one_of(origin, Origin.PROPERTY_FLAG, Origin.VARY_FLAG)
                 else nullcontext()
             ):
                 workload = getattr(import_module(module), attribute)

@@ -16,7 +16,7 @@ from asyncmy.errors import MySQLError
 from ycsbpy.config.database_url import drop_empty_values
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.config.no_effect_warnings import no_effect_warning
-from ycsbpy.config.origins import Origin, is_origin_one_of
+from ycsbpy.config.origins import Origin, is_setting_source_one_of
 from ycsbpy.config.property_class import Property, Tool
 from ycsbpy.config.values import Kind
 from ycsbpy.databases.common.reconnects import ReconnectTracker
@@ -132,7 +132,7 @@ class _MysqlDialect(Dialect):
 
     def __init__(self, config: Config) -> None:
         socket = str(Path(config.text("mysql.socket")).expanduser()) if config.value("mysql.socket") else ""
-        is_in_url = is_origin_one_of(config.origin("mysql.port"), Origin.URL, Origin.URL_SCHEME)
+        is_in_url = is_setting_source_one_of(config.origin("mysql.port"), Origin.URL, Origin.URL_SCHEME)
         port = _TIDB_PORT if is_in_url and config.integer("mysql.port") == _TIDB_PORT else _MYSQL_PORT
         instances = [parse_host_and_port(config, "tidb.instances", one, port) for one in config.items("tidb.instances")]
         if socket and instances:

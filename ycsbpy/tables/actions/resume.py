@@ -91,7 +91,7 @@ def _config_from_resume_point(
     if resume_point.may_write_records_twice and not config.boolean("force"):
         if table.manifest is not None and table.manifest.seed not in (None, config.value("seed")):
             raise _resume_error(config, f"was loaded with the seed {table.manifest.seed}; {_OMIT_SETTING_ADVICE}")
-        continued = continued.with_value("insertcount", str(this_part.end - first), Origin.RESUMED_LOAD_WITH_OVERLAP)
+        continued = continued.with_value("insertcount", str(this_part.end - first), Origin.RESUME_WITH_REPEATED_INSERTS)
     return continued.with_warning(_LOAD_RESTART_WARNING) if this_part.first == first < start else continued
 
 

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NoReturn
 
 from ycsbpy.config import Rank
-from ycsbpy.config.masking import MASK, legacy_mask_property_value, secret_fingerprint
+from ycsbpy.config.masking import MASK, mask_secrets_by_legacy_rules, secret_fingerprint
 from ycsbpy.config.settings import PROPORTION_PROPERTIES
 from ycsbpy.config.values import printable
 from ycsbpy.errors import PropertyError
@@ -101,7 +101,7 @@ def with_legacy_secret_masking(manifest: Mapping[str, str]) -> dict[str, str]:
 
     They also masked or omitted some harmless values, such as ``tokens=500``.
     """
-    shown = {name: legacy_mask_property_value(name, text) for name, text in manifest.items()}
+    shown = {name: mask_secrets_by_legacy_rules(name, text) for name, text in manifest.items()}
     return {name: text for name, text in shown.items() if name in _DATASET_PROPERTY_NAMES or MASK not in text}
 
 
@@ -355,7 +355,7 @@ class Manifest:
                     raise config.error(name, f"the table {table} was loaded with a secret in it; pass the value again")
                 where = f"the manifest of the table {table}"
                 config = config if wanted[name] == stored else config.with_value(name, stored, where)
-            elif stored not in (wanted[name], legacy_mask_property_value(name, wanted[name])):
+            elif stored not in (wanted[name], mask_secrets_by_legacy_rules(name, wanted[name])):
                 _raise_manifest_conflict(config, name, f"was loaded with {printable(stored)}; {advice}")
         return config
 

@@ -7,7 +7,7 @@ from contextlib import closing
 from itertools import chain, islice
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.input_files import MIB, file_name, numbered_lines
+from ycsbpy.config.input_files import MIB, numbered_lines, path_for_display
 from ycsbpy.errors import UsageError
 from ycsbpy.wording import format_count
 from ycsbpy.workload.trace_formats.basic_db import BasicDbFormat, is_basic_db_line
@@ -49,7 +49,7 @@ class TraceReader:
         if not paths:
             raise UsageError("a replay needs the file of a trace")
         self._paths, self._table = paths, table
-        self.name = file_name(paths[0])
+        self.name = path_for_display(paths[0])
         if len(paths) > 1:
             self.name += f" and {format_count(len(paths) - 1, 'more file')}"
         self.first_unordered = ""
@@ -109,7 +109,7 @@ class _TraceFile:
     """Reads one trace file. In concatenated CSV files, each header defines the columns of the rows after it."""
 
     def __init__(self, path: FilePath, table: str) -> None:
-        self.name = file_name(path)
+        self.name = path_for_display(path)
         self._lines = numbered_lines(path, _MAX_LINE_BYTES)
         self.formats, self._peeked_lines = self._detect_format(table)
         self.is_empty = True
