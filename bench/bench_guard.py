@@ -17,7 +17,7 @@ from bench_scale import cluster
 from harness import machine
 
 from ycsbpy.config import TikvSettings, make_config
-from ycsbpy.databases.tikv.txn_detection import TxnDataEvidence, detect_txn_data
+from ycsbpy.databases.tikv.txn_detection import TxnDataSearchResult, detect_txn_data
 
 BAR_S = 1.0
 SIZES = ((3, 3), (1000, 10), (100_000, 50))
@@ -27,7 +27,7 @@ def search(pd: str) -> tuple[float, float]:
     """Seconds and CPU seconds of one search, with new connections."""
     settings = TikvSettings.from_config(make_config({"tikv.pd": pd}))
     began, cpu = time.perf_counter(), time.process_time()
-    assert asyncio.run(detect_txn_data(settings, b"usertable:", 20)) == TxnDataEvidence()
+    assert asyncio.run(detect_txn_data(settings, b"usertable:", 20)) == TxnDataSearchResult()
     return time.perf_counter() - began, time.process_time() - cpu
 
 

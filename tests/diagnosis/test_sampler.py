@@ -7,8 +7,8 @@ from dataclasses import replace
 import pytest
 from planted_causes import recorded
 
-from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler, SessionsInSameState
-from ycsbpy.databases.common.watcher import CounterSample, ServerStatsSnapshot, ServerWatcher
+from ycsbpy.databases.common.sampler import ActivitySample, SessionActivitySampler, SessionsInSameState
+from ycsbpy.databases.common.watcher import CounterSample, ServerStatsMonitor, ServerStatsSnapshot
 from ycsbpy.measure.dataclass_json import to_json_value
 from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.waits import SessionActivity, SessionActivityTime
@@ -22,7 +22,7 @@ def summary():
 
 
 def result_of(summary, *looks, apart_s=0.1):
-    sampler = ActivitySampler(None, 0.1)
+    sampler = SessionActivitySampler(None, 0.1)
     for number, look in enumerate(looks):
         sampler.add(look, apart_s, summary.started_wall_ns / 1e9 + number * apart_s)
     return sampler.summarize_waits(summary)
@@ -41,7 +41,7 @@ def result_of(summary, *looks, apart_s=0.1):
 def test_a_statement_is_recognised_although_it_is_cut_or_rewritten(summary, shown):
     look = ActivitySample(
         [SessionsInSameState(SessionActivity.ROW_LOCK, shown, 3), SessionsInSameState(SessionActivity.IDLE, "", 5)],
-        blocker_activity=SessionActivity.LOG_FSYNC,
+        lock_holder_activity=SessionActivity.LOG_FSYNC,
     )
     waits = result_of(summary, look, look)
     assert waits.waits == (SessionActivityTime("row_lock", TELLERS, hits=6, seconds=0.6),)
@@ -78,10 +78,11 @@ def test_a_server_that_refuses_or_hangs_costs_only_the_samples(summary, hangs):
 
         async def read():
             return ServerStatsSnapshot(
-                {"db:1": CounterSample({})}, sampler=ActivitySampler(look, 0.001, close=lambda: closed.append(True))
+                {"db:1": CounterSample({})},
+                sampler=SessionActivitySampler(look, 0.001, close=lambda: closed.append(True)),
             )
 
-        watcher = ServerWatcher(read)
+        watcher = ServerStatsMonitor(read)
         await watcher.read_baseline_stats(reads=True)
         await asked.wait()
         await watcher.stop()
@@ -105,7 +106,7 @@ def test_only_large_tables_that_our_statements_can_have_scanned_are_named(summar
         async def read():
             return ServerStatsSnapshot({"db:1": CounterSample(next(readings))})
 
-        watcher = ServerWatcher(read)
+        watcher = ServerStatsMonitor(read)
         await watcher.read_baseline_stats(reads=True)
         return get_server_counters((await watcher.add_stats_to_summary(summary)).diagnosis)
 
@@ -128,7 +129,7 @@ def test_no_pause_is_shorter_than_the_minimum(monkeypatch, min_pause_s, shortest
                 enough.set()
             return ActivitySample([])
 
-        sampler = ActivitySampler(look, 0.25, min_pause_s=min_pause_s)
+        sampler = SessionActivitySampler(look, 0.25, min_pause_s=min_pause_s)
         sampler.start()
         await enough.wait()
         await sampler.stop()

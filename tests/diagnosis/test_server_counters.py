@@ -8,7 +8,7 @@ import pytest
 import reportkit
 from phasekit import MS, Numbered, go, taking
 
-from ycsbpy.databases.common.watcher import CounterSample, ServerStatsSnapshot, ServerWatcher
+from ycsbpy.databases.common.watcher import CounterSample, ServerStatsMonitor, ServerStatsSnapshot
 from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics, diagnose_merged_shards
 from ycsbpy.measure.diagnosis import Diagnosis, get_server_counters
 from ycsbpy.measure.server_info import DatabaseSetup, ServerCounters
@@ -32,7 +32,7 @@ def watched(*readings):
         return answer
 
     async def around():
-        watcher = ServerWatcher(read)
+        watcher = ServerStatsMonitor(read)
         await watcher.read_baseline_stats(reads=True)
         return await watcher.add_stats_to_summary(RUN)
 

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import pytest
 from tidb_recordings import answers, recorded
 
-from ycsbpy.databases.common.watcher import ServerWatcher
+from ycsbpy.databases.common.watcher import ServerStatsMonitor
 from ycsbpy.databases.tidb import ddl_jobs
 from ycsbpy.databases.tidb.counters import read_tidb_stats
 from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
@@ -53,7 +53,7 @@ def watched(statement=SCAN, digest=DIGEST, *, jobs=((), ()), refuses=False, time
         return replace(await read_tidb_stats(query, query, "tidb:4000", "t", SimpleNamespace(close=None)), sampler=None)
 
     async def watch():
-        watcher = ServerWatcher(read)
+        watcher = ServerStatsMonitor(read)
         await watcher.read_baseline_stats(reads=True)
         return await watcher.add_stats_to_summary(summary)
 

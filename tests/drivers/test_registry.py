@@ -184,7 +184,7 @@ def test_auto_says_why_it_passed_one_over() -> None:
 
 def test_auto_takes_the_one_that_can_do_what_is_asked(certificates: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
-    monkeypatch.setattr("ycsbpy.databases.tikv.native_driver._has_tls", lambda: False)
+    monkeypatch.setattr("ycsbpy.databases.tikv.native_driver._is_built_with_tls", lambda: False)
     choice = choose_driver("tikv", make_config({"tikv.ca": certificates / "ca.pem"}))
     assert choice.name == "python"
     assert choice.reason == (

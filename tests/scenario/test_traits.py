@@ -6,7 +6,7 @@ import pytest
 
 import ycsbpy
 from ycsbpy.config.builtin_workloads import builtin_scenario_paths
-from ycsbpy.databases.tidb.pre_split import _nth_primary_key_sql
+from ycsbpy.databases.tidb.pre_split import _format_composite_split_key
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.statement_progress import run_concurrently
 from ycsbpy.scenario.config import load_config_with_scenario
@@ -53,7 +53,12 @@ def test_a_wrong_trait_is_refused(traits):
 
 
 def test_split_points_follow_the_key_order():
-    assert [_nth_primary_key_sql(index, [2, 3]) for index in (0, 2, 3, 5)] == ["(1, 1)", "(1, 3)", "(2, 1)", "(2, 3)"]
+    assert [_format_composite_split_key(index, [2, 3]) for index in (0, 2, 3, 5)] == [
+        "(1, 1)",
+        "(1, 3)",
+        "(2, 1)",
+        "(2, 3)",
+    ]
 
 
 def test_a_failed_index_lets_the_running_ones_finish_and_starts_no_other():

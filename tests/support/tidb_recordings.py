@@ -35,7 +35,7 @@ def statement_counters(name, statements):
     raw = answers(name)
     rows = statement_summary.row_deltas(*map(statement_summary.parse_rows, raw["answers"]))
     plans = {(digest, plan_digest): plan for digest, plan_digest, plan in raw["plans"]}
-    return statement_summary.compute_workload_counters(rows, statements, raw["table"], plans)
+    return statement_summary.sum_benchmark_statement_stats(rows, statements, raw["table"], plans)
 
 
 @cache

@@ -203,7 +203,7 @@ class SqlTransactionBase(SqlSender):
 
     - ``_sql_to_begin_transaction()`` supplies the SQL to send instead of a plain ``BEGIN``, for example to set an
       isolation level. It may raise.
-    - ``_commit_without_statements()`` handles a commit when no SQL transaction is open.
+    - ``_commit_empty_or_key_value_txn()`` handles a commit when no SQL transaction is open.
     """
 
     isolation: str

@@ -249,7 +249,7 @@ class ScenarioTableManager(ABC):
         such as its OID, and ``present`` the current one."""
         return [name for name, identity in present.items() if recorded.get(name) == identity]
 
-    def to_stable_table_id(self, identity: str) -> str:
+    def table_id_that_survives_alter(self, identity: str) -> str:
         """Return an identifier for a table that ``ALTER`` and ``TRUNCATE`` do not change.
 
         ``identity`` is the table's full, database-specific identifier, which those statements may change.

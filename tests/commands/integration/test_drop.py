@@ -40,8 +40,8 @@ class Database:
     def put(self, pairs):
         async def put(keys):
             if self.settings.type == "raw":
-                return await keys._calls.put_many(pairs, keys._deadline())
-            transaction = await keys._client.begin(keys._deadline())
+                return await keys._calls.put_many(pairs, keys._new_request_deadline())
+            transaction = await keys._client.begin(keys._new_request_deadline())
             for pair in pairs.items():
                 transaction.put(*pair)
             return await transaction.commit()
@@ -110,11 +110,11 @@ def test_data_of_the_other_kind_in_the_same_range_stay(pd):
 @pytest.mark.real
 def test_the_locks_of_a_killed_load_are_resolved(pd):
     async def lock(keys):
-        key, now = b"locked:user1", await keys._client.timestamps.next(keys._deadline())
+        key, now = b"locked:user1", await keys._client.timestamps.next(keys._new_request_deadline())
         request = kvrpcpb.PrewriteRequest(primary_lock=key, start_version=now, lock_ttl=300)
         request.mutations.add(key=key, value=ROW)
         await keys._regions.run(
-            StoreRpc("KvPrewrite", kvrpcpb.PrewriteResponse, lambda: request), key, keys._deadline()
+            StoreRpc("KvPrewrite", kvrpcpb.PrewriteResponse, lambda: request), key, keys._new_request_deadline()
         )
 
     database = Database(pd, "txn")

@@ -60,14 +60,14 @@ def leave_locks(cluster, keys, ttl_ms):
 
     async def lock():
         async with deletion.open_key_deleter(settings_of(cluster, **TXN)) as all_keys:
-            now = await all_keys._client.timestamps.next(all_keys._deadline())
+            now = await all_keys._client.timestamps.next(all_keys._new_request_deadline())
             for key in keys:
                 request = kvrpcpb.PessimisticLockRequest(
                     primary_lock=keys[0], start_version=now, for_update_ts=now, lock_ttl=ttl_ms
                 )
                 request.mutations.add(op=kvrpcpb.PessimisticLock, key=key)
                 call = StoreRpc("KvPessimisticLock", kvrpcpb.PessimisticLockResponse, lambda request=request: request)
-                assert not (await all_keys._regions.run(call, key, all_keys._deadline())).errors
+                assert not (await all_keys._regions.run(call, key, all_keys._new_request_deadline())).errors
 
     asyncio.run(lock())
 

@@ -18,7 +18,7 @@ from ycsbpy.databases.tikv.errors import PD_UNREACHABLE_FAILURE
 from ycsbpy.databases.tikv.find_cluster import Cluster
 from ycsbpy.databases.tikv.guard import DISPOSABLE_CLUSTERS_ENV_VAR, ClusterSafetyChecker
 from ycsbpy.databases.tikv.keyspace import is_tidb_key
-from ycsbpy.databases.tikv.pd_client import CancellablePdCalls, PdClient
+from ycsbpy.databases.tikv.pd_client import InFlightPdCalls, PdClient
 from ycsbpy.databases.tikv.pd_directory import Disk, PdDirectory
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.databases.tikv.region_client import CallFailed
@@ -133,7 +133,7 @@ def test_the_other_signs_and_a_new_cluster():
 
         with closing(PdClient(TikvSettings.from_config(config_of(pd)))) as client:
             request = pdpb.UpdateGCSafePointRequest(safe_point=7)
-            client.call(CancellablePdCalls(), "UpdateGCSafePoint", request, pdpb.UpdateGCSafePointResponse)
+            client.call(InFlightPdCalls(), "UpdateGCSafePoint", request, pdpb.UpdateGCSafePointResponse)
         with pytest.raises(UsageError, match="GC safe point is 7"):
             load(pd)
         load(pd, presplit=2, **txn)
@@ -241,9 +241,9 @@ def test_real_stores_crash_on_a_playground_too(monkeypatch):
     monkeypatch.setenv(DISPOSABLE_CLUSTERS_ENV_VAR, "127.0.0.1:1")
     config = config_of("127.0.0.1:1", **{"tikv.cf": "write"})
     embedded = Cluster({"version": "v8.5.0+ycsbpy.0"}, config, TikvSettings.from_config(config))
-    ClusterSafetyChecker(embedded, print).check_writes_are_safe()
+    ClusterSafetyChecker(embedded, print).reject_damaging_writes()
     with pytest.raises(UsageError, match="crash"):
-        ClusterSafetyChecker(replace(embedded, discovery_details={"version": "v8.5.0"}), print).check_writes_are_safe()
+        ClusterSafetyChecker(replace(embedded, discovery_details={"version": "v8.5.0"}), print).reject_damaging_writes()
 
 
 def test_a_load_that_cannot_fit_is_refused(cluster):
@@ -259,14 +259,17 @@ def test_a_load_that_cannot_fit_is_refused(cluster):
 def test_replicas_need_distinct_stores(cluster, free, fits):
     disks = [Disk(store, 1000, 50 + size) for store, size in enumerate(free)]
     tikv = TikvSettings.from_config(config_of(cluster.pd_address))
-    assert fits != bool(disk_space._load_too_large_message(disk_space.DiskSpaceMonitor(10), disks, tikv))
+    assert fits != bool(disk_space._insufficient_space_message(disk_space.DiskSpaceMonitor(10), disks, tikv))
 
 
 def test_stores_on_one_disk_fill_it_together(cluster):
     own, shared = ([Disk(store, 400 * MIB, 400 * MIB, sharers) for store in range(3)] for sharers in (1, 3))
     tikv = TikvSettings.from_config(config_of(cluster.pd_address))
     large = disk_space.DiskSpaceMonitor(200 * MIB)
-    assert [bool(disk_space._load_too_large_message(large, disks, tikv)) for disks in (own, shared)] == [False, True]
+    assert [bool(disk_space._insufficient_space_message(large, disks, tikv)) for disks in (own, shared)] == [
+        False,
+        True,
+    ]
     watch = disk_space.DiskSpaceMonitor(100 * MIB)
     watch.progress(PhaseProgress(ycsbpy.Phase.LOAD, 10, 100, 10**9, None, 0, None))
     assert not watch.low_space_message(own)

@@ -6,10 +6,10 @@ from unittest import mock
 import pytest
 
 from ycsbpy.databases.common import cancellations
-from ycsbpy.databases.common.cancellations import AbandonedCall, CallCanceller, CannotCancelError
+from ycsbpy.databases.common.cancellations import CallCanceller, CannotCancelError, StatementToCancel
 
 
-class Scripted(AbandonedCall):
+class Scripted(StatementToCancel):
     """Each attempt gives the next answer, and the last one repeats. ``None`` never answers."""
 
     server_label, manual_kill_advice = "the test's server", "look there"
@@ -76,10 +76,10 @@ def test_a_silent_server_gets_few_attempts_and_the_wait_ends(monkeypatch):
 @pytest.mark.parametrize(("number", "may_pass"), [(1095, False), (1105, False), (1317, True), (2013, True)])
 def test_mysql_is_asked_again_only_after_an_error_that_may_pass(number, may_pass):
     errors = pytest.importorskip("asyncmy.errors")
-    from ycsbpy.databases.mysql.cancel import MysqlAbandonedCall, SessionIdentity
+    from ycsbpy.databases.mysql.cancel import MysqlStatementToCancel, SessionIdentity
 
     session, connection = SessionIdentity(7, "process", "host"), mock.AsyncMock(abort=mock.Mock())
     connection.execute_unprepared.side_effect = errors.OperationalError(number, "no")
-    leftover = MysqlAbandonedCall("mysql", session, mock.AsyncMock(return_value=(connection, session)))
+    leftover = MysqlStatementToCancel("mysql", session, mock.AsyncMock(return_value=(connection, session)))
     with pytest.raises(errors.OperationalError if may_pass else CannotCancelError):
         asyncio.run(leftover.cancel())

@@ -14,7 +14,7 @@ UNKNOWN = "before or after a sync"
 
 def line(engine="InnoDB", variables=(), status=(), **growth):
     writes = DurabilitySettings(engine, USUAL | dict(variables), dict(status))
-    return describe_write_acknowledgement(writes.verify_against_counters(writes.configured_durability(), growth))
+    return describe_write_acknowledgement(writes.drop_unconfirmed_guarantees(writes.configured_durability(), growth))
 
 
 @pytest.mark.parametrize(

@@ -98,7 +98,7 @@ def test_a_property_wins_over_a_service_and_that_over_a_variable(configure, tmp_
 )
 def test_when_tls_is_used(configure, options, order, checks_name):
     settings = settings_of(configure(f"postgres://db?{options}"))
-    assert (settings.tls_modes_to_try, settings.login.tls.check_hostname) == (order, checks_name)
+    assert (settings.use_tls_per_attempt, settings.login.tls.check_hostname) == (order, checks_name)
 
 
 @pytest.mark.parametrize(

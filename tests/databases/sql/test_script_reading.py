@@ -2,7 +2,7 @@
 
 import pytest
 
-from ycsbpy.databases.sql.schema.objects import SessionState
+from ycsbpy.databases.sql.schema.objects import SqlSessionSettings
 from ycsbpy.databases.sql.schema.script_analyzer import ScriptAnalyzer
 from ycsbpy.databases.sql.statements.parsing import MYSQL_SYNTAX, POSTGRES_SYNTAX
 from ycsbpy.databases.sql.statements.scripts import ScriptStatement, split_script
@@ -10,7 +10,7 @@ from ycsbpy.errors import UsageError
 
 
 def read(script, syntax, unusual_quotes=""):
-    reader = ScriptAnalyzer(syntax, SessionState("home", ("public",), unusual_quotes), {})
+    reader = ScriptAnalyzer(syntax, SqlSessionSettings("home", ("public",), unusual_quotes), {})
     return [reader.analyze(step) for step in split_script(script, syntax) or [ScriptStatement(script, 1)]]
 
 

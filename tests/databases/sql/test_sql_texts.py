@@ -55,7 +55,7 @@ def test_a_file_of_the_server_is_no_stream():
 )
 def test_the_neighbours_of_a_mark_give_its_place(condition, place, width):
     [mark] = find_placeholders(f"SELECT 1 FROM item WHERE {condition}", POSTGRES_SYNTAX)
-    assert (mark.context, mark.in_clause_column_count) == (place, width)
+    assert (mark.syntax_role, mark.in_clause_column_count) == (place, width)
 
 
 def test_an_interval_is_written_in_hours():

@@ -19,5 +19,5 @@ def test_a_retry_waits_for_the_earlier_job(monkeypatch):
         raise StatementError(Outcome.FAILED, "dup_keyname", next(responses))
 
     with pytest.raises(StatementError) as raised:
-        asyncio.run(script_session._send_after_index_build(send, 1))
+        asyncio.run(script_session._retry_while_index_is_building(send, 1))
     assert raised.value.result.detail != BUILDING

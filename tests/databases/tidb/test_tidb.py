@@ -95,7 +95,7 @@ def test_a_session_is_killed_only_where_it_is_seen(node, more, kills, has_ended,
     monkeypatch.setattr(cancel, "query_text_rows", Node.rows)
     monkeypatch.setattr(cancel, "KILL_POLL_DELAYS_S", (0, 0))
     node = Node(**node)
-    ended = asyncio.run(cancel.TidbAbandonedCall("TiDB", session, None).end_session(node, session, reached))
+    ended = asyncio.run(cancel.TidbStatementToCancel("TiDB", session, None).end_session(node, session, reached))
     assert (node.kills, ended) == (kills, has_ended)
 
 
@@ -117,7 +117,7 @@ def test_a_check_may_inspect_a_table(text, reads):
 
 def design(kind, options=""):
     definition = TABLE.format(kind, options)
-    return ClusteredIndexSetting(wants_clustered=True, is_set_by_user=False).add_to_table_ddl_options(
+    return ClusteredIndexSetting(wants_clustered=True, is_set_by_user=False).add_clustered_key_info(
         parse_table_ddl_options(definition, "InnoDB"), definition
     )
 
@@ -135,7 +135,7 @@ def design(kind, options=""):
 )
 def test_a_kind_of_key_that_the_table_lacks_is_named(wants_clustered, server_clusters, kind, warns):
     choice = ClusteredIndexSetting(wants_clustered, is_set_by_user=True, is_clustered_by_default=server_clusters)
-    assert bool(choice.warning_if_table_differs(kind and design(kind))) == warns
+    assert bool(choice.warning_if_setting_not_applied(kind and design(kind))) == warns
 
 
 @pytest.mark.parametrize(

@@ -3,7 +3,7 @@
 Closing the connection is not enough, because a server does not notice that during a statement. The statement would keep
 its locks and connection, and distort this run and the next.
 
-Each database subclasses ``AbandonedCall`` to send a cancel request. ``CallCanceller`` retries that request until the
+Each database subclasses ``StatementToCancel`` to send a cancel request. ``CallCanceller`` retries that request until the
 statement has ended.
 """
 
@@ -22,7 +22,7 @@ from typing import ClassVar
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.wording import format_count
 
-__all__ = ["AbandonedCall", "CallCanceller", "CannotCancelError", "duplicate_socket"]
+__all__ = ["CallCanceller", "CannotCancelError", "StatementToCancel", "duplicate_socket"]
 
 _MAX_CONCURRENT_CANCELS = 8
 """The maximum number of concurrent cancel attempts per server."""
@@ -41,7 +41,7 @@ class CannotCancelError(Exception):
     """The call cannot be cancelled, and retrying would not help. The message gives the reason."""
 
 
-class AbandonedCall(ABC):
+class StatementToCancel(ABC):
     """A statement or transaction that the client has stopped waiting for, but that may still run on the server."""
 
     manual_kill_advice: ClassVar[str]
@@ -61,7 +61,7 @@ class AbandonedCall(ABC):
         - any other exception if the server was not reached, so that the caller tries again.
         """
 
-    async def wait_for_end(self) -> None:
+    async def wait_until_statement_ends(self) -> None:
         """Wait for the server to signal that the statement has ended. The caller applies a timeout.
 
         Override this if the server sends such a signal. By default, it simply waits until that timeout.
@@ -77,16 +77,16 @@ class CallCanceller:
     not respond."""
 
     def __init__(self) -> None:
-        self._pending: dict[AbandonedCall, asyncio.Task[None]] = {}
-        self._backoff_timers: dict[AbandonedCall, asyncio.Timeout] = {}
+        self._pending: dict[StatementToCancel, asyncio.Task[None]] = {}
+        self._backoff_timers: dict[StatementToCancel, asyncio.Timeout] = {}
         """The backoff timer of each call that is waiting for its next cancel attempt."""
         self._ended_count = self._failed_count = 0
-        self._last_failed: AbandonedCall | None = None
+        self._last_failed: StatementToCancel | None = None
         self._server_semaphores: defaultdict[str, asyncio.Semaphore] = defaultdict(
             lambda: asyncio.Semaphore(_MAX_CONCURRENT_CANCELS)
         )
 
-    def add(self, call: AbandonedCall) -> None:
+    def add(self, call: StatementToCancel) -> None:
         if call not in self._pending:
             self._pending[call] = asyncio.get_running_loop().create_task(self._run_cancellation(call))
 
@@ -126,11 +126,11 @@ class CallCanceller:
             for call in pending:  # a task that has not begun closes nothing
                 call.close()
 
-    def _record_failure(self, call: AbandonedCall) -> None:
+    def _record_failure(self, call: StatementToCancel) -> None:
         self._failed_count += 1
         self._last_failed = call
 
-    async def _run_cancellation(self, call: AbandonedCall) -> None:
+    async def _run_cancellation(self, call: StatementToCancel) -> None:
         with closing(call):
             try:
                 has_ended = await self._cancel_repeatedly(call)
@@ -142,11 +142,11 @@ class CallCanceller:
             return
         if has_ended:
             self._ended_count += 1
-            self._retry_oldest_cancels_sooner()
+            self._shorten_retry_delays()
         else:
             self._record_failure(call)
 
-    def _retry_oldest_cancels_sooner(self) -> None:
+    def _shorten_retry_delays(self) -> None:
         """Make the oldest pending cancel requests retry almost at once.
 
         Call this when a statement has ended. A connection pooler then starts its next queued statement, and only a
@@ -158,7 +158,7 @@ class CallCanceller:
             if pause is not None and not pause.expired():
                 pause.reschedule(soon)
 
-    async def _cancel_repeatedly(self, call: AbandonedCall) -> bool:
+    async def _cancel_repeatedly(self, call: StatementToCancel) -> bool:
         attempts, seconds = 0, _INITIAL_BACKOFF_S
         while attempts < _MAX_CANCEL_ATTEMPTS:
             ended_before = self._ended_count
@@ -173,17 +173,17 @@ class CallCanceller:
             seconds = _INITIAL_BACKOFF_S if is_next else min(2 * seconds, _MAX_BACKOFF_S)
         return False
 
-    async def _wait_for_call_end(self, call: AbandonedCall, seconds: float) -> bool:
+    async def _wait_for_call_end(self, call: StatementToCancel, seconds: float) -> bool:
         try:
             async with asyncio.timeout(seconds) as self._backoff_timers[call]:
-                await call.wait_for_end()
+                await call.wait_until_statement_ends()
         except TimeoutError:
             return False
         finally:
             self._backoff_timers.pop(call, None)
         return True
 
-    async def _cancel_when_reachable(self, call: AbandonedCall) -> bool:
+    async def _cancel_when_reachable(self, call: StatementToCancel) -> bool:
         """Retry until one cancel request reaches the server, and return whether the statement has ended.
 
         Only a few requests per server may be in progress or waiting to retry, to avoid flooding an overloaded server.
@@ -200,7 +200,7 @@ class CallCanceller:
                     call.cancel_failure_reason = " ".join(str(error).split()) or "it does not respond"
                     await asyncio.sleep(_MAX_BACKOFF_S)
                 else:
-                    call.cancel_failure_reason = AbandonedCall.cancel_failure_reason
+                    call.cancel_failure_reason = StatementToCancel.cancel_failure_reason
                     return has_ended
         raise asyncio.CancelledError
 

@@ -64,7 +64,7 @@ class Connector(ABC, Generic[ConnectionT]):
         """Return the label of this connection's server. The connector's own label may list several servers."""
         return self.server_label
 
-    def server_label_for_disconnect(self, connection: ConnectionT) -> str:
+    def disconnected_server_name(self, connection: ConnectionT) -> str:
         """Return the server name to show in the warning about a lost connection. Override this if the client library
         selects servers itself."""
         return self.server_label_of(connection)
@@ -260,7 +260,7 @@ class Pool(ConnectionSource[ConnectionT]):
         If one of several servers loses its last connection, also log that the benchmark continues without that server.
         At a low request rate, the outage might otherwise go unnoticed.
         """
-        log, lost_server = connection_log(), self.connector.server_label_for_disconnect(connection)
+        log, lost_server = connection_log(), self.connector.disconnected_server_name(connection)
         log.record_lost_connection(lost_server)
         self._unreplaced_losses.append(lost_server)
         server = self.connector.server_label_of(connection)

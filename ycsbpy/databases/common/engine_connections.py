@@ -24,13 +24,13 @@ if TYPE_CHECKING:
 
     CodecArgs = Sequence[bytes | str | int]
 
-__all__ = ["EngineConnectionManager"]
+__all__ = ["LoadGeneratorConnections"]
 
 _MIN_BACKOFF_S, _MAX_BACKOFF_S = 0.01, 0.5
 
 
 class _LoginProvider(Protocol):
-    """The interface for logging in to a database and sizing its connection pools. ``NativeProtocolAdapter`` implements
+    """The interface for logging in to a database and sizing its connection pools. ``NativeEngineServerAdapter`` implements
     it."""
 
     reconnect_tracker: ReconnectTracker
@@ -46,7 +46,7 @@ class _LoginProvider(Protocol):
 
 
 @dataclass(slots=True)
-class _ConnectionSlot:
+class _ConnectionState:
     """The state of one engine connection across reconnects. The engine identifies a slot by its index."""
 
     slot_id: int
@@ -66,7 +66,7 @@ class _ConnectionSlot:
     reconnect_task: asyncio.Task[None] | None = field(default=None, repr=False)
 
 
-class EngineConnectionManager(NativeEngine):
+class LoadGeneratorConnections(NativeEngine):
     """Opens database connections for the C++ load generator, and replaces lost ones. Create it on the driver's event
     loop, where its tasks run."""
 
@@ -78,7 +78,7 @@ class EngineConnectionManager(NativeEngine):
         self._log = connection_log()
         self._server = server
         self._loop = asyncio.get_running_loop()
-        self._slots: list[_ConnectionSlot] = []
+        self._slots: list[_ConnectionState] = []
         self._pools: set[int] = set()
         """The active pools, whose lost connections are replaced."""
         self._max_logins = max_concurrent_logins()
@@ -148,7 +148,7 @@ class EngineConnectionManager(NativeEngine):
             each, more = divmod(max(sizes[pool], self.threads), self.threads)
             owners = [thread for thread in range(self.threads) for _ in range(each + (thread < more))]
             for number, thread in enumerate(owners):
-                self._slots.append(_ConnectionSlot(len(self._slots), pool, number, thread))
+                self._slots.append(_ConnectionState(len(self._slots), pool, number, thread))
 
     async def _open(self) -> None:
         if self._is_cancelled:
@@ -180,7 +180,7 @@ class EngineConnectionManager(NativeEngine):
         for slot in self._slots:
             self._schedule_reconnect(slot)
 
-    async def _connect_slot(self, slot: _ConnectionSlot) -> None:
+    async def _connect_slot(self, slot: _ConnectionState) -> None:
         with closing(LoginSocket()) as login_socket, use_connection_log(self._log):
             rounds_before = self._server.reconnect_tracker.rounds
             login = await self._server.log_in_with_timeout(login_socket, slot.pool_id, slot.index_in_pool)
@@ -210,11 +210,11 @@ class EngineConnectionManager(NativeEngine):
             assert cancel_call is not None
             cancel_call(socket.socket(fileno=fd) if fd >= 0 else None)
 
-    def _schedule_reconnect(self, slot: _ConnectionSlot) -> None:
+    def _schedule_reconnect(self, slot: _ConnectionState) -> None:
         if not (self._is_cancelled or slot.is_open or slot.reconnect_task) and slot.pool_id in self._pools:
             slot.reconnect_task = self._loop.create_task(self._reconnect_with_backoff(slot))
 
-    async def _reconnect_with_backoff(self, slot: _ConnectionSlot) -> None:
+    async def _reconnect_with_backoff(self, slot: _ConnectionState) -> None:
         """Reopen a lost connection, retrying with backoff until it succeeds or its pool is removed.
 
         Only a limited number of connections retry at a time, so that thousands of lost connections do not flood the

@@ -63,13 +63,13 @@ class LoginSocket:
                 "the engine was built without OpenSSL, so it has no TLS",
                 "install OpenSSL's headers, and then ycsbpy again",
             )
-        with _as_os_error():
+        with _reraise_as_connection_error():
             self.native_socket.start_tls(context.to_native_context(http2=http2), host)
             while not self.native_socket.handshake():
                 await self._wait_until_ready(to_write=self.native_socket.has_unsent())
 
     async def send(self, data: bytes) -> None:
-        with _as_os_error():
+        with _reraise_as_connection_error():
             while (data := data[self.native_socket.write(data) :]) or self.native_socket.has_unsent():
                 await self._wait_until_ready(to_write=True)
 
@@ -79,7 +79,7 @@ class LoginSocket:
         if not 0 <= count <= _MAX_MESSAGE_BYTES:
             raise ConnectionError("it speaks another protocol")
         data = b""
-        with _as_os_error():
+        with _reraise_as_connection_error():
             while len(data) < count:
                 if not (more := self.native_socket.read(count - len(data))):
                     await self._wait_until_ready(to_write=False)
@@ -118,7 +118,7 @@ def _close_socket(duplicate: socket.socket | None) -> None:
 
 
 @contextmanager
-def _as_os_error() -> Iterator[None]:
+def _reraise_as_connection_error() -> Iterator[None]:
     try:
         yield
     except RuntimeError as error:

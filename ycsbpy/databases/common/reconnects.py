@@ -27,7 +27,7 @@ _MIN_RECONNECT_COOLDOWN_S, _MAX_RECONNECT_COOLDOWN_S = 0.25, 4.0
 class _SuspectedFailover(NamedTuple):
     sequence_number: int
     detected_at_s: float
-    cooldown_s: float
+    reconnect_cooldown_s: float
 
 
 class ReconnectTracker:
@@ -64,10 +64,10 @@ class ReconnectTracker:
         """
         with self._lock:
             now_s, last, pause_s = self._clock(), self._last_rounds.get(server), _MIN_RECONNECT_COOLDOWN_S
-            if last is not None and now_s < last.detected_at_s + last.cooldown_s:
+            if last is not None and now_s < last.detected_at_s + last.reconnect_cooldown_s:
                 return False
             if last is not None and now_s < last.detected_at_s + 2 * _MAX_RECONNECT_COOLDOWN_S:
-                pause_s = min(2 * last.cooldown_s, _MAX_RECONNECT_COOLDOWN_S)
+                pause_s = min(2 * last.reconnect_cooldown_s, _MAX_RECONNECT_COOLDOWN_S)
             self._last_rounds[server] = _SuspectedFailover(self.rounds + 1, now_s, pause_s)
             self.rounds += 1
         return True

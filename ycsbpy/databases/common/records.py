@@ -21,7 +21,7 @@ __all__ = [
     "BAD_RECORD_RESULT",
     "NOT_FOUND_RESULT",
     "OK_RESULT",
-    "FieldOrder",
+    "RecordFieldSorter",
     "from_json",
     "is_json_safe_name",
     "json_unsupported_reason",
@@ -37,7 +37,7 @@ BAD_RECORD_RESULT = Result(
 _encode_json = json.JSONEncoder(separators=(",", ":"), check_circular=False).encode
 
 
-class FieldOrder:
+class RecordFieldSorter:
     """Puts a record's fields into the configured order. Unconfigured fields come last."""
 
     def __init__(self, config: Config) -> None:

@@ -31,20 +31,26 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["ActivitySample", "ActivitySampler", "SessionsInSameState", "mask_literals", "session_application_name"]
+__all__ = [
+    "ActivitySample",
+    "SessionActivitySampler",
+    "SessionsInSameState",
+    "mask_literals",
+    "session_application_name",
+]
 
 _POLL_TIMEOUT_S = 3.0
 _STOP_TIMEOUT_S = 0.2
 _PAUSE_AFTER_FAILURE_S = 2.0
-_INITIAL_SAMPLE_COUNT, _INITIAL_INTERVAL_S = 15, 0.1
+_FAST_POLLS_AT_START, _FAST_POLL_INTERVAL_S = 15, 0.1
 """The number and interval of the faster initial samples, which give a short phase enough data."""
 _MAX_SESSIONS_AT_FULL_POLL_RATE = 64
 """The session count above which the sampling interval grows proportionally, to limit the cost to the server."""
-_MAX_STATEMENT_TEXTS = 2000
+_MAX_TRACKED_STATEMENTS = 2000
 _MAX_STATEMENT_CHARS = 300
 _MAX_TIME_BUCKETS = 240
 _LITERAL_PATTERN = re.compile(r"""\$\d+|(?:\b_\w+ ?)?'(?:[^'\\]|\\.)*'?|-?\b\d[\w.]*""")
-_SQL_PREFIX_MATCH_THRESHOLD = 0.6
+_MIN_MATCHING_PREFIX_FRACTION = 0.6
 """The threshold for recognising a benchmark statement in the server's list of running queries: the first 60% of the SQL
 text must match. The rest may differ, because a driver may rewrite it."""
 
@@ -66,12 +72,12 @@ class SessionsInSameState(NamedTuple):
 class ActivitySample(NamedTuple):
     """One sample of session activity.
 
-    ``blocker_activity`` is the activity of the session whose lock blocks others, if known. If that session belongs to
+    ``lock_holder_activity`` is the activity of the session whose lock blocks others, if known. If that session belongs to
     another application, ``lock_holder_in_other_app`` identifies it.
     """
 
     session_groups: Sequence[SessionsInSameState]
-    blocker_activity: SessionActivity | None = None
+    lock_holder_activity: SessionActivity | None = None
     lock_holder_in_other_app: str = ""
 
 
@@ -95,7 +101,7 @@ class _TimeBucket:
         )
 
 
-class ActivitySampler:
+class SessionActivitySampler:
     """Polls what a server's sessions are doing or waiting for. A failed poll is skipped.
 
     - ``pause_s``: the mean of the random intervals between polls.
@@ -142,12 +148,12 @@ class ActivitySampler:
         await asyncio.wait([task])
 
     @property
-    def missing_data_reason(self) -> str:
+    def why_sampling_failed(self) -> str:
         """The reason why all samples failed; empty if any succeeded, or if the phase was too short for one."""
         return f"what the clients waited for ({self._why_failed})" if self._failures and not self._samples else ""
 
     async def _run_sampling_loop(self) -> None:
-        last_s, pause_s = time.monotonic(), min(self._pause_s, _INITIAL_INTERVAL_S)
+        last_s, pause_s = time.monotonic(), min(self._pause_s, _FAST_POLL_INTERVAL_S)
         while not self._must_stop:
             min_s, max_s = (max(self._min_pause_s, factor * pause_s) for factor in (0.5, 1.5))
             await asyncio.sleep(random.uniform(min_s, max_s))  # noqa: S311  no secret
@@ -158,7 +164,9 @@ class ActivitySampler:
             else:
                 self.add(sample, now_s - last_s, time.time())
                 pause_s = (
-                    self._pause_s if self._samples >= _INITIAL_SAMPLE_COUNT else min(self._pause_s, _INITIAL_INTERVAL_S)
+                    self._pause_s
+                    if self._samples >= _FAST_POLLS_AT_START
+                    else min(self._pause_s, _FAST_POLL_INTERVAL_S)
                 )
                 pause_s *= max(1.0, self._max_sessions / _MAX_SESSIONS_AT_FULL_POLL_RATE)
             last_s = now_s
@@ -181,8 +189,8 @@ class ActivitySampler:
         """Add a sample, weighted by the ``duration_s`` that it covers."""
         self._samples += 1
         self._max_sessions = max(self._max_sessions, sum(seen.session_count for seen in sample.session_groups))
-        if sample.blocker_activity is not None:
-            self._blocker_counts[sample.blocker_activity.value] += 1
+        if sample.lock_holder_activity is not None:
+            self._blocker_counts[sample.lock_holder_activity.value] += 1
             self._foreign_session = sample.lock_holder_in_other_app or self._foreign_session
         period = self._current_time_bucket()
         period.sample_count += 1
@@ -191,7 +199,7 @@ class ActivitySampler:
             if activity is SessionActivity.IDLE:
                 continue
             key = activity.value, text
-            if key not in self._hits and len(self._hits) >= _MAX_STATEMENT_TEXTS:
+            if key not in self._hits and len(self._hits) >= _MAX_TRACKED_STATEMENTS:
                 key = activity.value, ""
             self._hits[key] += sessions
             self._seconds[key] += sessions * duration_s
@@ -266,6 +274,6 @@ def _match_statement(sampled_text: str, statements: Mapping[str, str]) -> str:
     text, best, longest = mask_literals(text), "", 0
     for statement, form in statements.items() if text else ():
         common = len(commonprefix([text, form]))  # noqa: RUF071  these are no paths
-        if common > longest and common >= min(len(text), _SQL_PREFIX_MATCH_THRESHOLD * len(form)):
+        if common > longest and common >= min(len(text), _MIN_MATCHING_PREFIX_FRACTION * len(form)):
             best, longest = statement, common
     return best

@@ -21,13 +21,13 @@ if TYPE_CHECKING:
 
     from ycsbpy._native.engine import OperationQueue
     from ycsbpy._native.workload import OperationSource
-    from ycsbpy.databases.common.engine_connections import EngineConnectionManager
+    from ycsbpy.databases.common.engine_connections import LoadGeneratorConnections
     from ycsbpy.databases.common.login_socket import LoginSocket
     from ycsbpy.drivers.engine_adapter import EngineRequirements, NativeEngine
 
     CodecArgs = Sequence[bytes | str | int]
 
-__all__ = ["NativeProtocolAdapter"]
+__all__ = ["NativeEngineServerAdapter"]
 
 _MIN_CLIENTS_PER_THREAD = 16
 """The minimum number of clients that share one native engine thread. With fewer, the thread would sleep and wake up for
@@ -38,17 +38,17 @@ _KEEP_CONNECTION, _CLOSE_CONNECTION, _RECONNECT = range(3)
 """The actions on a connection after an error, matching the enum in ``ext/servers/worker/context.hpp``."""
 
 
-class NativeProtocolAdapter(NativeEngineAdapter):
+class NativeEngineServerAdapter(NativeEngineAdapter):
     """The database-specific Python code that supports the native (C++) engine. A subclass:
 
     - opens and authenticates the engine's connections;
     - classifies the server's errors;
     - supplies settings and SQL texts.
 
-    Each phase has its own instance. Engine threads call ``classify_error`` and ``handle_engine_request`` synchronously.
+    Each phase has its own instance. Engine threads call ``classify_error`` and ``provide_codec_config`` synchronously.
     """
 
-    codec: str
+    codec_name: str
     max_message_bytes = 1 << 30
     """The size limit of a reply message in bytes. A larger message closes the connection."""
     fails_on_any_connect_error: ClassVar[bool] = True
@@ -76,9 +76,9 @@ class NativeProtocolAdapter(NativeEngineAdapter):
 
     # -- set before the engine's first query
     table: str
-    is_load: bool
+    is_load_phase: bool
     batch_size: int
-    connections: EngineConnectionManager
+    connections: LoadGeneratorConnections
 
     def unsupported_reason(self, work: EngineRequirements) -> str:
         return "strict checks need TiKV" if work.needs_strict_data_integrity else ""
@@ -131,7 +131,7 @@ class NativeProtocolAdapter(NativeEngineAdapter):
         """
 
     @abstractmethod
-    def handle_engine_request(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
+    def provide_codec_config(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         """Return data that the native engine's protocol codec requests from Python, such as its settings or an SQL
         text."""
 
@@ -146,24 +146,24 @@ class NativeProtocolAdapter(NativeEngineAdapter):
         self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
     ) -> NativeEngine:
         from ycsbpy._native.engine import DatabaseLoadGenerator
-        from ycsbpy.databases.common.engine_connections import EngineConnectionManager
+        from ycsbpy.databases.common.engine_connections import LoadGeneratorConnections
 
-        self.table, self.is_load, self.batch_size = table, plan["domain"] == Phase.LOAD, plan["batch_size"]
+        self.table, self.is_load_phase, self.batch_size = table, plan["domain"] == Phase.LOAD, plan["batch_size"]
         del plan["strict"], plan["retries_inserts"]
-        is_closed_loop_run = not self.is_load and plan["schedule"] is None
+        is_closed_loop_run = not self.is_load_phase and plan["schedule"] is None
         threads = threads or self.default_thread_count(plan["clients"], is_closed_loop_run=is_closed_loop_run)
         threads = min(threads, plan["clients"])
         raise_file_limit()
         engine = DatabaseLoadGenerator(
             source,
-            self.codec,
-            self._dispatch_engine_request,
+            self.codec_name,
+            self._handle_callback_from_cpp,
             threads=threads,
             timeout_ns=round(self.call_timeout_s * NS_PER_SECOND),
             max_message_bytes=self.max_message_bytes,
             **plan,
         )
-        self.connections = EngineConnectionManager(engine, self, plan["clients"], threads)
+        self.connections = LoadGeneratorConnections(engine, self, plan["clients"], threads)
         return self.connections
 
     async def log_in_with_timeout(self, login_socket: LoginSocket, pool: int, connection_index: int) -> CodecArgs:
@@ -181,15 +181,15 @@ class NativeProtocolAdapter(NativeEngineAdapter):
             reason = one_line_message(error)
         raise ClusterError(f"cannot connect to {self.server_label_of(login_socket)}: {reason}")
 
-    def _connection_ids_to_reopen(self, slot_id: bytes, message: bytes) -> CodecArgs:
+    def _handle_failover_error(self, slot_id: bytes, message: bytes) -> CodecArgs:
         return self.connections.connection_ids_to_reopen(int(slot_id), message.decode(errors="replace"))
 
-    def _dispatch_engine_request(self, query: Sequence[bytes]) -> CodecArgs:
+    def _handle_callback_from_cpp(self, query: Sequence[bytes]) -> CodecArgs:
         topic, *args = query
         if topic == b"outdated":
-            return self._connection_ids_to_reopen(*args)
+            return self._handle_failover_error(*args)
         if topic != b"error":
-            return self.handle_engine_request(topic.decode(), args)
+            return self.provide_codec_config(topic.decode(), args)
         code, message = (word.decode(errors="replace") for word in args)
         result, after = self.classify_error(code, message), _KEEP_CONNECTION
         if result is None:

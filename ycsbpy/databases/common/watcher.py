@@ -18,7 +18,7 @@ Counters for the whole server:
 - ``indexed_rows``, ``changed_rows``: rows read through indexes, and rows updated or deleted.
 - ``temporary_bytes``: bytes that sorts and joins wrote to temporary files.
 - ``running_s``, and likewise for each other ``SessionActivity``: the time spent in that state. A database can supply an
-  ``ActivitySampler`` instead.
+  ``SessionActivitySampler`` instead.
 
 Counters for one table, command or statement have its name after a colon:
 
@@ -58,38 +58,38 @@ from ycsbpy.processes.cpus import read_host_cpu_ticks
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable
 
-    from ycsbpy.databases.common.sampler import ActivitySampler
+    from ycsbpy.databases.common.sampler import SessionActivitySampler
     from ycsbpy.measure.summary import Summary
 
 __all__ = [
     "SERVER_STATS_DISPLAY_NAME",
-    "CounterNameAndScaleMap",
+    "CounterConversionTable",
     "CounterSample",
+    "ServerStatsMonitor",
     "ServerStatsSnapshot",
-    "ServerWatcher",
     "format_byte_size",
-    "select_settings",
-    "translate_counters",
+    "format_settings_for_report",
+    "normalize_server_counters",
 ]
 
 SERVER_STATS_DISPLAY_NAME = "the server's settings and counters"
 """The text that a warning uses for the server's statistics, when reporting that they could not be read."""
 
-CounterNameAndScaleMap = Mapping[str, tuple[str, float]]
+CounterConversionTable = Mapping[str, tuple[str, float]]
 """A table for converting a server's counters to ycsbpy's names and units. For example, ``{"blk_read_time": ("miss_s",
 1e-3)}`` renames a counter and converts milliseconds to seconds."""
 
 ResultT = TypeVar("ResultT")
 
 _READ_TIMEOUT_S = 3.0
-_COLLECTOR_TIMEOUT_S = 10.0
+_STATS_COLLECTION_TIMEOUT_S = 10.0
 _MIN_PINGS, _MAX_PINGS, _PING_BUDGET_S = 4, 20, 0.1
-_TIMEOUT_MARGIN_IN_ROUND_TRIPS = 30
+_EXTRA_TIMEOUT_RTT_MULTIPLIER = 30
 _UPTIME_TOLERANCE_S = 2.0
 """The tolerance for comparing uptimes, which some servers report in whole seconds."""
 _COMMAND_COUNTER_PREFIXES = ("commands:", "command_s:")
-_MIN_FULL_SCANS_TO_NAME_TABLE = 3
-_MIN_REPORTED_SCAN_ROWS = 200
+_FREQUENT_FULL_SCAN_THRESHOLD = 3
+_SMALL_TABLE_ROW_THRESHOLD = 200
 """The row count below which a full table scan is normal, and is not reported."""
 _DEFAULT_REQUESTS_PER_RECORD = {"READ": 1, "SCAN": 1, "INSERT": 1, "UPDATE": 1, "DELETE": 1}
 
@@ -97,12 +97,12 @@ _DEFAULT_REQUESTS_PER_RECORD = {"READ": 1, "SCAN": 1, "INSERT": 1, "UPDATE": 1, 
 class CounterSample(NamedTuple):
     """One server's counter values at one moment.
 
-    ``server_identity`` distinguishes servers behind the same address. ``background_pids`` is used to detect a
+    ``server_id`` distinguishes servers behind the same address. ``background_pids`` is used to detect a
     PostgreSQL crash: recovery replaces the background processes, but does not reset the uptime.
     """
 
     counters: Mapping[str, float]
-    server_identity: str = ""
+    server_id: str = ""
     background_pids: frozenset[int] = frozenset()
 
 
@@ -121,24 +121,24 @@ class StatsCollector(Protocol):
 class ServerStatsSnapshot:
     """The counters and settings of a database's servers, read before or after a benchmark phase.
 
-    - ``samples``: each server's counters, by address.
+    - ``counters_by_server``: each server's counters, by address.
     - ``missing_data_reason``: which data could not be read, and why.
-    - ``requests_per_record``: for example, ``{"INSERT": 2}`` if inserting a record takes up to two requests.
-    - ``durability_verifier``: a callback that checks the configured durability against the counters.
+    - ``max_requests_by_operation``: for example, ``{"INSERT": 2}`` if inserting a record takes up to two requests.
+    - ``get_confirmed_durability``: a callback that checks the configured durability against the counters.
     - ``sampler``: polls the server's sessions during the phase.
     - ``extra_stats_collectors``: gather further statistics during the phase. Each key is a label for warnings.
 
     The sampler and the collectors are taken from the snapshot before the phase.
     """
 
-    samples: Mapping[str, CounterSample] = field(default_factory=dict)
+    counters_by_server: Mapping[str, CounterSample] = field(default_factory=dict)
     server_settings: DatabaseSetup | None = None
     missing_data_reason: str = ""
     counter_lag_s: float = 0.0
-    requests_per_record: Mapping[str, int] = field(default_factory=dict)
-    cache_size_setting: str = ""
-    durability_verifier: Callable[[DatabaseSetup, Mapping[str, float]], DatabaseSetup] | None = None
-    sampler: ActivitySampler | None = None
+    max_requests_by_operation: Mapping[str, int] = field(default_factory=dict)
+    cache_size_setting_name: str = ""
+    get_confirmed_durability: Callable[[DatabaseSetup, Mapping[str, float]], DatabaseSetup] | None = None
+    sampler: SessionActivitySampler | None = None
     extra_stats_collectors: Mapping[str, StatsCollector] = field(default_factory=dict)
     is_tidb: bool = False
     unresponsive_server: str = ""
@@ -146,7 +146,7 @@ class ServerStatsSnapshot:
     second warning about that server."""
 
 
-def translate_counters(mapping: CounterNameAndScaleMap, values: Mapping[str, object]) -> dict[str, float]:
+def normalize_server_counters(mapping: CounterConversionTable, values: Mapping[str, object]) -> dict[str, float]:
     """Convert a server's counters to ycsbpy's names and units. Missing and non-numeric values are skipped."""
     counters: dict[str, float] = {}
     for theirs, (ours, factor) in mapping.items():
@@ -159,7 +159,7 @@ def translate_counters(mapping: CounterNameAndScaleMap, values: Mapping[str, obj
     return counters
 
 
-def select_settings(names: Iterable[str], values: Mapping[str, object]) -> dict[str, str]:
+def format_settings_for_report(names: Iterable[str], values: Mapping[str, object]) -> dict[str, str]:
     """Return the named settings as printable strings, skipping those that the server lacks."""
     return {name: printable(str(values[name]), 100) or '""' for name in names if values.get(name) is not None}
 
@@ -176,14 +176,14 @@ def format_byte_size(size: object) -> str | None:
     return f"{number:g}"
 
 
-class _TimestampedSnapshot(NamedTuple):
+class _TimestampedServerStats(NamedTuple):
     server_stats: ServerStatsSnapshot
     requested_at_s: float
     received_at_s: float
     host_cpu_ticks: Mapping[str, float]
 
 
-class ServerWatcher:
+class ServerStatsMonitor:
     """Measures how a database server's counters change during a benchmark phase, and adds the changes and the server's
     settings to the results.
 
@@ -195,7 +195,7 @@ class ServerWatcher:
     ) -> None:
         self._read, self._ping = read, ping
         self._round_trip_s = 0.0
-        self._first_reading: _TimestampedSnapshot | None = None
+        self._first_reading: _TimestampedServerStats | None = None
         self._collector_errors: dict[str, str] = {}
 
     async def read_baseline_stats(self, *, reads: bool) -> None:
@@ -204,7 +204,7 @@ class ServerWatcher:
             self._first_reading = await self._take_timestamped_snapshot()
             for topic, collector in self._first_reading.server_stats.extra_stats_collectors.items():
                 _, self._collector_errors[topic] = await self._try_request(
-                    collector.read_baseline_stats(), _COLLECTOR_TIMEOUT_S
+                    collector.read_baseline_stats(), _STATS_COLLECTION_TIMEOUT_S
                 )
             if self._first_reading.server_stats.sampler is not None:
                 self._first_reading.server_stats.sampler.start()
@@ -215,11 +215,11 @@ class ServerWatcher:
 
     @property
     def server_count(self) -> int:
-        return len(self._first_reading.server_stats.samples) if self._first_reading else 0
+        return len(self._first_reading.server_stats.counters_by_server) if self._first_reading else 0
 
     async def unresponsive_servers(self) -> tuple[str, ...]:
-        expected = self._first_reading.server_stats.samples if self._first_reading else {}
-        found = (await self._take_timestamped_snapshot()).server_stats.samples if expected else {}
+        expected = self._first_reading.server_stats.counters_by_server if self._first_reading else {}
+        found = (await self._take_timestamped_snapshot()).server_stats.counters_by_server if expected else {}
         if len(found) >= len(expected):  # after a failover, other servers may have replaced them
             return ()
         return tuple(address for address in expected if address not in found)
@@ -231,22 +231,24 @@ class ServerWatcher:
         counters, gap = _counter_deltas(first, last)
         setup = _merge_server_settings(first.server_stats.server_settings, last.server_stats.server_settings)
         if setup is not None and (
-            confirm := last.server_stats.durability_verifier or first.server_stats.durability_verifier
+            confirm := last.server_stats.get_confirmed_durability or first.server_stats.get_confirmed_durability
         ):
             setup = confirm(setup, counters.growth)
         gaps = [last.server_stats.missing_data_reason or first.server_stats.missing_data_reason, gap]
-        growth = _filter_relevant_counters(counters.growth, summary)
+        growth = _drop_insignificant_counters(counters.growth, summary)
         counters = replace(counters, growth=growth, round_trip_s=round(self._round_trip_s, 6))
-        for topic, collector in first.server_stats.extra_stats_collectors.items() if last.server_stats.samples else ():
+        for topic, collector in (
+            first.server_stats.extra_stats_collectors.items() if last.server_stats.counters_by_server else ()
+        ):
             if not (why_not := self._collector_errors[topic]):
                 result, why_not = await self._try_request(
-                    collector.collect_phase_stats(summary, counters), _COLLECTOR_TIMEOUT_S
+                    collector.collect_phase_stats(summary, counters), _STATS_COLLECTION_TIMEOUT_S
                 )
                 counters, why_not = result or (counters, why_not)
             gaps.append(why_not and f"{topic} ({why_not})")
         if (sampler := first.server_stats.sampler) is not None:
             counters = replace(counters, waits=sampler.summarize_waits(summary))
-            gaps.append(sampler.missing_data_reason if last.server_stats.samples else "")
+            gaps.append(sampler.why_sampling_failed if last.server_stats.counters_by_server else "")
         gap = ", and ".join(filter(None, gaps))
         return replace(summary, diagnosis=Diagnosis(summary.throughput, gap=gap, setup=setup, _counters=counters))
 
@@ -265,10 +267,10 @@ class ServerWatcher:
                     times_s.append(monotonic() - requested_s)
         return min(times_s[1:], default=0.0)
 
-    async def _take_timestamped_snapshot(self) -> _TimestampedSnapshot:
+    async def _take_timestamped_snapshot(self) -> _TimestampedServerStats:
         requested_s = monotonic()
         reading, why_not = await self._try_request(self._read(), _READ_TIMEOUT_S)
-        return _TimestampedSnapshot(
+        return _TimestampedServerStats(
             reading or ServerStatsSnapshot(missing_data_reason=f"{SERVER_STATS_DISPLAY_NAME} ({why_not})"),
             requested_s,
             monotonic(),
@@ -278,7 +280,7 @@ class ServerWatcher:
     async def _try_request(self, request: Awaitable[ResultT], seconds: float) -> tuple[ResultT | None, str]:
         """Await a request with a timeout. Return its result and an empty string, or ``None`` and the error message."""
         try:
-            async with asyncio.timeout(seconds + _TIMEOUT_MARGIN_IN_ROUND_TRIPS * self._round_trip_s):
+            async with asyncio.timeout(seconds + _EXTRA_TIMEOUT_RTT_MULTIPLIER * self._round_trip_s):
                 return await request, ""
         except TimeoutError:
             return None, f"no response within {seconds:g} s"
@@ -286,7 +288,7 @@ class ServerWatcher:
             return None, printable(one_line_message(error), 200)
 
 
-def _filter_relevant_counters(growth: Mapping[str, float], summary: Summary) -> dict[str, float]:
+def _drop_insignificant_counters(growth: Mapping[str, float], summary: Summary) -> dict[str, float]:
     """Drop the server counters that cannot indicate a bottleneck: commands that took no time, and full scans of small
     tables.
 
@@ -294,7 +296,7 @@ def _filter_relevant_counters(growth: Mapping[str, float], summary: Summary) -> 
     trigger or foreign key causes them. The rest are summed into one total.
     """
     min_scans = max(
-        _MIN_FULL_SCANS_TO_NAME_TABLE, min((ended.done for ended in summary.by_kind.values()), default=0) / 2
+        _FREQUENT_FULL_SCAN_THRESHOLD, min((ended.done for ended in summary.by_kind.values()), default=0) / 2
     )
     texts = " ".join(text for counts in summary.calls.values() for text in counts.statements).lower()
     kept: dict[str, float] = {}
@@ -306,7 +308,7 @@ def _filter_relevant_counters(growth: Mapping[str, float], summary: Summary) -> 
                 continue
         elif subject and counter in ("full_scans", "scanned_rows"):
             scans = growth.get(f"full_scans:{subject}", 0.0)
-            if growth.get(f"scanned_rows:{subject}", 0.0) < _MIN_REPORTED_SCAN_ROWS * max(1.0, scans):
+            if growth.get(f"scanned_rows:{subject}", 0.0) < _SMALL_TABLE_ROW_THRESHOLD * max(1.0, scans):
                 continue
             if scans < min_scans and not re.search(rf"\b{re.escape(subject.lower())}\b", texts):
                 key = f"{counter}:"
@@ -334,7 +336,7 @@ def _merge_server_settings(first: DatabaseSetup | None, last: DatabaseSetup | No
     return replace(common, write_settings={**first.write_settings, **last.write_settings, **changed})
 
 
-def _were_processes_replaced(before: CounterSample, after: CounterSample) -> bool:
+def _have_server_pids_changed(before: CounterSample, after: CounterSample) -> bool:
     return bool(before.background_pids and after.background_pids) and before.background_pids.isdisjoint(
         after.background_pids
     )
@@ -347,26 +349,26 @@ def _has_restarted(before: CounterSample, after: CounterSample, min_elapsed_s: f
     if uptime_s <= max_elapsed_s + _UPTIME_TOLERANCE_S and uptime_s < expected_s - _UPTIME_TOLERANCE_S:
         return True
     is_same = (
-        after.server_identity == before.server_identity
+        after.server_id == before.server_id
         and abs(uptime_s - expected_s) <= max_elapsed_s - min_elapsed_s + _UPTIME_TOLERANCE_S
     )
-    return is_same and _were_processes_replaced(before, after)
+    return is_same and _have_server_pids_changed(before, after)
 
 
-def _counter_deltas(first: _TimestampedSnapshot, last: _TimestampedSnapshot) -> tuple[ServerCounters, str]:
+def _counter_deltas(first: _TimestampedServerStats, last: _TimestampedServerStats) -> tuple[ServerCounters, str]:
     """Return how much the server counters grew between two readings. Also return a message if a server was skipped
     because it was replaced, reset or unreachable."""
     min_elapsed_s, max_elapsed_s = last.requested_at_s - first.received_at_s, last.received_at_s - first.requested_at_s
     growth: dict[str, float] = {}
     restarted, replaced, servers, gap = [], [], 0, ""
-    for address, before in first.server_stats.samples.items():
-        after = last.server_stats.samples.get(address)
+    for address, before in first.server_stats.counters_by_server.items():
+        after = last.server_stats.counters_by_server.get(address)
         if after is not None and _has_restarted(before, after, min_elapsed_s, max_elapsed_s):
             restarted.append(address)
             continue
-        if after is None or after.server_identity != before.server_identity or _were_processes_replaced(before, after):
+        if after is None or after.server_id != before.server_id or _have_server_pids_changed(before, after):
             is_explained = address == last.server_stats.unresponsive_server or (
-                last.server_stats.missing_data_reason and not last.server_stats.samples
+                last.server_stats.missing_data_reason and not last.server_stats.counters_by_server
             )
             if not is_explained:
                 gap = f"the counters of {address} (at the end, another server or none responded)"
@@ -386,9 +388,9 @@ def _counter_deltas(first: _TimestampedSnapshot, last: _TimestampedSnapshot) -> 
         for name, value in grown.items():
             growth[name] = round(growth.get(name, 0.0) + max(0.0, value), 6)
     reading = first.server_stats
-    if reading.samples and all(map(is_on_this_machine, reading.samples)):
+    if reading.counters_by_server and all(map(is_on_this_machine, reading.counters_by_server)):
         growth |= {name: ticks - first.host_cpu_ticks.get(name, ticks) for name, ticks in last.host_cpu_ticks.items()}
-    requests = {**_DEFAULT_REQUESTS_PER_RECORD, **reading.requests_per_record}
+    requests = {**_DEFAULT_REQUESTS_PER_RECORD, **reading.max_requests_by_operation}
     requests["READ_MODIFY_WRITE"] = requests["READ"] + requests["UPDATE"]
     counters = ServerCounters(
         seconds=round(max_elapsed_s, 3),
@@ -398,7 +400,7 @@ def _counter_deltas(first: _TimestampedSnapshot, last: _TimestampedSnapshot) -> 
         replaced=tuple(replaced),
         lag_s=reading.counter_lag_s,
         requests_per_record=requests,
-        cache_setting=reading.cache_size_setting,
+        cache_setting=reading.cache_size_setting_name,
         is_tidb=reading.is_tidb,
     )
     return counters, gap

@@ -14,12 +14,12 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.common.connections import one_line_message
 from ycsbpy.databases.common.watcher import (
-    CounterNameAndScaleMap,
+    CounterConversionTable,
     CounterSample,
     ServerStatsSnapshot,
     format_byte_size,
-    select_settings,
-    translate_counters,
+    format_settings_for_report,
+    normalize_server_counters,
 )
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.server_info import DatabaseSetup
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 __all__ = ["read_etcd_stats"]
 
-_COUNTER_BY_ETCD_METRIC: CounterNameAndScaleMap = {
+_COUNTER_BY_ETCD_METRIC: CounterConversionTable = {
     "process_start_time_seconds": ("uptime_s", -1),
     "etcd_disk_wal_fsync_duration_seconds_count": ("syncs", 1),
     "etcd_disk_wal_fsync_duration_seconds_sum": ("sync_s", 1),
@@ -71,7 +71,7 @@ async def read_etcd_stats(
         if isinstance(metrics, str):
             missing_reason, unresponsive = f"the counters of {member.address} (/metrics: {metrics})", member.address
             continue
-        counters = translate_counters(_COUNTER_BY_ETCD_METRIC, metrics)
+        counters = normalize_server_counters(_COUNTER_BY_ETCD_METRIC, metrics)
         if "uptime_s" in counters:
             counters["uptime_s"] += time.time()
         samples[member.address] = CounterSample(counters, metrics["server_id"])
@@ -86,9 +86,9 @@ async def read_etcd_stats(
         missing_reason = missing_reason or "the syncs of the members that etcd.endpoints does not name"
     setup = _detect_durability([by_identity.get(voter, {}) for voter in voters])
     quota = format_byte_size(found[0].get("etcd_server_quota_backend_bytes")) if found else None
-    setup = replace(setup, settings=select_settings(["quota-backend-bytes"], {"quota-backend-bytes": quota}))
+    setup = replace(setup, settings=format_settings_for_report(["quota-backend-bytes"], {"quota-backend-bytes": quota}))
     return ServerStatsSnapshot(
-        samples, setup, missing_reason, requests_per_record={"UPDATE": 2}, unresponsive_server=unresponsive
+        samples, setup, missing_reason, max_requests_by_operation={"UPDATE": 2}, unresponsive_server=unresponsive
     )
 
 
@@ -111,7 +111,7 @@ def _detect_durability(voters: Sequence[Mapping[str, str]]) -> DatabaseSetup:
 
 def _uses_fsync(metrics: Mapping[str, str]) -> bool | None:
     """Infer from a member's counters whether it syncs writes to disk. etcd does not report its flags."""
-    count = translate_counters(_COUNTER_BY_ETCD_METRIC, metrics).get("syncs")
+    count = normalize_server_counters(_COUNTER_BY_ETCD_METRIC, metrics).get("syncs")
     if count is None or _WAL_BYTES_METRIC not in metrics:
         return None
     log_bytes = float(metrics[_WAL_BYTES_METRIC])

@@ -15,7 +15,7 @@ from ycsbpy.databases.common.records import (
     BAD_RECORD_RESULT,
     NOT_FOUND_RESULT,
     OK_RESULT,
-    FieldOrder,
+    RecordFieldSorter,
     from_json,
     to_json,
     update_json,
@@ -69,7 +69,7 @@ class EtcdDriver(Driver):
         self.config = config
         self.members = MemberConnections(make_connectors(config))
         self._calls = DatabaseCallRunner(config.number("etcd.timeout"), classify_error)
-        self._fields = FieldOrder(config)
+        self._fields = RecordFieldSorter(config)
         self._allows_stale_reads = config.boolean("etcd.serializable_reads")
         self._catalog = EtcdCatalog(self.request, force=config.boolean("force"))
         self._info: dict[str, str] = {}

@@ -51,7 +51,7 @@ _GRPC_METHOD_BY_REQUEST: dict[Any, tuple[str, Any]] = {
     etcdpb.StatusRequest: ("Maintenance/Status", etcdpb.StatusResponse),
 }
 _RECONNECT_PAUSE_S = 0.5
-_NOT_APPLIED_CODES = {
+_WRITE_REJECTED_GRPC_CODES = {
     grpc.StatusCode.INVALID_ARGUMENT,
     grpc.StatusCode.PERMISSION_DENIED,
     grpc.StatusCode.UNAUTHENTICATED,
@@ -61,7 +61,11 @@ _UNAVAILABLE_ERRORS = ("etcdserver: no leader", "etcdserver: rpc not supported f
 _ERRORS_REQUIRING_RECONNECT = (*_UNAVAILABLE_ERRORS, "etcdserver: request timed out")
 """Error messages after which the driver reconnects. The timeout is included because it is the usual error from a member
 that is cut off from its peers."""
-_NOT_APPLIED_ERRORS = (*_UNAVAILABLE_ERRORS, "etcdserver: too many requests", "grpc: received message larger than max")
+_WRITE_REJECTED_MESSAGES = (
+    *_UNAVAILABLE_ERRORS,
+    "etcdserver: too many requests",
+    "grpc: received message larger than max",
+)
 """Error messages which prove that a write was not applied.
 
 "database space exceeded" is not among them: the write that crosses the quota gets that error, but is applied.
@@ -89,7 +93,7 @@ def classify_error(error: Exception) -> Result | None:
 
 def classify_status(code: grpc.StatusCode, message: str) -> Result | None:
     text = one_line_message(Exception(message or code.name))
-    if code in _NOT_APPLIED_CODES or text.startswith(_NOT_APPLIED_ERRORS + STALE_TOKEN_ERRORS):
+    if code in _WRITE_REJECTED_GRPC_CODES or text.startswith(_WRITE_REJECTED_MESSAGES + STALE_TOKEN_ERRORS):
         return Result(Outcome.FAILED, error=code.name.lower(), detail=text)
     if text.startswith("etcdserver:"):
         return Result(Outcome.UNKNOWN, error=code.name.lower(), detail=text)

@@ -11,7 +11,7 @@ import grpc
 
 from ycsbpy.databases.common.connections import one_line_message
 from ycsbpy.databases.common.records import is_json_safe_name, json_unsupported_reason
-from ycsbpy.databases.common.server_adapter import NativeProtocolAdapter
+from ycsbpy.databases.common.server_adapter import NativeEngineServerAdapter
 from ycsbpy.databases.etcd.catalog import MAX_TXN_BYTES, MAX_TXN_REQUESTS
 from ycsbpy.databases.etcd.members import KEY_NOT_FOUND_MESSAGE, STALE_TOKEN_ERRORS, classify_status
 from ycsbpy.drivers.engine_adapter import RecordConstraints
@@ -36,8 +36,8 @@ _MIN_CLIENTS_PER_THREAD = 256
 clients uses more CPU per operation."""
 
 
-class EtcdAdapter(NativeProtocolAdapter):
-    codec = "etcd"
+class EtcdAdapter(NativeEngineServerAdapter):
+    codec_name = "etcd"
     fails_on_any_connect_error = False
 
     def __init__(self, members: MemberConnections, config: Config) -> None:
@@ -84,6 +84,6 @@ class EtcdAdapter(NativeProtocolAdapter):
         """
         return classify_status(grpc.StatusCode[code.partition(" ")[0]], message)
 
-    def handle_engine_request(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
+    def provide_codec_config(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         prefix, end = table_range(self.table, b"")
         return prefix, end, self._serializable, MAX_TXN_REQUESTS, MAX_TXN_BYTES, KEY_NOT_FOUND_MESSAGE

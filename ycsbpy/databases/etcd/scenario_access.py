@@ -64,14 +64,14 @@ class _Lease(NamedTuple):
 
 
 class _ReadResponse(NamedTuple):
-    """The response to a read. ``pairs_by_key`` maps each key to etcd's ``KeyValue``, in response order."""
+    """The response to a read. ``records_by_key`` maps each key to etcd's ``KeyValue``, in response order."""
 
     revision: int
-    pairs_by_key: dict[bytes, Any]
+    records_by_key: dict[bytes, Any]
 
     @property
     def values(self) -> dict[bytes, bytes]:
-        return {key: pair.value for key, pair in self.pairs_by_key.items()}
+        return {key: pair.value for key, pair in self.records_by_key.items()}
 
 
 class _TableClient:
@@ -103,12 +103,14 @@ class _TableClient:
             ]
             if len(requests) == 1:
                 response = await self.send_request(READ_OUTCOME_IF_NO_RESPONSE, requests[0])
-                stored |= self._index_by_key(response.kvs)
+                stored |= self._records_by_unprefixed_key(response.kvs)
             else:
                 response = await self.send_request(
                     READ_OUTCOME_IF_NO_RESPONSE, TxnRequest(success=[RequestOp(range=each) for each in requests])
                 )
-                stored |= self._index_by_key(pair for each in response.responses for pair in each.range.kvs)
+                stored |= self._records_by_unprefixed_key(
+                    pair for each in response.responses for pair in each.range.kvs
+                )
             revision = revision or response.header.revision
         return _ReadResponse(revision, stored)
 
@@ -124,7 +126,9 @@ class _TableClient:
             **options,
         )
         response = await self.send_request(READ_OUTCOME_IF_NO_RESPONSE, request)
-        return _ReadResponse(request.revision or response.header.revision, self._index_by_key(response.kvs))
+        return _ReadResponse(
+            request.revision or response.header.revision, self._records_by_unprefixed_key(response.kvs)
+        )
 
     def build_put_or_delete(self, key: bytes, value: bytes | None, lease: int = 0) -> RequestOp:
         """Build a put request, or a delete request if ``value`` is ``None``."""
@@ -137,7 +141,7 @@ class _TableClient:
         absent."""
         return Compare(key=self.prefix + key, target=Compare.MOD, mod_revision=revision)
 
-    def _index_by_key(self, pairs: Iterable[Any]) -> dict[bytes, Any]:
+    def _records_by_unprefixed_key(self, pairs: Iterable[Any]) -> dict[bytes, Any]:
         return {pair.key[len(self.prefix) :]: pair for pair in pairs}
 
 
@@ -260,7 +264,7 @@ class _Transaction(BufferedTransaction):
                 found = await read(0)
                 self._revision = found.revision
         found = found or await read(self._revision)
-        self._mod_revisions |= {key: pair.mod_revision for key, pair in found.pairs_by_key.items()}
+        self._mod_revisions |= {key: pair.mod_revision for key, pair in found.records_by_key.items()}
         return found.values
 
     async def _read(self, keys: Sequence[bytes]) -> dict[bytes, bytes]:

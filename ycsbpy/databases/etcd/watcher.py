@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.common.watcher import ServerWatcher
+from ycsbpy.databases.common.watcher import ServerStatsMonitor
 from ycsbpy.databases.etcd.counters import read_etcd_stats
 from ycsbpy.measure.problems import ProblemKind, make_problem, worst_first
 from ycsbpy.proto.etcdpb_pb2 import MemberListRequest
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 __all__ = ["MemberWatcher"]
 
 
-class MemberWatcher(ServerWatcher):
+class MemberWatcher(ServerStatsMonitor):
     """Reads etcd's metrics during a benchmark phase, and warns if some cluster members were unreachable."""
 
     def __init__(self, members: MemberConnections, send: Callable[[object], Awaitable[object]]) -> None:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from pymongo.errors import ConnectionFailure, OperationFailure
 
-from ycsbpy.databases.common.cancellations import AbandonedCall, CannotCancelError
+from ycsbpy.databases.common.cancellations import CannotCancelError, StatementToCancel
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -28,14 +28,14 @@ Any other code is taken to mean that the command is forbidden, because hosted Mo
 nonstandard codes.
 """
 _PING_TIMEOUT_S = 1.0
-_KILL_CHECK_DELAY_S = 0.05
+_WAIT_AFTER_KILLING_SESSION_S = 0.05
 """How long to wait after ``killSessions`` before checking that the session has no running command.
 
 An immediate check could miss a command that a stalled server starts only after the kill.
 """
 
 
-class MongoAbandonedCall(AbandonedCall):
+class MongoAbandonedCall(StatementToCancel):
     """A command or transaction that the client has stopped waiting for, but that MongoDB may still be running.
 
     ``session`` is its logical session ID (``lsid``), or ``None`` if the server does not support sessions.
@@ -63,7 +63,7 @@ class MongoAbandonedCall(AbandonedCall):
             if error.code not in _RETRYABLE_KILL_ERROR_CODES:
                 raise CannotCancelError("it rejects killSessions") from error
             raise
-        await asyncio.sleep(_KILL_CHECK_DELAY_S)
+        await asyncio.sleep(_WAIT_AFTER_KILLING_SESSION_S)
         return await self._has_session_ended(self._session)
 
     async def _has_session_ended(self, session: Mapping[str, Any]) -> bool:

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.calls import DatabaseCallRunner
     from ycsbpy.databases.common.connections import Pool
     from ycsbpy.databases.mongodb.connector import Document
-    from ycsbpy.databases.mongodb.databases import DatabaseLocator
+    from ycsbpy.databases.mongodb.databases import TableToDatabaseMap
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.ops import Row
 
@@ -49,7 +49,7 @@ class MongoCatalog(Catalog):
     _ycsbpy_drop_is_atomic = True
 
     def __init__(
-        self, databases: DatabaseLocator, calls: DatabaseCallRunner, sessions: Pool[AsyncClientSession]
+        self, databases: TableToDatabaseMap, calls: DatabaseCallRunner, sessions: Pool[AsyncClientSession]
     ) -> None:
         self._databases = databases
         self._calls, self._sessions = calls, sessions
@@ -99,7 +99,7 @@ class MongoCatalog(Catalog):
         except _NotAllowedError as error:
             raise UsageError(f"{error}; name a user with a role in mongodb.username and mongodb.password") from None
 
-    async def layout(self, table: str) -> CollectionLayout:
+    async def fetch_collection_layout(self, table: str) -> CollectionLayout:
         return await read_collection_layout(self.run_command_if_allowed, self._databases.database_of(table).name, table)
 
     async def fetch_collection_info(self, table: str) -> list[Document]:
@@ -108,10 +108,12 @@ class MongoCatalog(Catalog):
         The list is empty if the collection does not exist, or the user has no permission to see it.
         """
         return first_cursor_batch(
-            await self.run_command_if_allowed(self._databases.database_of(table).name, _list_collection_command(table))
+            await self.run_command_if_allowed(
+                self._databases.database_of(table).name, _build_collection_info_command(table)
+            )
         )
 
-    def prefer_truncate_to_drop(self, table: str) -> None:
+    def mark_table_for_reload(self, table: str) -> None:
         """Record that a table will be loaded again right after it is dropped (the ``dropdata`` property).
 
         ``drop`` may then delete only the documents, so that the collection keeps its sharding, indexes and options.
@@ -121,7 +123,9 @@ class MongoCatalog(Catalog):
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
         home = self._databases.database_of(table)
         listing = (
-            _list_collection_command(table) if selection.all_keys else {"listCollections": 1, "filter": {"name": table}}
+            _build_collection_info_command(table)
+            if selection.all_keys
+            else {"listCollections": 1, "filter": {"name": table}}
         )
         found = first_cursor_batch(await self.run_in_session(lambda: home.primary_handle.command(listing)))
         if not found:
@@ -131,7 +135,7 @@ class MongoCatalog(Catalog):
             await self._check_records_droppable(table, selection)
         notices = []
         if table in self._tables_to_reload:
-            layout = await self.layout(table)
+            layout = await self.fetch_collection_layout(table)
             if (
                 not layout.is_default or home.name == ADMIN_DB
             ):  # workers look for the table in admin only while it exists
@@ -248,7 +252,7 @@ def extract_binary_fields(document: Document) -> dict[str, bytes] | None:
     return values if set(map(type, values.values())) <= {bytes} else None
 
 
-def _list_collection_command(table: str) -> Document:
+def _build_collection_info_command(table: str) -> Document:
     """Build a ``listCollections`` command for only the table's name and type, which needs no privilege."""
     return {"listCollections": 1, "filter": {"name": table}, "nameOnly": True, "authorizedCollections": True}
 

@@ -187,7 +187,7 @@ class MongoConnector(Connector[AsyncClientSession]):
         self.address = re.split("[/?]", url.rpartition("://")[2].rpartition("@")[2])[0]
         self.server_label = f"mongodb at {self.address}"
 
-    def exposes_tls_context(self) -> bool:
+    def can_read_pymongo_tls_context(self) -> bool:
         """Return whether this version of PyMongo has the private attribute that ``pymongo_tls_context`` reads."""
         return hasattr(self.client.options.pool_options, "_ssl_context")
 
@@ -220,7 +220,7 @@ class MongoConnector(Connector[AsyncClientSession]):
             except AttributeError:
                 connection_log().no_reconnect_reason = "this version of PyMongo keeps its old sockets"
 
-    def server_label_for_disconnect(self, connection: AsyncClientSession) -> str:
+    def disconnected_server_name(self, connection: AsyncClientSession) -> str:
         known = self.client.topology_description.server_descriptions()
         failed = [
             format_address(host, port) if port else host for (host, port), server in known.items() if server.error
@@ -255,7 +255,7 @@ class MongoConnector(Connector[AsyncClientSession]):
         reason = short_error_message(error)
         if (
             _CONNECTION_CLOSED_PATTERN.search(reason)
-            and self.exposes_tls_context()
+            and self.can_read_pymongo_tls_context()
             and self.pymongo_tls_context() is None
         ):
             return f"{reason}; if the server requires TLS, add tls=true to mongodb.url"

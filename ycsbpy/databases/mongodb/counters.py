@@ -7,12 +7,12 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.databases.common.watcher import (
-    CounterNameAndScaleMap,
+    CounterConversionTable,
     CounterSample,
     ServerStatsSnapshot,
     format_byte_size,
-    select_settings,
-    translate_counters,
+    format_settings_for_report,
+    normalize_server_counters,
 )
 from ycsbpy.databases.mongodb.write_concern import detect_durability, is_mongos
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 __all__ = ["read_mongodb_stats"]
 
 _CACHE_SIZE_SETTING = "wiredTigerCacheSizeGB"
-_COUNTER_BY_STATUS_FIELD: CounterNameAndScaleMap = {
+_COUNTER_BY_STATUS_FIELD: CounterConversionTable = {
     "uptimeMillis": ("uptime_s", 1e-3),
     **{f"opcounters.{name}": ("requests", 1) for name in ("query", "insert", "update", "delete")},
     "wiredTiger.log.log sync operations": ("syncs", 1),
@@ -56,7 +56,7 @@ async def read_mongodb_stats(
     cache = {"WiredTiger's cache": format_byte_size(status.get("wiredTiger.cache.maximum bytes configured"))}
     setup = replace(
         await detect_durability(run_command, hello, concern, database),
-        settings=select_settings(cache, cache),
+        settings=format_settings_for_report(cache, cache),
         layout=layout,
     )
     if status.get("storageEngine.persistent") is False:
@@ -66,7 +66,7 @@ async def read_mongodb_stats(
         if "setName" in hello:
             gap = "the server's counters and the replica set's settings (they need the role clusterMonitor)"
         return ServerStatsSnapshot(server_settings=setup, missing_data_reason=gap)
-    counters = translate_counters(_COUNTER_BY_STATUS_FIELD, status)
+    counters = normalize_server_counters(_COUNTER_BY_STATUS_FIELD, status)
     if "scanned_rows:" in counters:  # it includes the documents that were found by an index
         counters["scanned_rows:"] -= counters.get("indexed_rows", 0.0)
     if "locks.Global.acquireCount.r" in status:  # the wait counters appear only after the first wait
@@ -74,7 +74,11 @@ async def read_mongodb_stats(
     gap = "the shards' counters and settings (a router does not report them)" if is_mongos(hello) else ""
     sample = CounterSample(counters, str(status.get("host")))
     return ServerStatsSnapshot(
-        {address: sample}, setup, gap, requests_per_record={"INSERT": 2}, cache_size_setting=_CACHE_SIZE_SETTING
+        {address: sample},
+        setup,
+        gap,
+        max_requests_by_operation={"INSERT": 2},
+        cache_size_setting_name=_CACHE_SIZE_SETTING,
     )
 
 

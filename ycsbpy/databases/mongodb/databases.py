@@ -33,8 +33,8 @@ if TYPE_CHECKING:
 __all__ = [
     "ADMIN_DB",
     "METADATA_COLLECTION",
-    "DatabaseLocator",
     "MongoDatabaseHandles",
+    "TableToDatabaseMap",
     "first_cursor_batch",
     "granted_actions",
     "parse_privileges",
@@ -56,7 +56,7 @@ class MongoDatabaseHandles(NamedTuple):
     """The database handle for reads that must see every acknowledged write, regardless of the URL's options."""
 
 
-class DatabaseLocator:
+class TableToDatabaseMap:
     """Determines which MongoDB database contains each table.
 
     This is normally the database in the property ``mongodb.db``; an invalid name raises ``PropertyError``. Older ycsbpy
@@ -103,11 +103,11 @@ class DatabaseLocator:
 
     def database_of(self, table: str) -> MongoDatabaseHandles:
         if table not in self._by_table:
-            is_in_admin = table in self._tables_in_admin or self._privileges_require_admin_db(table)
+            is_in_admin = table in self._tables_in_admin or self._can_insert_only_in_admin_db(table)
             self._by_table[table] = self._admin if is_in_admin else self.default
         return self._by_table[table]
 
-    def _privileges_require_admin_db(self, table: str) -> bool:
+    def _can_insert_only_in_admin_db(self, table: str) -> bool:
         may_insert_in_admin = "insert" in granted_actions(self._privileges, ADMIN_DB, table)
         return may_insert_in_admin and "insert" not in granted_actions(self._privileges, self.default.name, table)
 
@@ -125,7 +125,7 @@ class DatabaseLocator:
         if self.database_of(table) is self.default:
             return ""
         warning = f"the table {printable(table)} is in the database admin, which MongoDB never shards"
-        if self._privileges_require_admin_db(table):
+        if self._can_insert_only_in_admin_db(table):
             return f"{warning}, because the user may not write to {self.default.name}"
         return f"{warning}; for one in {self.default.name}, write /{self.default.name}?authSource=admin in the URL"
 

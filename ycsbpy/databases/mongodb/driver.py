@@ -18,16 +18,16 @@ from pymongo.errors import InvalidName, OperationFailure
 from ycsbpy.config.values import printable
 from ycsbpy.databases.common.calls import READ_OUTCOME_IF_NO_RESPONSE, WRITE_OUTCOME_IF_NO_RESPONSE, DatabaseCallRunner
 from ycsbpy.databases.common.connections import Pool, one_line_message
-from ycsbpy.databases.common.records import BAD_RECORD_RESULT, NOT_FOUND_RESULT, OK_RESULT, FieldOrder
-from ycsbpy.databases.common.watcher import ServerStatsSnapshot, ServerWatcher
+from ycsbpy.databases.common.records import BAD_RECORD_RESULT, NOT_FOUND_RESULT, OK_RESULT, RecordFieldSorter
+from ycsbpy.databases.common.watcher import ServerStatsMonitor, ServerStatsSnapshot
 from ycsbpy.databases.mongodb import checks
 from ycsbpy.databases.mongodb.catalog import MongoCatalog, extract_binary_fields
 from ycsbpy.databases.mongodb.connector import PROPERTIES, MongoConnector, classify_error, classify_server_error
 from ycsbpy.databases.mongodb.counters import read_mongodb_stats
-from ycsbpy.databases.mongodb.databases import ADMIN_DB, DatabaseLocator, parse_privileges
-from ycsbpy.databases.mongodb.native import MongoAdapter, is_safe_field_name
-from ycsbpy.databases.mongodb.scenario_sessions import MongoSessions, MongoSharedState
-from ycsbpy.databases.mongodb.scenario_tables import MongoTables
+from ycsbpy.databases.mongodb.databases import ADMIN_DB, TableToDatabaseMap, parse_privileges
+from ycsbpy.databases.mongodb.native import MongoAdapter, is_unreserved_field_name
+from ycsbpy.databases.mongodb.scenario_sessions import MongoPoolAndTimeouts, MongoSessionFactory
+from ycsbpy.databases.mongodb.scenario_tables import MongoTableManager
 from ycsbpy.databases.mongodb.unused_settings import unused_settings
 from ycsbpy.databases.mongodb.waits import create_activity_sampler
 from ycsbpy.drivers.base import Driver
@@ -58,10 +58,10 @@ _BAD_NAME_RESULT = Result(
 _AMBIGUOUS_UPDATE_RESULT = Result(
     Outcome.UNKNOWN, error="ambiguous", detail="the server does not say which records were missing"
 )
-_MAX_COMMAND_RECORDS = 100_000
+_MAX_RECORDS_PER_COMMAND = 100_000
 _CLOSE_TIMEOUT_S = 1.0
 _DESCRIBE_COLLECTIONS_TIMEOUT_S = 2.0
-_STATEMENT_LIST_FIELDS = {"insert": "documents", "update": "updates", "delete": "deletes"}
+_PAYLOAD_FIELD_BY_COMMAND = {"insert": "documents", "update": "updates", "delete": "deletes"}
 
 
 class MongoDriver(Driver):
@@ -76,10 +76,10 @@ class MongoDriver(Driver):
         check_job=lambda driver, intent: driver.check_job(intent),
         check_server=lambda driver, intent: driver.check_server(intent),
         wait_for_cancellations=lambda driver: driver.connector.cancellations.wait_for_cancellations(),
-        create_server_watcher=lambda driver: ServerWatcher(driver.read_stats, driver.ping),
+        create_server_watcher=lambda driver: ServerStatsMonitor(driver.read_stats, driver.ping),
         create_engine_adapter=lambda driver: MongoAdapter(driver.config, driver.connector, driver.databases),
         scenario_apis=frozenset({"command"}),
-        create_table_manager=lambda driver: MongoTables(
+        create_table_manager=lambda driver: MongoTableManager(
             driver.catalog(), driver.databases.database_of(driver.config.text("table"))
         ),
     )
@@ -88,7 +88,7 @@ class MongoDriver(Driver):
         self.config = config
         self.connector = MongoConnector(config)
         self._client = self.connector.client
-        self.databases = DatabaseLocator(config, self._client)
+        self.databases = TableToDatabaseMap(config, self._client)
         self._table = config.text("table")
         try:
             self.databases.default.db_for_workload.get_collection(self._table)
@@ -98,11 +98,11 @@ class MongoDriver(Driver):
             raise config.error("fieldnameprefix", "must not contain a dot or begin with $, which MongoDB interprets")
         self._sessions = Pool(self.connector)
         self._calls = DatabaseCallRunner(config.number("mongodb.timeout"), classify_error)
-        self._fields = FieldOrder(config)
+        self._fields = RecordFieldSorter(config)
         self._catalog = MongoCatalog(self.databases, self._calls, self._sessions)
         self._scenario_tables: Sequence[str] = ()
         self._layout = ""
-        self._scenario_state = MongoSharedState(self._sessions, self._calls.timeout_s, self.expect_clients)
+        self._scenario_state = MongoPoolAndTimeouts(self._sessions, self._calls.timeout_s, self.expect_clients)
         self._write_concern = _optional_command_field("writeConcern", self._client.write_concern.document)
         self._version = "unknown"
 
@@ -138,7 +138,7 @@ class MongoDriver(Driver):
                 await self._check_writes_possible(intent, database)
             return
         if privileges := parse_privileges(
-            await self._run_if_supported({"connectionStatus": 1, "showPrivileges": True})
+            await self._try_optional_command({"connectionStatus": 1, "showPrivileges": True})
         ):
             checks.check_privileges(intent, database, privileges, self.databases.unused_database_warning())
         else:
@@ -146,7 +146,7 @@ class MongoDriver(Driver):
         if intent.writes_data:
             await self._check_writes_possible(intent, database)
         if intent.drops_table:
-            self._catalog.prefer_truncate_to_drop(table)
+            self._catalog.mark_table_for_reload(table)
 
     async def _check_writes_possible(self, intent: PlannedJob, database: str) -> None:
         run_command, copies = self._catalog.run_command_if_allowed, self._client.write_concern.document.get("w")
@@ -157,7 +157,7 @@ class MongoDriver(Driver):
             checks.check_write_concern(
                 copies, await run_command(database, checks.noop_write_command(intent.table, copies))
             )
-        checks.check_capped_size(intent, await self._catalog.layout(intent.table))
+        checks.check_capped_size(intent, await self._catalog.fetch_collection_layout(intent.table))
 
     async def ping(self) -> None:
         await self._client.admin.command("ping", read_preference=self._client.read_preference)
@@ -174,14 +174,14 @@ class MongoDriver(Driver):
 
     async def _describe_collection_layouts(self) -> str:
         if not self._scenario_tables:
-            return str(await self._catalog.layout(self._table))
-        layouts = {name: await self._catalog.layout(name) for name in self._scenario_tables}
+            return str(await self._catalog.fetch_collection_layout(self._table))
+        layouts = {name: await self._catalog.fetch_collection_layout(name) for name in self._scenario_tables}
         return printable(", ".join(f"{name} ({layout})" for name, layout in layouts.items() if str(layout)), 400)
 
     async def _run_command(self, command: Document) -> Document:
         return await self._calls.run_admin_call(self._sessions, self._run_read_command, self._table, command)
 
-    async def _run_if_supported(self, command: Document) -> Document:
+    async def _try_optional_command(self, command: Document) -> Document:
         """Run a command, and return an empty response if the server rejects it.
 
         Use this for optional commands, which MongoDB-compatible servers may not implement.
@@ -222,7 +222,7 @@ class MongoDriver(Driver):
 
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Any:
         """Return a factory for the MongoDB sessions through which benchmark scripts send their commands."""
-        return MongoSessions(self._scenario_state, self.databases.database_of(table))
+        return MongoSessionFactory(self._scenario_state, self.databases.database_of(table))
 
     def catalog(self) -> MongoCatalog:
         return self._catalog
@@ -348,7 +348,7 @@ class MongoDriver(Driver):
         """Send one write command. Return each statement's result and the number of matched records."""
         command = {
             command_name: table,
-            _STATEMENT_LIST_FIELDS[command_name]: list(statements.values()),
+            _PAYLOAD_FIELD_BY_COMMAND[command_name]: list(statements.values()),
             "ordered": False,
             **self._write_concern,
         }
@@ -419,7 +419,7 @@ def _split_batch(rows: Mapping[str, Row]) -> Iterator[dict[str, Row]]:
     part, size = dict[str, "Row"](), 0
     for name, row in rows.items():
         more = checks.max_write_statement_bytes(len(name.encode()), row, sum(map(len, row.values())))
-        if part and (size + more > checks.MAX_COMMAND_BYTES or len(part) == _MAX_COMMAND_RECORDS):
+        if part and (size + more > checks.MAX_COMMAND_BYTES or len(part) == _MAX_RECORDS_PER_COMMAND):
             yield part
             part, size = {}, 0
         part[name] = row
@@ -434,7 +434,7 @@ def _optional_command_field(name: str, value: Document) -> Document:
 
 def _record_id(key: bytes, fields: Iterable[str] = ()) -> str | None:
     """Return a record's ``_id``, or ``None`` if the key is not UTF-8 or a field name is special to MongoDB."""
-    if not all(map(is_safe_field_name, fields)):
+    if not all(map(is_unreserved_field_name, fields)):
         return None
     try:
         return key.decode()

@@ -7,12 +7,12 @@ from typing import Any
 
 from ycsbpy.databases.mongodb.scenario_commands import ReadWriteKind, parse_command
 
-__all__ = ["is_idempotent"]
+__all__ = ["is_command_idempotent"]
 
 _IDEMPOTENT_OPERATORS = frozenset({"$set", "$setOnInsert", "$unset", "$addToSet", "$min", "$max"})
 
 
-def is_idempotent(time_series: Collection[str], arguments: Any) -> bool:
+def is_command_idempotent(time_series: Collection[str], arguments: Any) -> bool:
     """Return whether a resumed load can safely repeat the ``db.command`` call with these arguments.
 
     An insert is safe if every document has an ``_id``, because duplicates can then be skipped. Writes to the
@@ -20,7 +20,7 @@ def is_idempotent(time_series: Collection[str], arguments: Any) -> bool:
     """
     command = parse_command(arguments)
     document = command.document
-    if command.effect is ReadWriteKind.READS or command.name == "createIndexes":
+    if command.read_write_kind is ReadWriteKind.READS or command.name == "createIndexes":
         return True
     if document[command.name] in time_series:
         return False

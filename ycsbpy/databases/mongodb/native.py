@@ -16,7 +16,7 @@ from pymongo.errors import PyMongoError
 from pymongo.uri_parser import parse_uri
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.common.server_adapter import NativeProtocolAdapter
+from ycsbpy.databases.common.server_adapter import NativeEngineServerAdapter
 from ycsbpy.databases.common.tls import tls_context, verification_level
 from ycsbpy.databases.mongodb.connector import (
     LOCAL_READ_CONCERN,
@@ -40,10 +40,10 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.server_adapter import CodecArgs
     from ycsbpy.databases.common.tls import TlsContext
     from ycsbpy.databases.mongodb.connector import Document, MongoConnector
-    from ycsbpy.databases.mongodb.databases import DatabaseLocator
+    from ycsbpy.databases.mongodb.databases import TableToDatabaseMap
     from ycsbpy.drivers.engine_adapter import EngineRequirements
 
-__all__ = ["MongoAdapter", "is_safe_field_name"]
+__all__ = ["MongoAdapter", "is_unreserved_field_name"]
 
 _SUPPORTED_URL_OPTION_PATTERN = re.compile(
     "appName|authSource|connectTimeoutMS|directConnection|fsync|heartbeatFrequencyMS|journal|localThresholdMS"
@@ -61,17 +61,17 @@ _SUPPORTED_OPTION_VALUES = {
 _WIRE_VERSION_OF_4_2 = 8
 
 
-def is_safe_field_name(field: str) -> bool:
+def is_unreserved_field_name(field: str) -> bool:
     """Return whether a field name has no special meaning in MongoDB."""
     return field != "_id" and "." not in field and not field.startswith("$")
 
 
-class MongoAdapter(NativeProtocolAdapter):
-    codec = "mongodb"
+class MongoAdapter(NativeEngineServerAdapter):
+    codec_name = "mongodb"
     max_message_bytes = 48_000_000
     failover_errors = frozenset(NOT_PRIMARY_CODES.values())
 
-    def __init__(self, config: Config, connector: MongoConnector, databases: DatabaseLocator) -> None:
+    def __init__(self, config: Config, connector: MongoConnector, databases: TableToDatabaseMap) -> None:
         self.product_name = "mongodb"
         self.server_label, self.call_timeout_s = connector.server_label, config.number("mongodb.timeout")
         self._config, self._connector, self._client = config, connector, connector.client
@@ -83,7 +83,7 @@ class MongoAdapter(NativeProtocolAdapter):
         self._application = ""
 
     def unsupported_reason(self, work: EngineRequirements) -> str:
-        if not self._connector.exposes_tls_context():
+        if not self._connector.can_read_pymongo_tls_context():
             return "this version of PyMongo does not reveal how it uses TLS"
         for option in filter(None, re.split("[&;]", self._config.text("mongodb.url").partition("?")[2])):
             name, _, value = option.partition("=")
@@ -95,7 +95,7 @@ class MongoAdapter(NativeProtocolAdapter):
         return super().unsupported_reason(work)
 
     def get_record_constraints(self) -> RecordConstraints:
-        return RecordConstraints(fields=field_names(self._config), is_supported_field_name=is_safe_field_name)
+        return RecordConstraints(fields=field_names(self._config), is_supported_field_name=is_unreserved_field_name)
 
     async def prepare_to_connect(self) -> None:
         url = self._config.text("mongodb.url")
@@ -184,7 +184,7 @@ class MongoAdapter(NativeProtocolAdapter):
         result = classify_server_error(error)
         return result._replace(outcome=Outcome.UNKNOWN) if kind == "concern" else result
 
-    def handle_engine_request(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
+    def provide_codec_config(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         raise ValueError(f"the codec has no question about {topic}")
 
 

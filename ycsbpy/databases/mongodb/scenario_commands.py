@@ -45,7 +45,7 @@ _WRITE_COMMANDS = (
     *("insert", "update", "delete", "findAndModify", "findandmodify"),
     *("create", "createIndexes", "collMod", "renameCollection", "drop", "dropIndexes", "dropDatabase"),
 )
-_EFFECT_BY_COMMAND = dict.fromkeys(_READ_COMMANDS, ReadWriteKind.READS) | dict.fromkeys(
+_READ_WRITE_KIND_BY_COMMAND = dict.fromkeys(_READ_COMMANDS, ReadWriteKind.READS) | dict.fromkeys(
     _WRITE_COMMANDS, ReadWriteKind.WRITES
 )
 
@@ -107,7 +107,7 @@ class Command(NamedTuple):
     """A mutable copy of the command document, without ``$db``."""
     database: str
     """The target database. Empty means ``mongodb.db``."""
-    effect: ReadWriteKind
+    read_write_kind: ReadWriteKind
 
     @property
     def has_cursor(self) -> bool:
@@ -115,7 +115,11 @@ class Command(NamedTuple):
 
         False for an aggregation that writes (``$out`` or ``$merge``), because a cursor would hide its write errors.
         """
-        return self.name in _CURSOR_COMMANDS and self.effect is ReadWriteKind.READS and not self.document.get("explain")
+        return (
+            self.name in _CURSOR_COMMANDS
+            and self.read_write_kind is ReadWriteKind.READS
+            and not self.document.get("explain")
+        )
 
     @property
     def takes_read_concern(self) -> bool:
@@ -129,7 +133,7 @@ class Command(NamedTuple):
             return any(statement.get("multi") for statement in _documents_in_field(self.document, "updates"))
         if self.name == "delete":
             return any(not statement.get("limit") for statement in _documents_in_field(self.document, "deletes"))
-        return self.name == "aggregate" or self.effect is ReadWriteKind.UNKNOWN
+        return self.name == "aggregate" or self.read_write_kind is ReadWriteKind.UNKNOWN
 
     @property
     def text(self) -> str:
@@ -158,7 +162,7 @@ def parse_command(args: Sequence[object]) -> Command:
         raise UsageError(f"db.command cannot send {printable(field)}: {_ADVICE_BY_FORBIDDEN_FIELD[field]}")
     if isinstance(concern := document.get("writeConcern"), Mapping) and concern.get("w") == 0:
         raise UsageError("db.command: with w=0, writes are not acknowledged; use w=1")
-    effect = _EFFECT_BY_COMMAND.get(name, ReadWriteKind.UNKNOWN)
+    effect = _READ_WRITE_KIND_BY_COMMAND.get(name, ReadWriteKind.UNKNOWN)
     if name == "aggregate":
         if not document.get("explain"):
             document.setdefault("cursor", {})
@@ -182,7 +186,7 @@ def to_statement_error(command: Command, error: Mapping[str, Any], *, in_transac
     if code in _CONFLICT_CODES and in_transaction:
         return StatementError(Outcome.FAILED, WRITE_CONFLICT, result.detail)
     outcome = Outcome.UNKNOWN if command.is_multi_write else result.outcome
-    if in_transaction or command.effect is ReadWriteKind.READS or code in _INVALID_COMMAND_CODES:
+    if in_transaction or command.read_write_kind is ReadWriteKind.READS or code in _INVALID_COMMAND_CODES:
         outcome = Outcome.FAILED
     is_script_error = code not in _TRANSIENT_CODES and code not in _CONFLICT_CODES
     return StatementError(outcome, result.error, result.detail, is_script_error=is_script_error)

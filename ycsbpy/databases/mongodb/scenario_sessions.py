@@ -56,7 +56,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.mongodb.databases import MongoDatabaseHandles
     from ycsbpy.drivers.access import Transaction
 
-__all__ = ["MongoSessions", "MongoSharedState"]
+__all__ = ["MongoPoolAndTimeouts", "MongoSessionFactory"]
 
 _MAX_RESULT_BYTES = 64 * 2**20
 """The maximum BSON size of a result. The decoded Python objects need several times as much memory."""
@@ -64,7 +64,7 @@ _ABORT_TIMEOUT_S = 1.0
 _COMMIT_COMMAND = Command("commitTransaction", {"commitTransaction": 1}, "", ReadWriteKind.WRITES)
 
 
-class MongoSharedState:
+class MongoPoolAndTimeouts:
     """The MongoDB connection pool and timeouts that all clients of a scenario share.
 
     The constructor's ``open_sockets`` argument is a callback that opens connections for a given number of clients.
@@ -85,8 +85,8 @@ class MongoSharedState:
             calls.close()
 
 
-class MongoSessions(SessionFactory):
-    def __init__(self, shared: MongoSharedState, table_database: MongoDatabaseHandles) -> None:
+class MongoSessionFactory(SessionFactory):
+    def __init__(self, shared: MongoPoolAndTimeouts, table_database: MongoDatabaseHandles) -> None:
         self.shared, self._table_database = shared, table_database
         self.database = table_database.db_for_workload
         self.calls, self.call_timeout_s = shared.measured_calls, shared.measured_calls.timeout_s
@@ -130,14 +130,14 @@ class _MongoSession(Session):
     _has_committed = False
     _insert_buffer: InsertBuffer | None = None
 
-    def __init__(self, sessions: MongoSessions, connections: ConnectionSource[AsyncClientSession]) -> None:
+    def __init__(self, sessions: MongoSessionFactory, connections: ConnectionSource[AsyncClientSession]) -> None:
         self._sessions, self._connections = sessions, connections
         self._transactions: list[_MongoTransaction] = []
         self._send_lock = asyncio.Lock()
 
     def command(self, words: Sequence[object]) -> Awaitable[Document]:
         command = parse_command(words)
-        if self._sessions.only_reads and command.effect is ReadWriteKind.WRITES:
+        if self._sessions.only_reads and command.read_write_kind is ReadWriteKind.WRITES:
             raise UsageError(READ_ONLY_HOOK_MESSAGE)
         if command.name == "renameCollection":
             _reject_cross_database_rename(command.document, self._sessions.database.name)
@@ -196,8 +196,8 @@ class _MongoSession(Session):
         return {"n": len(ids), "ok": 1.0}
 
     async def _send(self, command: Command) -> Document:
-        may_commit = command.effect is not ReadWriteKind.READS and not self.is_transaction
-        response: Document = await self._send_and_record_stats(
+        may_commit = command.read_write_kind is not ReadWriteKind.READS and not self.is_transaction
+        response: Document = await self._send_and_time_command(
             command,
             WRITE_OUTCOME_IF_NO_RESPONSE if may_commit else READ_OUTCOME_IF_NO_RESPONSE,
             self._run_command_on_session,
@@ -205,7 +205,7 @@ class _MongoSession(Session):
         self._has_committed |= may_commit
         return response
 
-    async def _send_and_record_stats(
+    async def _send_and_time_command(
         self, command: Command, if_lost: Outcome, work: Callable[..., Awaitable[Any]]
     ) -> Any:
         """Send a command on a pooled session, record its latency, and return the response.
@@ -237,7 +237,7 @@ class _MongoSession(Session):
     ) -> Document | StatementError:
         try:
             database, document = self._database_of(command), self._with_read_write_concerns(command)
-            may_use_secondary = command.effect is ReadWriteKind.READS and not self.is_transaction
+            may_use_secondary = command.read_write_kind is ReadWriteKind.READS and not self.is_transaction
             read_preference = database.read_preference if may_use_secondary else ReadPreference.PRIMARY
             if command.has_cursor:
                 return await _drain_cursor(database, document, read_preference, session, counts)
@@ -249,7 +249,9 @@ class _MongoSession(Session):
             return to_statement_error(command, error.details or {}, in_transaction=self.is_transaction)
         except InvalidBSON as error:
             outcome = (
-                Outcome.FAILED if command.effect is ReadWriteKind.READS or self.is_transaction else Outcome.UNKNOWN
+                Outcome.FAILED
+                if command.read_write_kind is ReadWriteKind.READS or self.is_transaction
+                else Outcome.UNKNOWN
             )
             return StatementError(outcome, "bad_reply", one_line_message(error), is_script_error=True)
         except (InvalidDocument, InvalidName, OverflowError, TypeError, ValueError) as error:
@@ -258,7 +260,7 @@ class _MongoSession(Session):
             response.pop(field, None)
         if problem := error_in_response(command, response, in_transaction=self.is_transaction):
             return problem
-        if command.effect is ReadWriteKind.WRITES:
+        if command.read_write_kind is ReadWriteKind.WRITES:
             counts.bytes_written += len(bson.encode(command.document, codec_options=options))
         return response
 
@@ -278,7 +280,7 @@ class _MongoSession(Session):
             return document
         if command.takes_read_concern and database.read_concern.document:
             document.setdefault("readConcern", database.read_concern.document)
-        if command.effect is ReadWriteKind.WRITES and database.write_concern.document:
+        if command.read_write_kind is ReadWriteKind.WRITES and database.write_concern.document:
             document.setdefault("writeConcern", database.write_concern.document)
         return document
 
@@ -309,7 +311,7 @@ class _MongoTransaction(_MongoSession):
     has_ended = False
     _has_written = False
 
-    def __init__(self, sessions: MongoSessions, outer: _MongoSession, isolation: str) -> None:
+    def __init__(self, sessions: MongoSessionFactory, outer: _MongoSession, isolation: str) -> None:
         self._pinned = _PinnedSession(sessions, ReadConcern("snapshot") if isolation else None)
         super().__init__(sessions, self._pinned)
         self._outer = outer
@@ -322,7 +324,7 @@ class _MongoTransaction(_MongoSession):
                 raise self._error
             if self.has_ended:
                 raise access_refusal("ended")
-            self._has_written |= command.effect is not ReadWriteKind.READS
+            self._has_written |= command.read_write_kind is not ReadWriteKind.READS
             try:
                 return await super()._send(command)
             except StatementError as error:
@@ -332,7 +334,7 @@ class _MongoTransaction(_MongoSession):
     async def commit(self) -> None:
         self.has_ended = True
         if self._pinned.session is not None:
-            await self._send_and_record_stats(
+            await self._send_and_time_command(
                 _COMMIT_COMMAND,
                 WRITE_OUTCOME_IF_NO_RESPONSE if self._has_written else READ_OUTCOME_IF_NO_RESPONSE,
                 self._commit,
@@ -383,7 +385,7 @@ class _PinnedSession(ConnectionSource[AsyncClientSession]):
     session: AsyncClientSession | None = None
     _is_broken = _is_lost = False
 
-    def __init__(self, sessions: MongoSessions, read_concern: ReadConcern | None) -> None:
+    def __init__(self, sessions: MongoSessionFactory, read_concern: ReadConcern | None) -> None:
         self._pool, self._read_concern = sessions.shared.pool, read_concern
         super().__init__(self._pool.connector)
 

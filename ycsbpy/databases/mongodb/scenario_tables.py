@@ -15,7 +15,7 @@ from pymongo.errors import InvalidName
 from ycsbpy.config.values import printable
 from ycsbpy.databases.common.connections import one_line_message
 from ycsbpy.databases.mongodb.databases import METADATA_COLLECTION, first_cursor_batch
-from ycsbpy.databases.mongodb.idempotence import is_idempotent
+from ycsbpy.databases.mongodb.idempotence import is_command_idempotent
 from ycsbpy.databases.mongodb.write_concern import is_mongos
 from ycsbpy.drivers.catalog import UNMEASURED_S
 from ycsbpy.drivers.scenario_tables import ScenarioTableManager
@@ -31,13 +31,13 @@ if TYPE_CHECKING:
     from ycsbpy.databases.mongodb.databases import MongoDatabaseHandles
     from ycsbpy.drivers.scenario_tables import DatabaseObject
 
-__all__ = ["MongoTables"]
+__all__ = ["MongoTableManager"]
 
-_VIEW_IDENTITY_PREFIX = "view "
+_ID_PREFIX_FOR_VIEWS = "view "
 _TIME_SERIES_BUCKETS_PREFIX = "system.buckets."
 
 
-class MongoTables(ScenarioTableManager):
+class MongoTableManager(ScenarioTableManager):
     word_for_table = "collection"
 
     def __init__(self, catalog: MongoCatalog, table_database: MongoDatabaseHandles) -> None:
@@ -53,7 +53,7 @@ class MongoTables(ScenarioTableManager):
             [_TIME_SERIES_BUCKETS_PREFIX + name for name, found in listed.items() if not _uuid_of(found)]
         )
         return {
-            name: _collection_identity(listed[name], buckets.get(_TIME_SERIES_BUCKETS_PREFIX + name, {}))
+            name: _collection_uuid_or_hash(listed[name], buckets.get(_TIME_SERIES_BUCKETS_PREFIX + name, {}))
             for name in names
             if name in listed
         }
@@ -70,7 +70,7 @@ class MongoTables(ScenarioTableManager):
             name
             for name, identity in present.items()
             if recorded.get(name) == identity
-            or (recorded.get(name) == "" and identity.startswith(_VIEW_IDENTITY_PREFIX))
+            or (recorded.get(name) == "" and identity.startswith(_ID_PREFIX_FOR_VIEWS))
         ]
 
     async def table_ids(self) -> set[str]:
@@ -146,7 +146,7 @@ class MongoTables(ScenarioTableManager):
             "authorizedCollections": True,
         }
         time_series = first_cursor_batch(await self._catalog.run_in_session(partial(self._database.command, listing)))
-        return partial(is_idempotent, [found["name"] for found in time_series])
+        return partial(is_command_idempotent, [found["name"] for found in time_series])
 
     def _collection(self, name: str) -> AsyncCollection[Document]:
         if name == METADATA_COLLECTION or name.startswith("system."):
@@ -157,9 +157,9 @@ class MongoTables(ScenarioTableManager):
             raise UsageError(f"tables: {printable(name)}: {one_line_message(error)}") from None
 
 
-def _collection_identity(collection_info: Document, buckets: Document) -> str:
+def _collection_uuid_or_hash(collection_info: Document, time_series_buckets_info: Document) -> str:
     definition = hashlib.sha256(repr(collection_info.get("options")).encode()).hexdigest()
-    return _uuid_of(collection_info) or _VIEW_IDENTITY_PREFIX + (_uuid_of(buckets) or definition)
+    return _uuid_of(collection_info) or _ID_PREFIX_FOR_VIEWS + (_uuid_of(time_series_buckets_info) or definition)
 
 
 def _uuid_of(collection_info: Document) -> str:

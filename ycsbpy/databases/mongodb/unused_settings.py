@@ -82,7 +82,7 @@ def _tls_warnings(config: Config, connector: MongoConnector) -> Iterator[str]:
         yield "mongodb.url: tlsCAFile has no effect, because mongodb.tls_ca_file is set"
     if config.text("mongodb.url").startswith("mongodb+srv:"):  # implies TLS, but PyMongo shows that only later
         return
-    if not connector.exposes_tls_context():
+    if not connector.can_read_pymongo_tls_context():
         if config.boolean("mongodb.tls_skip_verify") or options.keys() & _INSECURE_TLS_OPTIONS:
             yield "mongodb.url: this version of PyMongo does not reveal whether it uses TLS; tls=true makes sure of it"
         return

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from pymongo.read_preferences import Primary, Secondary
 
-from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler, SessionsInSameState
+from ycsbpy.databases.common.sampler import ActivitySample, SessionActivitySampler, SessionsInSameState
 from ycsbpy.measure.waits import SessionActivity
 
 if TYPE_CHECKING:
@@ -26,7 +26,7 @@ _COMMAND_BY_OP = {"update": "update", "remove": "delete", "insert": "insert"}
 contain the command name itself."""
 
 
-def create_activity_sampler(client: AsyncMongoClient[Document], setup: DatabaseSetup | None) -> ActivitySampler:
+def create_activity_sampler(client: AsyncMongoClient[Document], setup: DatabaseSetup | None) -> SessionActivitySampler:
     """Create a sampler that polls ``$currentOp`` to see what the benchmark's operations are waiting for.
 
     The sampler bypasses the benchmark's session pool, so clients never wait for it. PyMongo opens an extra socket if
@@ -38,13 +38,15 @@ def create_activity_sampler(client: AsyncMongoClient[Document], setup: DatabaseS
     async def poll() -> ActivitySample:
         seen = _parse_current_op_response(await client.admin.command(command), waits_for_replicas=waits_for_replicas)
         if client.read_preference.mode != Primary().mode:
-            seen += await _sample_secondaries(client, command)
+            seen += await _sample_sessions_on_secondaries(client, command)
         return ActivitySample(seen)
 
-    return ActivitySampler(poll, _SAMPLE_INTERVAL_S)
+    return SessionActivitySampler(poll, _SAMPLE_INTERVAL_S)
 
 
-async def _sample_secondaries(client: AsyncMongoClient[Document], command: Document) -> list[SessionsInSameState]:
+async def _sample_sessions_on_secondaries(
+    client: AsyncMongoClient[Document], command: Document
+) -> list[SessionsInSameState]:
     """Estimate the activity on all readable secondaries: run ``$currentOp`` on a random one, and multiply its session
     counts by the number of secondaries."""
     preference = Secondary(client.read_preference.tag_sets, client.read_preference.max_staleness)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.common.watcher import select_settings
+from ycsbpy.databases.common.watcher import format_settings_for_report
 from ycsbpy.measure.server_info import DatabaseSetup
 
 if TYPE_CHECKING:
@@ -29,7 +29,7 @@ _INTERNAL_DATABASES = ("admin", "config", "local")
 
 mongos sends their writes to the config server with a different write concern, and ``local`` is never replicated.
 """
-_ALWAYS_REPLICATED_HOST_SUFFIXES = (".docdb.amazonaws.com", ".cosmos.azure.com")
+_DOCUMENTDB_AND_COSMOS_DOMAINS = (".docdb.amazonaws.com", ".cosmos.azure.com")
 """The domains of DocumentDB and Cosmos DB, whose storage replicates every write regardless of its write concern."""
 
 
@@ -54,7 +54,7 @@ async def detect_durability(
             write_settings=_as_url_options({"w": 1, **concern}),
         )
     if database in _INTERNAL_DATABASES or any(
-        domain in str(hello.get("me", "")) for domain in _ALWAYS_REPLICATED_HOST_SUFFIXES
+        domain in str(hello.get("me", "")) for domain in _DOCUMENTDB_AND_COSMOS_DOMAINS
     ):
         return DatabaseSetup()
     if "w" not in concern:
@@ -131,4 +131,4 @@ def _as_url_options(concern: Document) -> dict[str, str]:
         settings["journal"] = str(bool(concern.get("j"))).lower()
     if concern.get("fsync"):
         settings["fsync"] = "true"
-    return select_settings(settings, settings)
+    return format_settings_for_report(settings, settings)

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from asyncmy.constants import ER
 from asyncmy.errors import MySQLError
 
-from ycsbpy.databases.common.cancellations import AbandonedCall, CannotCancelError
+from ycsbpy.databases.common.cancellations import CannotCancelError, StatementToCancel
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -24,7 +24,7 @@ __all__ = [
     "KILL_POLL_DELAYS_S",
     "SESSION_IDENTITY_QUERY",
     "SESSION_IDENTITY_SQL",
-    "MysqlAbandonedCall",
+    "MysqlStatementToCancel",
     "SessionIdentity",
     "parse_session_identity",
 ]
@@ -71,7 +71,7 @@ def parse_session_identity(response: str, greeting_id: int) -> SessionIdentity |
     return SessionIdentity(int(parts[0]), parts[1], parts[2], client, frozenset(nodes.split(",")))
 
 
-class MysqlAbandonedCall(AbandonedCall):
+class MysqlStatementToCancel(StatementToCancel):
     """A MySQL statement that the client has stopped waiting for. It is cancelled by sending ``KILL`` on a new
     connection."""
 

@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.common.watcher import (
     SERVER_STATS_DISPLAY_NAME,
-    CounterNameAndScaleMap,
+    CounterConversionTable,
     CounterSample,
     ServerStatsSnapshot,
     format_byte_size,
-    select_settings,
-    translate_counters,
+    format_settings_for_report,
+    normalize_server_counters,
 )
 from ycsbpy.databases.mysql import durability as mysql_writes
 
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 __all__ = ["fetch_variables", "read_mysql_stats"]
 
-_COUNTER_BY_STATUS_VARIABLE: CounterNameAndScaleMap = {
+_COUNTER_BY_STATUS_VARIABLE: CounterConversionTable = {
     "Uptime": ("uptime_s", 1),
     **{f"Com_{name}": ("requests", 1) for name in ("select", "insert", "replace", "update", "delete")},
     "Innodb_buffer_pool_read_requests": ("pages", 1),
@@ -60,38 +60,38 @@ _SYSTEM_VARIABLES_TO_FETCH = (
 _STATUS_VARIABLES = (*_COUNTER_BY_STATUS_VARIABLE, *mysql_writes.STATUS_VARIABLES)
 
 
-async def read_mysql_stats(query: Query, address: str, engine: str) -> ServerStatsSnapshot:
-    """Read the server's settings and counters. ``engine`` is the table's storage engine, or empty if unknown."""
+async def read_mysql_stats(query: Query, address: str, storage_engine: str) -> ServerStatsSnapshot:
+    """Read the server's settings and counters. ``storage_engine`` is the table's storage engine, or empty if unknown."""
     variables, status = (
         await fetch_variables(query, "VARIABLES", _SYSTEM_VARIABLES_TO_FETCH),
         await fetch_variables(query, "GLOBAL STATUS", _STATUS_VARIABLES),
     )
     identity = f"{variables.get('hostname')}:{variables.get('port')}"
-    counters = translate_counters(_COUNTER_BY_STATUS_VARIABLE, {"Uptime": status.get("Uptime")})
+    counters = normalize_server_counters(_COUNTER_BY_STATUS_VARIABLE, {"Uptime": status.get("Uptime")})
     if not variables or "Innodb_buffer_pool_reads" not in status:  # a proxy, or another kind of server
         return ServerStatsSnapshot(
             {address: CounterSample(counters, identity)},
             missing_data_reason=f"{SERVER_STATS_DISPLAY_NAME} (only those of InnoDB are known)",
         )
-    writes = mysql_writes.DurabilitySettings(engine, variables, status)
+    writes = mysql_writes.DurabilitySettings(storage_engine, variables, status)
     sizes = {name: format_byte_size(variables.get(name)) for name in _BYTE_SIZE_VARIABLES}
     setup = replace(
-        writes.configured_durability(), settings=select_settings(_REPORTED_SETTINGS, {**variables, **sizes})
+        writes.configured_durability(), settings=format_settings_for_report(_REPORTED_SETTINGS, {**variables, **sizes})
     )
     gap = "the server's counters (only those of InnoDB are known)"
-    if engine in ("InnoDB", ""):
+    if storage_engine in ("InnoDB", ""):
         files = await _fetch_file_io_counters(query) if variables.get("performance_schema") == "ON" else {}
-        counters, gap = translate_counters(_COUNTER_BY_STATUS_VARIABLE, status | files), ""
+        counters, gap = normalize_server_counters(_COUNTER_BY_STATUS_VARIABLE, status | files), ""
         if "deadlocks" not in counters:  # MySQL does not count them, but its only conflicts are deadlocks
             counters["serialization_failures"] = 0.0
         counters["untimed_misses"] = counters.get("misses", 0.0)
-    sample = CounterSample(counters | translate_counters(mysql_writes.DURABILITY_COUNTERS, status), identity)
+    sample = CounterSample(counters | normalize_server_counters(mysql_writes.DURABILITY_COUNTERS, status), identity)
     return ServerStatsSnapshot(
         {address: sample},
         setup,
         gap,
-        cache_size_setting=_CACHE_SIZE_VARIABLE,
-        durability_verifier=writes.verify_against_counters,
+        cache_size_setting_name=_CACHE_SIZE_VARIABLE,
+        get_confirmed_durability=writes.drop_unconfirmed_guarantees,
     )
 
 

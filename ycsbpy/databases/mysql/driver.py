@@ -23,7 +23,7 @@ from ycsbpy.databases.common.reconnects import ReconnectTracker
 from ycsbpy.databases.common.settings import parse_host_and_port
 from ycsbpy.databases.mysql.cancel import (
     SESSION_IDENTITY_QUERY,
-    MysqlAbandonedCall,
+    MysqlStatementToCancel,
     SessionIdentity,
     parse_session_identity,
 )
@@ -46,16 +46,16 @@ from ycsbpy.databases.sql.dialect import (
     Dialect,
     NoTlsError,
     SqlConnection,
-    proves_not_applied,
+    proves_write_not_applied,
 )
 from ycsbpy.databases.sql.driver import SqlDriver
 from ycsbpy.databases.sql.layout import Column, KeyIndexInfo, TableDdlOptions
 from ycsbpy.databases.sql.native import SqlNativeEngineAdapter
-from ycsbpy.databases.sql.sampler_connection import SamplerConnection
-from ycsbpy.databases.sql.settings import KEY_COLUMN, Login, login_properties
+from ycsbpy.databases.sql.sampler_connection import MonitoringConnection
+from ycsbpy.databases.sql.settings import KEY_COLUMN, SqlConnectionSettings, login_properties
 from ycsbpy.databases.sql.statements.parsing import MYSQL_SYNTAX
 from ycsbpy.databases.tidb import errors as tidb_errors
-from ycsbpy.databases.tidb.cancel import CLUSTER_SESSION_IDENTITY_QUERY, TidbAbandonedCall
+from ycsbpy.databases.tidb.cancel import GLOBAL_SESSION_ID_QUERY, TidbStatementToCancel
 from ycsbpy.databases.tidb.clustered_index import ClusteredIndexSetting
 from ycsbpy.databases.tidb.limits import parse_table_limits
 from ycsbpy.drivers.leader_reads import force_leader_reads, must_read_leader
@@ -70,7 +70,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.login_socket import LoginSocket
     from ycsbpy.databases.common.server_adapter import CodecArgs
     from ycsbpy.databases.common.watcher import ServerStatsSnapshot
-    from ycsbpy.databases.sql.job_checks import SqlJobChecks
+    from ycsbpy.databases.sql.job_checks import SqlPreflightChecker
     from ycsbpy.databases.sql.layout import TableName
     from ycsbpy.drivers.capabilities import PlannedJob
 
@@ -121,14 +121,14 @@ class _MysqlDialect(Dialect):
     syntax = MYSQL_SYNTAX
     max_parameters = 65535
     analyze_table_sql = "ANALYZE TABLE"
-    metadata_column_type = "MEDIUMTEXT CHARACTER SET utf8mb4"
+    long_text_column_type = "MEDIUMTEXT CHARACTER SET utf8mb4"
     schema_exists_query = "SELECT 1 FROM information_schema.schemata WHERE schema_name = ?"
     session_setup_statements = DEFAULT_SESSION_SETUP
     is_tidb = False
     """Whether the server is TiDB. Set by ``detect_server``."""
     session_id_query = ""
     """The query that identifies a connection's session; empty unless the server is known to support it."""
-    _are_variables_checked = False
+    _are_session_vars_validated = False
 
     def __init__(self, config: Config) -> None:
         socket = str(Path(config.text("mysql.socket")).expanduser()) if config.value("mysql.socket") else ""
@@ -137,7 +137,7 @@ class _MysqlDialect(Dialect):
         instances = [parse_host_and_port(config, "tidb.instances", one, port) for one in config.items("tidb.instances")]
         if socket and instances:
             raise config.error("mysql.socket", "names another server than tidb.instances; set only one")
-        super().__init__("mysql", Login.from_config(config, "mysql", socket), instances)
+        super().__init__("mysql", SqlConnectionSettings.from_config(config, "mysql", socket), instances)
         self.variables = session_variables(config)
         self._key_clustering = ClusteredIndexSetting(
             config.boolean("tidb.cluster_index"), config.was_set("tidb.cluster_index")
@@ -187,7 +187,7 @@ class _MysqlDialect(Dialect):
         connection = MysqlConnection(library, host, port)
         try:
             await self._set_up_session(connection, self.session_setup_statements)
-            if set_variables := self.set_variables_sql():
+            if set_variables := self.sql_to_set_session_variables():
                 await connection.execute_unprepared(set_variables)
             if identity_query:
                 await _fetch_and_store_session_id(connection, identity_query)
@@ -196,14 +196,14 @@ class _MysqlDialect(Dialect):
             raise
         return connection
 
-    async def identify_session(self, connection: SqlConnection) -> None:
+    async def fetch_and_store_session_id(self, connection: SqlConnection) -> None:
         """Fetch and store the session id and server id that are needed to ``KILL`` this connection.
 
         If the server can supply these ids, each later connection also fetches them at login.
         """
         assert isinstance(connection, MysqlConnection)
         for identity_query in (
-            (SESSION_IDENTITY_QUERY, CLUSTER_SESSION_IDENTITY_QUERY) if self.is_tidb else (SESSION_IDENTITY_QUERY,)
+            (SESSION_IDENTITY_QUERY, GLOBAL_SESSION_ID_QUERY) if self.is_tidb else (SESSION_IDENTITY_QUERY,)
         ):
             await _fetch_and_store_session_id(connection, identity_query)
             if connection.session is not None:
@@ -227,7 +227,7 @@ class _MysqlDialect(Dialect):
                 raise ConnectionError(self.explain_connect_error(error)) from error
             return connection, connection.session
 
-        call_class = TidbAbandonedCall if self.is_tidb else MysqlAbandonedCall
+        call_class = TidbStatementToCancel if self.is_tidb else MysqlStatementToCancel
         self.cancellations.add(call_class(self.server_label_at(host, port), session, connect))
 
     async def _set_up_session(self, connection: MysqlConnection, statements: Sequence[str]) -> None:
@@ -256,15 +256,15 @@ class _MysqlDialect(Dialect):
         shown = [
             await set_and_verify_variable(connection, variable, is_tidb=self.is_tidb) for variable in self.variables
         ]
-        self._are_variables_checked = True
+        self._are_session_vars_validated = True
         return "; ".join(shown)
 
-    def set_variables_sql(self) -> str:
-        is_client_of_run = self.is_used_for_run_phase and not must_read_leader()
+    def sql_to_set_session_variables(self) -> str:
+        is_client_of_run = self.is_benchmark_run_phase and not must_read_leader()
         assignments = [
             each.assignment_sql for each in self.variables if is_client_of_run or not each.applies_only_to_run_phase
         ]
-        return "SET " + ", ".join(assignments) if assignments and self._are_variables_checked else ""
+        return "SET " + ", ".join(assignments) if assignments and self._are_session_vars_validated else ""
 
     def error_message(self, error: Exception) -> str:
         cause = error.__cause__
@@ -289,7 +289,9 @@ class _MysqlDialect(Dialect):
         if self.is_tidb and (name := tidb_errors.error_name_if_write_not_applied(number, message)):
             return Result(Outcome.FAILED, error=name, detail=detail)
         outcome = (
-            Outcome.FAILED if proves_not_applied(sqlstate) or number in _NOT_APPLIED_ERROR_CODES else Outcome.UNKNOWN
+            Outcome.FAILED
+            if proves_write_not_applied(sqlstate) or number in _NOT_APPLIED_ERROR_CODES
+            else Outcome.UNKNOWN
         )
         return Result(outcome, error=_ERROR_NAMES.get(number, f"mysql_{number}"), detail=detail)
 
@@ -314,7 +316,7 @@ class _MysqlDialect(Dialect):
         self._default_engine = variables.get("default_storage_engine", "InnoDB")
         if self.is_tidb:
             self.set_display_name("TiDB")
-            self.truncate_side_effect_text = "Regions from SPLIT TABLE"
+            self.what_truncate_also_discards = "Regions from SPLIT TABLE"
             self._key_clustering = replace(
                 self._key_clustering, is_clustered_by_default=variables.get("tidb_enable_clustered_index") == "ON"
             )
@@ -379,12 +381,12 @@ class _MysqlDialect(Dialect):
                 if has_trigger
                 else design
             )
-        return self._key_clustering.add_to_table_ddl_options(design, definition)
+        return self._key_clustering.add_clustered_key_info(design, definition)
 
     def warning_if_ddl_contradicts_config(self, ddl_options: TableDdlOptions | None) -> str:
-        return self._key_clustering.warning_if_table_differs(ddl_options) if self.is_tidb else ""
+        return self._key_clustering.warning_if_setting_not_applied(ddl_options) if self.is_tidb else ""
 
-    async def explain(self, connection: SqlConnection, sql: str, parameters: int) -> None:
+    async def check_privileges_via_explain(self, connection: SqlConnection, sql: str, parameters: int) -> None:
         """Run EXPLAIN on a statement, to test the user's privileges. It is sent unprepared, because TiDB 6.0 to 6.4
         close the connection on a prepared EXPLAIN."""
         await connection.execute_unprepared(
@@ -394,11 +396,11 @@ class _MysqlDialect(Dialect):
     def why_table_is_too_wide(self, field_count: int, field_bytes: int) -> str:
         if field_count >= self._max_columns:
             return f"a table has at most {self._max_columns - 1:,} fields"
-        if not self._fits_in_row(field_count, min(field_bytes + 1, _INNODB_POINTER_BYTES)):
+        if not self._fields_fit_in_innodb_row(field_count, min(field_bytes + 1, _INNODB_POINTER_BYTES)):
             return "InnoDB keeps a part of each field in the row, which must fit into half a page"
         return ""
 
-    def predict_row_size_error(self, field_count: int, field_bytes: int) -> str:
+    def why_row_exceeds_default_limits(self, field_count: int, field_bytes: int) -> str:
         usual = copy.copy(self)
         usual.apply_server_info("", {"default_storage_engine": "InnoDB", "innodb_page_size": "16384"})
         return usual.why_table_is_too_wide(field_count, field_bytes)
@@ -413,7 +415,7 @@ class _MysqlDialect(Dialect):
         return ""
 
     def wide_row_warning(self, field_count: int, field_bytes: int) -> str:
-        if self._fits_in_row(field_count, field_bytes + 1) or field_bytes * 10 > self._page_bytes:
+        if self._fields_fit_in_innodb_row(field_count, field_bytes + 1) or field_bytes * 10 > self._page_bytes:
             return ""
         return (
             f"{field_count:,} fields of {field_bytes:,} bytes do not fit into a row of InnoDB, "
@@ -421,14 +423,14 @@ class _MysqlDialect(Dialect):
             f"own: each of these takes {self._page_bytes:,} bytes"
         )
 
-    def _fits_in_row(self, count: int, field_bytes: int) -> bool:
+    def _fields_fit_in_innodb_row(self, count: int, field_bytes: int) -> bool:
         """Return whether ``count`` fields of the given size fit into an InnoDB row.
 
         A row may use half a page. The overhead is one bit per field, plus about 50 bytes with a typical key.
         """
         return not self._page_bytes or count * (field_bytes + 1 / 8) + 50 < min(self._page_bytes // 2 - 66, 2**14)
 
-    async def check_wide_table_privilege(self, connection: SqlConnection, count: int, length: int) -> None:
+    async def check_user_may_create_wide_table(self, connection: SqlConnection, count: int, length: int) -> None:
         """Raise ``NotSupportedError`` if creating the table requires disabling ``innodb_strict_mode``, and the user may
         not do so.
 
@@ -436,7 +438,7 @@ class _MysqlDialect(Dialect):
         might exceed InnoDB's size limit.
         """
         in_row = min(length * self._character_bytes, _INNODB_ALWAYS_INLINE_BYTES) + 1
-        if self._is_strict and not self._fits_in_row(count, in_row):
+        if self._is_strict and not self._fields_fit_in_innodb_row(count, in_row):
             await _set_strict_mode(connection, "ON", count)  # a no-op that needs the same privilege
 
     async def may_create_table(self, connection: SqlConnection, table: TableName) -> bool:
@@ -457,7 +459,7 @@ class _MysqlDialect(Dialect):
         self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int
     ) -> None:
         """Create the YCSB table, with VARCHAR fields as in go-ycsb, or LONGTEXT fields if the row would be too wide."""
-        needs_moving = not self._fits_in_row(len(fields), length + 1)
+        needs_moving = not self._fields_fit_in_innodb_row(len(fields), length + 1)
         as_in_go = self.create_table_sql(table, fields, f"VARCHAR({length})", self._key_clustering.sql_clause)
         if (length > _INNODB_INLINE_VARCHAR_BYTES or not needs_moving) and await _try_create_table(
             connection, as_in_go
@@ -521,7 +523,7 @@ def product_and_version(version: str) -> str:
 
 
 class MysqlAdapter(SqlNativeEngineAdapter):
-    codec = "mysql"
+    codec_name = "mysql"
     _dialect: _MysqlDialect
 
     def __init__(self, driver: SqlDriver) -> None:
@@ -556,8 +558,8 @@ class MysqlDriver(SqlDriver):
     )
     dialect: _MysqlDialect
     name: ClassVar[str] = "mysql"
-    table_manager_class_path = "ycsbpy.databases.mysql.scenario_tables:MysqlTables"
-    _session_variables_text = ""
+    table_manager_class_path = "ycsbpy.databases.mysql.scenario_tables:MysqlTableManager"
+    _session_variables_for_report = ""
     properties: ClassVar[Sequence[Property]] = (
         *login_properties(
             "mysql", _MYSQL_PORT, go_ycsb_has_tls=False, host_help="The server's name or address, perhaps with :PORT."
@@ -607,17 +609,17 @@ class MysqlDriver(SqlDriver):
         """Whether the server is TiDB. Valid once the driver is open."""
         return self.dialect.is_tidb
 
-    def create_job_checks(self, intent: PlannedJob) -> SqlJobChecks:
+    def create_preflight_checker(self, intent: PlannedJob) -> SqlPreflightChecker:
         if intent.config.text("mysql.prepare") == "never":
             if intent.is_scenario:
                 self.dialect.prepares_statements = False
             else:
                 intent.warn(no_effect_warning("mysql.prepare", "it is for scenarios, such as oltp"))
-        return super().create_job_checks(intent)
+        return super().create_preflight_checker(intent)
 
     async def check_server(self, intent: PlannedJob) -> None:
-        await self.create_job_checks(intent).check_server()
-        if self.dialect.is_used_for_run_phase and (
+        await self.create_preflight_checker(intent).check_server()
+        if self.dialect.is_benchmark_run_phase and (
             seconds := sum(each.stale_read_lag_s for each in self.dialect.variables)
         ):
             intent.warn(f"tidb_read_staleness: the run first waits {seconds} s, so that it sees all loaded rows")
@@ -631,19 +633,21 @@ class MysqlDriver(SqlDriver):
                 await connection.execute_unprepared(sql)
             return await query_text_rows(connection, query)
 
-        return await self._catalog.run_long_task(work)
+        return await self._catalog.run_with_long_timeout(work)
 
-    async def _detect_server(self) -> str:
+    async def _detect_server_version(self) -> str:
         dialect, try_query = self.dialect, self._catalog.optional_queries.try_query
         await try_query("the session's state", dialect.override_session_defaults)
-        server = await super()._detect_server()
-        await try_query("the session's number", dialect.identify_session)
-        self._session_variables_text = await self._calls.run_admin_call(self._admin_pool, dialect.set_session_variables)
+        server = await super()._detect_server_version()
+        await try_query("the session's number", dialect.fetch_and_store_session_id)
+        self._session_variables_for_report = await self._calls.run_admin_call(
+            self._admin_pool, dialect.set_session_variables
+        )
         await try_query("the server's limits", dialect.fetch_server_limits)
         return server
 
     def describe(self) -> Mapping[str, str]:
-        return {**super().describe(), **drop_empty_values(session=self._session_variables_text)}
+        return {**super().describe(), **drop_empty_values(session=self._session_variables_for_report)}
 
     async def read_server_stats(self) -> ServerStatsSnapshot:
         def query(sql: str) -> Awaitable[Sequence[Sequence[Any]]]:
@@ -657,7 +661,7 @@ class MysqlDriver(SqlDriver):
             from ycsbpy.databases.tidb.counters import read_tidb_stats
 
             table = self.statements.layout(self._table).name.name
-            samples = SamplerConnection(self._calls, self._admin_pool)
+            samples = MonitoringConnection(self._calls, self._admin_pool)
             return await read_tidb_stats(query, strict_query, self.dialect.address, table, samples)
         reading = await read_mysql_stats(
             query, self.dialect.address, (await self._fetch_workload_table_layout()).ddl_options.storage_engine

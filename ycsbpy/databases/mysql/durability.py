@@ -13,7 +13,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.databases.common.watcher import CounterNameAndScaleMap, select_settings
+from ycsbpy.databases.common.watcher import CounterConversionTable, format_settings_for_report
 from ycsbpy.measure.server_info import DatabaseSetup
 
 if TYPE_CHECKING:
@@ -34,7 +34,7 @@ _CLOUD_VERSION_SUFFIXES = ("-google", "-azure")
 """The server version suffixes that identify Cloud SQL and Azure. Like RDS, these services may mirror the disk to
 another zone, so the number of copies of a write is unknown."""
 
-DURABILITY_COUNTERS: CounterNameAndScaleMap = {
+DURABILITY_COUNTERS: CounterConversionTable = {
     **dict.fromkeys(("Binlog_cache_use", "Binlog_stmt_cache_use", "Binlog_bytes_written"), ("binlog_use", 1)),
     **{f"Rpl_semi_sync_{role}_yes_tx": ("commits_with_replica", 1) for role in _REPLICA_COUNT_VARIABLES},
     **{f"Rpl_semi_sync_{role}_no_tx": ("commits_without_replica", 1) for role in _REPLICA_COUNT_VARIABLES},
@@ -64,7 +64,7 @@ class _LogSyncPolicy(NamedTuple):
 class _ReplicationPolicy(NamedTuple):
     """How many servers have a write when it is acknowledged (0 if unknown), and the settings that decide this."""
 
-    acknowledged_copies: int
+    servers_acknowledging_write: int
     settings: Mapping[str, str]
 
 
@@ -72,27 +72,27 @@ class _ReplicationPolicy(NamedTuple):
 class DurabilitySettings:
     """The settings that determine the durability of acknowledged writes to one table.
 
-    ``storage_engine`` is the table's storage engine, and ``variables`` are the benchmark's session variables.
+    ``storage_engine`` is the table's storage engine, and ``system_variables`` are the benchmark's session variables.
     """
 
     storage_engine: str
-    variables: Mapping[str, str]
+    system_variables: Mapping[str, str]
     status_variables: Mapping[str, str]
 
     def configured_durability(self) -> DatabaseSetup:
         """Return what the server's settings promise for an acknowledged write: whether it is synced to disk, and how
         many servers have it."""
-        if "aurora_version" in self.variables:  # it has its own storage
+        if "aurora_version" in self.system_variables:  # it has its own storage
             return DatabaseSetup()
         engine, binlog, copies = self._engine_sync_policy(), self._binlog_sync_policy(), self._replication_policy()
         return DatabaseSetup(
             syncs=binlog.waits_for_sync or engine.waits_for_sync,
-            copies=copies.acknowledged_copies,
+            copies=copies.servers_acknowledging_write,
             write_settings={**engine.settings, **binlog.settings, **copies.settings},
-            only_leader_syncs=copies.acknowledged_copies > 1,
+            only_leader_syncs=copies.servers_acknowledging_write > 1,
         )
 
-    def verify_against_counters(self, setup: DatabaseSetup, counter_deltas: Mapping[str, float]) -> DatabaseSetup:
+    def drop_unconfirmed_guarantees(self, setup: DatabaseSetup, counter_deltas: Mapping[str, float]) -> DatabaseSetup:
         """Return a copy of ``setup`` with only those durability guarantees that the server's counters confirm.
 
         For example, semi-synchronous replication may be enabled although no commit of the phase waited for a replica.
@@ -116,11 +116,11 @@ class DurabilitySettings:
             return _LogSyncPolicy(False if never_waits else None, {"ENGINE": self.storage_engine or "unknown"})
         if self.status_variables.get(_REDO_LOG_VARIABLE) == "OFF":
             return _LogSyncPolicy(waits_for_sync=False, settings={_REDO_LOG_VARIABLE: "OFF"})
-        if self.variables.get("innodb_flush_method") == "nosync":
+        if self.system_variables.get("innodb_flush_method") == "nosync":
             return _LogSyncPolicy(waits_for_sync=False, settings={"innodb_flush_method": "nosync"})
         return _LogSyncPolicy(
-            self.variables.get(_FLUSH_LOG_VARIABLE) in ("1", "3"),
-            select_settings([_FLUSH_LOG_VARIABLE], self.variables),
+            self.system_variables.get(_FLUSH_LOG_VARIABLE) in ("1", "3"),
+            format_settings_for_report([_FLUSH_LOG_VARIABLE], self.system_variables),
         )
 
     def _binlog_sync_policy(self) -> _LogSyncPolicy:
@@ -129,7 +129,8 @@ class DurabilitySettings:
         if not self._is_on("sql_log_bin"):
             return _LogSyncPolicy(waits_for_sync=False, settings={"sql_log_bin": "OFF"})
         return _LogSyncPolicy(
-            self.variables.get("sync_binlog") == "1", select_settings(["sync_binlog"], self.variables)
+            self.system_variables.get("sync_binlog") == "1",
+            format_settings_for_report(["sync_binlog"], self.system_variables),
         )
 
     def _replication_policy(self) -> _ReplicationPolicy:
@@ -140,15 +141,17 @@ class DurabilitySettings:
         settings, clients = {f"rpl_semi_sync_{role}_enabled": "ON"}, f"Rpl_semi_sync_{role}_clients"
         if self.status_variables.get(clients) == "0":
             return _ReplicationPolicy(1, {**settings, clients: "0"})
-        return _ReplicationPolicy(1 + int(self.variables.get(_REPLICA_COUNT_VARIABLES[role], 1)), settings)
+        return _ReplicationPolicy(1 + int(self.system_variables.get(_REPLICA_COUNT_VARIABLES[role], 1)), settings)
 
     def _is_replica_count_unknown(self) -> bool:
         """Return whether the number of replicas is unknown, as with Galera, Group Replication or mirrored cloud
         disks."""
         is_galera = self.status_variables.get("wsrep_cluster_size", "0") != "0"
-        is_group = bool(self.variables.get("group_replication_group_name"))
-        is_rds = self.variables.get("basedir", "").startswith("/rdsdbbin/")
-        may_mirror_disk = is_rds or any(word in self.variables.get("version", "") for word in _CLOUD_VERSION_SUFFIXES)
+        is_group = bool(self.system_variables.get("group_replication_group_name"))
+        is_rds = self.system_variables.get("basedir", "").startswith("/rdsdbbin/")
+        may_mirror_disk = is_rds or any(
+            word in self.system_variables.get("version", "") for word in _CLOUD_VERSION_SUFFIXES
+        )
         return is_galera or is_group or may_mirror_disk or self.storage_engine not in _SINGLE_NODE_STORAGE_ENGINES
 
     def _semi_sync_role(self) -> str:
@@ -159,4 +162,4 @@ class DurabilitySettings:
         return next((role for role in _REPLICA_COUNT_VARIABLES if self._is_on(f"rpl_semi_sync_{role}_enabled")), "")
 
     def _is_on(self, variable: str) -> bool:
-        return self.variables.get(variable) == "ON"
+        return self.system_variables.get(variable) == "ON"

@@ -118,7 +118,7 @@ async def log_in(
 
     _parse_ok_status(reply)  # it must be an OK
     await set_up_session(partial(_execute_and_get_status_flags, packets, dialect), dialect.session_setup_statements)
-    if set_variables := dialect.set_variables_sql():
+    if set_variables := dialect.sql_to_set_session_variables():
         await packets.send_query(set_variables)
     return parse_session_identity(await packets.fetch_single_string(identity_query), number) if identity_query else None
 

@@ -26,8 +26,8 @@ from ycsbpy.databases.sql.dialect import NO_PRIVILEGE_ERROR
 from ycsbpy.databases.sql.schema.objects import (
     OBJECT_KINDS_KEPT_IF_IN_USE,
     DependentObject,
-    SchemaObjects,
-    SessionState,
+    SchemaObjectManager,
+    SqlSessionSettings,
     build_drop_sql,
     drop_until_no_progress,
     object_key,
@@ -39,11 +39,11 @@ from ycsbpy.errors import ClusterError
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
 
-__all__ = ["MysqlObjects"]
+__all__ = ["MysqlSchemaObjects"]
 
 _OWNERSHIP_MARKER_PATTERN = re.compile(r"\(ycsbpy [0-9a-f]{12}\)$")
-_VIEW_TYPE_MARKER = "a view"
-_FROM_TABLES_SQL = "FROM information_schema.tables"
+_FINGERPRINT_TAG_FOR_VIEWS = "a view"
+_INFORMATION_SCHEMA_FROM_CLAUSE = "FROM information_schema.tables"
 _TABLE_ID_QUERIES = (
     "SELECT name, table_id FROM information_schema.innodb_tables WHERE name LIKE CONCAT(?, '/%')",  # MySQL 8
     "SELECT name, table_id FROM information_schema.innodb_sys_tables WHERE name LIKE CONCAT(?, '/%')",  # MariaDB, 5.7
@@ -74,19 +74,19 @@ _FOREIGN_KEYS_QUERY = """SELECT DISTINCT table_schema, table_name, constraint_na
     referenced_table_name FROM information_schema.key_column_usage WHERE referenced_table_name IS NOT NULL"""
 
 
-class _TableIdentity(NamedTuple):
+class _TableFingerprint(NamedTuple):
     """A table's comment tag, internal id and creation time. Together they distinguish it from a later table of the same
     name.
 
     Unknown values are empty. For a view, a hash of its query serves as the id.
     """
 
-    ownership_marker: str
+    tag_in_table_comment: str
     table_id: str = ""
     creation_time: str = ""
 
     @classmethod
-    def parse(cls, identity: str) -> _TableIdentity:
+    def parse(cls, identity: str) -> _TableFingerprint:
         return cls(*identity.split("/", 2))
 
 
@@ -97,28 +97,28 @@ class _ForeignKey(NamedTuple):
     """The referenced table. Like ``table``, it is quoted and schema-qualified."""
 
 
-class MysqlObjects(SchemaObjects):
+class MysqlSchemaObjects(SchemaObjectManager):
     listable_object_types = frozenset({"table", *_OBJECT_LIST_QUERIES})
     _table_id_queries: Sequence[str] = _TABLE_ID_QUERIES
     """The candidate queries for reading the storage engine's table ids, one per server type. A query is removed once
     the server rejects it."""
-    _cached_session_state: SessionState | None = None
+    _cached_session_state: SqlSessionSettings | None = None
 
-    async def session_state(self) -> SessionState:
+    async def session_state(self) -> SqlSessionSettings:
         if self._cached_session_state is None:
             [[database, mode]] = await self.fetch_text_rows("SELECT DATABASE(), @@sql_mode")
             quotes = "'\"" if "NO_BACKSLASH_ESCAPES" in mode else '"' if "ANSI_QUOTES" in mode else ""
-            self._cached_session_state = SessionState(database, (database,), quotes)
+            self._cached_session_state = SqlSessionSettings(database, (database,), quotes)
         return self._cached_session_state
 
-    async def resolve_names(self, names: Sequence[str]) -> dict[str, tuple[str, str]]:
+    async def to_schema_and_table_names(self, names: Sequence[str]) -> dict[str, tuple[str, str]]:
         """Resolve each table name to its database and unquoted name."""
         database = (await self.session_state()).database if names else ""
         parts = {name: [part.strip('"`') for part in split_table_name(name)] for name in names}
         return {name: ([database, *each][-2], each[-1]) for name, each in parts.items()}
 
     async def fetch_tables(self, names: Sequence[str]) -> dict[str, DatabaseObject]:
-        resolved, folded = await self.resolve_names(names), self.dialect.fold_case
+        resolved, folded = await self.to_schema_and_table_names(names), self.dialect.fold_case
         found: dict[tuple[str, str], DatabaseObject] = {}
         for schema in {schema for schema, _ in resolved.values()}:
             listed = await self._fetch_tables_in_schema(
@@ -137,10 +137,12 @@ class MysqlObjects(SchemaObjects):
             for family in sorted(_OBJECT_LIST_QUERIES.keys() & object_types & self.listable_object_types):
                 rows = await self.try_fetch_text_rows(f"each {family}", _OBJECT_LIST_QUERIES[family], schema)
                 self.listable_object_types -= {family} if rows is None else set()
-                found += [self._non_table_object(schema, *row) for row in rows or ()]
+                found += [self._build_non_table_object(schema, *row) for row in rows or ()]
         return [each for each in found if "" in wanted or each.name.lower() in wanted]
 
-    def _non_table_object(self, schema: str, kind: str, name: str, table: str, *identity_parts: str) -> DatabaseObject:
+    def _build_non_table_object(
+        self, schema: str, kind: str, name: str, table: str, *identity_parts: str
+    ) -> DatabaseObject:
         parent = self._qualified_name(schema, table) if table else ""
         if kind in OBJECT_KINDS_KEPT_IF_IN_USE:
             schema, reference = "", self.dialect.quoted(name)
@@ -157,7 +159,9 @@ class MysqlObjects(SchemaObjects):
             f" AND LOWER(table_name) IN ({self.dialect.placeholders(len(names))})" if names else ""
         )
         columns = "table_schema, table_name, table_type, table_comment, UNIX_TIMESTAMP(create_time)"
-        listed = await self.fetch_text_rows(f"SELECT {columns} {_FROM_TABLES_SQL} WHERE {chosen}", schema, *names)
+        listed = await self.fetch_text_rows(
+            f"SELECT {columns} {_INFORMATION_SCHEMA_FROM_CLAUSE} WHERE {chosen}", schema, *names
+        )
         kinds, queries = {row[2] for row in listed}, {}
         if "VIEW" in kinds:
             sql = f"SELECT table_name, view_definition FROM information_schema.views WHERE {chosen}"
@@ -167,11 +171,11 @@ class MysqlObjects(SchemaObjects):
         for found_in, name, table_type, comment, created_s in listed:
             kind = table_type.lower() if table_type in ("VIEW", "SEQUENCE") else "table"
             marker = _OWNERSHIP_MARKER_PATTERN.search(comment)
-            identity_parts = _TableIdentity(
+            identity_parts = _TableFingerprint(
                 marker[0] if marker else "", numbers.get(f"{found_in}/{name}", ""), _strip_fractional_seconds(created_s)
             )
             if kind == "view":
-                identity_parts = _TableIdentity(_VIEW_TYPE_MARKER, _checksum(queries.get(name, "")))
+                identity_parts = _TableFingerprint(_FINGERPRINT_TAG_FOR_VIEWS, _checksum(queries.get(name, "")))
             found.append(
                 DatabaseObject(kind, found_in, name, self._qualified_name(found_in, name), "/".join(identity_parts))
             )
@@ -204,16 +208,16 @@ class MysqlObjects(SchemaObjects):
         return set((await self._fetch_table_ids("%")).values())
 
     def extract_internal_table_id(self, identity: str) -> str:
-        identity_parts = _TableIdentity.parse(identity)
-        return "" if identity_parts.ownership_marker == _VIEW_TYPE_MARKER else identity_parts.table_id
+        identity_parts = _TableFingerprint.parse(identity)
+        return "" if identity_parts.tag_in_table_comment == _FINGERPRINT_TAG_FOR_VIEWS else identity_parts.table_id
 
-    def to_stable_table_id(self, identity: str) -> str:
+    def table_id_that_survives_alter(self, identity: str) -> str:
         """Return an identifier for a table that does not change with ``ALTER TABLE``.
 
         ``identity`` combines the table's id, its creation time, and a random tag that ycsbpy put into its comment.
         Return the tag, or all of ``identity`` if there is no tag.
         """
-        marker = _TableIdentity.parse(identity).ownership_marker
+        marker = _TableFingerprint.parse(identity).tag_in_table_comment
         return marker if _OWNERSHIP_MARKER_PATTERN.fullmatch(marker) else identity
 
     async def routine_body(self, routine: DatabaseObject) -> str:
@@ -223,22 +227,22 @@ class MysqlObjects(SchemaObjects):
     async def objects_with_unchanged_id(self, recorded: Mapping[Any, str], present: Mapping[Any, str]) -> list[Any]:
         same, doubtful = set(), {}
         for key in present.keys() & recorded.keys():
-            then, now = _TableIdentity.parse(recorded[key]), _TableIdentity.parse(present[key])
-            has_only_mark = then == _TableIdentity(then.ownership_marker)  # as recorded by version 0.4.0
-            if then.ownership_marker != now.ownership_marker:
+            then, now = _TableFingerprint.parse(recorded[key]), _TableFingerprint.parse(present[key])
+            has_only_mark = then == _TableFingerprint(then.tag_in_table_comment)  # as recorded by version 0.4.0
+            if then.tag_in_table_comment != now.tag_in_table_comment:
                 continue
             if (then.table_id and then.table_id == now.table_id) or (
-                now.ownership_marker == _VIEW_TYPE_MARKER and has_only_mark
+                now.tag_in_table_comment == _FINGERPRINT_TAG_FOR_VIEWS and has_only_mark
             ):
                 same.add(key)
-            elif now.ownership_marker != _VIEW_TYPE_MARKER and (
+            elif now.tag_in_table_comment != _FINGERPRINT_TAG_FOR_VIEWS and (
                 has_only_mark or then.creation_time == now.creation_time
             ):
                 doubtful[key] = now
-        copies = await self._find_possible_table_copies(doubtful.values())
+        copies = await self._find_possibly_cloned_tables(doubtful.values())
         return [key for key in present if key in same or (key in doubtful and doubtful[key] not in copies)]
 
-    async def _find_possible_table_copies(self, tables: Iterable[_TableIdentity]) -> set[_TableIdentity]:
+    async def _find_possibly_cloned_tables(self, tables: Iterable[_TableFingerprint]) -> set[_TableFingerprint]:
         """Return those of ``tables`` that may be clones made with ``CREATE TABLE … LIKE``.
 
         ycsbpy puts a unique tag into the comment of each table that it creates, and a clone inherits that tag. If
@@ -248,19 +252,19 @@ class MysqlObjects(SchemaObjects):
             marked := [
                 identity_parts
                 for identity_parts in tables
-                if _OWNERSHIP_MARKER_PATTERN.fullmatch(identity_parts.ownership_marker)
+                if _OWNERSHIP_MARKER_PATTERN.fullmatch(identity_parts.tag_in_table_comment)
             ]
         ):
             return set()
         times: dict[str, list[int]] = {}
-        sql = f"SELECT table_comment, UNIX_TIMESTAMP(create_time) {_FROM_TABLES_SQL} WHERE table_comment LIKE ?"
+        sql = f"SELECT table_comment, UNIX_TIMESTAMP(create_time) {_INFORMATION_SCHEMA_FROM_CLAUSE} WHERE table_comment LIKE ?"
         for comment, created_s in await self.fetch_text_rows(sql, "%(ycsbpy %)"):
             if marker := _OWNERSHIP_MARKER_PATTERN.search(comment):
                 times.setdefault(marker[0], []).append(int(_strip_fractional_seconds(created_s)))
         return {
             each
             for each in marked
-            if sum(time <= int(each.creation_time) for time in times.get(each.ownership_marker, ())) > 1
+            if sum(time <= int(each.creation_time) for time in times.get(each.tag_in_table_comment, ())) > 1
         }
 
     async def add_ownership_markers(self, objects: Iterable[DatabaseObject]) -> bool:
@@ -274,7 +278,7 @@ class MysqlObjects(SchemaObjects):
             names = [each.name for each in tables.values() if each.schema == schema]
             chosen = f"table_schema = ? AND table_name IN ({self.dialect.placeholders(len(names))})"
             for name, comment in await self.fetch_text_rows(
-                f"SELECT table_name, table_comment {_FROM_TABLES_SQL} WHERE {chosen}", schema, *names
+                f"SELECT table_name, table_comment {_INFORMATION_SCHEMA_FROM_CLAUSE} WHERE {chosen}", schema, *names
             ):
                 if self._qualified_name(schema, name) in tables:
                     await self._add_ownership_marker(self._qualified_name(schema, name), comment)
@@ -316,7 +320,7 @@ class MysqlObjects(SchemaObjects):
 
         async def try_to_drop(group: Sequence[DatabaseObject]) -> bool:
             try:
-                await self._catalog.run_long_statement(build_drop_sql(group, if_exists=group[0].kind != "index"))
+                await self._catalog.execute_with_long_timeout(build_drop_sql(group, if_exists=group[0].kind != "index"))
             except ClusterError as error:
                 if not isinstance(error.__cause__, Exception) or self.dialect.classify_error(error.__cause__) is None:
                     raise
@@ -332,7 +336,7 @@ class MysqlObjects(SchemaObjects):
         if keys and all(key.table in tables for key in keys):
             for key in keys:
                 sql = f"ALTER TABLE {key.table} DROP FOREIGN KEY {self.dialect.quoted(key.name)}"
-                await self._catalog.run_long_statement(sql)
+                await self._catalog.execute_with_long_timeout(sql)
             rest = await drop_until_no_progress(rest, try_to_drop)
         if rest:
             raise errors[-1]

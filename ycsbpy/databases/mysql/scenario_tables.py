@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, cast
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.mysql.objects import MysqlObjects
+from ycsbpy.databases.mysql.objects import MysqlSchemaObjects
 from ycsbpy.databases.sql.schema.objects import split_table_name
 from ycsbpy.databases.sql.schema.scenario_tables import SqlScenarioTableManager, query_on_client_connection
 
@@ -14,12 +14,12 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.sessions import SessionFactory
 
-__all__ = ["MysqlTables"]
+__all__ = ["MysqlTableManager"]
 
 
-class MysqlTables(SqlScenarioTableManager):
+class MysqlTableManager(SqlScenarioTableManager):
     keeps_rows_in_key_order = True
-    _schema_objects_class = MysqlObjects
+    _schema_objects_class = MysqlSchemaObjects
 
     async def manual_drop_statement(self, names: Sequence[str]) -> str:
         """Return SQL with which the user can drop the tables manually. The SQL disables foreign key checks, because
@@ -41,7 +41,10 @@ class MysqlTables(SqlScenarioTableManager):
         return len(engines) == len(names) and len(set(engines.values())) == 1
 
     async def _fetch_storage_engines(self, names: Sequence[str]) -> dict[str, str]:
-        resolved, folded = await cast("MysqlObjects", self._objects).resolve_names(names), self._dialect.fold_case
+        resolved, folded = (
+            await cast("MysqlSchemaObjects", self._objects).to_schema_and_table_names(names),
+            self._dialect.fold_case,
+        )
         engines: dict[str, str] = {}
         for schema in {schema for schema, _ in resolved.values()}:
             wanted = {folded(table): name for name, (there, table) in resolved.items() if there == schema}

@@ -18,7 +18,7 @@ _STRING_LITERAL_PATTERN = r"'(?:[^'\\]|\\.|'')*'"
 _FREE_TEXT_OPTION_PATTERN = re.compile(rf"\b(?:COMMENT|CONNECTION)\s*=?\s*{_STRING_LITERAL_PATTERN}", re.DOTALL)
 """Matches the COMMENT and CONNECTION strings, which are removed before parsing. A CONNECTION can contain a password."""
 _VERSION_COMMENT_PATTERN = re.compile(r"/\*(?:T!\[\w+\]|[TM]?!\d*)|\*/")
-_STANDARD_OPTION_PATTERN = re.compile(r"\b(?:ENGINE|DEFAULT CHARSET|COLLATE|AUTO_INCREMENT|PAGE_CHECKSUM)=\w+")
+_IGNORED_TABLE_OPTIONS_PATTERN = re.compile(r"\b(?:ENGINE|DEFAULT CHARSET|COLLATE|AUTO_INCREMENT|PAGE_CHECKSUM)=\w+")
 _SECONDARY_INDEX_PATTERN = re.compile(r"^\s+(?:\w+ )?(?<!PRIMARY )KEY (`(?:[^`]|``)+`|\S+)", re.MULTILINE)
 
 
@@ -41,7 +41,7 @@ def parse_table_ddl_options(definition: str, default_engine: str) -> TableDdlOpt
         traits.append("constraints")
     if re.search(r"\bCOMPRESSED\b", body):
         traits.append("compressed columns")
-    if others := " ".join(_STANDARD_OPTION_PATTERN.sub("", options).split()):
+    if others := " ".join(_IGNORED_TABLE_OPTIONS_PATTERN.sub("", options).split()):
         traits.append(others)
     if re.search(r"\bCOMMENT[ =]'", definition):
         admin_attributes.append("comments")

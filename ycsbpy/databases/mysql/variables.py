@@ -37,7 +37,7 @@ _GO_DRIVER_OPTION_PATTERN = re.compile(r"[a-z]+[A-Z][A-Za-z]*|charset|collation|
 _TIDB_VARIABLE_INFO_QUERY = (
     "SELECT variable_scope, is_noop FROM information_schema.variables_info WHERE variable_name = '{}'"
 )
-_RESTRICTED_VARIABLES = (
+_ALLOWED_SESSION_VARIABLE_VALUES = (
     ("autocommit", "1|on|true", "writes would count without being committed"),
     ("completion_type", "0|no_chain", "COMMIT would begin a transaction or close the connection"),
     ("sql_select_limit", str(2**64 - 1), "reads would miss rows"),
@@ -48,7 +48,7 @@ _RESTRICTED_VARIABLES = (
 )
 """The session variables that users may set only to certain values, because other values would distort the results. Each
 entry is (name pattern, allowed value pattern, reason)."""
-_RUN_PHASE_VARIABLES_PATTERN = re.compile(
+_WORKLOAD_ONLY_VARIABLES_PATTERN = re.compile(
     "tidb_(read_staleness|read_consistency|low_resolution_tso|enable_external_ts_read|isolation_read_engines)"
     "|max_(execution|statement)_time|max_join_size|sql_big_selects|sql_safe_updates"
 )
@@ -71,7 +71,7 @@ class SessionVariable(NamedTuple):
 
     name: str
     value_sql: str
-    origin: str
+    config_source: str
 
     @property
     def assignment_sql(self) -> str:
@@ -84,7 +84,7 @@ class SessionVariable(NamedTuple):
     def applies_only_to_run_phase(self) -> bool:
         """Whether the variable is set only for the clients of ``ycsbpy run``, because it would break loads and metadata
         queries."""
-        return _RUN_PHASE_VARIABLES_PATTERN.fullmatch(self.name) is not None
+        return _WORKLOAD_ONLY_VARIABLES_PATTERN.fullmatch(self.name) is not None
 
     @property
     def stale_read_lag_s(self) -> int:
@@ -93,7 +93,7 @@ class SessionVariable(NamedTuple):
         return min(seconds, _MAX_STALE_READ_LAG_S)
 
     def build_error(self, reason: str) -> PropertyError:
-        return PropertyError(_PROPERTY_PREFIX + printable(self.name), sanitize_for_output(reason), self.origin)
+        return PropertyError(_PROPERTY_PREFIX + printable(self.name), sanitize_for_output(reason), self.config_source)
 
 
 def session_variables(config: Config) -> list[SessionVariable]:
@@ -122,7 +122,7 @@ def _validate_variable(variable: SessionVariable) -> SessionVariable:
     value = _STRING_VALUE_PATTERN.fullmatch(variable.value_sql)
     if value is None or not variable.value_sql.isprintable():
         raise variable.build_error("the value must be a number, or printable text without backslashes and inner quotes")
-    for names, allowed, reason in _RESTRICTED_VARIABLES:
+    for names, allowed, reason in _ALLOWED_SESSION_VARIABLE_VALUES:
         if re.fullmatch(names, variable.name) and not re.fullmatch(allowed, value["text"], re.IGNORECASE):
             raise variable.build_error(f"cannot be {printable(variable.value_sql) or 'empty'}, because {reason}")
     if _UNQUOTED_VALUE_PATTERN.fullmatch(variable.value_sql):

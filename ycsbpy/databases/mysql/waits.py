@@ -15,8 +15,8 @@ import re
 from collections import Counter
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler, SessionsInSameState, mask_literals
-from ycsbpy.databases.sql.sampler_connection import SamplerConnection
+from ycsbpy.databases.common.sampler import ActivitySample, SessionActivitySampler, SessionsInSameState, mask_literals
+from ycsbpy.databases.sql.sampler_connection import MonitoringConnection
 from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.waits import LOCK_ACTIVITIES, SessionActivity
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.connections import Pool
     from ycsbpy.databases.sql.dialect import SqlConnection
 
-__all__ = ["IS_BENCHMARK_SESSION_SQL", "SESSIONS_QUERY", "create_mysql_wait_sampler", "parse_activity_sample"]
+__all__ = ["SESSIONS_QUERY", "SQL_TO_DETECT_BENCHMARK_SESSION", "create_mysql_wait_sampler", "parse_activity_sample"]
 
 _SAMPLE_INTERVAL_S = 0.25
 _MIN_SAMPLE_INTERVAL_S = 0.105
@@ -37,8 +37,8 @@ without a read."""
 _MAX_SESSIONS_FOR_LOCK_SAMPLING = 64
 """The number of active sessions above which row lock waits are not sampled. InnoDB grants no locks while it lists the
 waits, so with more sessions the query would slow down the benchmark."""
-IS_BENCHMARK_SESSION_SQL = ", IS_USED_LOCK(CONCAT('ycsbpy ', id))"
-SESSIONS_QUERY = f"""SELECT id, command, state, LEFT(info, 300){IS_BENCHMARK_SESSION_SQL}
+SQL_TO_DETECT_BENCHMARK_SESSION = ", IS_USED_LOCK(CONCAT('ycsbpy ', id))"
+SESSIONS_QUERY = f"""SELECT id, command, state, LEFT(info, 300){SQL_TO_DETECT_BENCHMARK_SESSION}
 FROM information_schema.processlist
 WHERE user = SUBSTRING_INDEX(USER(), '@', 1) AND db <=> DATABASE() AND id <> CONNECTION_ID()"""  # noqa: S608  constants
 _ROW_LOCKS_QUERY = """SELECT trx_mysql_thread_id, trx_state = 'LOCK WAIT' FROM information_schema.innodb_trx
@@ -58,11 +58,11 @@ _ACTIVITY_BY_STATE = {
 }
 _ENGINE_TABLE_LOCK_STATE = b"table level lock"
 """The process state for the table lock that engines such as MyISAM take for each statement."""
-_UNPREPARED_SQL_PATTERN = re.compile(r"COMMIT|LOCK TABLE", re.IGNORECASE)
+_COMMIT_OR_LOCK_TABLE_PATTERN = re.compile(r"COMMIT|LOCK TABLE", re.IGNORECASE)
 
 
-def create_mysql_wait_sampler(calls: DatabaseCallRunner, admin_pool: Pool[SqlConnection]) -> ActivitySampler:
-    connection = SamplerConnection(calls, admin_pool)
+def create_mysql_wait_sampler(calls: DatabaseCallRunner, admin_pool: Pool[SqlConnection]) -> SessionActivitySampler:
+    connection = MonitoringConnection(calls, admin_pool)
     benchmark_sessions: set[int] = set()
     lock_queries = [_ROW_LOCKS_QUERY.format(blocking=blocking) for blocking in _LOCK_HOLDER_QUERIES]
 
@@ -83,7 +83,7 @@ def create_mysql_wait_sampler(calls: DatabaseCallRunner, admin_pool: Pool[SqlCon
             sessions, await row_locks() if 0 < active <= _MAX_SESSIONS_FOR_LOCK_SAMPLING else (), benchmark_sessions
         )
 
-    return ActivitySampler(poll, _SAMPLE_INTERVAL_S, min_pause_s=_MIN_SAMPLE_INTERVAL_S, close=connection.close)
+    return SessionActivitySampler(poll, _SAMPLE_INTERVAL_S, min_pause_s=_MIN_SAMPLE_INTERVAL_S, close=connection.close)
 
 
 def parse_activity_sample(
@@ -102,7 +102,7 @@ def parse_activity_sample(
         command, state, text = ((each or b"").decode(errors="replace") for each in texts)
         if command == "Execute":
             benchmark_sessions.add(number)
-        if (number in benchmark_sessions or _UNPREPARED_SQL_PATTERN.match(text)) and NOTES not in text:
+        if (number in benchmark_sessions or _COMMIT_OR_LOCK_TABLE_PATTERN.match(text)) and NOTES not in text:
             activities[number] = _classify_activity(state.lower(), text, waits_for_row=number in waiting)
             found[activities[number], mask_literals(text)] += 1
     seen = [SessionsInSameState(activity, text, count) for (activity, text), count in found.items()]

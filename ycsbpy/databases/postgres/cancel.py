@@ -17,7 +17,7 @@ import struct
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.common.cancellations import AbandonedCall, CannotCancelError
+from ycsbpy.databases.common.cancellations import CannotCancelError, StatementToCancel
 from ycsbpy.databases.postgres.login import Handshake
 from ycsbpy.databases.postgres.login_stream import LoginStream
 
@@ -25,12 +25,12 @@ if TYPE_CHECKING:
     from ycsbpy.databases.postgres.login import ConnectAttempt
     from ycsbpy.databases.postgres.settings import PostgresSettings
 
-__all__ = ["PostgresAbandonedCall"]
+__all__ = ["PostgresStatementToCancel"]
 
 _CANCEL_REQUEST_CODE = 80877102
 
 
-class PostgresAbandonedCall(AbandonedCall):
+class PostgresStatementToCancel(StatementToCancel):
     """A PostgreSQL statement that the client has stopped waiting for, and that must be cancelled on the server.
 
     ``attempt`` has the address and TLS settings of the statement's connection, and ``key`` is the session's cancel key.
@@ -69,7 +69,7 @@ class PostgresAbandonedCall(AbandonedCall):
             stream.abort()
         return self._socket is None
 
-    async def wait_for_end(self) -> None:
+    async def wait_until_statement_ends(self) -> None:
         assert self._socket is not None
         loop, has_ended = asyncio.get_running_loop(), asyncio.Event()
         loop.add_reader(self._socket.fileno(), _drain_socket_until_closed, self._socket, has_ended)

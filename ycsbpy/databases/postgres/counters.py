@@ -12,11 +12,11 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.common.watcher import (
     SERVER_STATS_DISPLAY_NAME,
-    CounterNameAndScaleMap,
+    CounterConversionTable,
     CounterSample,
     ServerStatsSnapshot,
-    select_settings,
-    translate_counters,
+    format_settings_for_report,
+    normalize_server_counters,
 )
 from ycsbpy.measure.server_info import DatabaseSetup
 
@@ -31,7 +31,7 @@ __all__ = ["FLUSH_STATS_SQL", "read_postgres_stats"]
 FLUSH_STATS_SQL = "SELECT pg_stat_force_next_flush()"
 """Makes a session flush its statistics. Available since PostgreSQL 15."""
 
-_COUNTER_BY_STATS_COLUMN: CounterNameAndScaleMap = {
+_COUNTER_BY_STATS_COLUMN: CounterConversionTable = {
     "uptime": ("uptime_s", 1),
     "transactions": ("requests", 1),
     "next_xid": ("writes", 1),
@@ -110,7 +110,7 @@ async def read_postgres_stats(
     setup = _summarize_server_setup(settings, set(storage))
     if "track_wal_io_timing" in settings:  # since 14
         values |= await _fetch_row(query, _WAL_STATS_QUERY if version < 18 else _WAL_STATS_QUERY_SINCE_18)
-    counters = translate_counters(_COUNTER_BY_STATS_COLUMN, values | await _fetch_row(query, _INDEX_STATS_QUERY))
+    counters = normalize_server_counters(_COUNTER_BY_STATS_COLUMN, values | await _fetch_row(query, _INDEX_STATS_QUERY))
     for name, scans, rows in await query(_FULL_SCANS_QUERY):
         shown = name.decode(errors="replace")
         counters |= {f"full_scans:{shown}": scans, f"scanned_rows:{shown}": rows}
@@ -123,7 +123,7 @@ async def read_postgres_stats(
     helpers = (await _fetch_row(query, _BACKGROUND_PIDS_QUERY)).get("helpers") or ()
     sample = CounterSample(counters, str(values.get("place")), background_pids=frozenset(helpers))
     return ServerStatsSnapshot(
-        {address: sample}, setup, gap, counter_lag_s=_STATS_LAG_S, cache_size_setting=_CACHE_SIZE_SETTING
+        {address: sample}, setup, gap, counter_lag_s=_STATS_LAG_S, cache_size_setting_name=_CACHE_SIZE_SETTING
     )
 
 
@@ -138,17 +138,17 @@ def _summarize_server_setup(settings: Mapping[str, str], storage: set[str]) -> D
     ``settings`` come from a session configured like the clients', so they include overrides from the role, the database
     and ``pg.options``.
     """
-    others = select_settings(_REPORTED_SETTINGS, settings)
+    others = format_settings_for_report(_REPORTED_SETTINGS, settings)
     if storage == {_UNLOGGED_TABLE_CODE}:
         return DatabaseSetup(syncs=False, copies=1, write_settings={"table": "UNLOGGED"}, settings=others)
     if storage != {_LOGGED_TABLE_CODE}:
         return DatabaseSetup(settings=others)
-    deciding = select_settings(["fsync", "synchronous_commit"], settings)
+    deciding = format_settings_for_report(["fsync", "synchronous_commit"], settings)
     level = settings["synchronous_commit"]
     syncs = settings["fsync"] == "on" and level != "off"
     if not (standbys := _count_sync_standbys(settings)):
         return DatabaseSetup(syncs, copies=1, write_settings=deciding, settings=others)
-    deciding |= select_settings(["synchronous_standby_names"], settings)
+    deciding |= format_settings_for_report(["synchronous_standby_names"], settings)
     if level == "remote_write":
         return DatabaseSetup(
             syncs, copies=1 + standbys, write_settings=deciding, settings=others, only_leader_syncs=syncs

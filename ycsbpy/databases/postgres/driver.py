@@ -17,7 +17,7 @@ import asyncpg
 from ycsbpy.config.database_url import drop_empty_values
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.databases.common.reconnects import ReconnectTracker
-from ycsbpy.databases.postgres.cancel import PostgresAbandonedCall
+from ycsbpy.databases.postgres.cancel import PostgresStatementToCancel
 from ycsbpy.databases.postgres.counters import FLUSH_STATS_SQL, read_postgres_stats
 from ycsbpy.databases.postgres.hosted_services import HOSTED_SERVICE_QUERY, adjust_for_hosted_service
 from ycsbpy.databases.postgres.hosts import HostSelector
@@ -34,7 +34,7 @@ from ycsbpy.databases.sql.dialect import (
     STATEMENT_CACHE_SIZE,
     Dialect,
     SqlConnection,
-    proves_not_applied,
+    proves_write_not_applied,
 )
 from ycsbpy.databases.sql.driver import SqlDriver
 from ycsbpy.databases.sql.layout import Column, KeyIndexInfo, TableDdlOptions
@@ -87,7 +87,7 @@ _UNIQUE_KEYS_QUERY = (
 _CREATE_PRIVILEGE_QUERY = (
     "SELECT has_schema_privilege(coalesce(nullif($1::text, ''), current_schema()::text), 'CREATE')"
 )
-_ROUTE_TO_PRIMARY_SERVER_CTE = "WITH unused AS (SELECT 1 FROM pg_catalog.pg_attribute) "
+_PGPOOL_FORCE_PRIMARY_PREFIX = "WITH unused AS (SELECT 1 FROM pg_catalog.pg_attribute) "
 _ERROR_NAMES = {"42P01": NO_TABLE_ERROR, "3F000": NO_TABLE_ERROR, "42501": NO_PRIVILEGE_ERROR}
 _DISCONNECT_SQLSTATES = ("08", "57P")
 """The SQLSTATE prefixes after which the server closes the connection."""
@@ -114,7 +114,7 @@ class _Connection(SqlConnection):
 
     async def fetch_rows(self, sql: str, parameters: Sequence[object]) -> Sequence[Sequence[Any]]:
         if must_read_leader():
-            sql = _route_to_primary(sql)
+            sql = _add_pgpool_routing_hint(sql)
         statement = self._statements.get(sql) or await self._prepare(sql)
         try:
             rows: Sequence[Sequence[Any]] = await statement.fetch(*parameters)
@@ -145,14 +145,14 @@ class _Connection(SqlConnection):
         """Return the backend pid reported at login. A proxy may make one up."""
         return self._library.get_server_pid()  # type: ignore[no-any-return]
 
-    def detach_running_call(self, settings: PostgresSettings) -> PostgresAbandonedCall | None:
+    def detach_running_call(self, settings: PostgresSettings) -> PostgresStatementToCancel | None:
         """Return a handle for cancelling the running statement after the client has stopped waiting for it. Return
         ``None`` if the response has arrived after all."""
         if not self.is_open():
-            return PostgresAbandonedCall(settings, self._attempt, self._cancel_key, None)
+            return PostgresStatementToCancel(settings, self._attempt, self._cancel_key, None)
         if hasattr(self._protocol, "_is_cancelling") and not self._protocol._is_cancelling():  # noqa: SLF001  no public way
             return None
-        return PostgresAbandonedCall(settings, self._attempt, self._cancel_key, self._stream.detach_socket())
+        return PostgresStatementToCancel(settings, self._attempt, self._cancel_key, self._stream.detach_socket())
 
     async def close_gracefully(self) -> None:
         await self._library.close()
@@ -169,7 +169,7 @@ class PostgresDialect(Dialect):
     syntax = POSTGRES_SYNTAX
     max_parameters = 32767
     analyze_table_sql = "ANALYZE"
-    metadata_column_type = "TEXT"
+    long_text_column_type = "TEXT"
     schema_exists_query = "SELECT 1 FROM pg_catalog.pg_namespace WHERE nspname::text = $1"
 
     def __init__(self, config: Config) -> None:
@@ -214,7 +214,7 @@ class PostgresDialect(Dialect):
         Loads and metadata queries get these timeouts set to 0.
         """
         startup = self.settings.startup_parameters
-        if "options" not in startup or (self.is_used_for_run_phase and not must_read_leader()):
+        if "options" not in startup or (self.is_benchmark_run_phase and not must_read_leader()):
             return self.settings
         return replace(self.settings, startup_parameters={**startup, "options": disable_timeouts(startup["options"])})
 
@@ -242,7 +242,7 @@ class PostgresDialect(Dialect):
             return None
         kind = asyncpg.PostgresError.get_message_class_for_sqlstate(sqlstate)
         name = re.sub(r"(?<=[a-z])(?=[A-Z])", "_", kind.__name__.removesuffix("Error")).lower()
-        outcome = Outcome.FAILED if proves_not_applied(sqlstate) else Outcome.UNKNOWN
+        outcome = Outcome.FAILED if proves_write_not_applied(sqlstate) else Outcome.UNKNOWN
         return Result(
             outcome, error=_ERROR_NAMES.get(sqlstate, name), detail=sanitize_for_output(" ".join(message.split()))
         )
@@ -250,7 +250,9 @@ class PostgresDialect(Dialect):
     async def detect_server(self, connection: SqlConnection) -> str:
         assert isinstance(connection, _Connection)
         ((version, process, read_only),) = await connection.fetch_rows(_SERVER_INFO_QUERY, [])
-        self.has_pooler = process != connection.pid_at_login() and not await self._has_dedicated_session(connection)
+        self.has_pooler = process != connection.pid_at_login() and not await self._has_unshared_server_session(
+            connection
+        )
         self.prepares_statements = self._prepare_mode == "always" or (
             self._prepare_mode == "auto" and not self.has_pooler
         )
@@ -261,10 +263,10 @@ class PostgresDialect(Dialect):
             self.max_statement_bytes = 16 * 2**20
         return product_and_version(sanitize_for_output(version.decode(errors="replace")))
 
-    async def _has_dedicated_session(self, connection: SqlConnection) -> bool:
+    async def _has_unshared_server_session(self, connection: SqlConnection) -> bool:
         """Return whether the proxy in front of the server gives each client a dedicated session."""
         name = self.settings.startup_parameters.get("application_name", "")
-        return await _does_proxy_forward_login(connection, name) or await _is_pgpool(connection)
+        return await _is_passthrough_proxy(connection, name) or await _is_pgpool(connection)
 
     def sql_to_begin_transaction(self, level: str) -> Sequence[str]:
         return [f"BEGIN ISOLATION LEVEL {level}"]
@@ -338,7 +340,7 @@ class PostgresDialect(Dialect):
         await connection.execute_unprepared(self.create_table_sql(table, fields, value_type))
 
 
-async def _does_proxy_forward_login(connection: SqlConnection, name: str) -> bool:
+async def _is_passthrough_proxy(connection: SqlConnection, name: str) -> bool:
     """Return whether the proxy simply relays this connection to the server, rather than pooling connections.
 
     ``name`` is the ``application_name`` that this client sent. The proxy is a relay if the server received that name at
@@ -361,7 +363,7 @@ async def _is_pgpool(connection: SqlConnection) -> bool:
     return True
 
 
-def _route_to_primary(sql: str) -> str:
+def _add_pgpool_routing_hint(sql: str) -> str:
     """Rewrite a query so that Pgpool-II sends it to the primary. Two hints are added:
 
     - The comment ``/*NO LOAD BALANCE*/``. It works unless ``allow_sql_comments`` is on.
@@ -369,7 +371,7 @@ def _route_to_primary(sql: str) -> str:
       primary.
     """
     if sql.startswith("SELECT"):
-        return ROUTE_TO_PRIMARY_HINT + _ROUTE_TO_PRIMARY_SERVER_CTE + sql
+        return ROUTE_TO_PRIMARY_HINT + _PGPOOL_FORCE_PRIMARY_PREFIX + sql
     return ROUTE_TO_PRIMARY_HINT + sql if sql.startswith("EXPLAIN") else sql
 
 
@@ -389,23 +391,23 @@ def product_and_version(version: str) -> str:
 
 
 class PostgresAdapter(SqlNativeEngineAdapter):
-    codec = "postgres"
+    codec_name = "postgres"
     _dialect: PostgresDialect
 
     def __init__(self, driver: SqlDriver) -> None:
         super().__init__(driver)
         self._must_read_leader = must_read_leader()  # the engine's threads and logins run in other contexts
 
-    def handle_engine_request(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
+    def provide_codec_config(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         """Return the configuration item that the C++ load generator asks for, such as the SQL for ``topic="read"``.
 
         If reads must go to the primary, add a reference to a system catalog, which makes Pgpool-II route them there.
         The reference is in a subquery, because the C++ code requires queries to begin with ``SELECT``.
         """
-        response = super().handle_engine_request(topic, args)
+        response = super().provide_codec_config(topic, args)
         if self._must_read_leader and topic in ("read", "read_many"):
             (query,) = response
-            return (f"SELECT * FROM ({_ROUTE_TO_PRIMARY_SERVER_CTE}{query!s}) AS found",)  # noqa: S608  it is our own statement
+            return (f"SELECT * FROM ({_PGPOOL_FORCE_PRIMARY_PREFIX}{query!s}) AS found",)  # noqa: S608  it is our own statement
         return response
 
     async def log_in(self, login_socket: LoginSocket, pool: int, connection_index: int) -> CodecArgs:
@@ -421,7 +423,7 @@ class PostgresAdapter(SqlNativeEngineAdapter):
             request = await handshake.start_login()
             await handshake.authenticate(request, login_socket.native_socket.peer_certificate)
             await handshake.wait_until_ready()
-            abandoned = partial(PostgresAbandonedCall, settings, attempt, handshake.cancel_key)
+            abandoned = partial(PostgresStatementToCancel, settings, attempt, handshake.cancel_key)
             login_socket.cancel_call = lambda duplicate: self._dialect.cancellations.add(abandoned(duplicate))
 
         with force_leader_reads() if self._must_read_leader else nullcontext():
@@ -432,7 +434,7 @@ class PostgresAdapter(SqlNativeEngineAdapter):
 class PostgresDriver(SqlDriver):
     _ycsbpy_capabilities = replace(SqlDriver._ycsbpy_capabilities, create_engine_adapter=PostgresAdapter)
     name: ClassVar[str] = "pg"
-    table_manager_class_path = "ycsbpy.databases.postgres.scenario_tables:PostgresTables"
+    table_manager_class_path = "ycsbpy.databases.postgres.scenario_tables:PostgresTableManager"
     properties: ClassVar[Sequence[Property]] = PROPERTIES
     dialect: PostgresDialect
 

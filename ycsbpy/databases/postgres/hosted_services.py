@@ -22,8 +22,8 @@ These services can replicate data in ways that PostgreSQL does not show, such as
 ycsbpy reports their replica count as unknown.
 """
 
-_HOSTED_SETTING_PREFIX_PATTERN = "|".join((*_REMOTE_STORAGE_SETTING_PREFIXES, *_MANAGED_CLOUD_SETTING_PREFIXES))
-HOSTED_SERVICE_QUERY = f"""SELECT name FROM pg_catalog.pg_settings WHERE name ~ '^({_HOSTED_SETTING_PREFIX_PATTERN})'
+_CLOUD_VENDOR_SETTINGS_PATTERN = "|".join((*_REMOTE_STORAGE_SETTING_PREFIXES, *_MANAGED_CLOUD_SETTING_PREFIXES))
+HOSTED_SERVICE_QUERY = f"""SELECT name FROM pg_catalog.pg_settings WHERE name ~ '^({_CLOUD_VENDOR_SETTINGS_PATTERN})'
 UNION ALL SELECT proname::text FROM pg_catalog.pg_proc WHERE proname = 'aurora_version'"""  # noqa: S608  constants
 """The query for setting and function names that reveal a hosted service."""
 

@@ -105,7 +105,7 @@ class HostSelector:
         self, server: ServerAddress, role: str, log_in: Callable[[ConnectAttempt], Awaitable[T]]
     ) -> T:
         """Log in to one server. With ``sslmode`` ``prefer`` or ``allow``, retry a rejected login with TLS toggled."""
-        order = (False,) if server.unix_socket_path else self._settings.tls_modes_to_try
+        order = (False,) if server.unix_socket_path else self._settings.use_tls_per_attempt
         if server in self._uses_tls:
             order = (self._uses_tls[server],)
         rejections: dict[str, None] = {}

@@ -158,10 +158,10 @@ class Handshake:
             raise ConnectionError(
                 f'it asks for the authentication method "{name}", which pg.require_auth does not allow'
             )
-        if self._settings.channel_binding == "require" and not self._can_bind_channel(request):
+        if self._settings.channel_binding == "require" and not self._can_use_scram_channel_binding(request):
             raise ConnectionError("it offers no SCRAM login over TLS, which pg.channel_binding=require needs")
 
-    def _can_bind_channel(self, request: AuthRequest) -> bool:
+    def _can_use_scram_channel_binding(self, request: AuthRequest) -> bool:
         is_offered = request.method == _AUTH_SASL and _SCRAM_PLUS.encode() in request.data.split(b"\0")
         return is_offered and self._attempt.tls is not None
 
@@ -197,7 +197,7 @@ class Handshake:
                 f"this login needs the package scramp; install with: {install_command('scramp')}"
             ) from None
         mechanism, binding = _SCRAM, None
-        if self._settings.channel_binding != "disable" and self._can_bind_channel(request):
+        if self._settings.channel_binding != "disable" and self._can_use_scram_channel_binding(request):
             mechanism, binding = _SCRAM_PLUS, ("tls-server-end-point", _channel_binding_hash(certificate()))
         try:
             client = ScramClient([mechanism], "user", password, binding)  # the server knows the name already

@@ -43,7 +43,7 @@ async def connect_asyncpg(settings: PostgresSettings, attempt: ConnectAttempt) -
         ):
             request = await handshake.authenticate(request, stream.peer_certificate)
         library = await asyncpg.connect(  # omitted arguments would come from the environment
-            loop=_PreconnectedEventLoopProxy(stream, request.wire_bytes),
+            loop=_EventLoopReusingConnection(stream, request.wire_bytes),
             host="localhost" if attempt.server.unix_socket_path else attempt.server.host,
             port=attempt.server.port,
             user=settings.login.user,
@@ -178,7 +178,7 @@ class _AsyncpgTransportWrapper:
         return getattr(self._transport, name)
 
 
-class _PreconnectedEventLoopProxy:
+class _EventLoopReusingConnection:
     """An event loop proxy whose ``create_connection`` returns an already connected stream."""
 
     def __init__(self, stream: LoginStream, replayed_message: bytes) -> None:

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 from ycsbpy.databases.sql.schema.objects import (
     OBJECT_KINDS_KEPT_IF_IN_USE,
     DependentObject,
-    SchemaObjects,
-    SessionState,
+    SchemaObjectManager,
+    SqlSessionSettings,
     build_drop_sql,
     drop_until_no_progress,
 )
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.sql.dialect import SqlConnection
 
-__all__ = ["JSON_TO_ROWS_SQL", "PostgresObjects"]
+__all__ = ["JSON_TO_ROWS_SQL", "PostgresSchemaObjects"]
 
 JSON_TO_ROWS_SQL = "json_array_elements_text($1::text::json) AS given (name)"
 """A FROM item that expands the JSON list in ``$1`` into one row per name."""
@@ -43,7 +43,7 @@ _NAME_COLUMN_BY_CATALOG = {
     **dict.fromkeys(("pg_operator", "pg_opclass", "pg_opfamily", "pg_cast", "pg_ts_config", "pg_ts_dict"), "''"),
 }
 """Maps each system catalog to the column that holds its objects' names."""
-_CATALOG_UNION_SQL = " ".join(
+_USER_DEFINED_OBJECTS_SQL = " ".join(
     f"UNION ALL SELECT tableoid, oid, {name}, '' FROM {catalog} WHERE oid >= 16384"  # noqa: S608  constants
     for catalog, name in _NAME_COLUMN_BY_CATALOG.items()
 )
@@ -53,7 +53,7 @@ SELECT it.type, coalesce(it.schema, parent.schema), listed.name, it.identity, li
     FROM (SELECT tableoid, oid, proname::text, '/' || hashtext(prosrc) FROM pg_proc WHERE oid >= 16384
         UNION ALL SELECT tableoid, oid, nspname, '' FROM pg_namespace
         UNION ALL SELECT tableoid, oid, extname, '' FROM pg_extension
-        {_CATALOG_UNION_SQL}
+        {_USER_DEFINED_OBJECTS_SQL}
     ) AS listed (catalog, oid, name, version)
     CROSS JOIN LATERAL pg_identify_object(catalog, listed.oid, 0) AS it
     LEFT JOIN LATERAL (SELECT deptype, (pg_identify_object(refclassid, refobjid, 0)).* FROM pg_depend
@@ -80,18 +80,18 @@ than its parent: it was created as a separate table and attached later.
 _HAS_DEPENDENTS_ERROR = "dependent_objects_still_exist"
 
 
-class PostgresObjects(SchemaObjects):
+class PostgresSchemaObjects(SchemaObjectManager):
     listable_object_types = frozenset(
         """table index function type schema extension trigger rule policy collation statistics publication event server
         operator cast text""".split()  # noqa: SIM905  shorter
     )
 
-    async def session_state(self) -> SessionState:
+    async def session_state(self) -> SqlSessionSettings:
         [[database, path, conforms]] = await self.fetch_text_rows(
             "SELECT current_database()::text, to_json(current_schemas(false))::text, "
             "current_setting('standard_conforming_strings')"
         )
-        return SessionState(database, tuple(json.loads(path)), "" if conforms == "on" else "'")
+        return SqlSessionSettings(database, tuple(json.loads(path)), "" if conforms == "on" else "'")
 
     async def fetch_tables(self, names: Sequence[str]) -> dict[str, DatabaseObject]:
         quoted = {name: self.quoted_name(name) for name in names}
@@ -161,5 +161,5 @@ class PostgresObjects(SchemaObjects):
             await connection.end_transaction("ROLLBACK" if rest and all_or_nothing else "COMMIT")
             return reasons[rest[0]] if rest else ""
 
-        if reason := await self._catalog.run_long_task(in_one_transaction):
+        if reason := await self._catalog.run_with_long_timeout(in_one_transaction):
             raise ClusterError(reason)

@@ -49,7 +49,7 @@ def _mark_values_unsupported(entry: Property, reason: str, *values: str) -> Prop
     return replace(entry, refused=(Refusal(reason, values),))
 
 
-def _ignored_properties(reason: str, *options: str, default: str | None = None) -> list[Property]:
+def _define_ignored_properties(reason: str, *options: str, default: str | None = None) -> list[Property]:
     return [Property(f"pg.{option}", Kind.TEXT, default, "An option of libpq.", ignored=reason) for option in options]
 
 
@@ -131,24 +131,24 @@ PROPERTIES = (
     _choice_property(
         "ssl_max_protocol_version", "Maximum TLS version. TLSv1.2 needs the Python path.", "TLSv1.3", "TLSv1.2"
     ),
-    *_ignored_properties(
+    *_define_ignored_properties(
         "pg.timeout ends a call on a dead connection",
         *("keepalives", "keepalives_idle", "keepalives_interval", "keepalives_count", "tcp_user_timeout"),
     ),
-    *_ignored_properties("text is always sent as UTF8", "client_encoding", default="UTF8"),
-    *_ignored_properties("the host's name is always sent", "sslsni", default="1"),
-    *_ignored_properties("TLS never compresses", "sslcompression", default="0"),
-    *_ignored_properties("the key must not be encrypted", "sslpassword"),
-    *_ignored_properties("the keys of TLS are not logged", "sslkeylogfile"),
-    *_ignored_properties("it is for Windows", "gsslib", default="gssapi"),
-    *_ignored_properties("credentials are never delegated", "gssdelegation", default="0"),
-    *_ignored_properties("workloads use ordinary sessions", "replication", default="false"),
-    *_ignored_properties("version 3.0 is used", "min_protocol_version", "max_protocol_version", default="3.0"),
+    *_define_ignored_properties("text is always sent as UTF8", "client_encoding", default="UTF8"),
+    *_define_ignored_properties("the host's name is always sent", "sslsni", default="1"),
+    *_define_ignored_properties("TLS never compresses", "sslcompression", default="0"),
+    *_define_ignored_properties("the key must not be encrypted", "sslpassword"),
+    *_define_ignored_properties("the keys of TLS are not logged", "sslkeylogfile"),
+    *_define_ignored_properties("it is for Windows", "gsslib", default="gssapi"),
+    *_define_ignored_properties("credentials are never delegated", "gssdelegation", default="0"),
+    *_define_ignored_properties("workloads use ordinary sessions", "replication", default="false"),
+    *_define_ignored_properties("version 3.0 is used", "min_protocol_version", "max_protocol_version", default="3.0"),
     *(
         replace(entry, secret=True)
-        for entry in _ignored_properties("set pg.password", "scram_client_key", "scram_server_key")
+        for entry in _define_ignored_properties("set pg.password", "scram_client_key", "scram_server_key")
     ),
-    *_ignored_properties(
+    *_define_ignored_properties(
         "OAuth is not supported", "oauth_issuer", "oauth_client_id", "oauth_client_secret", "oauth_scope"
     ),
 )

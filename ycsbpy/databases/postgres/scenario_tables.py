@@ -7,7 +7,7 @@ import json
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.postgres.objects import JSON_TO_ROWS_SQL, PostgresObjects
+from ycsbpy.databases.postgres.objects import JSON_TO_ROWS_SQL, PostgresSchemaObjects
 from ycsbpy.databases.sql.schema.scenario_tables import SqlScenarioTableManager, query_on_client_connection
 
 if TYPE_CHECKING:
@@ -15,11 +15,11 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.sessions import SessionFactory
 
-__all__ = ["PostgresTables"]
+__all__ = ["PostgresTableManager"]
 
 
-class PostgresTables(SqlScenarioTableManager):
-    _schema_objects_class = PostgresObjects
+class PostgresTableManager(SqlScenarioTableManager):
+    _schema_objects_class = PostgresSchemaObjects
 
     def _names_as_json(self, names: Sequence[str]) -> str:
         """Encode the quoted table names as the JSON list that ``JSON_TO_ROWS_SQL`` expects."""

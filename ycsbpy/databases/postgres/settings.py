@@ -15,7 +15,12 @@ from ycsbpy.databases.common.sampler import session_application_name
 from ycsbpy.databases.common.settings import format_address, parse_host_and_port
 from ycsbpy.databases.common.tls import tls_context
 from ycsbpy.databases.postgres.libpq import is_socket_folder, password_file
-from ycsbpy.databases.sql.settings import Login, database_name, parse_single_address, sslmode_verification_level
+from ycsbpy.databases.sql.settings import (
+    SqlConnectionSettings,
+    database_name,
+    parse_single_address,
+    sslmode_verification_level,
+)
 from ycsbpy.errors import PropertyError
 
 if TYPE_CHECKING:
@@ -65,7 +70,7 @@ class ServerAddress(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PostgresSettings:
-    login: Login
+    login: SqlConnectionSettings
     """The credentials, with the address of the first server."""
     servers: tuple[ServerAddress, ...]
     target_session_attrs: str
@@ -73,7 +78,7 @@ class PostgresSettings:
     load_balance_hosts: bool
     connect_timeout_s: float
     """The connect timeout for each server."""
-    tls_modes_to_try: tuple[bool, ...]
+    use_tls_per_attempt: tuple[bool, ...]
     """Whether to use TLS, for each successive connection attempt."""
     uses_direct_tls: bool
     """Whether to start TLS without negotiation (``sslnegotiation=direct``)."""
@@ -105,7 +110,7 @@ class PostgresSettings:
         password = config.text("pg.password") or os.environ.get("PGPASSWORD", "")
         register_secrets("pg.password", password)
         first = servers[0]
-        login = Login(
+        login = SqlConnectionSettings(
             host=first.host,
             port=first.port,
             socket=first.unix_socket_path,
@@ -129,7 +134,7 @@ class PostgresSettings:
             load_balance_hosts=config.text("pg.load_balance_hosts") == "random",
             connect_timeout_s=max(0, config.integer("pg.connect_timeout"))
             or min(_CONNECT_TIMEOUT_S, seconds / len(servers)),
-            tls_modes_to_try=_TLS_ATTEMPTS_BY_SSLMODE.get(mode, (True,)),
+            use_tls_per_attempt=_TLS_ATTEMPTS_BY_SSLMODE.get(mode, (True,)),
             uses_direct_tls=config.text("pg.sslnegotiation") == "direct",
             tls_option_unsupported_natively=python_only,
             startup_parameters={parameter: text for parameter, text in startup.items() if text},

@@ -44,7 +44,7 @@ obj_description(t.oid, 'pg_class') IS NOT NULL AS "comments"
 FROM pg_catalog.pg_class AS t WHERE t.oid = $1::text::regclass) AS facts"""
 """The query for a table's partitions, indexes and other customisations, as JSON. Boolean columns have readable names,
 such as "row security", because reports print these names."""
-_GRANTS_OWNER_AND_COMMENTS = ("grants", "its owner", "comments")
+_NON_PERFORMANCE_TABLE_OPTIONS = ("grants", "its owner", "comments")
 _PARTITION_METHOD_BY_CODE = {"h": "hash", "l": "list", "r": "range"}
 
 
@@ -54,8 +54,8 @@ async def read_table_ddl_options(connection: SqlConnection, table: str) -> Table
     info = json.loads(text)
     return TableDdlOptions(
         non_default_options=tuple(_describe_table_ddl_options(info)),
-        privileges_and_comments=tuple(name for name in _GRANTS_OWNER_AND_COMMENTS if info[name]),
-        has_reliable_insert_count=bool(info["partitioning"]) or not info["children"],
+        privileges_and_comments=tuple(name for name in _NON_PERFORMANCE_TABLE_OPTIONS if info[name]),
+        reports_inserted_rows_reliably=bool(info["partitioning"]) or not info["children"],
     )
 
 
@@ -67,4 +67,4 @@ def _describe_table_ddl_options(info: Mapping[str, Any]) -> Iterator[str]:
     yield from (f"the index {name}" for name in info["indexes"])
     yield from dict.fromkeys(info["options"])
     yield from (f"the {kind} {info[kind]}" for kind in ("tablespace", "access method") if info[kind])
-    yield from (name for name, value in info.items() if value is True and name not in _GRANTS_OWNER_AND_COMMENTS)
+    yield from (name for name, value in info.items() if value is True and name not in _NON_PERFORMANCE_TABLE_OPTIONS)

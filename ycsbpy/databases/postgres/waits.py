@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler, SessionsInSameState
-from ycsbpy.databases.sql.sampler_connection import SamplerConnection
+from ycsbpy.databases.common.sampler import ActivitySample, SessionActivitySampler, SessionsInSameState
+from ycsbpy.databases.sql.sampler_connection import MonitoringConnection
 from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.measure.waits import LOCK_ACTIVITIES, SessionActivity
 
@@ -84,13 +84,13 @@ _ACTIVITY_BY_WAIT_TYPE = {
 
 def create_postgres_wait_sampler(
     calls: DatabaseCallRunner, admin_pool: Pool[SqlConnection], *, has_pooler: bool
-) -> ActivitySampler:
-    connection = SamplerConnection(calls, admin_pool, has_pooler=has_pooler)
+) -> SessionActivitySampler:
+    connection = MonitoringConnection(calls, admin_pool, has_pooler=has_pooler)
 
     async def poll() -> ActivitySample:
         return _parse_activity_sample(await connection.fetch_rows(ACTIVITY_QUERY))
 
-    return ActivitySampler(poll, _SAMPLE_INTERVAL_S, has_pooler=has_pooler, close=connection.close)
+    return SessionActivitySampler(poll, _SAMPLE_INTERVAL_S, has_pooler=has_pooler, close=connection.close)
 
 
 def _parse_activity_sample(rows: Sequence[Sequence[Any]]) -> ActivitySample:

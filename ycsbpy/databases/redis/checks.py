@@ -34,7 +34,7 @@ _ACL_PROBE_ARGS_BY_COMMAND = {
 }
 """Arguments for probing whether a command is permitted. With these arguments and a missing key, the command changes
 nothing, but Redis still checks the ACL."""
-_ALWAYS_ACCEPTED_VALUE_BYTES = 2**20
+_LARGE_VALUE_THRESHOLD_BYTES = 2**20
 _JSON_FIELD_OVERHEAD_BYTES = 10
 """The JSON overhead of one field: quotes, colon, comma and base64 padding."""
 
@@ -147,7 +147,7 @@ async def _check_value_size(router: Router, intent: PlannedJob) -> None:
     size = -(-record // count)
     if config.text("redis.datatype") == "string":
         size = record * 4 // 3 + count * (len(f"{config.text('fieldnameprefix')}{count}") + _JSON_FIELD_OVERHEAD_BYTES)
-    if not intent.writes_data or size < _ALWAYS_ACCEPTED_VALUE_BYTES:
+    if not intent.writes_data or size < _LARGE_VALUE_THRESHOLD_BYTES:
         return
     master = router.masters()[0]
     for setting, default in (("proto-max-bulk-len", 2**29), ("client-query-buffer-limit", 2**30)):

@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.databases.common.watcher import (
     SERVER_STATS_DISPLAY_NAME,
-    CounterNameAndScaleMap,
+    CounterConversionTable,
     CounterSample,
     ServerStatsSnapshot,
     format_byte_size,
-    select_settings,
-    translate_counters,
+    format_settings_for_report,
+    normalize_server_counters,
 )
 from ycsbpy.databases.redis.roles import master_address_of_replica, parse_info_reply
 from ycsbpy.errors import ClusterError
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 __all__ = ["fetch_info", "read_redis_stats"]
 
-_COUNTER_BY_INFO_FIELD: CounterNameAndScaleMap = {
+_COUNTER_BY_INFO_FIELD: CounterConversionTable = {
     "uptime_in_seconds": ("uptime_s", 1),
     "evicted_keys": ("evictions", 1),
     # Since Redis 7.2. Each pass of the event loop writes the log at most once.
@@ -53,7 +53,7 @@ _COMMANDS_EXCLUDED_FROM_TIMINGS = ("ping", "info", "config", "command", "cluster
 """Commands excluded from the timings, because ycsbpy itself sends them before and after a phase."""
 _STATS_FETCH_TIMEOUT_S = 2.0
 _REPORTED_SETTINGS = ("maxmemory", "maxmemory-policy", "io-threads", "save")
-_NO_FSYNC_ON_REWRITE = "no-appendfsync-on-rewrite"
+_NO_APPENDFSYNC_SETTING_NAME = "no-appendfsync-on-rewrite"
 
 
 class _FsyncPolicy(NamedTuple):
@@ -91,14 +91,17 @@ async def read_redis_stats(
     for master, (info, _) in zip(masters, replies, strict=True):
         address = master.connector.address
         if info:
-            samples[address] = CounterSample(_parse_counters(info), server_identity=info.get("run_id", ""))
+            samples[address] = CounterSample(_parse_counters(info), server_id=info.get("run_id", ""))
         else:
             unresponsive = address
     requests = {"UPDATE": 1 if has_hashes else 2}
     if unresponsive:  # the settings of the other masters say nothing about this one
         missing_reason = f"the counters of {unresponsive} (no response to INFO)"
         return ServerStatsSnapshot(
-            samples, missing_data_reason=missing_reason, requests_per_record=requests, unresponsive_server=unresponsive
+            samples,
+            missing_data_reason=missing_reason,
+            max_requests_by_operation=requests,
+            unresponsive_server=unresponsive,
         )
     syncs = _merge_fsync_policies([_fsync_policy(*reply) for reply in replies])
     setup = DatabaseSetup(
@@ -112,7 +115,7 @@ async def read_redis_stats(
     )
     if "MemoryDB" in replies[0].info.get("os", ""):  # it acknowledges a write when a log in several zones has it
         setup = DatabaseSetup(settings=setup.settings, layout=setup.layout)
-    return ServerStatsSnapshot(samples, setup, syncs.why_policy_is_unknown, requests_per_record=requests)
+    return ServerStatsSnapshot(samples, setup, syncs.why_policy_is_unknown, max_requests_by_operation=requests)
 
 
 async def _fetch_info_with_timeout(router: Router, server: ServerConnections) -> _MasterInfoAndConfig:
@@ -129,7 +132,12 @@ async def _fetch_info_and_config(router: Router, server: ServerConnections) -> _
     if not info:
         return _MasterInfoAndConfig({}, {})
     info |= await fetch_info(router, server, "debug")
-    for name in ("appendfsync", _NO_FSYNC_ON_REWRITE, "io-threads", "save"):  # before Redis 7, one name per call
+    for name in (
+        "appendfsync",
+        _NO_APPENDFSYNC_SETTING_NAME,
+        "io-threads",
+        "save",
+    ):  # before Redis 7, one name per call
         try:
             reply = await router.execute(server, "CONFIG", "GET", name)
         except ClusterError:
@@ -140,7 +148,7 @@ async def _fetch_info_and_config(router: Router, server: ServerConnections) -> _
 
 
 def _parse_counters(info: Mapping[str, str]) -> dict[str, float]:
-    counters = translate_counters(_COUNTER_BY_INFO_FIELD, info)
+    counters = normalize_server_counters(_COUNTER_BY_INFO_FIELD, info)
     for name, text in info.items():
         command = name.removeprefix("cmdstat_").partition("|")[0]
         stats = re.match(r"calls=(\d+)(?:,usec=(\d+))?", text)
@@ -163,15 +171,16 @@ def _fsync_policy(info: Mapping[str, str], settings: Mapping[str, str]) -> _Fsyn
             settings={},
             why_policy_is_unknown="whether Redis syncs its writes (it rejects CONFIG GET)",
         )
-    if settings["appendfsync"] == "always" and settings.get(_NO_FSYNC_ON_REWRITE) == "yes":
+    if settings["appendfsync"] == "always" and settings.get(_NO_APPENDFSYNC_SETTING_NAME) == "yes":
         missing_reason = "which writes Redis syncs (none while it saves, or rewrites its log)"
         return _FsyncPolicy(
             waits_for_sync=None,
-            settings=select_settings(["appendfsync", _NO_FSYNC_ON_REWRITE], settings),
+            settings=format_settings_for_report(["appendfsync", _NO_APPENDFSYNC_SETTING_NAME], settings),
             why_policy_is_unknown=missing_reason,
         )
     return _FsyncPolicy(
-        waits_for_sync=settings["appendfsync"] == "always", settings=select_settings(["appendfsync"], settings)
+        waits_for_sync=settings["appendfsync"] == "always",
+        settings=format_settings_for_report(["appendfsync"], settings),
     )
 
 
@@ -190,7 +199,7 @@ def _merge_fsync_policies(masters: Sequence[_FsyncPolicy]) -> _FsyncPolicy:
 
 def _reported_settings(info: Mapping[str, str], settings: Mapping[str, str]) -> dict[str, str]:
     memory = {"maxmemory": format_byte_size(info.get("maxmemory")), "maxmemory-policy": info.get("maxmemory_policy")}
-    return select_settings(_REPORTED_SETTINGS, {**settings, **memory})
+    return format_settings_for_report(_REPORTED_SETTINGS, {**settings, **memory})
 
 
 def _merge_settings(masters: Iterable[Mapping[str, str]]) -> dict[str, str]:

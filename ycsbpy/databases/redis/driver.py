@@ -9,7 +9,7 @@ import hiredis
 
 from ycsbpy.databases.common.calls import READ_OUTCOME_IF_NO_RESPONSE, WRITE_OUTCOME_IF_NO_RESPONSE
 from ycsbpy.databases.common.reconnects import ReconnectTracker
-from ycsbpy.databases.common.records import NOT_FOUND_RESULT, OK_RESULT, FieldOrder
+from ycsbpy.databases.common.records import NOT_FOUND_RESULT, OK_RESULT, RecordFieldSorter
 from ycsbpy.databases.redis.catalog import RedisCatalog
 from ycsbpy.databases.redis.checks import check_job_allowed
 from ycsbpy.databases.redis.connection import RedisConnector, encode_command
@@ -19,10 +19,10 @@ from ycsbpy.databases.redis.layouts import parse_count_reply, record_key
 from ycsbpy.databases.redis.native import RedisAdapter
 from ycsbpy.databases.redis.properties import PROPERTIES, RedisSettings, settings_without_effect
 from ycsbpy.databases.redis.roles import check_not_sentinel, fetch_info_ignoring_login_errors, master_address_of_replica
-from ycsbpy.databases.redis.router import REPLICA_ERRORS, Router
+from ycsbpy.databases.redis.router import NOT_MASTER_ERROR_CODES, Router
 from ycsbpy.databases.redis.scenario_commands import check_command_or_pipeline
 from ycsbpy.databases.redis.scenario_tables import RedisTableManager
-from ycsbpy.databases.redis.sessions import NO_TRANSACTIONS_MESSAGE, RedisSessions
+from ycsbpy.databases.redis.sessions import NO_TRANSACTIONS_MESSAGE, RedisSessionFactory
 from ycsbpy.databases.redis.strings import JsonStringLayout
 from ycsbpy.databases.redis.watcher import RedisWatcher
 from ycsbpy.drivers.base import Driver
@@ -52,17 +52,17 @@ class RedisDriver(Driver):
     def __init__(self, config: Config) -> None:
         self._config = config
         self._settings = RedisSettings.from_config(config)
-        renewals = ReconnectTracker(REPLICA_ERRORS)
+        renewals = ReconnectTracker(NOT_MASTER_ERROR_CODES)
         self._router = Router(self._settings, renewals)
         # The catalog has separate connections: an abandoned call closes its connection, which must not fail operations.
         self._catalog_router = Router(replace(self._settings, pool_size=0), renewals)
-        fields = FieldOrder(config)
+        fields = RecordFieldSorter(config)
         self._catalog = RedisCatalog(self._catalog_router, config.text("keyprefix"))
         layout = HashLayout if config.text("redis.datatype") == "hash" else JsonStringLayout
         self._layout = layout(self._router, fields, field_names(config))
         self._server_version = "unknown"
         self._info: Mapping[str, str] = {}
-        self._sessions: RedisSessions | None = None
+        self._sessions: RedisSessionFactory | None = None
         self._runs_scenario = False
 
     @classmethod
@@ -126,7 +126,7 @@ class RedisDriver(Driver):
         """Return the object through which scenarios send Redis commands. The commands use the native engine's
         connections."""
         if self._sessions is None:
-            self._sessions = RedisSessions(self._settings, self._router)
+            self._sessions = RedisSessionFactory(self._settings, self._router)
         return self._sessions
 
     def catalog(self) -> RedisCatalog:
@@ -196,14 +196,14 @@ class RedisDriver(Driver):
     def _address(self) -> str:
         return ",".join(master.connector.address for master in self._router.masters())
 
-    def _check_job(self, intent: PlannedJob) -> None:
+    def _check_job_is_supported(self, intent: PlannedJob) -> None:
         self._runs_scenario = intent.is_scenario
         if intent.transaction_modes:
             raise NotSupportedError(NO_TRANSACTIONS_MESSAGE)
         for warning in settings_without_effect(self._config):
             intent.warn(warning)
 
-    async def _check_server(self, intent: PlannedJob) -> None:
+    async def _check_server_allows_job(self, intent: PlannedJob) -> None:
         await check_job_allowed(self._catalog_router, intent, self._info)
 
     def _create_server_stats_watcher(self) -> RedisWatcher:
@@ -222,8 +222,8 @@ class RedisDriver(Driver):
         data_limits=DataLimits(scans=False),
         get_server_address=_address,
         register_progress_callback=lambda driver, notify: driver.catalog().set_scan_progress_callback(notify),
-        check_job=_check_job,
-        check_server=_check_server,
+        check_job=_check_job_is_supported,
+        check_server=_check_server_allows_job,
         scenario_apis=frozenset({"command"}),
         validate_sql_or_command=lambda _, arguments: check_command_or_pipeline(arguments),
         create_table_manager=lambda driver: RedisTableManager(driver.catalog()),

@@ -23,25 +23,25 @@ from ycsbpy.ops import Outcome, Result
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ycsbpy.databases.common.records import FieldOrder
+    from ycsbpy.databases.common.records import RecordFieldSorter
     from ycsbpy.databases.redis.layouts import RecordWrite
     from ycsbpy.databases.redis.router import KeyAndEncodedCommand, Router
 
 __all__ = ["HashLayout", "parse_hash_reply"]
 
-_UPDATES_TO_CHECK_AFTER_NOT_FOUND = 1000
+_EXISTENCE_CHECKS_AFTER_NOT_FOUND = 1000
 """The number of updates that take a slower, safer path after an update has hit a missing key.
 
 The safer path checks that the key exists before sending ``HSET``. Otherwise, ``HSET`` would create a partial record,
 which readers could see until the driver deletes it.
 """
-_UNDO_UPDATE_TIMEOUT_S = 0.2
+_STRAY_HASH_DELETE_TIMEOUT_S = 0.2
 """How long an existence check waits for a possibly stray Redis hash to disappear, before accepting it as a record.
 
 A stray hash appears when a client updates a missing record with ``HSET``. That client deletes it shortly afterwards.
 """
-_MAX_ATTEMPTS_TO_UNDO_UPDATE = 3
-_MAX_TRACKED_UNDONE_UPDATES = 10_000
+_MAX_STRAY_HASH_DELETE_ATTEMPTS = 3
+_MAX_REMEMBERED_MISSING_KEYS = 10_000
 _KEY_EXISTENCE_POLL_INTERVAL_S = 0.002
 _NO_FIELDS_RESULT = Result(Outcome.FAILED, error="no_fields", detail="a hash cannot be empty")
 
@@ -55,7 +55,7 @@ def parse_hash_reply(reply: list[bytes]) -> dict[str, bytes] | None:
 
 
 class HashLayout(RecordLayout):
-    def __init__(self, router: Router, fields: FieldOrder, names: Sequence[str]) -> None:
+    def __init__(self, router: Router, fields: RecordFieldSorter, names: Sequence[str]) -> None:
         super().__init__(router, fields, names)
         self._expects_existing_record = True
         """Whether the next insert probably replaces a record. If so, the insert pipelines an ``HKEYS`` to find old
@@ -143,11 +143,11 @@ class HashLayout(RecordLayout):
         Return the result of each update that failed or found no record, by key.
         """
         unsuccessful: dict[bytes, Result] = {}
-        for _ in range(_MAX_ATTEMPTS_TO_UNDO_UPDATE):
-            self._existence_checks_left = _UPDATES_TO_CHECK_AFTER_NOT_FOUND
-            if len(self._undo_deadlines) > _MAX_TRACKED_UNDONE_UPDATES:
+        for _ in range(_MAX_STRAY_HASH_DELETE_ATTEMPTS):
+            self._existence_checks_left = _EXISTENCE_CHECKS_AFTER_NOT_FOUND
+            if len(self._undo_deadlines) > _MAX_REMEMBERED_MISSING_KEYS:
                 self._undo_deadlines.clear()
-            self._undo_deadlines |= dict.fromkeys(added, monotonic() + _UNDO_UPDATE_TIMEOUT_S)
+            self._undo_deadlines |= dict.fromkeys(added, monotonic() + _STRAY_HASH_DELETE_TIMEOUT_S)
             commands = [(key, encode_command((b"HDEL", key, *values))) for key, values in added.items()]
             for key, reply in zip(added, await self._write(commands), strict=True):
                 if type(reply) is Result:
@@ -172,7 +172,7 @@ class HashLayout(RecordLayout):
         If an incomplete hash stays, the table really has such records, and later calls do not wait.
         """
         unsuccessful: dict[bytes, Result] = {}
-        deadline = monotonic() + _UNDO_UPDATE_TIMEOUT_S
+        deadline = monotonic() + _STRAY_HASH_DELETE_TIMEOUT_S
         while True:
             lengths = await self._router.send_all(
                 READ_OUTCOME_IF_NO_RESPONSE, [(key, encode_command((b"HLEN", key))) for key in keys]
@@ -183,7 +183,7 @@ class HashLayout(RecordLayout):
                     unsuccessful[key] = length
                 elif not length:
                     unsuccessful[key] = NOT_FOUND_RESULT
-                    self._existence_checks_left = _UPDATES_TO_CHECK_AFTER_NOT_FOUND
+                    self._existence_checks_left = _EXISTENCE_CHECKS_AFTER_NOT_FOUND
                 elif length < len(self._field_names) and now > deadline:
                     self._has_partial_records = True
                 elif length < len(self._field_names) or now < self._undo_deadlines.get(key, 0):

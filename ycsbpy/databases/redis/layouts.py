@@ -10,7 +10,7 @@ from ycsbpy.ops import Outcome, Result
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ycsbpy.databases.common.records import FieldOrder
+    from ycsbpy.databases.common.records import RecordFieldSorter
     from ycsbpy.databases.redis.router import Router
 
 __all__ = ["UNCONFIRMED_WRITE_RESULT", "RecordLayout", "RecordWrite", "metadata_key", "parse_count_reply", "record_key"]
@@ -44,7 +44,7 @@ class RecordLayout(ABC):
     The constructor's ``names`` argument lists the fields that every record should have.
     """
 
-    def __init__(self, router: Router, fields: FieldOrder, names: Sequence[str]) -> None:
+    def __init__(self, router: Router, fields: RecordFieldSorter, names: Sequence[str]) -> None:
         self._router = router
         self._fields = fields
         self._field_names = frozenset(names)

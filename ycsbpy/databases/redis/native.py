@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from hiredis import ReplyError
 
 from ycsbpy.databases.common.records import is_json_safe_name, json_unsupported_reason
-from ycsbpy.databases.common.server_adapter import NativeProtocolAdapter
+from ycsbpy.databases.common.server_adapter import NativeEngineServerAdapter
 from ycsbpy.databases.redis.connection import RedisConnector, check_login_reply
 from ycsbpy.databases.redis.layouts import record_key
 from ycsbpy.databases.redis.router import classify_error, parse_node_address
@@ -35,8 +35,8 @@ __all__ = ["RedisAdapter", "log_in"]
 _MAX_LINE_BYTES = 4096
 
 
-class RedisAdapter(NativeProtocolAdapter):
-    codec = "redis"
+class RedisAdapter(NativeEngineServerAdapter):
+    codec_name = "redis"
 
     def __init__(self, config: Config, settings: RedisSettings, router: Router) -> None:
         self.product_name = "redis"
@@ -101,7 +101,7 @@ class RedisAdapter(NativeProtocolAdapter):
     def classify_error(self, code: str, message: str) -> Result | None:
         return classify_error(ReplyError(message))
 
-    def handle_engine_request(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
+    def provide_codec_config(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         settings = self._settings
         if topic == "settings":
             flags = (self._is_hash, settings.pool_size == 0, settings.is_cluster)

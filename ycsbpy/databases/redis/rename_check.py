@@ -15,10 +15,10 @@ if TYPE_CHECKING:
     from ycsbpy.databases.redis.scenario_commands import CommandArgs, CommandInfo
     from ycsbpy.drivers.scenario_tables import DdlSafetyContext
 
-__all__ = ["RenameCommandValidator"]
+__all__ = ["KeyRenameValidator"]
 
 
-class RenameCommandValidator:
+class KeyRenameValidator:
     """Prevents a benchmark script from renaming the user's existing Redis keys to a benchmark table's key prefix.
 
     Dropping the table deletes all keys with that prefix, so the user's data would be lost.

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.redis.properties import Address, RedisSettings
 
 __all__ = [
-    "REPLICA_ERRORS",
+    "NOT_MASTER_ERROR_CODES",
     "KeyAndEncodedCommand",
     "Router",
     "ServerConnections",
@@ -39,7 +39,7 @@ ServerConnections = ConnectionSource[Connection]
 KeyAndEncodedCommand = tuple[bytes, bytes]
 """A routing key and a RESP-encoded command."""
 
-REPLICA_ERRORS = ("readonly", "masterdown")
+NOT_MASTER_ERROR_CODES = ("readonly", "masterdown")
 """The error codes which show that the server is a replica."""
 
 _SLOT_COUNT = 16384

@@ -39,7 +39,7 @@ _SCRIPT_COMMANDS = ("EVAL", "EVALSHA", "FCALL", "EVAL_RO", "EVALSHA_RO", "FCALL_
 _COMMANDS_WITH_SUBCOMMANDS = ("CLIENT", "CONFIG", "FUNCTION", "SCRIPT")
 _STREAM_READ_COMMANDS = ("XREAD", "XREADGROUP")
 """The stream reads, which block only with the option ``BLOCK``."""
-_COMMANDS_RETURNING_INDEX = ("ZRANK", "ZREVRANK", "LPOS", "BITPOS")
+_COMMANDS_RETURNING_POSITION = ("ZRANK", "ZREVRANK", "LPOS", "BITPOS")
 """Read commands that return an index or rank. For these, a reply of 0 means "found", not "missing"."""
 _KEYLESS_READ_COMMANDS = frozenset(
     {"MULTI", "EXEC", "PING", "ECHO", "TIME", "INFO", "ROLE", "CONFIG GET", "SCRIPT EXISTS", "FUNCTION LIST"}
@@ -89,7 +89,7 @@ class CommandInfo:
         return self.name in _SCRIPT_COMMANDS
 
     @property
-    def is_identified_by_first_word(self) -> bool:
+    def is_cacheable_by_name(self) -> bool:
         """Whether the first word alone identifies the command, so that this ``CommandInfo`` can be cached under that
         word.
 
@@ -103,7 +103,7 @@ class CommandInfo:
             return True
         if type(reply) is list:
             return reply.count(None) < len(reply)
-        return reply is not None and (reply not in (0, -2) or self.name in _COMMANDS_RETURNING_INDEX)
+        return reply is not None and (reply not in (0, -2) or self.name in _COMMANDS_RETURNING_POSITION)
 
     def first_key(self, args: CommandArgs) -> bytes | None:
         """Return the command's first key, which selects the cluster node."""

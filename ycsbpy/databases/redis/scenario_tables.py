@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 __all__ = ["RedisTableManager"]
 
 _METADATA_PREFIX = metadata_key("")
-_UNLINK_ALL_SCRIPT = (
+_DELETE_MATCHING_KEYS_LUA = (
     "for _, p in ipairs(ARGV) do for _, k in ipairs(redis.call('KEYS', p)) do redis.call('UNLINK', k) end end"
 )
 
@@ -68,7 +68,7 @@ class RedisTableManager(ScenarioTableManager):
 
     async def manual_drop_statement(self, names: Sequence[str]) -> str:
         patterns = (json.dumps(re.sub(r"([][*?\\])", r"\\\1", name) + "*", ensure_ascii=False) for name in names)
-        return f'(on each master) EVAL "{_UNLINK_ALL_SCRIPT}" 0 {" ".join(patterns)}'
+        return f'(on each master) EVAL "{_DELETE_MATCHING_KEYS_LUA}" 0 {" ".join(patterns)}'
 
     async def is_sharded(self) -> bool:
         return self._catalog.is_cluster

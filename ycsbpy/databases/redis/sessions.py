@@ -20,7 +20,7 @@ from ycsbpy._native.channels import encode_argument, encode_command
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.databases.common.calls import take_connection
 from ycsbpy.databases.redis.channels import ConnectionSet, to_statement_error
-from ycsbpy.databases.redis.rename_check import RenameCommandValidator
+from ycsbpy.databases.redis.rename_check import KeyRenameValidator
 from ycsbpy.databases.redis.router import classify_error, slot_of
 from ycsbpy.databases.redis.scenario_commands import (
     ATOMICITY_ADVICE,
@@ -49,7 +49,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.redis.router import Router, ServerConnections
     from ycsbpy.databases.redis.scenario_commands import CommandArgs, CommandInfo
 
-__all__ = ["NO_TRANSACTIONS_MESSAGE", "RedisSessions"]
+__all__ = ["NO_TRANSACTIONS_MESSAGE", "RedisSessionFactory"]
 
 NO_TRANSACTIONS_MESSAGE = f"Redis cannot roll a transaction back; leave out transaction=, and {ATOMICITY_ADVICE}"
 
@@ -69,7 +69,7 @@ _BROADCAST_COMMANDS = frozenset(
 
 
 @dataclass(frozen=True, slots=True)
-class _CommandType:
+class _CommandWithStats:
     """A type of command, such as ``GET``, with its statistics."""
 
     info: CommandInfo
@@ -77,15 +77,15 @@ class _CommandType:
     writes_per_call: int
     """1 if the command may write, otherwise 0. A session sums these values to track whether it may have changed
     data."""
-    reads_key: bool
+    counts_as_hit_or_miss: bool
     """Whether the command reads a key, so that its reply counts as a hit or a miss. False for Lua scripts
     (``EVAL_RO``)."""
 
     def count_success(self, reply: object, ns: int) -> None:
         self.stats.record_call(ns, False)
-        if self.reads_key and self.info.is_key_found(reply):
+        if self.counts_as_hit_or_miss and self.info.is_key_found(reply):
             self.stats.keys_found += 1
-        elif self.reads_key:
+        elif self.counts_as_hit_or_miss:
             self.stats.keys_absent += 1
 
 
@@ -94,13 +94,13 @@ class _PerServerPipeline:
     """The commands of a pipeline that are sent to one server as a unit."""
 
     server: ServerConnections
-    commands: Sequence[_CommandType]
+    commands: Sequence[_CommandWithStats]
     encoded_commands: bytes
     routing_key: bytes = b""
     """The key whose hash slot selects the cluster node for these commands."""
 
 
-class RedisSessions(SessionFactory):
+class RedisSessionFactory(SessionFactory):
     """Creates the sessions of a scenario on Redis, and holds their shared connections and command cache."""
 
     def __init__(self, settings: RedisSettings, router: Router) -> None:
@@ -108,9 +108,9 @@ class RedisSessions(SessionFactory):
         self.is_cluster, self.redirects = settings.is_cluster, settings.max_redirects
         self.call_timeout_s = self.connect_seconds = settings.call_timeout_s
         self.statement_counters = StatementCountersByText()
-        self.command_cache: dict[object, _CommandType] = {}
+        self.command_cache: dict[object, _CommandWithStats] = {}
         """The cache of validated commands, keyed by the name as the user wrote it."""
-        self.multi_exec_cache: dict[object, _CommandType] = {}
+        self.multi_exec_cache: dict[object, _CommandWithStats] = {}
         """A separate cache for ``MULTI`` and ``EXEC``, which are valid only in a pipeline and without arguments."""
         self._max_connection_sets = settings.pool_size or 1
         self.connection_sets = [ConnectionSet(router, self.call_timeout_s)]
@@ -119,7 +119,7 @@ class RedisSessions(SessionFactory):
         """The connection sets that no operation is using. Only filled with ``redis.pool_size``."""
         self._unmeasured_connections = ConnectionSet(router, max(self.call_timeout_s, UNMEASURED_S))
         self.only_reads = False
-        self.rename_check: RenameCommandValidator | None = None
+        self.rename_check: KeyRenameValidator | None = None
 
     def session(self) -> RedisSession:
         if self.idle_connection_sets:
@@ -141,7 +141,7 @@ class RedisSessions(SessionFactory):
         other.call_timeout_s, other.only_reads = max(self.call_timeout_s, UNMEASURED_S), only_reads
         other.connection_sets, other.idle_connection_sets = [self._unmeasured_connections], []
         if (guard := CURRENT_SCHEMA_GUARD.get()) is not None and not guard.permissions.may_remove_user_objects:
-            other.rename_check = RenameCommandValidator(guard.permissions)
+            other.rename_check = KeyRenameValidator(guard.permissions)
         return other
 
     async def connect(self, clients: int) -> None:
@@ -156,7 +156,7 @@ class RedisSessions(SessionFactory):
         for connections in (*self.connection_sets, self._unmeasured_connections):
             connections.close()
 
-    def resolve_command(self, args: CommandArgs) -> _CommandType:
+    def resolve_command(self, args: CommandArgs) -> _CommandWithStats:
         """Validate a Redis command, and return its metadata along with the object that records its latencies.
 
         Frequently used commands are cached by name, so that later calls can skip validation. Raises ``UsageError`` if
@@ -167,7 +167,7 @@ class RedisSessions(SessionFactory):
             advice = f"write {info.name}_RO" if info.is_script else f"{info.name} is not known to be read-only"
             raise UsageError(f"{READ_ONLY_HOOK_MESSAGE}; {advice}")
         reads_key = info.only_reads and info.key_index > 0 and not info.is_script
-        command = _CommandType(
+        command = _CommandWithStats(
             info, self.statement_counters.counter_for_statement(info.name), int(not info.only_reads), reads_key
         )
         if info.name in ("MULTI", "EXEC"):
@@ -177,7 +177,7 @@ class RedisSessions(SessionFactory):
         elif (
             len(self.command_cache) < _MAX_CACHED_COMMANDS
             and command.stats.count >= MAX_CALL_SITE_SAMPLES  # other source lines may send it too
-            and info.is_identified_by_first_word
+            and info.is_cacheable_by_name
             and not (self.is_cluster and info.name in _BROADCAST_COMMANDS)
         ):
             self.command_cache[args[0]] = command
@@ -187,7 +187,7 @@ class RedisSessions(SessionFactory):
 class RedisSession(Session):
     """Sends the Redis commands of one scenario operation."""
 
-    def __init__(self, sessions: RedisSessions, connections: ConnectionSet, *, is_exclusive: bool) -> None:
+    def __init__(self, sessions: RedisSessionFactory, connections: ConnectionSet, *, is_exclusive: bool) -> None:
         self._sessions, self._connections, self._owns_connections = sessions, connections, is_exclusive
         self._possible_write_count = 0
         """The number of commands that may have written something."""
@@ -200,12 +200,12 @@ class RedisSession(Session):
         sessions = self._sessions
         command = sessions.command_cache.get(args[0]) if args and type(args[0]) in (str, bytes) else None
         if command is None:
-            return await self._send_slow_path(args)
+            return await self._validate_and_send(args)
         data = encode_command(args)
         server = sessions.router.master_for_key((sessions.is_cluster and command.info.first_key(args)) or b"")
         channel = self._connections[server].take_idle()
         if channel is None:
-            return await self._send_slow_path(args)
+            return await self._validate_and_send(args)
         began_ns = monotonic_ns()
         exchange = channel.send_commands(data, 1)
         self._possible_write_count += command.writes_per_call
@@ -222,7 +222,7 @@ class RedisSession(Session):
         [reply] = await self._collect_replies([_PerServerPipeline(server, [command], data)], [exchange], began_ns)
         return reply
 
-    async def _send_slow_path(self, args: CommandArgs) -> Any:
+    async def _validate_and_send(self, args: CommandArgs) -> Any:
         """Validate and send any Redis command or pipeline, and return the reply.
 
         Opens connections as needed. In a cluster, commands such as ``FLUSHALL`` are sent to all masters.
@@ -282,7 +282,7 @@ class RedisSession(Session):
             )
         return parts
 
-    async def _broadcast(self, command: _CommandType, args: CommandArgs) -> Any:
+    async def _broadcast(self, command: _CommandWithStats, args: CommandArgs) -> Any:
         """Send a command to each master of a cluster, and merge the replies as if from a single server."""
         masters, name = self._sessions.router.masters(), command.info.name
         if name == "SCAN":
@@ -295,7 +295,7 @@ class RedisSession(Session):
         return [key for keys in replies for key in keys] if name == "KEYS" else replies[0]
 
     async def _scan_cluster(
-        self, command: _CommandType, args: CommandArgs, masters: Sequence[ServerConnections]
+        self, command: _CommandWithStats, args: CommandArgs, masters: Sequence[ServerConnections]
     ) -> Any:
         """Run one step of a cluster-wide ``SCAN``. The user's cursor encodes a master's index and that master's
         cursor."""
@@ -344,7 +344,7 @@ class RedisSession(Session):
                     failures += self._record_failed_commands(part, response)
                 part.commands[0].stats.bytes_read += exchange.bytes_read
             replies += response
-        _record_stats(parts, replies, monotonic_ns() - began_ns, has_failed=bool(failures))
+        _update_command_stats(parts, replies, monotonic_ns() - began_ns, has_failed=bool(failures))
         if failures:
             first, *others = failures
             first.more_errors_from_same_call = [other for other in others if other.result.error != "execabort"]
@@ -408,7 +408,7 @@ class RedisSession(Session):
         ``EXECABORT`` errors come last, because they only result from another command's error.
         """
         sessions, failures = self._sessions, []
-        results = _replace_queued_with_exec_results([command.info.name for command in part.commands], replies)
+        results = _unpack_multi_exec_replies([command.info.name for command in part.commands], replies)
         for command, result in zip(part.commands, results, strict=True):
             if (error := _first_error(result)) is None:
                 continue
@@ -424,7 +424,9 @@ class RedisSession(Session):
         return sorted(failures, key=lambda failure: failure.result.error == "execabort")
 
 
-def _record_stats(parts: Sequence[_PerServerPipeline], replies: Sequence[Any], ns: int, *, has_failed: bool) -> None:
+def _update_command_stats(
+    parts: Sequence[_PerServerPipeline], replies: Sequence[Any], ns: int, *, has_failed: bool
+) -> None:
     """Record statistics for a pipeline's commands, dividing the elapsed time evenly among them."""
     each_reply, share_ns = iter(replies), ns // max(1, len(replies))
     for part in parts:
@@ -476,7 +478,7 @@ def _routing_key(keys: Sequence[bytes | None]) -> bytes:
     return present[0] if present else b""
 
 
-def _replace_queued_with_exec_results(names: Sequence[str], replies: Sequence[Any]) -> list[Any]:
+def _unpack_multi_exec_replies(names: Sequence[str], replies: Sequence[Any]) -> list[Any]:
     """Return the replies with each ``QUEUED`` replaced by that command's result from ``EXEC``."""
     results = list(replies)
     for unit in _split_at_multi_exec_blocks(names):

@@ -10,7 +10,7 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.common.watcher import ServerWatcher
+from ycsbpy.databases.common.watcher import ServerStatsMonitor
 from ycsbpy.databases.redis.counters import read_redis_stats
 from ycsbpy.measure.problems import ProblemKind, make_problem, worst_first
 
@@ -26,7 +26,7 @@ _EXISTENCE_CHECK_COST_WARNING = make_problem(
 )
 
 
-class RedisWatcher(ServerWatcher):
+class RedisWatcher(ServerStatsMonitor):
     def __init__(self, router: Router, *, has_info: bool, has_hashes: bool, is_scenario: bool) -> None:
         read = partial(read_redis_stats, router, has_info=has_info, has_hashes=has_hashes, is_scenario=is_scenario)
         super().__init__(read, lambda: router.execute(router.masters()[0], "PING"))

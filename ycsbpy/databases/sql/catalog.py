@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.record_statements import YcsbSqlBuilder
     from ycsbpy.drivers.catalog import Selection
 
-__all__ = ["SqlCatalog"]
+__all__ = ["SqlTableAdmin"]
 
 T = TypeVar("T")
 
@@ -37,7 +37,7 @@ _FALLBACK_DDL_OPTIONS = TableDdlOptions(
 )
 
 
-class SqlCatalog(Catalog):
+class SqlTableAdmin(Catalog):
     _ycsbpy_drop_is_atomic = True
 
     def __init__(
@@ -88,7 +88,7 @@ class SqlCatalog(Catalog):
         if isinstance(await self.run_admin_call(write, NO_TABLE_ERROR), Result):
             columns = (
                 f"about {dialect.key_column_type(64)}, name {dialect.key_column_type(32)}, "
-                f"note {dialect.metadata_column_type}"
+                f"note {dialect.long_text_column_type}"
             )
             await self.create_table_if_missing(f"{metadata_table} ({columns}, PRIMARY KEY (about, name))")
             await self.run_admin_call(write)
@@ -116,12 +116,12 @@ class SqlCatalog(Catalog):
 
     async def create(self, table: str) -> None:
         """Create the table unless it exists. Raises ``UsageError`` if an existing table cannot hold the records."""
-        layout = await self.refresh_layout(table)
+        layout = await self.refresh_table_definition(table)
         if not layout.exists:
             fields = self._statements.fields
             create = partial(self._dialect.create_table, table=layout.name, fields=fields, length=self._value_length)
             await self.run_admin_call(create, *_CONCURRENT_CREATE_ERRORS)
-            await self.refresh_layout(table)
+            await self.refresh_table_definition(table)
         self.check_columns(table, writes=True)
         await self.choose_insert_or_upsert(table)
 
@@ -129,7 +129,7 @@ class SqlCatalog(Catalog):
         await self._run_command_on_table(self._dialect.analyze_table_sql, table)
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
-        layout = await self.refresh_layout(table)
+        layout = await self.refresh_table_definition(table)
         if not layout.exists:
             return []
         if not layout.is_key_value_table:
@@ -143,7 +143,7 @@ class SqlCatalog(Catalog):
     async def _truncate_or_drop_before_load(self, table: str, selection: Selection, why_replaced: str) -> list[str]:
         """Truncate the table before a load, or drop it if ``why_replaced`` gives a reason. Return messages about the
         indexes, partitions and other options that are kept or lost."""
-        layout, lost_with_rows = self._statements.layout(table), self._dialect.truncate_side_effect_text
+        layout, lost_with_rows = self._statements.layout(table), self._dialect.what_truncate_also_discards
         parts = printable(
             ", ".join((*layout.non_default_ddl_options, *layout.ddl_options.privileges_and_comments)), 400
         )
@@ -183,26 +183,26 @@ class SqlCatalog(Catalog):
             why_replaced
             or layout.non_default_ddl_options
             or layout.ddl_options.privileges_and_comments
-            or self._has_default_columns(layout)
+            or self._columns_match_workload(layout)
         ):
             why_replaced = "it has other columns"
         self._recreate_reasons[table] = why_replaced
         return not why_replaced
 
-    def _has_default_columns(self, layout: TableLayout) -> bool:
+    def _columns_match_workload(self, layout: TableLayout) -> bool:
         lengths = {KEY_COLUMN: MAX_KEY_LENGTH} | dict.fromkeys(self._statements.fields, self._value_length)
         wanted = {self._dialect.fold_column_case(name): length for name, length in lengths.items()}
         return wanted == {name: column.max_length for name, column in layout.columns.items()}
 
-    async def refresh_layout(self, table: str) -> TableLayout:
+    async def refresh_table_definition(self, table: str) -> TableLayout:
         """Fetch and cache a table's definition (columns, key and options). The SQL for YCSB operations is then
         generated from the new definition."""
         layout = await self._fetch_layout(await self._resolve_name_cached(table))
         self._statements.set_layout(table, layout)
         return layout
 
-    def cached_layout(self, table: str) -> TableLayout:
-        """Return a table's definition (columns, key and options), as cached by the last ``refresh_layout``."""
+    def cached_table_definition(self, table: str) -> TableLayout:
+        """Return a table's definition (columns, key and options), as cached by the last ``refresh_table_definition``."""
         return self._statements.layout(table)
 
     def check_columns(self, table: str, *, writes: bool) -> None:
@@ -229,7 +229,7 @@ class SqlCatalog(Catalog):
     async def choose_insert_or_upsert(self, table: str) -> None:
         """Fall back from upserts to plain inserts if the user lacks the UPDATE privilege."""
         statements = self._statements
-        rejection = await self.probe_with_explain(
+        rejection = await self.probe_privileges_via_explain(
             statements.insert(table, statements.fields, 1), 1 + len(statements.fields)
         )
         if rejection is not None and rejection.error == NO_PRIVILEGE_ERROR:
@@ -242,15 +242,17 @@ class SqlCatalog(Catalog):
         ``NotSupportedError`` if that second privilege is missing.
         """
         width = partial(
-            self._dialect.check_wide_table_privilege, count=len(self._statements.fields), length=self._value_length
+            self._dialect.check_user_may_create_wide_table,
+            count=len(self._statements.fields),
+            length=self._value_length,
         )
         await self.optional_queries.try_query("the width of a row", width)
         query = partial(self._dialect.may_create_table, table=await self._resolve_name_cached(table))
         return await self.optional_queries.try_query("the privilege to create a table", query) is not False
 
-    async def probe_with_explain(self, sql: str, parameters: int) -> Result | None:
+    async def probe_privileges_via_explain(self, sql: str, parameters: int) -> Result | None:
         """Run EXPLAIN on a statement with the given number of parameters, and return the server's error, if any."""
-        explain = partial(self._dialect.explain, sql=sql, parameters=parameters)
+        explain = partial(self._dialect.check_privileges_via_explain, sql=sql, parameters=parameters)
         return await self.optional_queries.try_query("the user's privileges", explain)
 
     def _why_table_is_unusable(self, layout: TableLayout, *, writes: bool) -> str:
@@ -338,15 +340,15 @@ class SqlCatalog(Catalog):
         return self._dialect.qualified_name(TableName(NOTES, name.schema)), self._dialect.fold_case(name.name)
 
     async def _run_command_on_table(self, command: str, table: str) -> None:
-        await self.run_long_statement(
+        await self.execute_with_long_timeout(
             f"{command} {self._dialect.qualified_name(await self._resolve_name_cached(table))}"
         )
 
-    async def run_long_statement(self, sql: str) -> None:
+    async def execute_with_long_timeout(self, sql: str) -> None:
         """Run a statement that may process a whole table, with a very long timeout."""
-        await self.run_long_task(lambda connection: connection.execute_unprepared(sql))
+        await self.run_with_long_timeout(lambda connection: connection.execute_unprepared(sql))
 
-    async def run_long_task(self, work: Callable[[SqlConnection], Awaitable[T]]) -> T:
+    async def run_with_long_timeout(self, work: Callable[[SqlConnection], Awaitable[T]]) -> T:
         """Run ``work`` on a client connection, with a timeout long enough for whole-table statements."""
         return await self._calls.run_admin_call(self._clients, work, seconds=UNMEASURED_S)
 

@@ -16,7 +16,7 @@ from ycsbpy.databases.common.cancellations import duplicate_socket
 from ycsbpy.databases.common.connections import Connector
 from ycsbpy.databases.common.login_socket import LoginSocket
 from ycsbpy.databases.sql.statements.parsing import SqlStatementCategory, calls_procedure
-from ycsbpy.databases.sql.statements.values import LIST_PARAMETER_HINT
+from ycsbpy.databases.sql.statements.values import UNEXPECTED_LIST_ERROR_HINT
 from ycsbpy.drivers.access import WRITE_CONFLICT
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.drivers.sessions import MAX_RESULT_BYTES, StatementError
@@ -26,7 +26,7 @@ from ycsbpy.ops import Outcome
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from ycsbpy.databases.common.server_adapter import NativeProtocolAdapter
+    from ycsbpy.databases.common.server_adapter import NativeEngineServerAdapter
     from ycsbpy.databases.sql.dialect import Dialect
 
 __all__ = ["SqlChannelConnector"]
@@ -34,7 +34,7 @@ __all__ = ["SqlChannelConnector"]
 _MAX_PREPARED_STATEMENTS = 2000
 """The maximum number of prepared statements per connection. One SQL text can need several, for different parameter
 types and list lengths."""
-_PREPARED_LIMIT_SAFETY_FACTOR = 0.9
+_PREPARED_STMT_QUOTA_FRACTION = 0.9
 """The fraction of the server-wide prepared statement limit that all clients together may use."""
 
 _CONFLICT_NAME_BY_CODE = {
@@ -64,11 +64,11 @@ class SqlChannelConnector(Connector[SqlChannel]):
     """Opens connections for the ``db.sql`` calls of benchmark scripts, and converts their errors to exceptions."""
 
     on_connect: Callable[[SqlChannel], Awaitable[None]] | None = None
-    session_settings_may_differ = False
+    may_have_dirty_session_state = False
     """Whether some pooled connections may have non-default session settings, because the user's setup code has run SQL
     on them."""
 
-    def __init__(self, dialect: Dialect, adapter: NativeProtocolAdapter, clients: int) -> None:
+    def __init__(self, dialect: Dialect, adapter: NativeEngineServerAdapter, clients: int) -> None:
         """Create the connector. ``clients`` is the total number of clients over all workers."""
         self._dialect, self._adapter, self._clients = dialect, adapter, clients
         self.server_label, self.connect_timeout_s, self.reconnect_tracker = (
@@ -92,7 +92,7 @@ class SqlChannelConnector(Connector[SqlChannel]):
                 login_socket.native_socket,
                 login_socket.fd,
                 self._adapter.server_label_of(login_socket),
-                codec=self._adapter.codec,
+                codec=self._adapter.codec_name,
                 login=login,
                 max_prepared=self.statement_cache_size(),
                 max_bytes=MAX_RESULT_BYTES,
@@ -122,7 +122,7 @@ class SqlChannelConnector(Connector[SqlChannel]):
             return 0
         if (limit := self._dialect.max_prepared_statements) is None:
             return _MAX_PREPARED_STATEMENTS
-        return max(1, min(_MAX_PREPARED_STATEMENTS, int(_PREPARED_LIMIT_SAFETY_FACTOR * limit) // self._clients))
+        return max(1, min(_MAX_PREPARED_STATEMENTS, int(_PREPARED_STMT_QUOTA_FRACTION * limit) // self._clients))
 
     def warn_if_statement_cache_too_small(self, statements: int) -> None:
         """Warn before a run if each client has more statements than its cache holds."""
@@ -130,7 +130,7 @@ class SqlChannelConnector(Connector[SqlChannel]):
             return
         advice = "use fewer tables"
         if statements <= _MAX_PREPARED_STATEMENTS:
-            needed = math.ceil(statements * self._clients / _PREPARED_LIMIT_SAFETY_FACTOR / 1000) * 1000
+            needed = math.ceil(statements * self._clients / _PREPARED_STMT_QUOTA_FRACTION / 1000) * 1000
             advice = f"run SET GLOBAL max_prepared_stmt_count = {needed}"
         prefix = "mysql" if self._dialect.syntax.is_mysql else "pg"
         connection_log().cache_warning = make_problem(
@@ -184,10 +184,10 @@ class SqlChannelConnector(Connector[SqlChannel]):
         outcome = Outcome.FAILED if is_reversible or is_script_error or is_failed_query else result.outcome
         advice = _ADVICE_TO_CAST if text.startswith(_TYPE_INFERENCE_ERRORS) else ""
         if _LIST_PARAMETER_ERROR_PATTERN.fullmatch(text):
-            advice = f"; {LIST_PARAMETER_HINT}"
+            advice = f"; {UNEXPECTED_LIST_ERROR_HINT}"
         return StatementError(outcome, result.error, result.detail + advice, is_script_error=is_script_error)
 
-    def on_partial_failure(
+    def mark_error_if_maybe_committed(
         self, error: StatementError, statement: bytes, was_in_transaction: bool, /
     ) -> StatementError:
         """Return the error of a failed statement, with the outcome ``UNKNOWN`` if some work may have been committed

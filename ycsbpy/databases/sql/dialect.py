@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from ycsbpy.databases.sql.layout import Column, KeyIndexInfo, TableDdlOptions, TableName
-    from ycsbpy.databases.sql.settings import Login
+    from ycsbpy.databases.sql.settings import SqlConnectionSettings
     from ycsbpy.databases.sql.statements.parsing import Syntax
     from ycsbpy.ops import Result
 
@@ -37,7 +37,7 @@ __all__ = [
     "NoTlsError",
     "NotCommittedError",
     "SqlConnection",
-    "proves_not_applied",
+    "proves_write_not_applied",
 ]
 
 NO_TABLE_ERROR, NO_PRIVILEGE_ERROR = "no_such_table", "not_allowed"
@@ -48,7 +48,7 @@ STATEMENT_CACHE_SIZE = 64
 _NOT_APPLIED_SQLSTATES = ("0A", "21", "22", "23", "25", "28", "3D", "3F", "40001", "40P01", "42", "53", "54", "55")
 
 
-def proves_not_applied(sqlstate: str) -> bool:
+def proves_write_not_applied(sqlstate: str) -> bool:
     """Return whether this SQLSTATE proves that the statement changed nothing.
 
     After other errors, such as an interruption or CockroachDB's ambiguous result (40003), the statement may have been
@@ -145,13 +145,13 @@ class Dialect(Connector[SqlConnection]):
     max_parameters: ClassVar[int]
     analyze_table_sql: ClassVar[str]
     """The SQL command that updates a table's statistics, without the table name."""
-    metadata_column_type: ClassVar[str]
+    long_text_column_type: ClassVar[str]
     """The column type for long metadata texts."""
     schema_exists_query: ClassVar[str]
     """A query that returns a row if the schema named by its parameter exists."""
     session_setup_statements: Sequence[str] = ()
     """The statements to run after each login."""
-    truncate_side_effect_text = ""
+    what_truncate_also_discards = ""
     """A description of what TRUNCATE discards besides rows, for messages."""
     index_hint = ""
     """The index hint that makes a read use the primary key. It follows the table name."""
@@ -159,15 +159,15 @@ class Dialect(Connector[SqlConnection]):
     """Whether a statement is prepared once for a connection. Otherwise its text is sent with each call."""
     max_prepared_statements: int | None = None
     """The server-wide limit on prepared statements, if there is one."""
-    worker_shard = UNSHARDED
-    is_used_for_run_phase = False
+    worker_index_and_count = UNSHARDED
+    is_benchmark_run_phase = False
     has_pooler = False
     server_is_read_only = False
     """Whether the server is known to refuse all writes."""
     max_statement_bytes = 2**30 - 2**20
     """The maximum total size of a statement's parameters."""
 
-    def __init__(self, name: str, login: Login, addresses: Sequence[tuple[str, int]] = ()) -> None:
+    def __init__(self, name: str, login: SqlConnectionSettings, addresses: Sequence[tuple[str, int]] = ()) -> None:
         """Create the dialect. If given, ``addresses`` replace the login's address, and are used round-robin."""
         self.login = login
         self.addresses = list(addresses) or [(login.host, login.port)]
@@ -180,7 +180,7 @@ class Dialect(Connector[SqlConnection]):
         self.assign_servers_to_connections(range(0))
         self._is_tls_settled = login.needs_tls
 
-    def set_variables_sql(self) -> str:
+    def sql_to_set_session_variables(self) -> str:
         """Return the statement that sets the user's session variables at login. If it is rejected, the login fails."""
         return ""
 
@@ -191,7 +191,7 @@ class Dialect(Connector[SqlConnection]):
     def connection_count_for(self, clients: int) -> int:
         """Return the number of connections to open: one per client, but at least one per server. The minimum does not
         apply in a multi-process run, where the processes divide the servers among them."""
-        return max(clients, len(self.addresses)) if self.worker_shard.is_unsharded else clients
+        return max(clients, len(self.addresses)) if self.worker_index_and_count.is_unsharded else clients
 
     def address_for_connection(self, number: int, skipped: int = 0) -> tuple[str, int]:
         """Return the server address for a connection, spreading the connections of all processes round-robin.
@@ -200,7 +200,8 @@ class Dialect(Connector[SqlConnection]):
         so that each retry goes to the next server.
         """
         return self.addresses[
-            (self.worker_shard.index + number * self.worker_shard.count + skipped) % len(self.addresses)
+            (self.worker_index_and_count.index + number * self.worker_index_and_count.count + skipped)
+            % len(self.addresses)
         ]
 
     def assign_servers_to_connections(self, numbers: range) -> None:
@@ -345,7 +346,7 @@ class Dialect(Connector[SqlConnection]):
         string. ``ddl_options`` is ``None`` for a table that is yet to be created."""
         return ""
 
-    async def explain(self, connection: SqlConnection, sql: str, parameters: int) -> None:
+    async def check_privileges_via_explain(self, connection: SqlConnection, sql: str, parameters: int) -> None:
         """Run EXPLAIN on a statement with dummy parameters, which checks the user's privileges without executing it."""
         await connection.fetch_rows(f"EXPLAIN {sql}", [""] * parameters)
 
@@ -358,7 +359,7 @@ class Dialect(Connector[SqlConnection]):
     def why_record_is_too_large(self, size: int) -> str:
         """Return why the server would reject a write of ``size`` bytes, with advice; empty if it would accept it."""
 
-    def predict_row_size_error(self, field_count: int, field_bytes: int) -> str:
+    def why_row_exceeds_default_limits(self, field_count: int, field_bytes: int) -> str:
         """Return why a server with default settings would reject a table of ``field_count`` fields of ``field_bytes``
         bytes, or an empty string. A dry run uses this, because it cannot read the real settings."""
         return ""
@@ -367,7 +368,7 @@ class Dialect(Connector[SqlConnection]):
         """Return a warning about the storage overhead of records this wide, or an empty string."""
         return ""
 
-    async def check_wide_table_privilege(self, connection: SqlConnection, count: int, length: int) -> None:
+    async def check_user_may_create_wide_table(self, connection: SqlConnection, count: int, length: int) -> None:
         """Raise ``NotSupportedError`` if the user may not create a table with ``count`` fields of ``length`` bytes.
         Nothing is written.
 

@@ -19,10 +19,10 @@ from ycsbpy.config.shard import Shard
 from ycsbpy.config.values import printable
 from ycsbpy.databases.common.calls import READ_OUTCOME_IF_NO_RESPONSE, WRITE_OUTCOME_IF_NO_RESPONSE, DatabaseCallRunner
 from ycsbpy.databases.common.connections import Pool
-from ycsbpy.databases.common.watcher import ServerStatsSnapshot, ServerWatcher
-from ycsbpy.databases.sql.catalog import SqlCatalog
+from ycsbpy.databases.common.watcher import ServerStatsMonitor, ServerStatsSnapshot
+from ycsbpy.databases.sql.catalog import SqlTableAdmin
 from ycsbpy.databases.sql.dialect import NO_PRIVILEGE_ERROR, NO_TABLE_ERROR, NotCommittedError
-from ycsbpy.databases.sql.job_checks import SqlJobChecks
+from ycsbpy.databases.sql.job_checks import SqlPreflightChecker
 from ycsbpy.databases.sql.layout import TableLayout, TableName
 from ycsbpy.databases.sql.record_statements import YcsbSqlBuilder
 from ycsbpy.databases.sql.settings import MAX_KEY_LENGTH, NOTES, check_table_and_field_names, max_value_length
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 
     from ycsbpy._native.channels import SqlChannel
     from ycsbpy.config import Config
-    from ycsbpy.databases.common.server_adapter import NativeProtocolAdapter
+    from ycsbpy.databases.common.server_adapter import NativeEngineServerAdapter
     from ycsbpy.databases.sql.dialect import Dialect, SqlConnection
     from ycsbpy.databases.sql.record_statements import FieldNames
     from ycsbpy.databases.sql.schema.scenario_tables import SqlScenarioTableManager
@@ -71,13 +71,13 @@ class SqlDriver(Driver):
         insert_overwrites=lambda driver, table: driver.statements.layout(table).can_upsert,
         data_limits=DataLimits(any_bytes=False, key_bytes=MAX_KEY_LENGTH),
         get_server_address=lambda driver: driver.dialect.address,
-        check_job=lambda driver, intent: driver.create_job_checks(intent).check_record_size_limits(),
-        check_server=lambda driver, intent: driver.create_job_checks(intent).check_server(),
+        check_job=lambda driver, intent: driver.create_preflight_checker(intent).check_record_size_limits(),
+        check_server=lambda driver, intent: driver.create_preflight_checker(intent).check_server(),
         validate_sql_or_command=lambda driver, arguments: driver.validate_and_split_sql(*arguments),
         scenario_apis=frozenset({"keys", "sql"}),
         create_table_manager=lambda driver: driver.create_table_manager(driver.catalog()),
         wait_for_cancellations=lambda driver: driver.dialect.cancellations.wait_for_cancellations(),
-        create_server_watcher=lambda driver: ServerWatcher(driver.read_stats_and_table_options, driver.ping),
+        create_server_watcher=lambda driver: ServerStatsMonitor(driver.read_stats_and_table_options, driver.ping),
     )
 
     table_manager_class_path: ClassVar[str]
@@ -87,14 +87,14 @@ class SqlDriver(Driver):
         check_table_and_field_names(config)
         self.dialect = dialect
         if config.value("shard"):
-            dialect.worker_shard = Shard.parse(config.text("shard"))
+            dialect.worker_index_and_count = Shard.parse(config.text("shard"))
         self.statements = YcsbSqlBuilder(dialect, field_names(config))
         self._calls = DatabaseCallRunner(dialect.login.statement_timeout_s, self._classify_error)
         self._pool = Pool(dialect)
         self._admin_pool = Pool(dialect, 1)
         """A dedicated connection for the catalog, so that metadata queries and clients do not block each other."""
         self._value_length = max_value_length(config)
-        self._catalog = SqlCatalog(
+        self._catalog = SqlTableAdmin(
             dialect, self._calls, self._admin_pool, self._pool, self.statements, self._value_length
         )
         self._table = config.text("table")
@@ -106,10 +106,10 @@ class SqlDriver(Driver):
         self._total_clients = 1
 
     async def open(self) -> None:
-        self._server = await self._detect_server()
-        await self._catalog.refresh_layout(self._table)
+        self._server = await self._detect_server_version()
+        await self._catalog.refresh_table_definition(self._table)
 
-    async def _detect_server(self) -> str:
+    async def _detect_server_version(self) -> str:
         with force_leader_reads():
             return await self._calls.run_admin_call(self._admin_pool, self.dialect.detect_server)
 
@@ -168,7 +168,7 @@ class SqlDriver(Driver):
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Any:
         """Return a ``SqlSessionFactory``, through which benchmark scripts send SQL statements and key-value calls."""
         from ycsbpy.databases.sql.channels import SqlChannelConnector
-        from ycsbpy.databases.sql.expected_errors import RecoverableTransaction
+        from ycsbpy.databases.sql.expected_errors import ErrorTolerantTransaction
         from ycsbpy.databases.sql.key_value_api import SqlKeyValueApi
         from ycsbpy.databases.sql.key_value_table import KeyValueTable
         from ycsbpy.databases.sql.merged_inserts import LoadBatchTransaction
@@ -178,7 +178,7 @@ class SqlDriver(Driver):
         if self._channels is None:
             self._channels = Pool(
                 SqlChannelConnector(
-                    self.dialect, cast("NativeProtocolAdapter", engine_adapter_of(self)), self._total_clients
+                    self.dialect, cast("NativeEngineServerAdapter", engine_adapter_of(self)), self._total_clients
                 )
             )
         key_calls = partial(SqlKeyValueApi, table=KeyValueTable(self.dialect, self._catalog, table), atomic=atomic)
@@ -186,7 +186,7 @@ class SqlDriver(Driver):
             self.dialect,
             self._channels,
             LoadBatchTransaction,
-            RecoverableTransaction,
+            ErrorTolerantTransaction,
             ScriptSession,
             key_calls,
             self._types,
@@ -197,19 +197,21 @@ class SqlDriver(Driver):
 
         return validate_sql_call(self.dialect.syntax, text, values)
 
-    def catalog(self) -> SqlCatalog:
+    def catalog(self) -> SqlTableAdmin:
         """Return the object that creates and drops tables, and stores their metadata."""
         return self._catalog
 
-    def create_table_manager(self, catalog: SqlCatalog) -> SqlScenarioTableManager:
+    def create_table_manager(self, catalog: SqlTableAdmin) -> SqlScenarioTableManager:
         tables: SqlScenarioTableManager = pkgutil.resolve_name(self.table_manager_class_path)(self.dialect, catalog)
         return tables
 
-    def create_job_checks(self, intent: PlannedJob) -> SqlJobChecks:
-        self.dialect.is_used_for_run_phase = intent.command == "run" and not intent.verifies_data
+    def create_preflight_checker(self, intent: PlannedJob) -> SqlPreflightChecker:
+        self.dialect.is_benchmark_run_phase = intent.command == "run" and not intent.verifies_data
         self._scenario_table_names = intent.scenario_tables
         self._total_clients = max(1, intent.config.integer("threadcount"))
-        return SqlJobChecks(self.dialect, self._catalog, self.statements, intent, is_connected=bool(self._server))
+        return SqlPreflightChecker(
+            self.dialect, self._catalog, self.statements, intent, is_connected=bool(self._server)
+        )
 
     @abstractmethod
     async def read_server_stats(self) -> ServerStatsSnapshot:
@@ -225,7 +227,7 @@ class SqlDriver(Driver):
         reading = await self.read_server_stats()
         layout = self.statements.layout(self._table)
         if not self._scenario_table_names and (
-            traits := (*layout.ddl_options.notable_default_options, *layout.non_default_ddl_options)
+            traits := (*layout.ddl_options.default_options_to_report, *layout.non_default_ddl_options)
         ):
             return replace(
                 reading,
@@ -247,7 +249,7 @@ class SqlDriver(Driver):
         names = self._scenario_table_names or [self._table]
         if len(names) > 1 and not await self.create_table_manager(self._catalog).tables_share_storage_engine(names):
             return TableLayout(TableName("ycsbpy: several tables"))
-        return await self._catalog.refresh_layout(names[0])
+        return await self._catalog.refresh_table_definition(names[0])
 
     async def _send_to_idle_sessions(self, sql: str) -> None:
         """Send a statement on each idle connection in the pool that benchmark scripts use. Errors are ignored."""
@@ -308,15 +310,19 @@ class SqlDriver(Driver):
             parameters.append(key.decode())
             parameters += [row[name].decode() if name in row else None for name in names]
         inserted = await connection.execute_write(self.statements.insert(table, names, len(records)), parameters)
-        return _OK_RESULT if inserted >= len(records) else self.result_for_incomplete_insert(table)
+        return _OK_RESULT if inserted >= len(records) else self.result_if_fewer_rows_inserted(table)
 
-    def result_for_incomplete_insert(self, table: str) -> Result:
+    def result_if_fewer_rows_inserted(self, table: str) -> Result:
         """Return the result for an INSERT whose affected row count is lower than the number of rows sent.
 
         The outcome is normally ``UNKNOWN``, because the server does not report which rows are missing. It is ``OK`` if
         triggers may route rows to child tables, because such rows are stored without being counted.
         """
-        return _NOT_STORED_RESULT if self.statements.layout(table).ddl_options.has_reliable_insert_count else _OK_RESULT
+        return (
+            _NOT_STORED_RESULT
+            if self.statements.layout(table).ddl_options.reports_inserted_rows_reliably
+            else _OK_RESULT
+        )
 
     async def _update(self, connection: SqlConnection, table: str, key: bytes, values: Row) -> Result:
         parameters = [*map(bytes.decode, values.values()), key.decode()]

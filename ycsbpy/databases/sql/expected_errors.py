@@ -20,10 +20,10 @@ from ycsbpy.drivers.sessions import StatementError
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-__all__ = ["RecoverableTransaction"]
+__all__ = ["ErrorTolerantTransaction"]
 
 
-class RecoverableTransaction(SqlTransaction):
+class ErrorTolerantTransaction(SqlTransaction):
     """A transaction that can continue after errors for which ``is_expected`` is true. Statements are sent one at a
     time."""
 
@@ -41,10 +41,10 @@ class RecoverableTransaction(SqlTransaction):
             raise aborted_transaction_error(self._last_expected_error)
         self._ensure_begun()
         if text not in self.session_factory.known:  # now, while the user's line is on the stack
-            self.session_factory.statement(text)
-        return self._send_one_at_a_time(text, values)
+            self.session_factory.parse_and_cache_statement(text)
+        return self._send_statement_under_lock(text, values)
 
-    async def _send_one_at_a_time(self, text: str, values: Sequence[object]) -> Any:
+    async def _send_statement_under_lock(self, text: str, values: Sequence[object]) -> Any:
         can_be_undone = (
             not self._needs_savepoints
             or parse(text, POSTGRES_SYNTAX).effect is not SqlStatementCategory.CONTROLS_TRANSACTION

@@ -14,13 +14,13 @@ from ycsbpy.errors import NotSupportedError, RunError, UsageError
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ycsbpy.databases.sql.catalog import SqlCatalog
+    from ycsbpy.databases.sql.catalog import SqlTableAdmin
     from ycsbpy.databases.sql.dialect import Dialect
     from ycsbpy.databases.sql.layout import TableLayout
     from ycsbpy.databases.sql.record_statements import YcsbSqlBuilder
     from ycsbpy.drivers.capabilities import PlannedJob
 
-__all__ = ["SqlJobChecks"]
+__all__ = ["SqlPreflightChecker"]
 
 _READ_OPERATIONS = frozenset({"READ", "SCAN", "READ_MODIFY_WRITE"})
 _UPDATE_OPERATIONS = frozenset({"UPDATE", "READ_MODIFY_WRITE"})
@@ -28,17 +28,17 @@ _ALL_OPERATIONS = _READ_OPERATIONS | _UPDATE_OPERATIONS | {"INSERT", "DELETE"}
 """All YCSB operation types."""
 _DATABASES_WITHOUT_COLUMN_LIMIT = ("cockroach", "cdb")
 """The databases that use PostgreSQL's protocol, but do not have its table width limits."""
-_READ_ONLY_ERRORS = ("option_prevents_statement", "mysql_1792", "mysql_1836")
+_SERVER_IS_READ_ONLY_ERRORS = ("option_prevents_statement", "mysql_1792", "mysql_1836")
 
 
 @dataclass(frozen=True, slots=True)
-class SqlJobChecks:
+class SqlPreflightChecker:
     """Validates one job before it starts. ``check_record_size_limits`` works offline, and ``check_server`` queries the
     server."""
 
     dialect: Dialect
-    catalog: SqlCatalog
-    statements: YcsbSqlBuilder
+    table_admin: SqlTableAdmin
+    sql_builder: YcsbSqlBuilder
     planned_job: PlannedJob
     is_connected: bool
     """Whether the driver has connected and fetched the server's limits."""
@@ -51,7 +51,7 @@ class SqlJobChecks:
         """
         if self.planned_job.is_scenario:
             return
-        operations, config = self._operation_types_to_check(), self.planned_job.config
+        operations, config = self._planned_operation_types(), self.planned_job.config
         if "INSERT" in operations or (operations & _UPDATE_OPERATIONS and config.boolean("writeallfields")):
             self._check_record_size()
         if (
@@ -63,7 +63,7 @@ class SqlJobChecks:
             if self.planned_job.is_dry_run:
                 self._warn_if_table_too_wide()
 
-    def _operation_types_to_check(self) -> set[str]:
+    def _planned_operation_types(self) -> set[str]:
         """Return the operation types that the job is known to use, such as ``READ``.
 
         A workload that does not declare its operations lists all types by default, so such a list is ignored.
@@ -75,17 +75,17 @@ class SqlJobChecks:
         if self.planned_job.is_scenario:
             return
         await self._check_table_and_privileges()
-        for topic, reason in self.catalog.optional_queries.failed_topics.items():
+        for topic, reason in self.table_admin.optional_queries.failed_topics.items():
             self.planned_job.warn(f"going on without a check of {topic}: {reason}")
 
     async def _check_table_and_privileges(self) -> None:
-        operations = self._operation_types_to_check()
+        operations = self._planned_operation_types()
         if self.dialect.server_is_read_only and operations - {"READ", "SCAN"}:
             raise UsageError(
                 f"{self.dialect.server_label} is read-only, and this workload writes; connect to the primary"
             )
-        layout = await self.catalog.refresh_layout(self.planned_job.table)
-        is_replaced = self.planned_job.drops_table and not self.catalog.decide_whether_to_truncate(
+        layout = await self.table_admin.refresh_table_definition(self.planned_job.table)
+        is_replaced = self.planned_job.drops_table and not self.table_admin.decide_whether_to_truncate(
             self.planned_job.table, self.planned_job.max_key_bytes
         )
         is_new = is_replaced or not layout.exists
@@ -95,25 +95,25 @@ class SqlJobChecks:
             await self._check_new_table(layout, operations)
             return
         if operations or self.planned_job.writes_data:
-            self.catalog.check_columns(self.planned_job.table, writes=self.planned_job.writes_data)
+            self.table_admin.check_columns(self.planned_job.table, writes=self.planned_job.writes_data)
         await self._check_privileges(operations)
         if "INSERT" in operations:
             await self._check_table_accepts_inserts(layout)
 
     def _check_record_size(self) -> None:
         if reason := self.dialect.why_record_is_too_large(
-            self.statements.estimate_insert_bytes(self.planned_job.max_record_bytes)
+            self.sql_builder.estimate_insert_bytes(self.planned_job.max_record_bytes)
         ):
             raise NotSupportedError(f"records have up to {self.planned_job.max_record_bytes:,} bytes, and {reason}")
 
     def _check_table_width(self) -> None:
-        count, length = len(self.statements.fields), max_value_length(self.planned_job.config)
+        count, length = len(self.sql_builder.fields), max_value_length(self.planned_job.config)
         if reason := self.dialect.why_table_is_too_wide(count, length):
             raise NotSupportedError(f"{count:,} fields of {length:,} bytes are too many: {reason}; lower fieldcount")
 
     def _warn_if_table_too_wide(self) -> None:
-        count, length = len(self.statements.fields), max_value_length(self.planned_job.config)
-        if reason := self.dialect.predict_row_size_error(count, length):
+        count, length = len(self.sql_builder.fields), max_value_length(self.planned_job.config)
+        if reason := self.dialect.why_row_exceeds_default_limits(count, length):
             self.planned_job.warn(
                 f"a server with the usual settings rejects {count:,} fields of {length:,} bytes: {reason}; lower "
                 "fieldcount"
@@ -133,13 +133,13 @@ class SqlJobChecks:
         if not self.planned_job.writes_data:
             return
         self._check_table_width()
-        if not await self.catalog.may_create_table(self.planned_job.table):
+        if not await self.table_admin.may_create_table(self.planned_job.table):
             user = printable(self.dialect.login.user)
             raise UsageError(
                 f"the user {user} may not create the table {table}; grant CREATE, or let another user load it"
             )
         if cost := self.dialect.wide_row_warning(
-            len(self.statements.fields), max_value_length(self.planned_job.config)
+            len(self.sql_builder.fields), max_value_length(self.planned_job.config)
         ):
             self.planned_job.warn(cost)
         if no_schema:
@@ -148,10 +148,10 @@ class SqlJobChecks:
     async def _check_privileges(self, operations: set[str]) -> None:
         table, lacking = printable(self.planned_job.table), []
         for right, sql, parameters in self._required_privileges(operations):
-            rejection = await self.catalog.probe_with_explain(sql, parameters)
+            rejection = await self.table_admin.probe_privileges_via_explain(sql, parameters)
             if rejection is not None and rejection.error == NO_PRIVILEGE_ERROR:
                 lacking.append(right)
-            elif rejection is not None and rejection.error in _READ_ONLY_ERRORS:
+            elif rejection is not None and rejection.error in _SERVER_IS_READ_ONLY_ERRORS:
                 raise UsageError(
                     f"{self.dialect.server_label} is read-only, and this workload writes: {rejection.detail}"
                 )
@@ -163,7 +163,7 @@ class SqlJobChecks:
 
     def _required_privileges(self, operations: set[str]) -> Iterator[tuple[str, str, int]]:
         """Yield each required privilege, with a statement that tests it and the statement's parameter count."""
-        statements, table, field = self.statements, self.planned_job.table, self.statements.fields[:1]
+        statements, table, field = self.sql_builder, self.planned_job.table, self.sql_builder.fields[:1]
         if operations - {"INSERT"}:
             query, _ = statements.read(table, None)
             yield "SELECT", query, 1
@@ -175,7 +175,7 @@ class SqlJobChecks:
             yield "DELETE", statements.delete(table, 1), 1
 
     async def _check_table_accepts_inserts(self, layout: TableLayout) -> None:
-        table, catalog = f"the table {printable(self.planned_job.table)}", self.catalog
+        table, catalog = f"the table {printable(self.planned_job.table)}", self.table_admin
         if reason := catalog.why_inserts_would_fail(layout, self.planned_job.max_key_bytes):
             raise UsageError(f"{table} {reason}; change that column, or choose another table with --table")
         if not layout.key_index.is_unique:
@@ -190,5 +190,5 @@ class SqlJobChecks:
             self.planned_job.warn(problem)
             return
         await catalog.choose_insert_or_upsert(self.planned_job.table)
-        if not self.statements.layout(self.planned_job.table).can_upsert:
+        if not self.sql_builder.layout(self.planned_job.table).can_upsert:
             self.planned_job.warn(f"the user may not update {table}, so an insert fails if its record exists")

@@ -27,7 +27,7 @@ from ycsbpy.ops import Outcome
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from ycsbpy.databases.sql.catalog import SqlCatalog
+    from ycsbpy.databases.sql.catalog import SqlTableAdmin
     from ycsbpy.databases.sql.dialect import Dialect
     from ycsbpy.databases.sql.layout import TableLayout
     from ycsbpy.databases.sql.sessions import SqlSession
@@ -61,7 +61,7 @@ class KeyValueTable:
     lock them in the same order.
     """
 
-    def __init__(self, dialect: Dialect, catalog: SqlCatalog, name: str) -> None:
+    def __init__(self, dialect: Dialect, catalog: SqlTableAdmin, name: str) -> None:
         self._dialect, self._catalog, self._name = dialect, catalog, name
         self._quoted_name = ""
         """The quoted table name; empty until the table is known to exist."""
@@ -75,11 +75,11 @@ class KeyValueTable:
         Raises ``UsageError`` if an existing table does not have exactly the key, value and version columns. Raises
         ``ClusterError`` if a statement fails.
         """
-        layout = await self._catalog.refresh_layout(self._name)
+        layout = await self._catalog.refresh_table_definition(self._name)
         if not layout.exists:
             definition = _COLUMN_DDL_BY_SYNTAX[self._dialect.syntax]
             await self._catalog.create_table_if_missing(f"{self._dialect.qualified_name(layout.name)} {definition}")
-            layout = await self._catalog.refresh_layout(self._name)
+            layout = await self._catalog.refresh_table_definition(self._name)
         self._validate_table(layout)
 
     def _validate_table(self, layout: TableLayout) -> None:
@@ -93,7 +93,7 @@ class KeyValueTable:
     async def _ensure_exists(self, session: SqlSession) -> bool:
         """Create the table if it is missing and the session may write, and return whether it exists. Concurrent callers
         share one attempt."""
-        if not self._quoted_name and (layout := self._catalog.cached_layout(self._name)).exists:
+        if not self._quoted_name and (layout := self._catalog.cached_table_definition(self._name)).exists:
             self._validate_table(layout)
         if self._quoted_name or session.session_factory.only_reads:
             return bool(self._quoted_name)
@@ -113,13 +113,15 @@ class KeyValueTable:
         Statements that differ only in their number of placeholders share one entry in the report.
         """
         if not self._quoted_name and not await self._ensure_exists(session):
-            session.session_factory.statement(_fill_template(text, "missing", placeholders))  # raises for a write
+            session.session_factory.parse_and_cache_statement(
+                _fill_sql_template(text, "missing", placeholders)
+            )  # raises for a write
             return Rows()
-        whole = _fill_template(text, self._quoted_name, placeholders)
+        whole = _fill_sql_template(text, self._quoted_name, placeholders)
         statement = session.session_factory.known.get(whole)
         if statement is None:
-            statement = session.build_statement_for_kv_api(
-                whole, report_label=_fill_template(text, self._quoted_name, "(…)")
+            statement = session.build_key_value_table_statement(
+                whole, report_label=_fill_sql_template(text, self._quoted_name, "(…)")
             )
         return await session.submit(statement, values)
 
@@ -224,7 +226,7 @@ def _chunk_keys(values: Mapping[bytes, bytes | None]) -> Iterator[list[bytes]]:
 
 
 @lru_cache(maxsize=1000)
-def _fill_template(text: str, table: str, placeholders: str) -> str:
+def _fill_sql_template(text: str, table: str, placeholders: str) -> str:
     return text.format(table=table, marks=placeholders)
 
 

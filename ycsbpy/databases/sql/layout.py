@@ -52,9 +52,9 @@ class TableDdlOptions:
     """MySQL's storage engine; empty if it is not known."""
     why_table_must_be_recreated: str = ""
     """The reason why ``dropdata`` must recreate the table rather than truncate it, regardless of its columns."""
-    has_reliable_insert_count: bool = True
+    reports_inserted_rows_reliably: bool = True
     """Whether an INSERT's affected row count is reliable. It is not if triggers may route rows to child tables."""
-    notable_default_options: tuple[str, ...] = ()
+    default_options_to_report: tuple[str, ...] = ()
     """Table features to list in the report even though the user did not customise them, such as TiDB's clustered
     primary key."""
 

@@ -91,7 +91,7 @@ class LoadBatchTransaction(SqlTransaction):
         sessions = self.session_factory
         insert = sessions.mergeable_inserts.get(text)
         if insert is None and isinstance(text, str) and (parts := parse_mergeable_insert(text)) is not None:
-            sessions.statement(text)  # rejects invalid placeholders
+            sessions.parse_and_cache_statement(text)  # rejects invalid placeholders
             frame = sys._getframe(1)  # noqa: SLF001  an error comes when the caller has long returned
             caller = frame.f_code.co_filename, frame.f_lineno
             insert = MergeableInsert(
@@ -103,7 +103,7 @@ class LoadBatchTransaction(SqlTransaction):
             return super().sql(text, values)
         size = sum(map(self._estimate_value_bytes, values))
         self._waiting_rows.add(insert, tuple(map(_copy_if_mutable, values)), size)
-        return self._finish_buffering_insert(self.result_for_buffered_insert(size), insert, values)
+        return self._after_row_buffered(self.result_for_buffered_insert(size), insert, values)
 
     def _estimate_value_bytes(self, value: object) -> int:
         """Estimate a parameter's size in bytes. Raises ``TypeError`` for an unsupported type."""
@@ -111,9 +111,9 @@ class LoadBatchTransaction(SqlTransaction):
         data = plain.text if isinstance(plain, TextEncodedValue) else plain
         return len(data) if isinstance(data, str | bytes) else _BYTES_PER_NUMERIC_VALUE
 
-    async def _finish_buffering_insert(self, result: Rows, insert: MergeableInsert, values: Sequence[object]) -> Rows:
+    async def _after_row_buffered(self, result: Rows, insert: MergeableInsert, values: Sequence[object]) -> Rows:
         if not insert.has_table_info:
-            await self._look_up_table(insert, values)
+            await self._load_target_table_info(insert, values)
         if self._waiting_rows.is_full:
             of_record = self._waiting_rows.unbatched_rows
             last_of_record = of_record[-1:]
@@ -122,7 +122,7 @@ class LoadBatchTransaction(SqlTransaction):
             of_record[:0] = last_of_record
         return result
 
-    async def _look_up_table(self, insert: MergeableInsert, values: Sequence[object]) -> None:
+    async def _load_target_table_info(self, insert: MergeableInsert, values: Sequence[object]) -> None:
         """Fetch the target table's triggers, foreign keys and columns, which determine how its inserts can be merged.
         The result is cached, but concurrent clients may each run the query."""
         table, targets, shapes = (
@@ -142,7 +142,7 @@ class LoadBatchTransaction(SqlTransaction):
     def _run_internal_query(self, text: str, *values: object) -> Awaitable[Rows]:
         """Run an internal query, which the report does not count."""
         return self.submit(
-            StatementBuilder(self.session_factory.dialect.syntax, StatementCounter()).statement(text), values
+            StatementBuilder(self.session_factory.dialect.syntax, StatementCounter()).build_from_sql(text), values
         )
 
     def _send_all_buffered_rows(self) -> None:

@@ -45,7 +45,7 @@ _INSERT_PATTERN = re.compile(
     re.IGNORECASE | re.VERBOSE,
 )
 _ROW_TOKEN_PATTERN = re.compile(r"'[^']*'|(?P<word>\w+)(?P<call>\s*\()?|[()]")
-_MERGEABLE_FUNCTION_PATTERN = re.compile(
+_BATCH_SAFE_SQL_FUNCTIONS = re.compile(
     "now|(current|clock|utc|unix|to)_(timestamp|date|time)|localtimestamp|sysdate|curdate|from_unixtime|make_interval"
     "|date(_add|_sub|_trunc)?|gen_random_uuid|uuid(v4|v7|_to_bin|_generate_v4)?|rand(om)?|nextval|md5|unhex|lower|upper"
     "|concat|repeat|[lr]pad|round|floor|abs|coalesce|nullif|cast|(var)?char|decimal|numeric|point|to_tsvector"
@@ -73,12 +73,12 @@ class _InsertParts(NamedTuple):
     row: str
 
 
-class _CopyField(NamedTuple):
-    """The source of one ``COPY`` column's value: a statement parameter, or ``constant`` if ``parameter_index`` is
+class _PgCopyColumn(NamedTuple):
+    """The source of one ``COPY`` column's value: a statement parameter, or ``literal_value`` if ``parameter_index`` is
     -1."""
 
     parameter_index: int
-    constant: object
+    literal_value: object
     encoders: CopyEncoders
 
 
@@ -87,18 +87,16 @@ def parse_mergeable_insert(text: str) -> _InsertParts | None:
     """Parse a single-row INSERT that a load can merge into a multi-row statement. Return ``None`` for any other
     statement."""
     found = _INSERT_PATTERN.fullmatch(text)
-    if found is None or not _is_mergeable_row(found["row"]):
+    if found is None or not _is_safe_for_multi_row_insert(found["row"]):
         return None
     return _InsertParts(*found.group(*_InsertParts._fields))
 
 
-def _is_mergeable_row(row: str) -> bool:
+def _is_safe_for_multi_row_insert(row: str) -> bool:
     depth = 0
     for piece in _ROW_TOKEN_PATTERN.finditer(row):
         word = (piece["word"] or "").lower()
-        if word in ("select", "table", "previous") or (
-            piece["call"] and not _MERGEABLE_FUNCTION_PATTERN.fullmatch(word)
-        ):
+        if word in ("select", "table", "previous") or (piece["call"] and not _BATCH_SAFE_SQL_FUNCTIONS.fullmatch(word)):
             return False
         depth += (piece[0] == "(" or bool(piece["call"])) - (piece[0] == ")")
         if depth == 0:
@@ -117,7 +115,7 @@ class MergeableInsert(BufferedInsert):
         self.parts, self.caller = parts, caller
         self.placeholder_count, self.row_bytes = len(set(_PLACEHOLDER_PATTERN.findall(parts.row))), len(parts.row)
         self._dialect, self._counts = dialect, counts
-        self.single_row_statement = StatementBuilder(dialect.syntax, counts, is_insert_only=True).statement(
+        self.single_row_statement = StatementBuilder(dialect.syntax, counts, is_insert_only=True).build_from_sql(
             parts.head + parts.row
         )
         """The prepared statement for one row."""
@@ -141,7 +139,7 @@ class MergeableInsert(BufferedInsert):
             statement = self._build_statement(
                 f"COPY {self.parts.table} ({names}) FROM STDIN".encode(), id=0, parameter_order=[0]
             )
-            self._copy = statement, [(field.parameter_index, field.constant, field.encoders) for field in fields]
+            self._copy = statement, [(field.parameter_index, field.literal_value, field.encoders) for field in fields]
 
     def statements_for(self, batch: InsertBatch) -> Iterator[StatementWithValues]:
         """Yield the statements and parameters that insert the buffered rows. There is only one statement, unless it
@@ -182,7 +180,7 @@ class MergeableInsert(BufferedInsert):
         placeholder_count = self.placeholder_count
         rows = max(1, min(batch.rows - first_row, self._dialect.max_parameters // max(1, placeholder_count)))
         statement = self._build_statement(
-            self.parts.head.encode() + _repeat_values_row(self.parts.row, placeholder_count, rows),
+            self.parts.head.encode() + _build_multi_row_values_sql(self.parts.row, placeholder_count, rows),
             id=1,
             is_uncached=True,
             parameter_order=range(rows * placeholder_count),
@@ -200,7 +198,7 @@ class MergeableInsert(BufferedInsert):
 
 
 @lru_cache(maxsize=16)
-def _repeat_values_row(row: str, placeholder_count: int, count: int) -> bytes:
+def _build_multi_row_values_sql(row: str, placeholder_count: int, count: int) -> bytes:
     """Repeat a row with new placeholders: ``($1, $2),($3, $4)``."""
     template = _PLACEHOLDER_PATTERN.sub(r"${\1}", row.replace("{", "{{").replace("}", "}}"))
     return ",".join(
@@ -218,7 +216,7 @@ def _resolve_column_list(names: str | None, columns: Sequence[TargetColumn]) -> 
     return [by_name[name] for name in wanted] if by_name.keys() >= set(wanted) else []
 
 
-def _parse_values_row_for_pg_copy(row: str, columns: Sequence[TargetColumn]) -> list[_CopyField]:
+def _parse_values_row_for_pg_copy(row: str, columns: Sequence[TargetColumn]) -> list[_PgCopyColumn]:
     """Translate an INSERT's VALUES row into fields for PostgreSQL's ``COPY``.
 
     Return an empty list if ``COPY`` would behave differently. For example, ``COPY`` accepts a value for a GENERATED
@@ -233,9 +231,9 @@ def _parse_values_row_for_pg_copy(row: str, columns: Sequence[TargetColumn]) -> 
             return []
         encoders = _encoders_for_copy(column.type)
         fields.append(
-            _CopyField(int(found["mark"]) - 1, None, encoders)
+            _PgCopyColumn(int(found["mark"]) - 1, None, encoders)
             if found["mark"]
-            else _CopyField(-1, _parse_constant(found), encoders)
+            else _PgCopyColumn(-1, _parse_constant(found), encoders)
         )
         start = found.end()
     return fields if start == len(row) else []

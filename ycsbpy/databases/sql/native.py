@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.common.server_adapter import NativeProtocolAdapter
+from ycsbpy.databases.common.server_adapter import NativeEngineServerAdapter
 from ycsbpy.databases.sql.dialect import NO_TABLE_ERROR, STATEMENT_CACHE_SIZE
 from ycsbpy.drivers.engine_adapter import RecordConstraints
 from ycsbpy.measure.store_info import is_on_this_machine
@@ -28,7 +28,7 @@ always share threads (``docs/performance.md``).
 """
 
 
-class SqlNativeEngineAdapter(NativeProtocolAdapter):
+class SqlNativeEngineAdapter(NativeEngineServerAdapter):
     """Adapts an SQL driver to the native (C++) engine. The MySQL and PostgreSQL subclasses implement the login."""
 
     def __init__(self, driver: SqlDriver) -> None:
@@ -39,7 +39,7 @@ class SqlNativeEngineAdapter(NativeProtocolAdapter):
         self.reconnect_tracker = self._dialect.reconnect_tracker
         # With several servers, clients must share their connections to spread the load evenly.
         if "," not in self._dialect.address and is_on_this_machine(self._dialect.address):
-            self.max_client_threads_per_core = _MAX_CLIENT_THREADS_PER_CORE[self.codec]
+            self.max_client_threads_per_core = _MAX_CLIENT_THREADS_PER_CORE[self.codec_name]
 
     def get_record_constraints(self) -> RecordConstraints:
         return RecordConstraints(fields=self._driver.statements.fields, needs_utf8_values=True)
@@ -50,7 +50,7 @@ class SqlNativeEngineAdapter(NativeProtocolAdapter):
     async def prepare_to_connect(self) -> None:
         await self._driver.release_connections()
 
-    def create_adapter_for_custom_sql(self, work: SingleStatementOperation) -> NativeProtocolAdapter:
+    def create_adapter_for_custom_sql(self, work: SingleStatementOperation) -> NativeEngineServerAdapter:
         from ycsbpy.databases.sql.native_statements import CustomSqlAdapter
 
         pool = self._driver.access("").pool
@@ -59,14 +59,14 @@ class SqlNativeEngineAdapter(NativeProtocolAdapter):
 
     def classify_error(self, code: str, message: str) -> Result | None:
         if code == "fewer_rows":  # from ``ext/servers/sql/sql_session.hpp``
-            return self._driver.result_for_incomplete_insert(self.table)
+            return self._driver.result_if_fewer_rows_inserted(self.table)
         number, _, sqlstate = code.partition("/")
         result = self._dialect.error_result(int(number), sqlstate, message)
         if result is not None and result.error == NO_TABLE_ERROR:
             return result._replace(outcome=Outcome.NOT_FOUND)
         return result
 
-    def handle_engine_request(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
+    def provide_codec_config(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         """Supply the C++ engine with its settings, or with the SQL for a YCSB operation.
 
         ``topic`` is ``"settings"``, or an operation such as ``"read"``. For an operation, ``args`` has the row count
@@ -76,7 +76,14 @@ class SqlNativeEngineAdapter(NativeProtocolAdapter):
         if topic == "settings":
             prepared = STATEMENT_CACHE_SIZE if dialect.prepares_statements else 0
             inserts = self._driver.rows_per_insert
-            return self.is_load, self.batch_size > 1, dialect.max_parameters, inserts, prepared, self.max_message_bytes
+            return (
+                self.is_load_phase,
+                self.batch_size > 1,
+                dialect.max_parameters,
+                inserts,
+                prepared,
+                self.max_message_bytes,
+            )
         rows, fields = int(args[0]), tuple(word.decode() for word in args[1:])
         match topic:
             case "read":

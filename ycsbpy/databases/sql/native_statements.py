@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.databases.common.server_adapter import NativeProtocolAdapter
+from ycsbpy.databases.common.server_adapter import NativeEngineServerAdapter
 from ycsbpy.databases.sql.statements.parsing import parse
 from ycsbpy.drivers.access import CONFLICT_ERRORS, MAX_BACKOFFS_MS
 from ycsbpy.drivers.engine_adapter import RecordConstraints
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 __all__ = ["CustomSqlAdapter"]
 
-_SQL_DISCOVERY_SAMPLE_SIZE = 20
+_SAMPLES_PER_DISTINCT_STATEMENT = 20
 """Controls how many random statements to generate before a run, to find out which SQL texts to prepare.
 
 For example, if a workload picks one of 8 tables at random, sampling stops after about 8 * 20 statements. A text that is
@@ -40,7 +40,7 @@ missed is prepared at its first use.
 """
 
 
-class CustomSqlAdapter(NativeProtocolAdapter):
+class CustomSqlAdapter(NativeEngineServerAdapter):
     """Lets the C++ load generator run a custom SQL statement instead of the standard YCSB operations."""
 
     connection_setup_timeout_s = 60.0
@@ -48,7 +48,7 @@ class CustomSqlAdapter(NativeProtocolAdapter):
     def __init__(
         self,
         operation: SingleStatementOperation,
-        record_adapter: NativeProtocolAdapter,
+        record_adapter: NativeEngineServerAdapter,
         channels: SqlChannelConnector,
         syntax: Syntax,
     ) -> None:
@@ -58,7 +58,7 @@ class CustomSqlAdapter(NativeProtocolAdapter):
             channels,
             syntax,
         )
-        self.codec = f"{record_adapter.codec} statements"
+        self.codec_name = f"{record_adapter.codec_name} statements"
         self.product_name = record_adapter.product_name
         self.server_label, self.call_timeout_s = record_adapter.server_label, record_adapter.call_timeout_s
         self.connect_timeout_s, self.reconnect_tracker = (
@@ -66,7 +66,7 @@ class CustomSqlAdapter(NativeProtocolAdapter):
             record_adapter.reconnect_tracker,
         )
         self.max_client_threads_per_core = record_adapter.max_client_threads_per_core
-        self._names = {text: statement_name(text) for text in _discover_sql_texts(operation)}
+        self._names = {text: statement_name(text) for text in _sample_distinct_statements(operation)}
         self._effect = parse(next(iter(self._names)), syntax).effect
         self._connected: set[int] = set()
         self._failure_without_rows = operation.failure_if_no_rows or Result(Outcome.OK)
@@ -100,7 +100,7 @@ class CustomSqlAdapter(NativeProtocolAdapter):
         plan["recorded_as"] = [self._operation.operation_type_id for _ in plan["recorded_as"]]
         return super().create_phase_engine(source, table, threads, **plan)
 
-    def handle_engine_request(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
+    def provide_codec_config(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         if topic == "settings":
             failure = self._failure_without_rows
             retry_limits = self._operation.max_retries, round(self.call_timeout_s * NS_PER_SECOND)
@@ -150,11 +150,11 @@ class CustomSqlAdapter(NativeProtocolAdapter):
                 for name, each in self._operation.counter_increments_if_no_rows.items()
                 if without_rows
             },
-            statements=added([self._counts_by_name(counts) for counts in counted if counts["sent"]]),
+            statements=added([self._to_stats_by_statement(counts) for counts in counted if counts["sent"]]),
         )
         return {self._operation.name: calls}
 
-    def _counts_by_name(self, counts: Mapping[str, Any]) -> dict[str, StatementCounts]:
+    def _to_stats_by_statement(self, counts: Mapping[str, Any]) -> dict[str, StatementCounts]:
         text, failed = counts["text"].decode(), counts["sent"] - counts["succeeded"]
         name = self._names.get(text) or statement_name(text)
         return {
@@ -164,7 +164,7 @@ class CustomSqlAdapter(NativeProtocolAdapter):
         }
 
 
-def _discover_sql_texts(operation: SingleStatementOperation) -> list[str]:
+def _sample_distinct_statements(operation: SingleStatementOperation) -> list[str]:
     """Return the distinct SQL texts that an operation sends, so that they can be prepared before the run.
 
     The text can vary, for example with a random table name. So this function generates statements, without sending
@@ -172,7 +172,7 @@ def _discover_sql_texts(operation: SingleStatementOperation) -> list[str]:
     """
     texts: dict[str, None] = {}
     number = 0
-    while number <= _SQL_DISCOVERY_SAMPLE_SIZE * len(texts):
+    while number <= _SAMPLES_PER_DISTINCT_STATEMENT * len(texts):
         texts[str(operation.generate_sql_call(Phase.RUN, number)[0])] = None
         number += 1
     return list(texts)

@@ -117,13 +117,13 @@ class YcsbSqlBuilder:
     def _build_select_from(self, table: str, fields: FieldNames | None, *, with_key: bool) -> tuple[str, FieldNames]:
         dialect, layout = self._dialect, self.layout(table)
         names = self.fields if fields is None else self.sort_fields(fields)
-        columns = [self._column_expression(layout, name, dialect.quoted(name)) for name in names]
+        columns = [self._select_expression_for_column(layout, name, dialect.quoted(name)) for name in names]
         if with_key:
-            columns.append(self._column_expression(layout, KEY_COLUMN, KEY_COLUMN))
+            columns.append(self._select_expression_for_column(layout, KEY_COLUMN, KEY_COLUMN))
         hint = dialect.index_hint if layout.key_index.is_primary else ""
         return f"SELECT {', '.join(columns)} FROM {self._qualified_name(table)}{hint}", names
 
-    def _column_expression(self, layout: TableLayout, name: str, quoted_name: str) -> str:
+    def _select_expression_for_column(self, layout: TableLayout, name: str, quoted_name: str) -> str:
         column = layout.columns.get(self._dialect.fold_column_case(name))
         return self._dialect.sql_to_trim_padding(quoted_name) if column and column.is_padded else quoted_name
 

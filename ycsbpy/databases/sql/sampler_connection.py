@@ -13,13 +13,13 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.calls import DatabaseCallRunner
     from ycsbpy.databases.sql.dialect import SqlConnection
 
-__all__ = ["SamplerConnection"]
+__all__ = ["MonitoringConnection"]
 
 _SAMPLING_QUERY_TIMEOUT_S = 3600.0
 """A practically unlimited timeout, because the sampler applies its own."""
 
 
-class SamplerConnection:
+class MonitoringConnection:
     """Provides the connection for polling what the server's sessions are doing.
 
     To save server connections, polling borrows the driver's admin connection. Only if that is busy is an extra

@@ -18,10 +18,10 @@ from ycsbpy.databases.common.connections import Pool
 from ycsbpy.databases.sql.statements.builder import StatementBuilder
 from ycsbpy.databases.sql.statements.mysql_literals import (
     CHARACTER_SETS_QUERY,
-    check_character_sets,
     reject_backslash_quotes,
+    require_utf8mb4_charset,
 )
-from ycsbpy.databases.sql.statements.parsing import SqlStatementCategory, parse, parse_cache_capacity
+from ycsbpy.databases.sql.statements.parsing import SqlStatementCategory, max_cached_statements, parse
 from ycsbpy.databases.sql.statements.session_changes import modifies_session_state, restarts_transaction
 from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError, unsupported_call_error
 from ycsbpy.drivers.connection_log import connection_log
@@ -143,7 +143,7 @@ class SqlSessionFactory(SessionFactory):
             plain.on_connect = None
             other.pool = _SingleUsePool(plain)
         else:
-            self._channel_connector.session_settings_may_differ = True
+            self._channel_connector.may_have_dirty_session_state = True
         return other
 
     @property
@@ -160,22 +160,22 @@ class SqlSessionFactory(SessionFactory):
     async def connect(self, clients: int) -> None:
         if self.dialect.has_pooler and self._channel_connector.on_connect is not None:
             connection_log().pooler_with_settings = self.dialect.server_label
-        if self._channel_connector.session_settings_may_differ:  # only some of the clients would get them
-            self._channel_connector.session_settings_may_differ = False
+        if self._channel_connector.may_have_dirty_session_state:  # only some of the clients would get them
+            self._channel_connector.may_have_dirty_session_state = False
             self.pool.close()
         await self.pool.fill(self.dialect.connection_count_for(clients))
         self.pool.size = max(self.pool.size, 2 * clients)  # an operation may use a transaction beside its own calls
         if self._inlines_parameters:
-            with self.counted_as(0)._idle_sessions() as sessions, suppress(StatementError):
+            with self.counted_as(0)._borrow_idle_sessions() as sessions, suppress(StatementError):
                 for session in sessions[:1]:
-                    check_character_sets(*(await session.sql(CHARACTER_SETS_QUERY))[0])
+                    require_utf8mb4_charset(*(await session.sql(CHARACTER_SETS_QUERY))[0])
 
     @property
     def _inlines_parameters(self) -> bool:
         return self.dialect.syntax.is_mysql and not self.dialect.prepares_statements
 
     async def prepare_statements(self, find_examples: Callable[[], Awaitable[list[ExampleStatement]]]) -> None:
-        with self._idle_sessions() as sessions:
+        with self._borrow_idle_sessions() as sessions:
             channels = [
                 each._channel for each in sessions if each._channel and not each._channel.has_prepared_statements
             ]
@@ -185,7 +185,7 @@ class SqlSessionFactory(SessionFactory):
             found = await find_examples()
             shapes = {(text, *(len(each) for each in values if isinstance(each, list))) for text, values in found}
             self._channel_connector.warn_if_statement_cache_too_small(len(shapes))
-            examples = [(preparation.statement(text), values) for text, values in found]
+            examples = [(preparation.build_from_sql(text), values) for text, values in found]
 
             async def prepare_on(channel: SqlChannel) -> None:
                 with suppress(StatementError):
@@ -196,11 +196,11 @@ class SqlSessionFactory(SessionFactory):
             await asyncio.gather(*map(prepare_on, channels))
 
     async def send_on_idle_connections(self, text: str) -> None:
-        with self._idle_sessions() as sessions:
+        with self._borrow_idle_sessions() as sessions:
             await asyncio.gather(*(session.sql(text) for session in sessions), return_exceptions=True)
 
     @contextmanager
-    def _idle_sessions(self) -> Iterator[list[SqlSession]]:
+    def _borrow_idle_sessions(self) -> Iterator[list[SqlSession]]:
         sessions = []
         while (channel := self.pool.take_idle()) is not None:
             sessions.append(SqlSession(self))
@@ -211,7 +211,9 @@ class SqlSessionFactory(SessionFactory):
             for session in sessions:
                 session.release()
 
-    def statement(self, text: str, *, report_label: str = "", is_key_value: bool = False) -> SqlStatement:
+    def parse_and_cache_statement(
+        self, text: str, *, report_label: str = "", is_key_value: bool = False
+    ) -> SqlStatement:
         """Parse and cache a new SQL text. ``report_label``, if given, replaces the text in the report.
 
         Pass ``is_key_value`` for SQL that ycsbpy itself generates for calls such as ``db.get``.
@@ -224,16 +226,16 @@ class SqlSessionFactory(SessionFactory):
             raise UsageError(READ_ONLY_HOOK_MESSAGE)
         if self._inlines_parameters and parsed.parameter_order:
             reject_backslash_quotes(text)
-        if len(self.known) >= parse_cache_capacity(text):
+        if len(self.known) >= max_cached_statements(text):
             self.known.clear()
             self.mergeable_inserts.clear()
-        if len(self.parameter_types) >= parse_cache_capacity(text):
+        if len(self.parameter_types) >= max_cached_statements(text):
             self.parameter_types.clear()
         counts = self.statement_counters.counter_for_statement(report_label or text)
         if not is_key_value:
             if not self.first_session_change and modifies_session_state(text, syntax):
                 self.first_session_change = text
-            self.known[text] = StatementBuilder(syntax, counts, self.parameter_types).statement(text)
+            self.known[text] = StatementBuilder(syntax, counts, self.parameter_types).build_from_sql(text)
             self.known[text].skips_row_decoding = self.skips_row_decoding
             self.known[text].restarts_transaction = restarts_transaction(text, syntax)
             return self.known[text]
@@ -254,10 +256,10 @@ class SqlSession(SqlSender, Session):
     """The requests that are waiting for a connection to open."""
     _transaction_class: type[SqlTransaction]
 
-    def build_statement_for_kv_api(self, text: str, *, report_label: str) -> SqlStatement:
+    def build_key_value_table_statement(self, text: str, *, report_label: str) -> SqlStatement:
         """Build and cache the executable ``SqlStatement`` for the SQL text that implements a key-value call, such as
         ``db.get``."""
-        return self.session_factory.statement(text, report_label=report_label, is_key_value=True)
+        return self.session_factory.parse_and_cache_statement(text, report_label=report_label, is_key_value=True)
 
     def _key_value_api(self) -> KeyValueApi:
         if self.session_factory.has_scenario_tables:
@@ -323,10 +325,10 @@ class SqlTransaction(SqlTransactionBase, SqlSession):
     _must_read_rollback_warnings = False
     _incomplete_rollback_reason = ""
 
-    def build_statement_for_kv_api(self, text: str, *, report_label: str) -> SqlStatement:
+    def build_key_value_table_statement(self, text: str, *, report_label: str) -> SqlStatement:
         if not self.has_ended:
             self._ensure_begun()  # so that results list BEGIN first
-        return super().build_statement_for_kv_api(text, report_label=report_label)
+        return super().build_key_value_table_statement(text, report_label=report_label)
 
     def _key_value_api(self) -> KeyValueApi:
         if self.has_ended:
@@ -355,7 +357,7 @@ class SqlTransaction(SqlTransactionBase, SqlSession):
             )
         return self.session_factory.dialect.sql_to_begin_transaction(self.isolation.upper())
 
-    async def _commit_without_statements(self) -> None:
+    async def _commit_empty_or_key_value_txn(self) -> None:
         if self.has_ended:
             raise unsupported_call_error("ended")
         self.has_ended = True

@@ -22,7 +22,7 @@ __all__ = [
     "MAX_KEY_LENGTH",
     "MAX_NAME_BYTES",
     "NOTES",
-    "Login",
+    "SqlConnectionSettings",
     "check_table_and_field_names",
     "database_name",
     "login_properties",
@@ -73,7 +73,7 @@ def login_properties(prefix: str, port: int, *, go_ycsb_has_tls: bool, host_help
 
 
 @dataclass(frozen=True, slots=True)
-class Login:
+class SqlConnectionSettings:
     """The address, credentials and TLS settings for an SQL server."""
 
     host: str
@@ -89,7 +89,7 @@ class Login:
     statement_timeout_s: float
 
     @classmethod
-    def from_config(cls, config: Config, prefix: str, socket: str) -> Login:
+    def from_config(cls, config: Config, prefix: str, socket: str) -> SqlConnectionSettings:
         """Build the login settings from the properties under ``prefix``. Raises ``PropertyError``."""
         database, mode = database_name(config, prefix), config.text(f"{prefix}.sslmode")
         needs_tls = mode not in ("disable", "prefer")
@@ -157,15 +157,15 @@ def sslmode_verification_level(mode: str, *, has_ca: bool) -> TlsVerificationLev
     return "issuer" if mode == "verify-ca" or has_ca else "nothing"
 
 
-class NameInSchema(NamedTuple):
+class QualifiedTableName(NamedTuple):
     schema: str
     table: str
 
 
-def schema_and_table(table: str) -> NameInSchema | None:
+def schema_and_table(table: str) -> QualifiedTableName | None:
     """Split ``schema.table`` into its parts, or return ``None`` if the name has another form."""
     schema, _, name = table.partition(".")
-    return NameInSchema(schema, name) if schema and name and "." not in name else None
+    return QualifiedTableName(schema, name) if schema and name and "." not in name else None
 
 
 def check_table_and_field_names(config: Config) -> None:

@@ -16,19 +16,19 @@ from typing import TYPE_CHECKING
 
 from asyncmy.errors import MySQLError
 
-from ycsbpy.databases.mysql.cancel import KILL_POLL_DELAYS_S, SESSION_IDENTITY_SQL, MysqlAbandonedCall
+from ycsbpy.databases.mysql.cancel import KILL_POLL_DELAYS_S, SESSION_IDENTITY_SQL, MysqlStatementToCancel
 from ycsbpy.databases.mysql.connection import query_text_rows
 
 if TYPE_CHECKING:
     from ycsbpy.databases.mysql.cancel import SessionIdentity
     from ycsbpy.databases.sql.dialect import SqlConnection
 
-__all__ = ["CLUSTER_SESSION_IDENTITY_QUERY", "TidbAbandonedCall"]
+__all__ = ["GLOBAL_SESSION_ID_QUERY", "TidbStatementToCancel"]
 
 _NODE_IDS_QUERY = "SELECT GROUP_CONCAT(LEFT(ddl_id, 8)) FROM information_schema.tidb_servers_info LIMIT 1"
 """The query for the ids of all TiDB nodes. Each node generates a random id at startup."""
 _CLIENT_ADDRESS_QUERY = "SELECT host FROM information_schema.processlist WHERE id = CONNECTION_ID() LIMIT 1"
-CLUSTER_SESSION_IDENTITY_QUERY = (
+GLOBAL_SESSION_ID_QUERY = (
     f"SELECT CONCAT_WS(x'0a', {SESSION_IDENTITY_SQL}, ({_CLIENT_ADDRESS_QUERY}), ({_NODE_IDS_QUERY})) LIMIT 1"
 )
 """The query that identifies the current session across all TiDB nodes, so that the session can be killed later. It
@@ -48,7 +48,7 @@ succeed."""
 _LOCALHOST_SUFFIX = " localhost"
 
 
-class TidbAbandonedCall(MysqlAbandonedCall):
+class TidbStatementToCancel(MysqlStatementToCancel):
     manual_kill_advice = "find them in information_schema.cluster_processlist, and end them with KILL TIDB"
 
     async def end_session(

@@ -34,7 +34,7 @@ class ClusteredIndexSetting:
         """The clause to append to ``PRIMARY KEY``. Servers other than TiDB treat it as a comment."""
         return _CLUSTERED_CLAUSE if self.wants_clustered else ""
 
-    def add_to_table_ddl_options(self, design: TableDdlOptions, definition: str) -> TableDdlOptions:
+    def add_clustered_key_info(self, design: TableDdlOptions, definition: str) -> TableDdlOptions:
         """Return a copy of the table options (``design``) that records whether the primary key is clustered.
         ``definition`` is the table's ``CREATE TABLE`` statement.
 
@@ -42,7 +42,7 @@ class ClusteredIndexSetting:
         setting.
         """
         if _CLUSTERED_CLAUSE in definition:
-            design = replace(design, notable_default_options=(_CLUSTERED_KEY_LABEL,))
+            design = replace(design, default_options_to_report=(_CLUSTERED_KEY_LABEL,))
         may_differ = (
             NONCLUSTERED_KEY_LABEL in design.non_default_options
             if self.wants_clustered
@@ -52,7 +52,7 @@ class ClusteredIndexSetting:
             return replace(design, why_table_must_be_recreated="tidb.cluster_index asks for another primary key")
         return design
 
-    def warning_if_table_differs(self, design: TableDdlOptions | None) -> str:
+    def warning_if_setting_not_applied(self, design: TableDdlOptions | None) -> str:
         """Return a warning if the primary key does not match ``tidb.cluster_index``. ``design`` is ``None`` for a new
         table."""
         if not self.is_set_by_user:
@@ -65,7 +65,7 @@ class ClusteredIndexSetting:
                 else f"tidb.cluster_index=true: the table has {NONCLUSTERED_KEY_LABEL}; load it with dropdata=true"
             )
         if not (
-            self.is_clustered_by_default if design is None else _CLUSTERED_KEY_LABEL in design.notable_default_options
+            self.is_clustered_by_default if design is None else _CLUSTERED_KEY_LABEL in design.default_options_to_report
         ):
             return ""
         advice = "load it with dropdata=true"

@@ -8,10 +8,15 @@ from dataclasses import replace
 from time import monotonic
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler
-from ycsbpy.databases.common.watcher import CounterSample, ServerStatsSnapshot, select_settings, translate_counters
+from ycsbpy.databases.common.sampler import ActivitySample, SessionActivitySampler
+from ycsbpy.databases.common.watcher import (
+    CounterSample,
+    ServerStatsSnapshot,
+    format_settings_for_report,
+    normalize_server_counters,
+)
 from ycsbpy.databases.mysql.counters import fetch_variables
-from ycsbpy.databases.mysql.waits import IS_BENCHMARK_SESSION_SQL, SESSIONS_QUERY, parse_activity_sample
+from ycsbpy.databases.mysql.waits import SESSIONS_QUERY, SQL_TO_DETECT_BENCHMARK_SESSION, parse_activity_sample
 from ycsbpy.databases.tidb import statement_summary
 from ycsbpy.databases.tidb.ddl_jobs import DdlJobCollector
 from ycsbpy.errors import ClusterError
@@ -21,7 +26,7 @@ from ycsbpy.measure.waits import SessionActivity
 if TYPE_CHECKING:
     from ycsbpy.databases.common.watcher import StatsCollector
     from ycsbpy.databases.mysql.counters import Query
-    from ycsbpy.databases.sql.sampler_connection import SamplerConnection
+    from ycsbpy.databases.sql.sampler_connection import MonitoringConnection
     from ycsbpy.measure.server_info import ServerCounters
     from ycsbpy.measure.summary import Summary
 
@@ -35,8 +40,8 @@ _SUMMARY_COLUMNS_QUERY = (
     "SELECT LOWER(column_name) FROM information_schema.columns WHERE table_schema = 'INFORMATION_SCHEMA' "
     "AND table_name = 'STATEMENTS_SUMMARY'"
 )
-_MIN_STATEMENT_SUMMARY_COVERAGE = 0.9
-_STATEMENT_HISTORY_MARGIN_S = 5.0
+_MIN_RECORDED_EXECUTION_FRACTION = 0.9
+_EXTRA_HISTORY_LOOKBACK_S = 5.0
 _MAX_PLANS_TO_FETCH = 20
 _SAMPLE_INTERVAL_S, _MAX_SAMPLE_INTERVAL_S = 0.5, 2.0
 """The minimum and maximum interval for sampling lock waits. The query goes to all stores and is expensive, so the
@@ -46,7 +51,7 @@ _TRANSACTIONS_QUERY = "SELECT id, session_id FROM information_schema.cluster_tid
 
 
 async def read_tidb_stats(
-    query: Query, strict_query: Query, address: str, table: str, connection: SamplerConnection
+    query: Query, strict_query: Query, address: str, table: str, connection: MonitoringConnection
 ) -> ServerStatsSnapshot:
     """Read TiDB's settings and uptime, and set up the collection of statement times, lock waits and DDL jobs.
 
@@ -56,7 +61,9 @@ async def read_tidb_stats(
     All TiDB nodes behind ``address`` count as one server, because they serve the same data.
     """
     status = await fetch_variables(query, "GLOBAL STATUS", ["Uptime"])
-    settings = select_settings(_REPORTED_SETTINGS, await fetch_variables(query, "VARIABLES", _REPORTED_SETTINGS))
+    settings = format_settings_for_report(
+        _REPORTED_SETTINGS, await fetch_variables(query, "VARIABLES", _REPORTED_SETTINGS)
+    )
     for (about,) in await query("SELECT TIDB_VERSION()"):
         if found := re.search(r"^Store: (\w+)", about, re.MULTILINE):
             settings[TIDB_STORAGE_ENGINE_SETTING] = found[1]
@@ -66,7 +73,7 @@ async def read_tidb_stats(
     setup = DatabaseSetup(
         syncs=True if store == "tikv" else None, copies=int(store not in ("tikv", None)), settings=settings
     )
-    sample = CounterSample(translate_counters({"Uptime": ("uptime_s", 1)}, status))
+    sample = CounterSample(normalize_server_counters({"Uptime": ("uptime_s", 1)}, status))
     collectors: dict[str, StatsCollector] = {
         "the times of our statements": _StatementSummaryCollector(strict_query, table.lower()),
         "schema changes": DdlJobCollector(strict_query, table.lower()),
@@ -93,20 +100,22 @@ class _StatementSummaryCollector:
         self._columns = {name for (name,) in await self._query(_SUMMARY_COLUMNS_QUERY)}
         self._began_s = monotonic()
         self._first = await self._fetch_summary_rows(
-            10 * _STATEMENT_HISTORY_MARGIN_S
+            10 * _EXTRA_HISTORY_LOOKBACK_S
         )  # covers every window of the final reading
 
     async def collect_phase_stats(self, phase: Summary, counters: ServerCounters) -> tuple[ServerCounters, str]:
-        seconds = monotonic() - self._began_s + _STATEMENT_HISTORY_MARGIN_S
+        seconds = monotonic() - self._began_s + _EXTRA_HISTORY_LOOKBACK_S
         rows = statement_summary.row_deltas(self._first, await self._fetch_summary_rows(seconds))
         scans = sorted(filter(statement_summary.reads_many_rows, rows), key=lambda row: -row.metric_totals["ns"])[
             :_MAX_PLANS_TO_FETCH
         ]
         digests = ", ".join(f"'{row.digest}'" for row in scans if row.digest.isalnum())
-        response = await self._query(statement_summary.plans_query(seconds, digests)) if digests else ()
+        response = (
+            await self._query(statement_summary.sql_to_fetch_execution_plans(seconds, digests)) if digests else ()
+        )
         plans = {(digest, plan_digest or ""): plan or "" for digest, plan_digest, plan in response}
         statements = {text for counts in phase.calls.values() for text in counts.statements}
-        growth = statement_summary.compute_workload_counters(rows, statements, self._table, plans)
+        growth = statement_summary.sum_benchmark_statement_stats(rows, statements, self._table, plans)
         if not growth:
             return counters, "TiDB's summary has none of them; see tidb_enable_stmt_summary"
         reasons = statement_summary.uncacheable_plan_reasons(rows, statements, self._table)
@@ -125,13 +134,13 @@ def _missing_statement_stats_warning(phase: Summary, counters: ServerCounters) -
         statements = (each for counts in phase.calls.values() for each in counts.statements.values())
         sent = sum(each.count - each.failed for each in statements) if phase.phase != "load" else 0  # a load merges
     found = sum(counters.deltas_by_table_or_command("executions").values())
-    if found >= _MIN_STATEMENT_SUMMARY_COVERAGE * sent:
+    if found >= _MIN_RECORDED_EXECUTION_FRACTION * sent:
         return ""
     settings = "tidb_stmt_summary_history_size and tidb_stmt_summary_max_stmt_count"
     return f"TiDB's summary has only {found / sent:.0%} of their executions; see {settings}"
 
 
-def _create_lock_wait_sampler(connection: SamplerConnection) -> ActivitySampler:
+def _create_lock_wait_sampler(connection: MonitoringConnection) -> SessionActivitySampler:
     """Create a sampler for lock waits and the sessions that cause them, which TiDB's statement summary does not show.
 
     The samples are empty unless the user has the ``PROCESS`` privilege.
@@ -160,17 +169,19 @@ def _create_lock_wait_sampler(connection: SamplerConnection) -> ActivitySampler:
             for trx, session in await connection.fetch_rows(_TRANSACTIONS_QUERY)
             if trx in involved
         ]
-        query = SESSIONS_QUERY.replace("processlist", "cluster_processlist").replace(IS_BENCHMARK_SESSION_SQL, "")
+        query = SESSIONS_QUERY.replace("processlist", "cluster_processlist").replace(
+            SQL_TO_DETECT_BENCHMARK_SESSION, ""
+        )
         sessions = await connection.fetch_rows(query)
         found = parse_activity_sample(
             [(number, command, b"", text) for number, command, _, text in sessions], locks, ours
         )
         holder = (
             SessionActivity.TIKV_WRITE_WAIT
-            if found.blocker_activity is SessionActivity.LOG_WRITE_WAIT
-            else found.blocker_activity
+            if found.lock_holder_activity is SessionActivity.LOG_WRITE_WAIT
+            else found.lock_holder_activity
         )
         waiting = [seen for seen in found.session_groups if seen.activity is SessionActivity.ROW_LOCK]
         return ActivitySample(waiting, holder, found.lock_holder_in_other_app)
 
-    return ActivitySampler(poll, _SAMPLE_INTERVAL_S, close=connection.close)
+    return SessionActivitySampler(poll, _SAMPLE_INTERVAL_S, close=connection.close)

@@ -7,7 +7,7 @@ from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING, cast
 
 from ycsbpy.config import Rank, TikvSettings
-from ycsbpy.databases.tidb.pre_split import check_pre_split, check_server_can_split, pre_split
+from ycsbpy.databases.tidb.pre_split import check_job_supports_pre_split, check_server_can_split_regions, pre_split
 from ycsbpy.jobs.database import DatabaseUnderTest
 from ycsbpy.jobs.driver_context import open_driver
 
@@ -32,14 +32,14 @@ class TidbDatabase(DatabaseUnderTest):
         """Validate the options ``--pd`` and ``--pre-split`` before connecting."""
         _tikv_settings_from_command_line(job)
         if job.should_pre_split_table:
-            check_pre_split(job)
+            check_job_supports_pre_split(job)
 
     @asynccontextmanager
     async def enforce_safety_checks(
         self, running: RunningJob, driver: Driver | SyncDriver, intent: PlannedJob
     ) -> AsyncIterator[None]:
         if running.job.should_pre_split_table:
-            check_server_can_split(_as_mysql_driver(driver))
+            check_server_can_split_regions(_as_mysql_driver(driver))
         if (cluster := _tikv_settings_from_command_line(running.job)) is not None:
             if _as_mysql_driver(driver).is_tidb:
                 from ycsbpy.databases.tidb.cluster import check_same_cluster
@@ -55,7 +55,7 @@ class TidbDatabase(DatabaseUnderTest):
     async def check_pre_split_supported(self, notify: Notify) -> None:
         driver = self.create_unshared_driver()
         async with open_driver(driver, notify):
-            check_server_can_split(_as_mysql_driver(driver))
+            check_server_can_split_regions(_as_mysql_driver(driver))
 
     async def prepare_table_for_load(self, running: RunningJob, driver: Driver | SyncDriver) -> None:
         if running.pre_splits_table:

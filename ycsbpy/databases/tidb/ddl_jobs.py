@@ -25,7 +25,7 @@ FROM information_schema.ddl_jobs LIMIT 100"""
 """The query for DDL jobs: running jobs first, then the newest. A WHERE clause would make TiDB read its whole
 history."""
 _DDL_PATTERN = re.compile(r"(alter|create|drop|rename|truncate) ")
-_MIN_DDL_FRACTION_OF_RUN_TIME = 0.1
+_MIN_DDL_TIME_FRACTION_TO_REPORT = 0.1
 """The threshold for reporting DDL jobs on tables that the benchmark does not use. Such a job is ignored if it overlaps
 less than this fraction of the benchmark phase."""
 
@@ -56,7 +56,7 @@ class DdlJobCollector:
             began_ns = max(phase.started_wall_ns, now_ns - 1000 * began_us)
             ended_ns = min(end_ns, now_ns - 1000 * (ended_us or 0))
             is_ours = is_our_database and table in ours
-            if ended_ns - began_ns > (0 if is_ours else _MIN_DDL_FRACTION_OF_RUN_TIME * phase.elapsed_ns):
+            if ended_ns - began_ns > (0 if is_ours else _MIN_DDL_TIME_FRACTION_TO_REPORT * phase.elapsed_ns):
                 name = printable(f"DDL job {number} ({kind} on {table if is_ours else 'another table'})")
                 jobs.setdefault(number, DdlJob(name, began_ns, ended_ns, has_ended=ended_ns < end_ns))
         return replace(counters, ddl_jobs=tuple(jobs.values())), ""

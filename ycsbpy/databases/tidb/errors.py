@@ -10,7 +10,7 @@ ERROR_NAMES = {8121: NO_PRIVILEGE_ERROR, 9007: "write_conflict"}
 NOT_APPLIED_CODES = frozenset({8002, 8004, 8005, 8022, 8025, 8028, 8121, 9007})
 """The TiDB error codes that prove a write was not applied: write conflicts, size limits, schema changes and missing
 privileges."""
-_NOT_APPLIED_ERROR_NAMES = {
+_WRITE_NOT_APPLIED_ERROR_NAMES = {
     8027: "schema_out_of_date",
     8113: "schema_changed",
     9001: "pd_timeout",
@@ -34,6 +34,6 @@ _DROPPED_TABLE_MESSAGE = "Schema change caused error: [schema:1146]"
 def error_name_if_write_not_applied(number: int, message: str) -> str:
     """Return the name of a TiDB-specific error that proves a write was not applied, or an empty string for other
     errors."""
-    if number not in _NOT_APPLIED_ERROR_NAMES:
+    if number not in _WRITE_NOT_APPLIED_ERROR_NAMES:
         return ""
-    return NO_TABLE_ERROR if message.startswith(_DROPPED_TABLE_MESSAGE) else _NOT_APPLIED_ERROR_NAMES[number]
+    return NO_TABLE_ERROR if message.startswith(_DROPPED_TABLE_MESSAGE) else _WRITE_NOT_APPLIED_ERROR_NAMES[number]

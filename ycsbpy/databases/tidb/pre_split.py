@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.layout import TableLayout
     from ycsbpy.jobs.job import Job, Notify
 
-__all__ = ["check_pre_split", "check_server_can_split", "pre_split"]
+__all__ = ["check_job_supports_pre_split", "check_server_can_split_regions", "pre_split"]
 
 _STORE_COUNT_QUERY = (
     "SELECT COUNT(*) FROM information_schema.tikv_store_status "
@@ -56,7 +56,7 @@ class _Region(NamedTuple):
     is_being_scattered: bool
 
 
-def check_pre_split(job: Job) -> None:
+def check_job_supports_pre_split(job: Job) -> None:
     """Raise ``NotSupportedError`` for a workload whose table cannot be split."""
     if not summarize_job_for_driver(job, lambda _: None, is_new=False).is_scenario:
         check_supports_presplit(job.workload)
@@ -69,7 +69,7 @@ def check_pre_split(job: Job) -> None:
         )
 
 
-def check_server_can_split(driver: MysqlDriver) -> None:
+def check_server_can_split_regions(driver: MysqlDriver) -> None:
     if not driver.is_tidb:
         raise NotSupportedError(f"presplit: needs TiKV or TiDB, and the server is {driver.describe()['server']}")
 
@@ -79,7 +79,7 @@ async def pre_split(job: Job, driver: MysqlDriver, warn: Notify) -> str:
     the load works regardless."""
     if tables := lifecycle_for(job.workload).max_primary_key_by_table():
         return await _split_scenario_tables(job, driver, tables)
-    layout = await driver.catalog().refresh_layout(job.workload.table)
+    layout = await driver.catalog().refresh_table_definition(job.workload.table)
     if not layout.key_index.is_primary:
         return "the table is not split, because its primary key does not begin with YCSB_KEY"
     wanted = job.settings.pre_split or suggested_region_count(job.workload, await _count_stores(driver))
@@ -105,20 +105,20 @@ async def _split_scenario_tables(job: Job, driver: MysqlDriver, key_ranges: Mapp
             region_count_for_table_size(keys * _ESTIMATED_ROW_BYTES, stores), MAX_PRE_SPLIT_REGIONS // len(key_ranges)
         )
         parts = min(job.settings.pre_split or suggested, keys)
-        points = ", ".join(_nth_primary_key_sql(part * keys // parts, limits) for part in range(1, parts))
+        points = ", ".join(_format_composite_split_key(part * keys // parts, limits) for part in range(1, parts))
         splits[table] = [f"BY {points}"] if points else []
         planned_regions += parts
     return await _run_split_statements(driver, splits, planned_regions)
 
 
-def _nth_primary_key_sql(index: int, limits: Sequence[int]) -> str:
+def _format_composite_split_key(index: int, max_value_per_column: Sequence[int]) -> str:
     """Return the composite primary key at position ``index`` in key order, as an SQL tuple.
 
-    ``limits`` has the maximum value of each key column; the minimum is 1. For example, with the limits ``(5, 10)``,
+    ``max_value_per_column`` has the maximum value of each key column; the minimum is 1. For example, with the limits ``(5, 10)``,
     index 0 gives ``(1, 1)`` and index 10 gives ``(2, 1)``.
     """
     values: list[str] = []
-    for limit in reversed(limits):
+    for limit in reversed(max_value_per_column):
         index, value = divmod(index, limit)
         values.insert(0, str(value + 1))
     return f"({', '.join(values)})"

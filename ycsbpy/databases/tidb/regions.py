@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 __all__ = ["RegionWatcher", "count_regions"]
 
 _POLL_INTERVAL_S, _MAX_TABLE_POLLS_PER_SECOND = 2.0, 5
-_STOP_TIMEOUT_S = 1.0
+_THREAD_JOIN_TIMEOUT_S = 1.0
 _MAX_REGION_SAMPLES = 240
 
 
@@ -63,7 +63,7 @@ class RegionWatcher:
     def finish_polling(self) -> None:
         """Poll one last time, and stop the thread."""
         self.close()
-        self._thread.join(_STOP_TIMEOUT_S)
+        self._thread.join(_THREAD_JOIN_TIMEOUT_S)
 
     def region_count_history(self, origin_s: float) -> tuple[RegionCounts, ...]:
         """Return the recorded Region counts, with times relative to the phase start ``origin_s``."""

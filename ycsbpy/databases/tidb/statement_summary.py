@@ -27,17 +27,17 @@ if TYPE_CHECKING:
 
 __all__ = [
     "SummaryRow",
-    "compute_workload_counters",
     "fully_scanned_table",
     "parse_rows",
-    "plans_query",
     "reads_many_rows",
     "row_deltas",
+    "sql_to_fetch_execution_plans",
+    "sum_benchmark_statement_stats",
     "summary_query",
     "uncacheable_plan_reasons",
 ]
 
-_PER_EXECUTION_AVERAGE_COLUMNS = {
+_COLUMNS_WITH_AVERAGES = {
     "reading_ns": "avg_process_time + avg_wait_time",
     "writing_ns": "avg_prewrite_time + avg_commit_time",
     "timestamp_ns": "avg_pd_time",
@@ -51,7 +51,7 @@ _PER_EXECUTION_AVERAGE_COLUMNS = {
     "written_keys": "avg_write_keys",
     "conflicts": "avg_txn_retry",
 }
-_CUMULATIVE_TOTAL_COLUMNS = {
+_COLUMNS_WITH_TOTALS = {
     "executions": "exec_count",
     "errors": "sum_errors",
     "ns": "sum_latency",
@@ -60,7 +60,7 @@ _CUMULATIVE_TOTAL_COLUMNS = {
 _PLAN_CACHE_COLUMNS = {"plan_misses": "exec_count - plan_cache_hits", "uncacheable": "plan_cache_unqualified"}
 _UNCACHEABLE_REASON_COLUMN = "plan_cache_unqualified_last_reason"
 _VERSION_DEPENDENT_COLUMNS = ("avg_queued_rc_time", "plan_cache_unqualified", _UNCACHEABLE_REASON_COLUMN)
-_FROM_RECENT_SUMMARY_SQL = (
+_RECENT_STATEMENTS_FROM_CLAUSE = (
     "FROM information_schema.cluster_statements_summary_history "
     "WHERE summary_end_time > NOW() - INTERVAL {seconds:.0f} SECOND AND summary_begin_time < NOW() + INTERVAL 1 DAY"
 )
@@ -70,7 +70,7 @@ The condition on ``summary_begin_time`` works around a TiDB quirk: if the time r
 hour of its on-disk history.
 """
 _TRUNCATION_SUFFIX_PATTERN = re.compile(r"\(len:\d+\)$")
-_PLAN_CACHE_ENTRIES_BY_PATTERN = {r" in [( ]+\.\.\.": 16, r" limit [?.]": 100, "": 1}
+_ESTIMATED_PLANS_BY_SQL_REGEX = {r" in [( ]+\.\.\.": 16, r" limit [?.]": 100, "": 1}
 """Maps SQL patterns to the estimated number of plan cache entries that a matching statement needs. TiDB caches a
 separate plan for each ``IN`` list length and ``LIMIT`` value."""
 
@@ -79,9 +79,9 @@ _FULL_SCAN_PATTERN = re.compile(r"(?:Table|Index)FullScan.*?\btable:([^,\s]+)")
 _INTERNAL_TABLE_PATTERN = re.compile(f"^$|information_schema|{NOTES}")
 _WRITE_KEYWORDS = ("insert", "replace", "update", "delete")
 _BEGIN_KEYWORDS = ("begin", "start")
-_ACTIVITY_BY_FUNCTION = {"sleep (": SessionActivity.SLEEP, "get_lock (": SessionActivity.ADVISORY_LOCK}
+_WAIT_TYPE_BY_SQL_FUNCTION = {"sleep (": SessionActivity.SLEEP, "get_lock (": SessionActivity.ADVISORY_LOCK}
 _MIN_COMMITS_FOR_MEAN = 3
-_MIN_LOCK_WAIT_TO_COMMIT_RATIO, _MIN_LOCK_WAIT_NS = 2, 20_000_000
+_LOCK_WAIT_DETECTION_FACTOR, _MIN_LOCK_WAIT_NS = 2, 20_000_000
 
 
 class SummaryRow(NamedTuple):
@@ -112,8 +112,8 @@ def summary_query(seconds: float, columns: Collection[str]) -> str:
     """Build the query for the last ``seconds`` of TiDB's statement summary. ``columns`` lists the columns that this
     TiDB version has."""
     wanted = (
-        *_CUMULATIVE_TOTAL_COLUMNS.values(),
-        *_PER_EXECUTION_AVERAGE_COLUMNS.values(),
+        *_COLUMNS_WITH_TOTALS.values(),
+        *_COLUMNS_WITH_AVERAGES.values(),
         *_PLAN_CACHE_COLUMNS.values(),
         _UNCACHEABLE_REASON_COLUMN,
     )
@@ -121,14 +121,12 @@ def summary_query(seconds: float, columns: Collection[str]) -> str:
     return (
         "SELECT CONCAT_WS(' ', instance, summary_begin_time, first_seen, schema_name, digest, plan_digest), "
         "digest, plan_digest, LEFT(digest_text, 12000), table_names, schema_name <=> LOWER(DATABASE()), "
-        f"backoff_types, {', '.join(cells)} {_FROM_RECENT_SUMMARY_SQL.format(seconds=seconds)} AND digest <> ''"
+        f"backoff_types, {', '.join(cells)} {_RECENT_STATEMENTS_FROM_CLAUSE.format(seconds=seconds)} AND digest <> ''"
     )
 
 
-def plans_query(seconds: float, digests: str) -> str:
-    return (
-        f"SELECT digest, plan_digest, plan {_FROM_RECENT_SUMMARY_SQL.format(seconds=seconds)} AND digest IN ({digests})"
-    )
+def sql_to_fetch_execution_plans(seconds: float, digests: str) -> str:
+    return f"SELECT digest, plan_digest, plan {_RECENT_STATEMENTS_FROM_CLAUSE.format(seconds=seconds)} AND digest IN ({digests})"
 
 
 def parse_rows(response: Iterable[Sequence[Any]]) -> dict[str, SummaryRow]:
@@ -141,12 +139,12 @@ def parse_rows(response: Iterable[Sequence[Any]]) -> dict[str, SummaryRow]:
     for key, digest, plan, text, tables, is_ours, backoffs, *cells, reason in response:
         sums = dict(
             zip(
-                (*_CUMULATIVE_TOTAL_COLUMNS, *_PER_EXECUTION_AVERAGE_COLUMNS, *_PLAN_CACHE_COLUMNS),
+                (*_COLUMNS_WITH_TOTALS, *_COLUMNS_WITH_AVERAGES, *_PLAN_CACHE_COLUMNS),
                 (float(cell or 0) for cell in cells),
                 strict=True,
             )
         )
-        sums |= {name: sums[name] * sums["executions"] for name in _PER_EXECUTION_AVERAGE_COLUMNS}
+        sums |= {name: sums[name] * sums["executions"] for name in _COLUMNS_WITH_AVERAGES}
         empty = SummaryRow(
             digest, plan or "", text, tables or "", bool(is_ours), backoffs or "", reason or "", Counter()
         )
@@ -180,7 +178,7 @@ def fully_scanned_table(plan: str, tables: str) -> str:
     return names[0] if len(names) == 1 else found[1]
 
 
-def compute_workload_counters(
+def sum_benchmark_statement_stats(
     rows: Sequence[SummaryRow], statements: Collection[str], table: str, plans: Mapping[tuple[str, str], str]
 ) -> dict[str, float]:
     """Sum the benchmark's rows of TiDB's statement summary into counters, such as executions and wait times.
@@ -194,7 +192,7 @@ def compute_workload_counters(
         if row.accesses_user_tables:
             counters["requests"] += row.metric_totals["executions"]
             counters["writes"] += row.metric_totals["executions"] * (row.first_keyword in _WRITE_KEYWORDS)
-    ours = _select_workload_rows(rows, statements, table)
+    ours = _filter_benchmark_statements(rows, statements, table)
     if not ours:
         return {}
     for statement_key, row in ours:
@@ -203,7 +201,7 @@ def compute_workload_counters(
         )
     for statement_key, text in {(statement_key, row.text) for statement_key, row in ours if row.accesses_user_tables}:
         counters[f"plans:{statement_key}"] += max(
-            count for form, count in _PLAN_CACHE_ENTRIES_BY_PATTERN.items() if re.search(form, text)
+            count for form, count in _ESTIMATED_PLANS_BY_SQL_REGEX.items() if re.search(form, text)
         )
     commit_ns = sum(row.metric_totals["writing_ns"] + row.metric_totals["timestamp_ns"] for _, row in ours) / (
         counters["commits"] or 1
@@ -224,13 +222,13 @@ def uncacheable_plan_reasons(rows: Sequence[SummaryRow], statements: Collection[
     redacted."""
     ours = [
         (statement_key, row)
-        for statement_key, row in _select_workload_rows(rows, statements, table)
+        for statement_key, row in _filter_benchmark_statements(rows, statements, table)
         if row.metric_totals["uncacheable"]
     ]
     return {statement_key: printable(re.sub(r"^'.*'", "a value", row.why_uncacheable)) for statement_key, row in ours}
 
 
-def _select_workload_rows(
+def _filter_benchmark_statements(
     rows: Sequence[SummaryRow], statements: Collection[str], table: str
 ) -> list[tuple[str, SummaryRow]]:
     """Return the rows of TiDB's statement summary that come from the benchmark rather than from other applications.
@@ -314,7 +312,7 @@ def _latency_by_activity(row: SummaryRow, commit_ns: float | None) -> Mapping[Se
         (SessionActivity.TIKV_READ_WAIT, sums["reading_ns"]),
         *(
             (activity, sums["ns"])
-            for call, activity in _ACTIVITY_BY_FUNCTION.items()
+            for call, activity in _WAIT_TYPE_BY_SQL_FUNCTION.items()
             if call in row.text.replace("`", "")
         ),
     ]
@@ -327,7 +325,7 @@ def _latency_by_activity(row: SummaryRow, commit_ns: float | None) -> Mapping[Se
     takes_locks = not sums["writing_ns"] and (row.first_keyword in _WRITE_KEYWORDS or " for update" in row.text)
     if takes_locks and commit_ns is not None:
         usual_ns = commit_ns * sums["executions"]
-        if left_ns >= max(_MIN_LOCK_WAIT_TO_COMMIT_RATIO * usual_ns, _MIN_LOCK_WAIT_NS * sums["executions"]):
+        if left_ns >= max(_LOCK_WAIT_DETECTION_FACTOR * usual_ns, _MIN_LOCK_WAIT_NS * sums["executions"]):
             times[SessionActivity.ROW_LOCK] += left_ns - usual_ns
             left_ns = usual_ns
     times[SessionActivity.RUNNING] += left_ns

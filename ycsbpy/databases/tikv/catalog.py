@@ -74,7 +74,7 @@ class TikvCatalog(Catalog):
         return {name: text for name, text in {"": manifest, **progress, **others}.items() if text}
 
     async def _read_metadata(self, table: str, name: str) -> str:
-        return _metadata_text(
+        return _first_field_as_text(
             self._raise_on_failure(
                 await self._call_driver(self._driver.read, METADATA_TABLE, _metadata_key(table, name), None)
             ).row
@@ -89,7 +89,7 @@ class TikvCatalog(Catalog):
             keys = found.keys or ()
             for key, row in zip(keys, found.rows or (), strict=True):
                 if name := _parse_metadata_key(table, key):
-                    texts[name] = _metadata_text(row)
+                    texts[name] = _first_field_as_text(row)
             if (
                 len(keys) < _KEYS_PER_PAGE
                 or not _parse_metadata_key(table, keys[-1])
@@ -223,7 +223,7 @@ def _parse_metadata_key(table: str, key: bytes) -> str:
     return name if _metadata_key(table, name) == key else ""
 
 
-def _metadata_text(row: Row | None) -> str:
+def _first_field_as_text(row: Row | None) -> str:
     return next(iter((row or {}).values()), b"").decode(errors="replace")
 
 

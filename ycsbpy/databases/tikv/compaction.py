@@ -32,7 +32,7 @@ __all__ = ["reclaim_space"]
 
 _ROCKSDB_DATA_KEY_PREFIX = b"z"
 """The prefix of all data in a store's RocksDB."""
-_MIN_COMPACTION_BYTES = 10_000_000
+_MIN_TABLE_BYTES_TO_COMPACT = 10_000_000
 """The minimum size of a dropped table for which its key range is compacted. Smaller tables are not worth the cost,
 which includes flushing the stores' memtables."""
 _MIN_ASSUMED_RECORD_BYTES = 1000
@@ -40,7 +40,7 @@ _MIN_ASSUMED_RECORD_BYTES = 1000
 
 Tiny records are rounded up to this size, because their tombstones slow down scans even though they use little space.
 """
-_WAITING_MESSAGE_DELAY_S = 1.0
+_DELAY_BEFORE_PROGRESS_MESSAGE_S = 1.0
 _SIGNIFICANT_FREED_SPACE_RATIO = 0.1
 _WAIT_FOR_STORE_HEARTBEAT_S, _DISK_MEASURE_INTERVAL_S = 12, 60
 """The two delays, in seconds, before freed disk space shows up in PD's statistics.
@@ -61,14 +61,14 @@ async def reclaim_space(
     lines = []
     if (deleted.deleted_key_count - deleted.mvcc_deleted_key_count) * max(
         value_bytes, _MIN_ASSUMED_RECORD_BYTES
-    ) >= _MIN_COMPACTION_BYTES:
+    ) >= _MIN_TABLE_BYTES_TO_COMPACT:
         waiting = f"compacting the table's range on {format_count(len(deleted.store_addresses), 'store')} …"
-        timer = asyncio.get_running_loop().call_later(_WAITING_MESSAGE_DELAY_S, notify, waiting)
+        timer = asyncio.get_running_loop().call_later(_DELAY_BEFORE_PROGRESS_MESSAGE_S, notify, waiting)
         try:
             failures = await _compact_deleted_range(deleted, settings)
         finally:
             timer.cancel()
-        lines += _compaction_notices(failures)
+        lines += _format_compaction_failures(failures)
         if "" in failures.values():
             await _wait_for_disk_stats(deleted.deleted_key_count * value_bytes, settings, notify)
     if deleted.mvcc_deleted_key_count:
@@ -110,7 +110,7 @@ async def _wait_for_disk_stats(size: int, settings: TikvSettings, notify: Callab
             await asyncio.sleep(1)
 
 
-def _compaction_notices(failures: dict[int, str]) -> list[str]:
+def _format_compaction_failures(failures: dict[int, str]) -> list[str]:
     lines = []
     for store, failure in failures.items():
         if failure == "timeout":

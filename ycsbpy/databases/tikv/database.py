@@ -15,7 +15,7 @@ from ycsbpy.databases.tikv.disk_space import check_free_space, watch_disks
 from ycsbpy.databases.tikv.driver import TikvDriver
 from ycsbpy.databases.tikv.find_cluster import Cluster, find_or_start_cluster
 from ycsbpy.databases.tikv.guard import ClusterSafetyChecker
-from ycsbpy.databases.tikv.pre_split import check_pre_split, pre_split
+from ycsbpy.databases.tikv.pre_split import check_pre_split_supported, pre_split
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.drivers.registry import DriverChoice
 from ycsbpy.jobs.database import DatabaseUnderTest
@@ -92,7 +92,7 @@ class TikvDatabase(DatabaseUnderTest):
 
     def check_job(self, job: Job, warn: Notify) -> None:
         if job.should_pre_split_table:
-            check_pre_split(job.workload, self.choice.driver_class)
+            check_pre_split_supported(job.workload, self.choice.driver_class)
         if (settings := settings_of(job.workload)) and settings.largest_record > _DEFAULT_MAX_RAFT_ENTRY_BYTES:
             mib = format_value(round(settings.largest_record / 2**20, 1))
             warn(f"records have up to {mib} MiB; TiKV rejects those above 8 MiB unless raft-entry-max-size is raised")
@@ -134,7 +134,7 @@ class TikvDatabase(DatabaseUnderTest):
     ) -> AsyncIterator[None]:
         job, guard = running.job, ClusterSafetyChecker(self._cluster(), running.report_problem, driver, running.notify)
         if job.may_write:
-            guard.check_writes_are_safe(intent.table)
+            guard.reject_damaging_writes(intent.table)
         await guard.check_raw_access_is_safe(intent.table, splits=job.should_pre_split_table)
         if intent.writes_data:
             sets_ttl = job.workload.sets_ttl(Phase.LOAD if job.command == "load" else Phase.RUN)
@@ -151,7 +151,7 @@ class TikvDatabase(DatabaseUnderTest):
         await self._new_safety_checker(notify).check_raw_access_is_safe(self.config.text("table"))
 
     def check_writes_are_safe(self, notify: Notify, table: str = "") -> None:
-        self._new_safety_checker(notify).check_writes_are_safe(table or self.config.text("table"))
+        self._new_safety_checker(notify).reject_damaging_writes(table or self.config.text("table"))
 
     def check_compatible_with(self, others: Iterable[DatabaseUnderTest]) -> None:
         guard, tikv = self._new_safety_checker(lambda _: None), self.tikv

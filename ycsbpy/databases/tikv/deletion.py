@@ -84,12 +84,12 @@ class KeyDeleter(ABC):
     async def scan_key_pages(self, start: bytes, end: bytes) -> AsyncIterator[tuple[bytes, bytes, list[bytes]]]:
         """Scan a range. Yield the start, the end and the keys of each page."""
         skip = len(self._codec.prefix)
-        async for first, page_end, keys, _ in self._scan_pages_with_regions(
+        async for first, page_end, keys, _ in self._scan_keys_region_by_region(
             self._codec.add_prefix(start), self._codec.add_prefix(end)
         ):
             yield first[skip:], page_end[skip:], keys
 
-    async def _scan_pages_with_regions(
+    async def _scan_keys_region_by_region(
         self, at: bytes, end: bytes
     ) -> AsyncIterator[tuple[bytes, bytes, list[bytes], RegionRoute]]:
         """Yield the start, end, keys and Region of each page of a range. The bounds include the keyspace prefix."""
@@ -122,7 +122,7 @@ class KeyDeleter(ABC):
         self, choose: _SelectKeys, stats: DeletionStats, start: bytes, end: bytes
     ) -> None:
         deleted_to = start
-        async for first, page_end, keys, region in self._scan_pages_with_regions(start, end):
+        async for first, page_end, keys, region in self._scan_keys_region_by_region(start, end):
             chosen = await choose(keys)
             ends_region = page_end in (end, region.end)
             if len(chosen) != len(keys) or not await self._may_delete_range(first, page_end, keys):
@@ -171,12 +171,12 @@ class KeyDeleter(ABC):
         call = self._delete_range_rpc(start, end)
         call.last_key = end[:-1] + (bytes([end[-1] - 1]) + b"\xff" * 64 if end[-1] else b"")  # just before the end
         try:
-            await self._regions.run(call, start, self._deadline())
+            await self._regions.run(call, start, self._new_request_deadline())
         except KeysSpanRegionsError as split:  # a store deletes only within one Region
             await self._delete_range(start, split.end)
             await self._delete_range(split.end, end)
 
-    def _deadline(self) -> float:
+    def _new_request_deadline(self) -> float:
         return asyncio.get_running_loop().time() + self._settings.timeout_seconds
 
 
@@ -190,7 +190,7 @@ class _RawKeyDeleter(KeyDeleter):
         return not self._codec.api_version and is_mvcc_key(key)
 
     async def read_values(self, keys: Sequence[bytes]) -> Mapping[bytes, bytes]:
-        return await self._calls.get_many(keys, self._deadline())
+        return await self._calls.get_many(keys, self._new_request_deadline())
 
     async def _scan(self, start: bytes, end: bytes) -> tuple[list[bytes], RegionRoute]:
         def request() -> kvrpcpb.RawScanRequest:
@@ -199,14 +199,14 @@ class _RawKeyDeleter(KeyDeleter):
             )
 
         call = StoreRpc("RawScan", kvrpcpb.RawScanResponse, request)
-        response, region = await self._calls.run_and_return_region(call, start, self._deadline())
+        response, region = await self._calls.fetch_response_and_region(call, start, self._new_request_deadline())
         return [pair.key or _key_from_lock_error(pair) for pair in response.kvs], region
 
     async def _may_delete_range(self, start: bytes, end: bytes, keys: list[bytes]) -> bool:
         return bool(keys) and not self._codec.api_version  # in V2, change feeds would not see the deletion
 
     async def _delete_keys(self, keys: Sequence[bytes]) -> None:
-        await self._calls.delete_many(keys, self._deadline())
+        await self._calls.delete_many(keys, self._new_request_deadline())
 
     def _delete_range_rpc(self, start: bytes, end: bytes) -> StoreRpc[Any]:
         def request() -> kvrpcpb.RawDeleteRangeRequest:
@@ -225,10 +225,10 @@ class _TxnKeyDeleter(KeyDeleter):
         return is_tidb_key(key)
 
     async def read_values(self, keys: Sequence[bytes]) -> Mapping[bytes, bytes]:
-        return await (await self._client.begin(self._deadline())).get_many(keys)
+        return await (await self._client.begin(self._new_request_deadline())).get_many(keys)
 
     async def _scan(self, start: bytes, end: bytes) -> tuple[list[bytes], RegionRoute]:
-        deadline = self._deadline()
+        deadline = self._new_request_deadline()
         now = await self._client.timestamps.next(deadline)
 
         def request() -> kvrpcpb.ScanRequest:
@@ -236,7 +236,7 @@ class _TxnKeyDeleter(KeyDeleter):
 
         while True:
             call = StoreRpc("KvScan", kvrpcpb.ScanResponse, request)
-            response, region = await self._regions.run_and_return_region(call, start, deadline)
+            response, region = await self._regions.fetch_response_and_region(call, start, deadline)
             if not response.HasField("error"):
                 return [pair.key or _key_from_lock_error(pair) for pair in response.pairs], region
             await self._wait_for_lock(response.error, now, deadline)
@@ -252,7 +252,9 @@ class _TxnKeyDeleter(KeyDeleter):
             async for _, _, stored in self._raw.scan_key_pages(memcomparable(start), memcomparable(end)):
                 if not all(map(is_mvcc_key, stored)):
                     return False
-        response, _ = await self._scan_locks(start, end, await self._client.timestamps.next(self._deadline()))
+        response, _ = await self._scan_locks(
+            start, end, await self._client.timestamps.next(self._new_request_deadline())
+        )
         return not response.HasField("error") and not response.locks
 
     async def _resolve_locks(self, key_ranges: _Ranges, notify: Callable[[str], None]) -> None:
@@ -263,7 +265,7 @@ class _TxnKeyDeleter(KeyDeleter):
         Call this before deleting any key, because resolving a lock reads the transaction's primary key and may write a
         rollback record there.
         """
-        loop, deadline, has_notified = asyncio.get_running_loop(), self._deadline(), False
+        loop, deadline, has_notified = asyncio.get_running_loop(), self._new_request_deadline(), False
         now = await self._client.timestamps.next(deadline)
 
         async def resolve_part(start: bytes, end: bytes) -> None:
@@ -289,7 +291,7 @@ class _TxnKeyDeleter(KeyDeleter):
             return kvrpcpb.ScanLockRequest(start_key=start, end_key=end, limit=_KEYS_PER_REQUEST, max_version=now)
 
         call = StoreRpc("KvScanLock", kvrpcpb.ScanLockResponse, request)
-        return await self._regions.run_and_return_region(call, start, self._deadline())
+        return await self._regions.fetch_response_and_region(call, start, self._new_request_deadline())
 
     async def _wait_for_lock(self, error: kvrpcpb.KeyError, now: int, deadline: float) -> None:
         """Resolve the lock in a key error, or sleep briefly if its transaction is still running."""
@@ -301,10 +303,10 @@ class _TxnKeyDeleter(KeyDeleter):
     async def _resolve_lock(self, lock: kvrpcpb.LockInfo, now: int) -> int:
         """Try to resolve a lock. Return 0 on success, or the lock's remaining TTL in ms if its owner is still
         running."""
-        return (await self._client.locks.resolve(lock, now, self._deadline(), is_write=True)).retry_delay_ms
+        return (await self._client.locks.resolve(lock, now, self._new_request_deadline(), is_write=True)).retry_delay_ms
 
     async def _delete_keys(self, keys: Sequence[bytes]) -> None:
-        transaction = await self._client.begin(self._deadline())
+        transaction = await self._client.begin(self._new_request_deadline())
         for key in keys:
             transaction.delete(key)
         await transaction.commit()

@@ -147,7 +147,7 @@ async def check_free_space(guard: ClusterSafetyChecker, tikv: TikvSettings) -> N
     leadership moves to the other stores."""
     if guard.cluster.is_tikv_emulator:
         return
-    with closing(guard.new_pd_directory()) as directory:
+    with closing(guard.new_pd_lookup_client()) as directory:
         disks: list[Disk] = await asyncio.to_thread(answer_or, directory.disks, [])
     low = [disk for disk in disks if disk.available <= compute_reserved_disk_space(disk).reserved_bytes]
     if len(low) > len(disks) / 2:
@@ -161,7 +161,7 @@ async def watch_disks(running: RunningJob, guard: ClusterSafetyChecker, tikv: Ti
     """Reject a load that cannot fit on the disks. Inside the ``with`` block, stop the load before a store is full."""
     job = running.job
     size = round(job.workload.load_bytes() * (1 - job.config.number("value.compressibility")))
-    with closing(guard.new_pd_directory()) as directory:
+    with closing(guard.new_pd_lookup_client()) as directory:
         try:
             disks = await asyncio.to_thread(directory.disks)
         except ClusterError as error:
@@ -175,9 +175,9 @@ async def watch_disks(running: RunningJob, guard: ClusterSafetyChecker, tikv: Ti
         watch = DiskSpaceMonitor(size, reserves, is_txn=tikv.type == "txn", is_forced=guard.has_force_flag)
         if full := _describe_full_stores(disks, reserves, tikv):
             guard.reject_unless_forced(full[0], _DISK_FULL_ADVICE)
-        elif danger := await asyncio.to_thread(_load_too_large_message, watch, disks, tikv) or watch.low_space_message(
-            disks
-        ):
+        elif danger := await asyncio.to_thread(
+            _insufficient_space_message, watch, disks, tikv
+        ) or watch.low_space_message(disks):
             guard.reject_unless_forced(danger, "load fewer records, or add space")
         running.observer = ObserverGroup(running.observer, watch)
         watching = asyncio.create_task(_poll_disks(running, directory, watch))
@@ -203,7 +203,7 @@ def _describe_full_stores(
     return lines
 
 
-def _load_too_large_message(watch: DiskSpaceMonitor, disks: Sequence[Disk], tikv: TikvSettings) -> str:
+def _insufficient_space_message(watch: DiskSpaceMonitor, disks: Sequence[Disk], tikv: TikvSettings) -> str:
     size = watch.size
     free = [max(0, disk.available - watch.min_free_bytes(disk)) // disk.sharers for disk in disks]
     if all(size <= each for each in free):

@@ -88,10 +88,10 @@ _OPEN_ERROR_MESSAGES = {
     "timeout": "the cluster of PD {pd} did not respond in time",
 }
 
-OperationCallback = Callable[[KeyValueCalls], Awaitable[list[Result]]]
+KeyValueOperation = Callable[[KeyValueCalls], Awaitable[list[Result]]]
 
 
-def _insert_method_with_ttl(driver: TikvDriver) -> Callable[..., Awaitable[Result]] | None:
+def _get_insert_if_ttl_supported(driver: TikvDriver) -> Callable[..., Awaitable[Result]] | None:
     return None if "tikv.ttl" in driver.refusals(replace(driver.settings, ttl=1)) else driver.insert
 
 
@@ -102,7 +102,7 @@ class TikvDriver(Driver):
         needs_tikv=True,
         get_server_address=lambda driver: ",".join(driver.settings.pd),
         register_progress_callback=lambda driver, say: driver.reports_waits_to(say),
-        get_ttl_insert_function=_insert_method_with_ttl,
+        get_ttl_insert_function=_get_insert_if_ttl_supported,
     )
     reads_from_followers: ClassVar[bool] = False
     package: ClassVar[str]
@@ -361,7 +361,7 @@ class TikvDriver(Driver):
         """Update several records. Changes to the same key are applied in order."""
 
         async def update(calls: KeyValueCalls) -> list[Result]:
-            return await self._merge_and_put_batch(
+            return await self._apply_updates_to_stored_rows(
                 calls, rows, await calls.get_many([row.key for row in rows], for_update=True)
             )
 
@@ -383,7 +383,7 @@ class TikvDriver(Driver):
             stored = await calls.get_many([row.key for row in rows], for_update=True)
             reads = [self._decode_read(stored.get(row.key), row.fields) for row in rows]
             existing = [row for row, read in zip(rows, reads, strict=True) if read.outcome is _OK]
-            return modified(reads, await self._merge_and_put_batch(calls, existing, stored))
+            return modified(reads, await self._apply_updates_to_stored_rows(calls, existing, stored))
 
         return await self._run_batch_operation(table, OpKind.BATCH_READ_MODIFY_WRITE, modify, len(rows))
 
@@ -395,7 +395,7 @@ class TikvDriver(Driver):
         await calls.put(key, new)
         return _OK_RESULT
 
-    async def _merge_and_put_batch(
+    async def _apply_updates_to_stored_rows(
         self, calls: KeyValueCalls, rows: Sequence[Operation], stored: dict[bytes, bytes]
     ) -> list[Result]:
         changed: dict[bytes, bytes] = {}
@@ -434,7 +434,7 @@ class TikvDriver(Driver):
 
         return (await self._run_batch_operation(table, kind, work_with_list, 1))[0]
 
-    async def _run_batch_operation(self, table: str, kind: OpKind, work: OperationCallback, count: int) -> list[Result]:
+    async def _run_batch_operation(self, table: str, kind: OpKind, work: KeyValueOperation, count: int) -> list[Result]:
         """Run one operation on ``count`` records, in a transaction if configured. Return a result for each record."""
         try:
             access = self._access(table, kind)
@@ -442,7 +442,7 @@ class TikvDriver(Driver):
         except _OPERATION_ERRORS as error:
             return [_result_of_error(error)] * count
 
-    async def _run_transaction(self, access: KeyValueApi, work: OperationCallback, count: int) -> list[Result]:
+    async def _run_transaction(self, access: KeyValueApi, work: KeyValueOperation, count: int) -> list[Result]:
         settings = self.settings
         deadline, retries = time.monotonic() + settings.timeout_seconds, settings.txn_retries
         while True:

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.engine import TikvLoadGenerator
     from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 
-__all__ = ["BackgroundEngineRunner", "TikvEngine"]
+__all__ = ["BackgroundNativeEngine", "TikvEngine"]
 
 
 class TikvEngine(NativeEngine):
@@ -49,7 +49,7 @@ class TikvEngine(NativeEngine):
             self._locks.close()
 
 
-class BackgroundEngineRunner:
+class BackgroundNativeEngine:
     """Runs a native engine that serves key-value calls from Python, until ``close``."""
 
     def __init__(self, native: NativeEngine, caller: TikvCallSender) -> None:
@@ -59,7 +59,7 @@ class BackgroundEngineRunner:
         self._loop = asyncio.get_running_loop()
         self._engine.start(time.monotonic_ns())
         native.start()
-        self._thread = threading.Thread(target=self._wait_for_engine_exit, name="ycsbpy-calls", daemon=True)
+        self._thread = threading.Thread(target=self._join_native_threads, name="ycsbpy-calls", daemon=True)
         self._thread.start()
 
     async def close(self, *, at_once: bool = False) -> None:
@@ -69,7 +69,7 @@ class BackgroundEngineRunner:
         self._engine.stop(at_once=at_once)
         await asyncio.to_thread(self._thread.join)
 
-    def _wait_for_engine_exit(self) -> None:
+    def _join_native_threads(self) -> None:
         self._engine.join()
         self._native.close()
         if self._engine.thread_error:

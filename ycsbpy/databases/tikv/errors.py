@@ -121,7 +121,7 @@ def _compile_patterns(*known: tuple[str, str]) -> Sequence[tuple[re.Pattern[str]
     return tuple((re.compile(pattern, re.IGNORECASE | re.ASCII), name) for pattern, name in known)
 
 
-_NOT_PROPOSED_PATTERNS = _compile_patterns(
+_REJECTED_BEFORE_RAFT_PATTERNS = _compile_patterns(
     (r"raft: proposal dropped", "proposal_dropped"),  # usually because leadership is being transferred
     (r"discard due to", "request_discarded"),  # the Region's queue was closed
     (r"deadline is exceeded", "deadline_exceeded"),  # newer versions return `server_is_busy`
@@ -169,7 +169,7 @@ _MESSAGE_TOO_LARGE_PATTERN = re.compile(r"message length too large|larger than m
 def classify_region_error(kind: str, detail: str = "") -> Failure:
     """Classify a Region error. ``kind`` is its field in ``errorpb.Error``, or empty if there is only a message."""
     if not kind:
-        for pattern, name in _NOT_PROPOSED_PATTERNS:
+        for pattern, name in _REJECTED_BEFORE_RAFT_PATTERNS:
             if pattern.search(detail):
                 return Failure(name, WriteOutcome.NOT_APPLIED, detail)
     if kind == "region_not_found" and detail == _REGION_NOT_FOUND_MESSAGE:

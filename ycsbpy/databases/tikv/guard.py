@@ -13,7 +13,7 @@ from ycsbpy.databases.tikv.driver import TikvDriver
 from ycsbpy.databases.tikv.keyspace import TIDB_RESERVED_TABLES, KeyCodec
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
 from ycsbpy.databases.tikv.python_driver import new_calls
-from ycsbpy.databases.tikv.storage_api import is_ttl_disabled
+from ycsbpy.databases.tikv.storage_api import probe_whether_ttl_disabled
 from ycsbpy.databases.tikv.txn_detection import detect_txn_data
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
@@ -30,7 +30,7 @@ DISPOSABLE_CLUSTERS_ENV_VAR = "YCSBPY_OWN_CLUSTERS"
 """The environment variable that lists the PD addresses of disposable test clusters. On these clusters, some unsafe
 actions are allowed, such as mixing raw and transactional data."""
 
-_CHECK_TIMEOUT_S, _ADVISORY_CHECK_TIMEOUT_S = 10.0, 1.0
+_CLUSTER_SAFETY_CHECK_TIMEOUT_S, _ADVISORY_CHECK_TIMEOUT_S = 10.0, 1.0
 """The timeouts for querying the cluster during a safety check.
 
 A check that can reject the job waits 10 s, which ``tikv.timeout`` can extend. A check that can only warn gives up after
@@ -53,7 +53,7 @@ class ClusterSafetyChecker:
     """An open driver, whose connection to PD the checks can share."""
     notify: Callable[[str], None] = field(default=lambda _: None)
 
-    def new_pd_directory(self) -> PdDirectory:
+    def new_pd_lookup_client(self) -> PdDirectory:
         """Create a client that looks up the cluster's Regions and stores in PD. The caller must close it."""
         if isinstance(self.driver, TikvDriver) and self.driver.settings == self.cluster.tikv_settings:
             return self.driver.directory()
@@ -77,7 +77,7 @@ class ClusterSafetyChecker:
             raise kind(f"{danger}; {advice} (--force overrides this check)")
         self.warning_callback(make_problem(ProblemKind.CHECK_OVERRIDDEN, f"{danger} (--force)"))
 
-    def check_writes_are_safe(self, table: str = "") -> None:
+    def reject_damaging_writes(self, table: str = "") -> None:
         """Reject writes that would damage the cluster, unless the user gave ``--force``:
 
         - Writes to the key range in which TiDB keeps its schema.
@@ -104,7 +104,9 @@ class ClusterSafetyChecker:
             return
         may_mix = self.is_disposable_cluster() and not splits
         seconds = (
-            _ADVISORY_CHECK_TIMEOUT_S if may_mix or self.has_force_flag else max(_CHECK_TIMEOUT_S, tikv.timeout_seconds)
+            _ADVISORY_CHECK_TIMEOUT_S
+            if may_mix or self.has_force_flag
+            else max(_CLUSTER_SAFETY_CHECK_TIMEOUT_S, tikv.timeout_seconds)
         )  # for elections
         # The embedded stores of release 0.1 raised the safe point without any transaction, and playgrounds keep it.
         trusts_safe_point = not (self.cluster.is_tikv_emulator and self.is_disposable_cluster())
@@ -113,7 +115,7 @@ class ClusterSafetyChecker:
         timer = asyncio.get_running_loop().call_later(_WAITING_MESSAGE_DELAY_S, self.notify, waiting)
         try:
             signs = await detect_txn_data(
-                tikv, near, seconds, check_gc_safe_point=trusts_safe_point, directory=self.new_pd_directory()
+                tikv, near, seconds, check_gc_safe_point=trusts_safe_point, directory=self.new_pd_lookup_client()
             )
         finally:
             timer.cancel()
@@ -138,9 +140,11 @@ class ClusterSafetyChecker:
         tikv = self.cluster.tikv_settings
         if tikv.type == "txn" or tikv.apiversion == "V2" or not (tikv.ttl or by_workload):
             return
-        calls = new_calls(tikv, KeyCodec(), directory=self.new_pd_directory())
+        calls = new_calls(tikv, KeyCodec(), directory=self.new_pd_lookup_client())
         try:
-            if await is_ttl_disabled(calls, f"{table}:".encode(errors="replace"), _CHECK_TIMEOUT_S):
+            if await probe_whether_ttl_disabled(
+                calls, f"{table}:".encode(errors="replace"), _CLUSTER_SAFETY_CHECK_TIMEOUT_S
+            ):
                 writer = "this workload writes" if by_workload else f"tikv.ttl={tikv.ttl} writes"
                 raise UsageError(
                     f"{writer} with a time to live, which this cluster does not have; it needs a new cluster with "

@@ -27,14 +27,14 @@ from ycsbpy.ops import Outcome
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Container, Iterable, Mapping, Sequence
 
-__all__ = ["RawClientLibrary", "RawKeyValueApi", "TikvTransactionProtocol", "TxnClientLibrary", "TxnKeyValueApi"]
+__all__ = ["RawKeyValueApi", "RawKvClientProtocol", "TikvTransactionProtocol", "TxnClientProtocol", "TxnKeyValueApi"]
 
 ResultT = TypeVar("ResultT")
 
 _REGION_INDEPENDENT_ERRORS = frozenset({"ttl_not_enabled", "invalid_cf", "api_version_not_matched", "invalid_key_mode"})
 
 
-class RawClientLibrary(Protocol):
+class RawKvClientProtocol(Protocol):
     async def get(self, key: bytes, deadline: float) -> bytes | None: ...
     async def get_many(self, keys: Iterable[bytes], deadline: float) -> dict[bytes, bytes]: ...
     async def scan(
@@ -65,7 +65,7 @@ class TikvTransactionProtocol(Protocol):
     def rollback(self) -> Awaitable[None] | None: ...
 
 
-class TxnClientLibrary(Protocol):
+class TxnClientProtocol(Protocol):
     async def begin(self, deadline: float, *, is_pessimistic: bool, is_latest: bool) -> TikvTransactionProtocol:
         """Begin a transaction. With ``is_latest``, it only reads the latest values, and needs no timestamp."""
 
@@ -89,7 +89,7 @@ class _TableKeyPrefixer:
 class RawKeyValueApi(KeyValueApi):
     """Key-value access to one table through TiKV's raw API."""
 
-    def __init__(self, library: RawClientLibrary, table: str, seconds: float, *, atomic: bool) -> None:
+    def __init__(self, library: RawKvClientProtocol, table: str, seconds: float, *, atomic: bool) -> None:
         self._library = library
         self._table = _TableKeyPrefixer(table)
         self._seconds = seconds
@@ -154,7 +154,7 @@ class TxnKeyValueApi(AutoCommitKeyValueApi):
 
     def __init__(
         self,
-        library: TxnClientLibrary,
+        library: TxnClientProtocol,
         table: str,
         seconds: float,
         *,
@@ -193,7 +193,7 @@ class _Transaction(Transaction):
         self._has_ended = False
 
     @asynccontextmanager
-    async def _acquire_inner_transaction(self) -> AsyncIterator[TikvTransactionProtocol]:
+    async def _use_transaction_exclusively(self) -> AsyncIterator[TikvTransactionProtocol]:
         async with self._lock:
             if self._has_ended:
                 raise unsupported_call_error("ended")
@@ -203,17 +203,17 @@ class _Transaction(Transaction):
                 )
                 yield self._inner
             except CallFailed as failure:
-                error = _to_access_error(failure.failures, write=self._has_ended)
+                error = _failures_to_exception(failure.failures, write=self._has_ended)
                 result = error.result
                 error.is_conflict = result.outcome is Outcome.FAILED and result.error in self._access.conflicts
                 raise error from None
 
     async def get(self, key: bytes, *, for_update: bool = False) -> bytes | None:
-        async with self._acquire_inner_transaction() as inner:
+        async with self._use_transaction_exclusively() as inner:
             return await (inner.get_for_update if for_update else inner.get)(self._table.prefix + key)
 
     async def get_many(self, keys: Iterable[bytes], *, for_update: bool = False) -> dict[bytes, bytes]:
-        async with self._acquire_inner_transaction() as inner:
+        async with self._use_transaction_exclusively() as inner:
             found = await (inner.get_many_for_update if for_update else inner.get_many)(self._table.prefixed_keys(keys))
         return dict(self._table.strip_prefix(found.items()))
 
@@ -223,7 +223,7 @@ class _Transaction(Transaction):
         start, end = self._table.prefixed_range(start, end)
         if count < 1 or start >= end:
             return []
-        async with self._acquire_inner_transaction() as inner:
+        async with self._use_transaction_exclusively() as inner:
             return self._table.strip_prefix(await inner.scan(start, end, count, reverse=reverse, keys_only=keys_only))
 
     async def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> None:
@@ -232,7 +232,7 @@ class _Transaction(Transaction):
     async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
         if ttl:
             raise unsupported_call_error("ttl")
-        async with self._acquire_inner_transaction() as inner:
+        async with self._use_transaction_exclusively() as inner:
             for key, value in pairs.items():
                 await _await_if_needed(inner.put(self._table.prefix + key, _require_bytes(value)))
 
@@ -240,12 +240,12 @@ class _Transaction(Transaction):
         await self.delete_many([key])
 
     async def delete_many(self, keys: Iterable[bytes]) -> None:
-        async with self._acquire_inner_transaction() as inner:
+        async with self._use_transaction_exclusively() as inner:
             for key in self._table.prefixed_keys(keys):
                 await _await_if_needed(inner.delete(key))
 
     async def commit(self) -> None:
-        async with self._acquire_inner_transaction() as inner:
+        async with self._use_transaction_exclusively() as inner:
             self._has_ended = True
             await inner.commit()
 
@@ -267,7 +267,7 @@ def _require_bytes(value: object) -> bytes:
     return value
 
 
-def _to_access_error(failures: Sequence[Failure], *, write: bool) -> AccessError:
+def _failures_to_exception(failures: Sequence[Failure], *, write: bool) -> AccessError:
     result = result_from_failures(failures, write=write)
     return AccessError(result.outcome, result.error, result.detail)
 
@@ -276,7 +276,7 @@ async def _await_and_convert_error(call: Awaitable[ResultT], *, write: bool = Fa
     try:
         return await call
     except CallFailed as error:
-        raise _to_access_error(error.failures, write=write) from None
+        raise _failures_to_exception(error.failures, write=write) from None
 
 
 async def _await_batch_write(call: Awaitable[None]) -> None:
@@ -289,7 +289,7 @@ async def _await_batch_write(call: Awaitable[None]) -> None:
         await call
     except CallFailed as error:
         last = error.failures[-1]
-        raise _to_access_error(
+        raise _failures_to_exception(
             [last]
             if last.name in _REGION_INDEPENDENT_ERRORS
             else [last._replace(write_outcome=WriteOutcome.MAYBE_APPLIED)],

@@ -14,7 +14,7 @@ from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.databases.tikv.engine import BackgroundEngineRunner, TikvEngine
+from ycsbpy.databases.tikv.engine import BackgroundNativeEngine, TikvEngine
 from ycsbpy.databases.tikv.pd_client import read_pem
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.drivers import access as contract
@@ -85,7 +85,7 @@ class TikvNativeDriver(TikvPythonDriver):
     reads_from_followers: ClassVar[bool] = True
 
     _request_sender: TikvCallSender | None = None
-    _background_engine: BackgroundEngineRunner | None = None
+    _background_engine: BackgroundNativeEngine | None = None
 
     @classmethod
     def refusals(cls, settings: TikvSettings) -> Mapping[str, str]:
@@ -93,7 +93,7 @@ class TikvNativeDriver(TikvPythonDriver):
         refused = dict(super().refusals(settings))
         if find_spec("ycsbpy._native.engine") is None:
             refused["tikv.driver"] = "the native engine is not built; reinstall ycsbpy"
-        elif settings.ca is not None and not _has_tls():
+        elif settings.ca is not None and not _is_built_with_tls():
             refused["tikv.ca"] = "native was built without OpenSSL, so it has no TLS; write tikv.driver=python"
         return refused
 
@@ -164,7 +164,7 @@ class TikvNativeDriver(TikvPythonDriver):
     async def serve_with(self, engine: NativeEngine) -> None:
         """Route this driver's key-value calls, such as ``get`` and ``put``, through ``engine``. The engine that handled
         them before is closed."""
-        before, self._background_engine = self._background_engine, BackgroundEngineRunner(engine, self.caller)
+        before, self._background_engine = self._background_engine, BackgroundNativeEngine(engine, self.caller)
         if before is not None:
             await before.close()
 
@@ -174,7 +174,7 @@ class TikvNativeDriver(TikvPythonDriver):
 
         start, end = map(self.codec.add_prefix, table_range(table, b""))
         if self._background_engine is None:
-            self._background_engine = BackgroundEngineRunner(
+            self._background_engine = BackgroundNativeEngine(
                 TikvEngine(self.new_engine(self.caller), self, table), self.caller
             )
         return NativeTableAccess(
@@ -210,7 +210,7 @@ class TikvNativeDriver(TikvPythonDriver):
         }
 
 
-def _has_tls() -> bool:
+def _is_built_with_tls() -> bool:
     from ycsbpy._native.engine import HAS_TLS
 
     return HAS_TLS

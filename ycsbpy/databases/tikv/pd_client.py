@@ -1,7 +1,7 @@
 """A thread-safe gRPC client for PD, TiKV's placement driver.
 
 One ``PdClient`` serves all components of a job, and follows changes of PD's leader. Each component has its own
-``CancellablePdCalls``, so that it can cancel its calls without affecting the others.
+``InFlightPdCalls``, so that it can cancel its calls without affecting the others.
 
 Calls raise ``ClusterError`` with a one-line message if PD is unreachable or has no cluster.
 """
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "CHANNEL_OPTIONS",
-    "CancellablePdCalls",
+    "InFlightPdCalls",
     "PdClient",
     "PdResponseError",
     "UnimplementedError",
@@ -76,7 +76,7 @@ class UnparsedResponse:
         return cls(data)
 
 
-class CancellablePdCalls:
+class InFlightPdCalls:
     """A group of in-flight PD calls that can be cancelled together."""
 
     def __init__(self) -> None:
@@ -93,7 +93,7 @@ class CancellablePdCalls:
         for call in running:
             call.cancel()
 
-    def call_and_wait(self, begin: Callable[[], Any]) -> Any:
+    def run_cancellable_rpc(self, begin: Callable[[], Any]) -> Any:
         """Start a call with ``begin``, which returns a ``grpc.Future``, and wait for the result."""
         with self._lock:
             if self._is_cancelled:
@@ -134,7 +134,7 @@ class PdClient:
 
     def call(
         self,
-        calls: CancellablePdCalls,
+        calls: InFlightPdCalls,
         method: str,
         request: Any,
         response_class: type[ResponseT],
@@ -164,7 +164,7 @@ class PdClient:
             return parsed
         raise AssertionError
 
-    def find_leader(self, calls: CancellablePdCalls) -> str:
+    def find_leader(self, calls: InFlightPdCalls) -> str:
         """Return the address of PD's leader, querying the members if it is not cached."""
         with self._lock:
             leader, endpoints = self._leader, list(self._endpoints)
@@ -200,7 +200,7 @@ class PdClient:
 
     def _call_unary_rpc(
         self,
-        calls: CancellablePdCalls,
+        calls: InFlightPdCalls,
         address: str,
         path: str,
         request: Message,
@@ -208,7 +208,9 @@ class PdClient:
         seconds: float | None = None,
     ) -> ResponseT:
         stub: Any = self._channel(address).unary_unary(path)
-        data = calls.call_and_wait(lambda: stub.future(request.SerializeToString(), timeout=seconds or _CALL_TIMEOUT_S))
+        data = calls.run_cancellable_rpc(
+            lambda: stub.future(request.SerializeToString(), timeout=seconds or _CALL_TIMEOUT_S)
+        )
         try:
             parsed: Any = response_class.FromString(data)
         except DecodeError as error:

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.databases.tikv.keyspace import DEFAULT_KEYSPACE, KeyCodec
 from ycsbpy.databases.tikv.pd_client import (
-    CancellablePdCalls,
+    InFlightPdCalls,
     PdClient,
     PdResponseError,
     UnimplementedError,
@@ -43,7 +43,7 @@ _PROBE_TIMEOUT_S = 1.0
 _MAX_CONCURRENT_CALLS = 32
 _REGIONS_PER_PAGE = 1024
 """The maximum number of Regions in one response from PD."""
-_MAX_RANGES_SCANNED_SEPARATELY = 16
+_MAX_RANGES_TO_QUERY_ONE_BY_ONE = 16
 """The maximum number of ranges to query one by one if PD lacks ``BatchScanRegions``. With more, a single query spans
 all ranges."""
 _SPLIT_RETRIES = 8
@@ -116,7 +116,7 @@ class PdDirectory:
         self._codec = codec or KeyCodec()
         self.client = client or PdClient(settings)
         self._owns_client = client is None
-        self._calls = CancellablePdCalls()
+        self._calls = InFlightPdCalls()
         self._call = partial(self.client.call, self._calls)
         self._lock = threading.Lock()
         self._stores: dict[int, _CachedAddress] = {}
@@ -168,7 +168,7 @@ class PdDirectory:
             try:
                 return self._batch_scan_regions(bounds, learn)
             except UnimplementedError:  # PD is older than 8.2
-                if len(bounds) > _MAX_RANGES_SCANNED_SEPARATELY:
+                if len(bounds) > _MAX_RANGES_TO_QUERY_ONE_BY_ONE:
                     (first_start, _), (_, last_end) = bounds[0], bounds[-1]
                     bounds = [(first_start, last_end)]
         for start, end in bounds:

@@ -33,14 +33,14 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.workload.base import Workload
 
-__all__ = ["check_pre_split", "pre_split", "split_and_scatter"]
+__all__ = ["check_pre_split_supported", "pre_split", "split_and_scatter"]
 
 _PD_SPLIT_OPERATOR_TIMEOUT_S = 10.0
 _POLL_INTERVAL_S = 0.2
 _SCATTER_RETRIES = 6
 
 
-def check_pre_split(workload: Workload, driver: type[DriverBase]) -> None:
+def check_pre_split_supported(workload: Workload, driver: type[DriverBase]) -> None:
     """Raise ``NotSupportedError`` if the workload or the driver does not support pre-splitting."""
     if not issubclass(driver, TikvPythonDriver):
         raise NotSupportedError(f"presplit: needs the driver native or python, not {driver.name}")

@@ -221,7 +221,7 @@ class RegionClient:
         await run_groups(*groups)
 
     async def run(self, call: StoreRpc[ResponseT], key: bytes, deadline: float) -> ResponseT:
-        response, _ = await self.run_and_return_region(call, key, deadline)
+        response, _ = await self.fetch_response_and_region(call, key, deadline)
         return response
 
     async def run_scan(
@@ -230,14 +230,14 @@ class RegionClient:
         """Scan the first Region of a range, or the last with ``reverse``. Return the response and the remaining
         range."""
         if not reverse:
-            response, region = await self.run_and_return_region(call, start, deadline)
+            response, region = await self.fetch_response_and_region(call, start, deadline)
             return response, (region.end or end, end)
         call.reverse_scan_end = end
         near = end[:-1] + (bytes([end[-1] - 1]) + b"\xff" * 8 if end[-1] else b"")
-        response, region = await self.run_and_return_region(call, near, deadline)
+        response, region = await self.fetch_response_and_region(call, near, deadline)
         return response, (start, region.start)
 
-    async def run_and_return_region(
+    async def fetch_response_and_region(
         self, call: StoreRpc[ResponseT], key: bytes, deadline: float
     ) -> tuple[ResponseT, RegionRoute]:
         """Send a call with retries. Return the response and the Region that served it."""

@@ -262,7 +262,7 @@ async def _scan(source: Any, start: bytes, end: bytes, count: int, *, keys_only:
 
 
 class _RawClientAdapter:
-    """Adapts tikv-client's raw API to the ``RawClientLibrary`` protocol."""
+    """Adapts tikv-client's raw API to the ``RawKvClientProtocol`` protocol."""
 
     def __init__(self, driver: TikvClientDriver) -> None:
         self._driver = driver

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.tikv.errors import Failure
     from ycsbpy.databases.tikv.region_client import RegionClient
 
-__all__ = ["check_api_version", "is_ttl_disabled"]
+__all__ = ["check_api_version", "probe_whether_ttl_disabled"]
 
 _API_VERSION_PATTERN = re.compile(r"storage(?:_api_version)?: (V\w+)")
 """Extracts the store's API version from the error message of a raw or transactional call."""
@@ -37,7 +37,7 @@ def check_api_version(failure: Failure, settings: TikvSettings) -> None:
         raise PropertyError("tikv.apiversion", f"{reason}; write -p tikv.apiversion={version}")
 
 
-async def is_ttl_disabled(calls: RegionClient, key: bytes, seconds: float) -> bool:
+async def probe_whether_ttl_disabled(calls: RegionClient, key: bytes, seconds: float) -> bool:
     """Return whether TTL support is disabled on the store that holds ``key``.
 
     The test sends a put with a TTL to a nonexistent column family. The put always fails, but a store without TTL

@@ -31,17 +31,17 @@ if TYPE_CHECKING:
     from ycsbpy.config import TikvSettings
     from ycsbpy.databases.tikv.region_client import RegionClient
 
-__all__ = ["TxnDataEvidence", "detect_txn_data"]
+__all__ = ["TxnDataSearchResult", "detect_txn_data"]
 
-_SEARCH_BUDGET_S = 0.7
-_FIRST_PAGE_REGIONS, _REGIONS_PER_PAGE, _MAX_SAMPLED_KEY_PREFIXES = 1024, 8, 24
+_TXN_DATA_SEARCH_TIMEOUT_S = 0.7
+_MAX_REGIONS_IN_FIRST_PD_QUERY, _REGIONS_PER_PAGE, _MAX_SAMPLED_KEY_PREFIXES = 1024, 8, 24
 _KEY_PREFIX_LENGTHS_TO_SAMPLE = (1, 8)
 """The key prefix lengths, in bytes, by which Regions are grouped when there are too many to check them all.
 
 A few Regions are sampled from each group. Without grouping, nearly all samples could come from one large table.
 """
 _MAX_REGIONS_TO_SPOT_CHECK, _MAX_CONCURRENT_SCANS = 128, 16
-_MIN_REGIONS_SCANNED = 8
+_MIN_REGIONS_IN_TXN_DATA_SEARCH = 8
 """The number of Regions that are always checked for transactional data, even if a busy machine has already used up the
 search's time limit."""
 _KEYSPACE_PREFIX_BYTES = 4
@@ -54,7 +54,7 @@ _TABLE_KEY_PATTERN = re.compile(rb"[^\0-\x1f:]+:")
 RegionBounds = tuple[bytes, bytes]
 
 
-class TxnDataEvidence(NamedTuple):
+class TxnDataSearchResult(NamedTuple):
     """The result of searching a TiKV cluster for transactional data. Both fields are empty if there is none.
 
     - ``description``: what was found, as text for the user.
@@ -72,7 +72,7 @@ async def detect_txn_data(
     *,
     check_gc_safe_point: bool = True,
     directory: PdDirectory | None = None,
-) -> TxnDataEvidence:
+) -> TxnDataSearchResult:
     """Search a TiKV cluster for transactional data, without writing anything.
 
     - ``table_key``: a key whose Region is always included, even if a large cluster is only sampled.
@@ -88,23 +88,25 @@ async def detect_txn_data(
         if bound := next(
             (bound for region in regions for bound in region if _region_bound_implies_txn_data(bound)), None
         ):
-            return TxnDataEvidence(f"a Region begins at the encoded key {_format_key(bound)}")
-        regions.sort(key=_scan_priority)
+            return TxnDataSearchResult(f"a Region begins at the encoded key {_format_key(bound)}")
+        regions.sort(key=_region_sort_key)
         to_scan = [
             region
             for index, region in enumerate(regions)
             if index < _MAX_REGIONS_TO_SPOT_CHECK or _may_hold_txn_data(region)
         ]
-        evidence = await _scan_regions_for_mvcc_keys(calls, to_scan, began + _SEARCH_BUDGET_S, began + seconds)
+        evidence = await _scan_regions_for_mvcc_keys(
+            calls, to_scan, began + _TXN_DATA_SEARCH_TIMEOUT_S, began + seconds
+        )
         with suppress(UnimplementedError):
             if (
                 check_gc_safe_point
                 and not evidence.description
                 and (safe_point := await asyncio.to_thread(directory.gc_safe_point))
             ):
-                return TxnDataEvidence(f"its GC safe point is {safe_point}")
+                return TxnDataSearchResult(f"its GC safe point is {safe_point}")
     except ClusterError as error:
-        return TxnDataEvidence(inconclusive_reason=str(error))
+        return TxnDataSearchResult(inconclusive_reason=str(error))
     finally:
         await calls.close()
     return evidence
@@ -112,7 +114,7 @@ async def detect_txn_data(
 
 def _sample_regions(directory: PdDirectory, table_key: bytes) -> list[RegionBounds]:
     """Return the bounds of the Regions to search: all Regions of a small cluster, or a sample of a large one."""
-    first = directory.bounds(b"", _FIRST_PAGE_REGIONS)
+    first = directory.bounds(b"", _MAX_REGIONS_IN_FIRST_PD_QUERY)
     if not (first_end := _next_page_start(first)):
         return first
     regions = dict(first)
@@ -136,7 +138,7 @@ def _next_page_start(page: list[RegionBounds]) -> bytes:
     return end
 
 
-def _scan_priority(region: RegionBounds) -> tuple[bool, int]:
+def _region_sort_key(region: RegionBounds) -> tuple[bool, int]:
     """Return a sort key that puts the Regions most likely to hold transactional data first.
 
     Regions are ordered by whether their boundary keys look transactional, and then by the width of their key range,
@@ -147,24 +149,24 @@ def _scan_priority(region: RegionBounds) -> tuple[bool, int]:
 
 async def _scan_regions_for_mvcc_keys(
     calls: RegionClient, regions: list[RegionBounds], soft_deadline: float, hard_deadline: float
-) -> TxnDataEvidence:
+) -> TxnDataSearchResult:
     loop, slots = asyncio.get_running_loop(), asyncio.Semaphore(_MAX_CONCURRENT_SCANS)
 
-    async def scan(index: int, region: RegionBounds) -> TxnDataEvidence:
+    async def scan(index: int, region: RegionBounds) -> TxnDataSearchResult:
         async with slots:
             deadline = hard_deadline if _may_hold_txn_data(region) else soft_deadline
-            if index < _MIN_REGIONS_SCANNED:
-                deadline = max(deadline, loop.time() + 3 * _SEARCH_BUDGET_S)
+            if index < _MIN_REGIONS_IN_TXN_DATA_SEARCH:
+                deadline = max(deadline, loop.time() + 3 * _TXN_DATA_SEARCH_TIMEOUT_S)
             try:
                 if loop.time() < deadline:
                     key = await _first_mvcc_key(calls, region, deadline)
-                    return TxnDataEvidence(
+                    return TxnDataSearchResult(
                         "" if key is None else f"the column family write has the key {_format_key(key)}"
                     )
                 unknown = "not all Regions were read in time"
             except CallFailed as error:
                 unknown = f"a Region cannot be read ({error.failures[0].name})"
-        return TxnDataEvidence(inconclusive_reason=unknown) if _may_hold_txn_data(region) else TxnDataEvidence()
+        return TxnDataSearchResult(inconclusive_reason=unknown) if _may_hold_txn_data(region) else TxnDataSearchResult()
 
     scans, unknown = [asyncio.create_task(scan(*each)) for each in enumerate(regions)], ""
     try:
@@ -172,7 +174,7 @@ async def _scan_regions_for_mvcc_keys(
             if (evidence := await done).description:
                 return evidence
             unknown = unknown or evidence.inconclusive_reason
-        return TxnDataEvidence(inconclusive_reason=unknown)
+        return TxnDataSearchResult(inconclusive_reason=unknown)
     finally:
         for task in scans:
             task.cancel()
@@ -217,7 +219,7 @@ def _may_hold_txn_data(region: RegionBounds) -> bool:
     encoding and the other is not a transactional data key either.
     """
     is_usable = all(not bound or _decode_key(bound) is not None for bound in region)
-    return is_usable or any(map(_is_txn_key_boundary, region))
+    return is_usable or any(map(_is_encoded_txn_key, region))
 
 
 def _region_bound_implies_txn_data(bound: bytes) -> bool:
@@ -228,12 +230,12 @@ def _region_bound_implies_txn_data(bound: bytes) -> bool:
     benchmark's table is dropped.
     """
     key = _decode_key(bound) or b""
-    return _is_txn_key_boundary(bound) and (
+    return _is_encoded_txn_key(bound) and (
         _TIDB_KEY_PATTERN.match(key) is not None or _TABLE_KEY_PATTERN.match(key) is None
     )
 
 
-def _is_txn_key_boundary(bound: bytes) -> bool:
+def _is_encoded_txn_key(bound: bytes) -> bool:
     """Return whether a Region boundary is an encoded transactional key.
 
     Return ``False`` for a bare keyspace prefix (``x`` or ``r``, followed by a 3-byte ID). PD creates those boundaries

@@ -214,7 +214,7 @@ class ScenarioTableDropper:
     async def _drop_remaining_scenario_objects(self, ownership: TableOwnership, notify: Callable[[str], None]) -> None:
         """Drop the benchmark's tables and other objects that remain after the user's cleanup function (``before_drop``)
         has run. Tables that the function renamed or replaced are left alone."""
-        manager, lasting = self._table_manager, self._table_manager.to_stable_table_id
+        manager, lasting = self._table_manager, self._table_manager.table_id_that_survives_alter
         present = await manager.fetch_unique_table_ids(ownership.owned_tables)
         tables = [name for name in present if lasting(present[name]) == lasting(ownership.existing_tables[name])]
         objects = await manager.objects_that_still_exist(ownership.created_objects.objects)

@@ -70,11 +70,11 @@ async def repair_legacy_object_list(
             kept[each] = KeepOnDropReason.BEFORE_RUN
         elif each.reference not in created_by_load and (each.kind == "table" or scenario._before_run_hooks_that_write):
             kept[each] = KeepOnDropReason.DOUBTFUL
-    doubtful = {manager.to_stable_table_id(each.identity) for each in renamed}
+    doubtful = {manager.table_id_that_survives_alter(each.identity) for each in renamed}
     tables = {
         name: identity
         for name, identity in created_objects.table_ids_by_name.items()
-        if manager.to_stable_table_id(identity) not in doubtful
+        if manager.table_id_that_survives_alter(identity) not in doubtful
     }
     return replace(
         created_objects,

@@ -227,7 +227,7 @@ class _SchemaChangeSupervisor:
             )
             rights.hint_for_rejected_sql = _IGNORE_MANIFEST_ADVICE
         else:
-            rights.save_planned_objects = self._save_objects_to_be_created
+            rights.save_planned_objects = self._persist_names_before_create
             rights.hint_for_rejected_sql = _DROPDATA_ADVICE if created_objects.is_legacy_tables_only_format else ""
         if hook is DdlHookKind.AFTER_LOAD:
             rights.save_ddl_checksums = lambda: inventory.write_created_objects(
@@ -276,7 +276,7 @@ class _SchemaChangeSupervisor:
 
         A later drop can then recognise the tables even if ycsbpy is killed during the DDL.
         """
-        before, lasting = self._ownership_before, self._table_manager.to_stable_table_id
+        before, lasting = self._ownership_before, self._table_manager.table_id_that_survives_alter
         await self._inventory.kept_object_store.write(self._kept_objects)
         self._created_objects = replace(
             before.created_objects,
@@ -293,7 +293,7 @@ class _SchemaChangeSupervisor:
         ):
             await self._inventory.write_created_objects(self._created_objects)
 
-    async def _save_objects_to_be_created(self, objects: Sequence[DatabaseObject]) -> None:
+    async def _persist_names_before_create(self, objects: Sequence[DatabaseObject]) -> None:
         self._planned_objects |= dict.fromkeys(objects, KeepOnDropReason.INTERRUPTED)
         await self._inventory.kept_object_store.write(self._planned_objects | self._kept_objects)
 

@@ -40,7 +40,9 @@ class InTikv:
 
     def put(self, table, key, fields):
         self.do(
-            lambda keys: keys._calls.put_many({f"{table}:{key}".encode(): as_json(fields).encode()}, keys._deadline())
+            lambda keys: keys._calls.put_many(
+                {f"{table}:{key}".encode(): as_json(fields).encode()}, keys._new_request_deadline()
+            )
         )
 
     def has(self, table, key):

@@ -148,7 +148,7 @@ def test_a_store_that_cannot_be_used_is_one_line_that_says_why(
 
 
 def test_tls_with_a_build_without_openssl(certificates: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("ycsbpy.databases.tikv.native_driver._has_tls", lambda: False)
+    monkeypatch.setattr("ycsbpy.databases.tikv.native_driver._is_built_with_tls", lambda: False)
     config = make_config({"tikv.pd": "127.0.0.1:1", "tikv.driver": "native", "tikv.ca": certificates / "ca.pem"})
     with pytest.raises(NotSupportedError, match=r"^tikv\.ca: native was built without OpenSSL"):
         choose_driver("tikv", config).driver_class.from_config(config)

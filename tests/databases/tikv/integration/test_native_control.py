@@ -13,7 +13,7 @@ from scripted_cluster import Relay, ScriptedCluster, run
 
 from ycsbpy._native.workload import PHASE_LOAD, PHASE_RUN
 from ycsbpy.config import TikvSettings, make_config
-from ycsbpy.databases.tikv.pd_client import CancellablePdCalls, PdClient
+from ycsbpy.databases.tikv.pd_client import InFlightPdCalls, PdClient
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import OpKind, Outcome
@@ -205,7 +205,7 @@ def test_a_member_that_does_not_answer_costs_its_time_once(monkeypatch: pytest.M
     call = PdClient._call_unary_rpc
 
     def seen(
-        self: PdClient, calls: CancellablePdCalls, address: str, path: str, request: Any, answer: Any, *_: Any
+        self: PdClient, calls: InFlightPdCalls, address: str, path: str, request: Any, answer: Any, *_: Any
     ) -> Any:
         if path.endswith("/GetMembers"):
             asked.append(address)

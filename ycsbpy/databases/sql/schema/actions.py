@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-__all__ = ["ActionKind", "SqlActionOnObject", "normalize_object_type", "parse_actions", "unquoted"]
+__all__ = ["SqlEffectKind", "SqlEffectOnObject", "normalize_object_type", "parse_effects_on_objects", "unquoted"]
 
 
-class ActionKind(Enum):
+class SqlEffectKind(Enum):
     """The kinds of effect that a statement can have on an object. The values are used in messages."""
 
     CREATES = "creates"
@@ -35,10 +35,10 @@ class ActionKind(Enum):
     USES_DATABASE = "switches to"
 
 
-class SqlActionOnObject(NamedTuple):
+class SqlEffectOnObject(NamedTuple):
     """The effect of a statement on one database object."""
 
-    action_kind: ActionKind
+    action_kind: SqlEffectKind
     object_type: str
     """The type of the database object. Types that share a namespace count as one, so a view's type is ``table``."""
     name: str
@@ -61,7 +61,7 @@ _DDL_MODIFIERS = frozenset(
     trusted procedural default online offline ignore sql security invoker definer algorithm""".split()  # noqa: SIM905  shorter
 )
 _DML_MODIFIERS = frozenset({"low_priority", "high_priority", "delayed", "quick", "ignore", "into", "from", "history"})
-_UNNAMED_OBJECT_TYPES = frozenset({"operator", "cast", "text", "owned"})
+_TYPES_WITH_UNPARSABLE_NAMES = frozenset({"operator", "cast", "text", "owned"})
 _TABLE_CHILD_OBJECT_TYPES = frozenset({"index", "trigger", "rule", "policy"})
 _DESTRUCTIVE_ALTER_KEYWORDS = frozenset(
     "drop rename truncate exchange discard convert modify change type owned schema as do disable detach".split()  # noqa: SIM905  shorter
@@ -89,13 +89,13 @@ def unquoted(token: str) -> str:
     return token[1:-1].replace(token[0] * 2, token[0]) if token[:1] in ("'", '"', "`") else token
 
 
-def parse_actions(tokens: Sequence[str], *, is_mysql: bool) -> list[SqlActionOnObject]:
+def parse_effects_on_objects(tokens: Sequence[str], *, is_mysql: bool) -> list[SqlEffectOnObject]:
     """Return a tokenised statement's effects on database objects. The list is empty if the statement only reads, or
     only calls other code."""
-    return list(_ActionParser(tokens, is_mysql=is_mysql).parse_actions())
+    return list(_StatementEffectParser(tokens, is_mysql=is_mysql).parse_effects_on_objects())
 
 
-class _ActionParser:
+class _StatementEffectParser:
     """Parses the tokens of one statement into its effects on database objects."""
 
     def __init__(self, tokens: Sequence[str], *, is_mysql: bool) -> None:
@@ -105,7 +105,7 @@ class _ActionParser:
         self._position = 0
         self._cascades = not is_mysql and self._words[-1:] == ["cascade"]
 
-    def parse_actions(self) -> Iterator[SqlActionOnObject]:
+    def parse_effects_on_objects(self) -> Iterator[SqlEffectOnObject]:
         if self._skip_if_next("set", "statement"):  # MariaDB's settings for one statement
             self._skip_past("for")
         self._skip_tidb_statement_prefix()
@@ -120,9 +120,9 @@ class _ActionParser:
             yield from readers[verb]()
         elif verb == "truncate":
             self._skip_if_next("table")
-            yield from self._parse_target_list(ActionKind.DELETES_ALL_ROWS, "table")
+            yield from self._parse_target_list(SqlEffectKind.DELETES_ALL_ROWS, "table")
         elif verb == "use":
-            yield self._parse_target(ActionKind.USES_DATABASE, "schema")
+            yield self._parse_target(SqlEffectKind.USES_DATABASE, "schema")
         elif verb in ("with", "explain"):
             while self._skip_past("delete", "from"):
                 yield from self._parse_delete()
@@ -131,7 +131,9 @@ class _ActionParser:
         elif verb in ("insert", "replace", "update", "merge") or self._skip_bulk_import_prefix(verb):
             self._skip_any(_DML_MODIFIERS)
             yield self._parse_target(
-                ActionKind.DELETES_SOME_ROWS if verb == "merge" and "delete" in self._words else ActionKind.WRITES,
+                SqlEffectKind.DELETES_SOME_ROWS
+                if verb == "merge" and "delete" in self._words
+                else SqlEffectKind.WRITES,
                 "table",
             )
 
@@ -147,55 +149,59 @@ class _ActionParser:
             verb == "import" and self._skip_if_next("into")
         )
 
-    def _parse_create(self) -> Iterator[SqlActionOnObject]:
-        verb = ActionKind.CREATES_OR_REPLACES if self._skip_if_next("or", "replace") else ActionKind.CREATES
+    def _parse_create(self) -> Iterator[SqlEffectOnObject]:
+        verb = SqlEffectKind.CREATES_OR_REPLACES if self._skip_if_next("or", "replace") else SqlEffectKind.CREATES
         if object_type := self._parse_object_type():
             self._skip_if_next("concurrently")
-            verb = ActionKind.MAY_CREATE if self._skip_if_next("if", "not", "exists") else verb
+            verb = SqlEffectKind.MAY_CREATE if self._skip_if_next("if", "not", "exists") else verb
             self._skip_if_next("authorization")
             yield self._parse_target(verb, object_type)
 
-    def _parse_drop(self) -> Iterator[SqlActionOnObject]:
+    def _parse_drop(self) -> Iterator[SqlEffectOnObject]:
         if object_type := self._parse_object_type():
             self._skip_if_next("concurrently")
             self._skip_if_next("if", "exists")
-            yield from self._parse_target_list(ActionKind.DROPS, object_type)
+            yield from self._parse_target_list(SqlEffectKind.DROPS, object_type)
 
-    def _parse_alter(self) -> Iterator[SqlActionOnObject]:
+    def _parse_alter(self) -> Iterator[SqlEffectOnObject]:
         object_type = self._parse_object_type()
         if not object_type or (
             object_type == "schema" and self._skip_any(_DATABASE_OPTION_KEYWORDS)
         ):  # the current database
             return
         self._skip_if_next("if", "exists")
-        action = self._parse_target(ActionKind.WRITES, object_type)
+        action = self._parse_target(SqlEffectKind.WRITES, object_type)
         outside = set(_words_outside_parentheses(self._words[self._position :]))
         takes_away = _DESTRUCTIVE_ALTER_KEYWORDS & outside or _TIDB_ROW_DELETING_CLAUSES.intersection(
             pairwise(self._words[self._position :])
         )
-        yield action._replace(action_kind=ActionKind.ALTERS) if takes_away else action
+        yield action._replace(action_kind=SqlEffectKind.ALTERS) if takes_away else action
         if self._skip_if_next("set", "schema"):
-            yield action._replace(action_kind=ActionKind.ASSIGNS_NEW_NAME, schema=self._parse_identifier())
+            yield action._replace(action_kind=SqlEffectKind.ASSIGNS_NEW_NAME, schema=self._parse_identifier())
         elif self._skip_if_next("rename") and (
             self._skip_if_next("to") or self._skip_if_next("as") or "to" not in outside
         ):
-            renamed = self._parse_target(ActionKind.ASSIGNS_NEW_NAME, object_type)
+            renamed = self._parse_target(SqlEffectKind.ASSIGNS_NEW_NAME, object_type)
             yield renamed if self._is_mysql else renamed._replace(schema=action.schema, table=action.table)
         elif object_type == "table" and (self._skip_past("attach", "partition") or self._skip_past("with", "table")):
-            yield self._parse_target(ActionKind.ALTERS, object_type)  # its rows pass to the first table
+            yield self._parse_target(SqlEffectKind.ALTERS, object_type)  # its rows pass to the first table
 
-    def _parse_rename(self) -> Iterator[SqlActionOnObject]:
+    def _parse_rename(self) -> Iterator[SqlEffectOnObject]:
         if self._parse_object_type() == "table":
             self._skip_if_next("if", "exists")
             while self._position < len(self._tokens):
-                yield self._parse_target(ActionKind.ALTERS, "table")
+                yield self._parse_target(SqlEffectKind.ALTERS, "table")
                 self._skip_past("to")
-                yield self._parse_target(ActionKind.ASSIGNS_NEW_NAME, "table")
+                yield self._parse_target(SqlEffectKind.ASSIGNS_NEW_NAME, "table")
                 self._skip_if_next(",")
 
-    def _parse_delete(self) -> Iterator[SqlActionOnObject]:
+    def _parse_delete(self) -> Iterator[SqlEffectOnObject]:
         self._skip_any(_DML_MODIFIERS)
-        verb = ActionKind.DELETES_SOME_ROWS if "where" in self._words[self._position :] else ActionKind.DELETES_ALL_ROWS
+        verb = (
+            SqlEffectKind.DELETES_SOME_ROWS
+            if "where" in self._words[self._position :]
+            else SqlEffectKind.DELETES_ALL_ROWS
+        )
         yield self._parse_target(verb, "table")
         while self._is_mysql and self._position < len(self._words) and (word := self._next_word()) != "where":
             if word in (",", "from", "using", "join"):  # the first names may be aliases of these
@@ -219,7 +225,7 @@ class _ActionParser:
             self._skip_if_next(_TWO_WORD_OBJECT_KINDS[word])
         return "schema" if self._is_mysql and word == "database" else normalize_object_type(word)
 
-    def _parse_target_list(self, verb: ActionKind, object_type: str) -> Iterator[SqlActionOnObject]:
+    def _parse_target_list(self, verb: SqlEffectKind, object_type: str) -> Iterator[SqlEffectOnObject]:
         yield self._parse_target(verb, object_type)
         depth = 0
         while word := self._next_word():
@@ -227,21 +233,23 @@ class _ActionParser:
             if word == "," and depth == 0:
                 yield self._parse_target(verb, object_type)
 
-    def _parse_target(self, verb: ActionKind, object_type: str) -> SqlActionOnObject:
+    def _parse_target(self, verb: SqlEffectKind, object_type: str) -> SqlEffectOnObject:
         """Parse the name of the object that an SQL statement affects, such as ``idx ON orders`` after ``DROP
         INDEX``."""
-        if object_type in _UNNAMED_OBJECT_TYPES:
-            return SqlActionOnObject(verb, object_type, "", cascades=self._cascades)
+        if object_type in _TYPES_WITH_UNPARSABLE_NAMES:
+            return SqlEffectOnObject(verb, object_type, "", cascades=self._cascades)
         schema, name, table = *self._parse_qualified_name(), ""
         if object_type in _TABLE_CHILD_OBJECT_TYPES:
             self._position -= name == "on"  # an index without a name
             name = "" if name == "on" else name
             if self._skip_past(
-                "to" if object_type == "rule" and verb in (ActionKind.CREATES, ActionKind.CREATES_OR_REPLACES) else "on"
+                "to"
+                if object_type == "rule" and verb in (SqlEffectKind.CREATES, SqlEffectKind.CREATES_OR_REPLACES)
+                else "on"
             ):
                 schema_of_table, table = self._parse_qualified_name()
                 schema = schema_of_table or schema
-        return SqlActionOnObject(verb, object_type, name, schema, table, self._cascades)
+        return SqlEffectOnObject(verb, object_type, name, schema, table, self._cascades)
 
     def _parse_qualified_name(self) -> tuple[str, str]:
         if not self._is_mysql and self._skip_if_next("only"):

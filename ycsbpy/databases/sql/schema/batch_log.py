@@ -19,7 +19,7 @@ from ycsbpy.ops import Result
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterable, Sequence
 
-    from ycsbpy.databases.sql.catalog import SqlCatalog
+    from ycsbpy.databases.sql.catalog import SqlTableAdmin
     from ycsbpy.databases.sql.dialect import Dialect, SqlConnection
 
 __all__ = ["SqlLoadProgressLog"]
@@ -32,29 +32,29 @@ _REPEATABLE_READ_SQL = "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ"
 
 class SqlLoadProgressLog(NamedTuple):
     """The log of the batches that a load has committed, from which an interrupted load resumes. It is stored in
-    ``metadata_table``, under ``metadata_key``."""
+    ``log_table_name``, under ``key_of_log_rows``."""
 
     dialect: Dialect
-    catalog: SqlCatalog
-    metadata_table: str
-    metadata_key: str
+    sql_catalog: SqlTableAdmin
+    log_table_name: str
+    key_of_log_rows: str
 
     @classmethod
-    async def for_table(cls, dialect: Dialect, catalog: SqlCatalog, table: str) -> SqlLoadProgressLog:
+    async def open_for_table(cls, dialect: Dialect, catalog: SqlTableAdmin, table: str) -> SqlLoadProgressLog:
         metadata_table, name = await catalog.metadata_location(table)
         return cls(dialect, catalog, metadata_table, f"blocks of {hashlib.sha256(name.encode()).hexdigest()[:32]}")
 
     async def read(self) -> CommittedBatchLog:
-        entries = await self._read_page()
+        entries = await self._read_page_of_log_rows()
         if len(entries) == _LOG_ROWS_PER_QUERY:
-            entries = await self.catalog.run_long_task(self._read_all_pages)
-        insert = f"INSERT INTO {self.metadata_table} (about, name, note) VALUES ($1, $2, $3)"
-        update = f"UPDATE {self.metadata_table} SET note = $3 WHERE about = $1 AND name = $2"
+            entries = await self.sql_catalog.run_with_long_timeout(self._read_all_loaded_ranges)
+        insert = f"INSERT INTO {self.log_table_name} (about, name, note) VALUES ($1, $2, $3)"
+        update = f"UPDATE {self.log_table_name} SET note = $3 WHERE about = $1 AND name = $2"
         return CommittedBatchLog(
             _merge_ranges(entries),
             has_partial_batch=not all(entries),
-            sql_to_mark_batch_started=lambda first: (insert, (self.metadata_key, str(first), str(first))),
-            sql_to_mark_batch_done=lambda batch: (update, (self.metadata_key, str(batch.start), str(batch.stop))),
+            sql_to_mark_batch_started=lambda first: (insert, (self.key_of_log_rows, str(first), str(first))),
+            sql_to_mark_batch_done=lambda batch: (update, (self.key_of_log_rows, str(batch.start), str(batch.stop))),
             reload=self.read,
             merge_adjacent_entries=self.compact,
         )
@@ -67,32 +67,35 @@ class SqlLoadProgressLog(NamedTuple):
         """
         after = ""
         while True:
-            page = await self._read_page(after)
+            page = await self._read_page_of_log_rows(after)
             entries = list(filter(None, page))
             if len(entries) - len(_merge_ranges(entries)) >= _MIN_ROWS_TO_COMPACT:
-                await self.catalog.run_long_task(partial(self._merge_rows, entries))
+                await self.sql_catalog.run_with_long_timeout(partial(self._merge_rows, entries))
             if len(page) < _LOG_ROWS_PER_QUERY:
                 return
             after = str(page[-1].start)
 
     async def clear(self) -> None:
-        if await self._read_page():
-            await self.catalog.run_long_statement(
-                f"DELETE FROM {self.metadata_table} WHERE about = '{self.metadata_key}'"
+        if await self._read_page_of_log_rows():
+            await self.sql_catalog.execute_with_long_timeout(
+                f"DELETE FROM {self.log_table_name} WHERE about = '{self.key_of_log_rows}'"
             )
 
-    async def _read_page(self, after: str = "") -> list[range]:
-        page = await self.catalog.run_admin_call(partial(self._query_page, after=after), NO_TABLE_ERROR)
+    async def _read_page_of_log_rows(self, after: str = "") -> list[range]:
+        page = await self.sql_catalog.run_admin_call(
+            partial(self._select_page_of_log_rows, after=after), NO_TABLE_ERROR
+        )
         return [] if isinstance(page, Result) else page
 
-    async def _query_page(self, connection: SqlConnection, after: str) -> list[range]:
+    async def _select_page_of_log_rows(self, connection: SqlConnection, after: str) -> list[range]:
         where = f"about = {self.dialect.placeholder(1)} AND name > {self.dialect.placeholder(2)}"
-        sql = f"SELECT name, note FROM {self.metadata_table} WHERE {where} ORDER BY name LIMIT {_LOG_ROWS_PER_QUERY}"
+        sql = f"SELECT name, note FROM {self.log_table_name} WHERE {where} ORDER BY name LIMIT {_LOG_ROWS_PER_QUERY}"
         return [
-            range(int(first), int(end)) for first, end in await connection.fetch_rows(sql, [self.metadata_key, after])
+            range(int(first), int(end))
+            for first, end in await connection.fetch_rows(sql, [self.key_of_log_rows, after])
         ]
 
-    async def _read_all_pages(self, connection: SqlConnection) -> list[range]:
+    async def _read_all_loaded_ranges(self, connection: SqlConnection) -> list[range]:
         """Read all record ranges that have been loaded so far, merging adjacent ranges to limit memory use.
 
         All queries use one snapshot, so that no range is missed if another process rewrites the stored ranges
@@ -100,7 +103,7 @@ class SqlLoadProgressLog(NamedTuple):
         """
         ranges, unfinished, after = list[range](), list[range](), ""
         async with self._transaction(connection):
-            while page := await self._query_page(connection, after):
+            while page := await self._select_page_of_log_rows(connection, after):
                 ranges, after = _merge_ranges([*ranges, *page]), str(page[-1].start)
                 unfinished = unfinished or [entry for entry in page if not entry]
         return ranges + unfinished
@@ -114,18 +117,18 @@ class SqlLoadProgressLog(NamedTuple):
         names = [str(entry.start) for entry in entries]
         names += names[-1:] * (_LOG_ROWS_PER_QUERY - len(names))  # so that the server prepares each statement only once
         chosen = (
-            f"FROM {self.metadata_table} WHERE about = '{self.metadata_key}' AND "
+            f"FROM {self.log_table_name} WHERE about = '{self.key_of_log_rows}' AND "
             f"name IN ({self.dialect.placeholders(_LOG_ROWS_PER_QUERY)})"
         )
         rows = ", ".join(
-            f"('{self.metadata_key}', '{entry.start}', '{entry.stop}')" for entry in _merge_ranges(entries)
+            f"('{self.key_of_log_rows}', '{entry.start}', '{entry.stop}')" for entry in _merge_ranges(entries)
         )
         async with self._transaction(connection):
             locked = await connection.fetch_rows(f"SELECT name, note {chosen} FOR UPDATE", names)
             if {range(int(first), int(end)) for first, end in locked} == set(entries):
                 await connection.execute_write(f"DELETE {chosen}", names)
                 await connection.execute_unprepared(
-                    f"INSERT INTO {self.metadata_table} (about, name, note) VALUES {rows}"
+                    f"INSERT INTO {self.log_table_name} (about, name, note) VALUES {rows}"
                 )
 
     @asynccontextmanager

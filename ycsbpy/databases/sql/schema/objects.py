@@ -18,16 +18,16 @@ from ycsbpy.ops import Result
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
 
-    from ycsbpy.databases.sql.catalog import SqlCatalog
+    from ycsbpy.databases.sql.catalog import SqlTableAdmin
     from ycsbpy.databases.sql.dialect import Dialect
-    from ycsbpy.databases.sql.schema.actions import SqlActionOnObject
+    from ycsbpy.databases.sql.schema.actions import SqlEffectOnObject
     from ycsbpy.drivers.scenario_tables import DatabaseObject
 
 __all__ = [
     "OBJECT_KINDS_KEPT_IF_IN_USE",
     "DependentObject",
-    "SchemaObjects",
-    "SessionState",
+    "SchemaObjectManager",
+    "SqlSessionSettings",
     "build_drop_sql",
     "drop_until_no_progress",
     "group_by_drop_statement",
@@ -43,13 +43,13 @@ _DROP_ORDER = ("trigger", "index", "view", "materialized view", "table")
 """The order in which to drop database objects, so that dependent objects usually go first. Unlisted kinds come last."""
 
 
-class SessionState(NamedTuple):
+class SqlSessionSettings(NamedTuple):
     """The session defaults that affect how the server interprets a statement."""
 
     database: str
     search_path: tuple[str, ...]
     """The schema search path for unqualified names."""
-    quote_chars_with_custom_escaping: str
+    quotes_with_nondefault_escaping: str
     """The quote characters (``'``, ``"``) for which a session setting, such as MySQL's ``NO_BACKSLASH_ESCAPES``, has
     changed backslash escaping."""
 
@@ -61,7 +61,7 @@ class DependentObject(NamedTuple):
     is_foreign_key: bool
 
 
-class SchemaObjects(ABC):
+class SchemaObjectManager(ABC):
     """Lists and drops tables, views, functions and other schema objects. Each SQL dialect has a subclass that queries
     its system catalog."""
 
@@ -69,11 +69,11 @@ class SchemaObjects(ABC):
     """The types of object that ``find`` can list, such as ``table`` and ``function``. A type is removed when the server
     rejects its catalog query."""
 
-    def __init__(self, dialect: Dialect, catalog: SqlCatalog) -> None:
+    def __init__(self, dialect: Dialect, catalog: SqlTableAdmin) -> None:
         self.dialect, self._catalog = dialect, catalog
 
     @abstractmethod
-    async def session_state(self) -> SessionState: ...
+    async def session_state(self) -> SqlSessionSettings: ...
 
     @abstractmethod
     async def fetch_tables(self, names: Sequence[str]) -> dict[str, DatabaseObject]:
@@ -100,8 +100,8 @@ class SchemaObjects(ABC):
     def is_same_name(self, object_type: str, first: str, second: str) -> bool:
         return first == second
 
-    def statement_may_refer_to(
-        self, action: SqlActionOnObject, found: DatabaseObject, path: Sequence[str] | None = None
+    def statement_may_target_object(
+        self, action: SqlEffectOnObject, found: DatabaseObject, path: Sequence[str] | None = None
     ) -> bool:
         """Return whether the object name in a statement (``action``) may refer to the existing object ``found``.
         ``path`` is the schema search path, if known."""
@@ -127,7 +127,7 @@ class SchemaObjects(ABC):
         """Extract the server's internal table id, such as an OID, from a ``DatabaseObject.identity``. Return an empty
         string if there is none."""
 
-    def to_stable_table_id(self, identity: str) -> str:
+    def table_id_that_survives_alter(self, identity: str) -> str:
         """Return the part of a table's unique id string that stays the same after ``ALTER`` or ``TRUNCATE``."""
         return identity
 

@@ -10,18 +10,18 @@ from __future__ import annotations
 from enum import IntEnum, auto
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.databases.sql.schema.actions import ActionKind
+from ycsbpy.databases.sql.schema.actions import SqlEffectKind
 from ycsbpy.databases.sql.schema.objects import object_key
 from ycsbpy.drivers.scenario_tables import DatabaseObject
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from ycsbpy.databases.sql.schema.actions import SqlActionOnObject
-    from ycsbpy.databases.sql.schema.objects import SchemaObjects
+    from ycsbpy.databases.sql.schema.actions import SqlEffectOnObject
+    from ycsbpy.databases.sql.schema.objects import SchemaObjectManager
     from ycsbpy.databases.sql.schema.script_analyzer import AnalyzedStatement
 
-__all__ = ["ObjectOwnership", "ObjectReference", "OwnershipTracker", "object_references"]
+__all__ = ["ObjectOwnership", "ObjectReference", "SchemaObjectCreatorTracker", "object_references"]
 
 
 class ObjectOwnership(IntEnum):
@@ -32,7 +32,7 @@ class ObjectOwnership(IntEnum):
     """
 
     USER = auto()
-    REPLACEABLE_USER_OBJECT = auto()
+    SCENARIO_MAY_RECREATE = auto()
     """An object, such as a scratch table, that the benchmark script may recreate. ycsbpy's automatic cleanup skips
     it."""
     JUST_CREATED_BY_SCENARIO = auto()
@@ -47,10 +47,10 @@ class ObjectReference(NamedTuple):
     - ``search_path``: the schemas in which to look up the name; ``None`` if unknown.
     """
 
-    action: SqlActionOnObject
+    action: SqlEffectOnObject
     search_path: tuple[str, ...] | None
 
-    def to_catalog_lookup_key(self) -> DatabaseObject:
+    def to_database_object(self) -> DatabaseObject:
         """Return a ``DatabaseObject`` built only from the name in the statement, for looking up the real object on the
         server."""
         action, schema = self.action, self.action.schema
@@ -60,7 +60,7 @@ class ObjectReference(NamedTuple):
 
 
 def object_references(
-    statement: AnalyzedStatement, action_kinds: Iterable[ActionKind] = ActionKind
+    statement: AnalyzedStatement, action_kinds: Iterable[SqlEffectKind] = SqlEffectKind
 ) -> list[ObjectReference]:
     return [
         ObjectReference(action, statement.search_path)
@@ -69,8 +69,8 @@ def object_references(
     ]
 
 
-class OwnershipTracker:
-    def __init__(self, objects: SchemaObjects, database: str, unowned_table_ids: Iterable[str]) -> None:
+class SchemaObjectCreatorTracker:
+    def __init__(self, objects: SchemaObjectManager, database: str, unowned_table_ids: Iterable[str]) -> None:
         self._objects, self._database = objects, database
         self._owner_by_table_id = dict.fromkeys(unowned_table_ids, ObjectOwnership.USER)
         self._known_objects: dict[tuple[str, str], tuple[DatabaseObject, ObjectOwnership]] = {}
@@ -81,7 +81,7 @@ class OwnershipTracker:
         """Whether an ``ALTER`` has changed a user's table. It may also have renamed the table, in a clause that
         ``actions.py`` does not parse."""
 
-    def assign_owner(self, objects: Iterable[DatabaseObject], owner: ObjectOwnership) -> None:
+    def set_creator(self, objects: Iterable[DatabaseObject], owner: ObjectOwnership) -> None:
         for each in objects:
             self._known_objects[object_key(each)] = each, owner
             self._remember_table_id(each, owner)
@@ -96,26 +96,26 @@ class OwnershipTracker:
         Any object that the benchmark is not known to have created is marked as the user's, so that it is never dropped.
         """
         found = await self._objects.find_by_names(
-            [reference.to_catalog_lookup_key() for reference in references], self._database
+            [reference.to_database_object() for reference in references], self._database
         )
         for each in found:
-            owner = self.owner_of(each)
+            owner = self.creator_of(each)
             if owner in (None, ObjectOwnership.USER):
-                self.assign_owner([each], ObjectOwnership.USER)
+                self.set_creator([each], ObjectOwnership.USER)
             else:
                 self._remember_table_id(each, owner)
         return found
 
-    def owner_of(self, found: DatabaseObject) -> ObjectOwnership | None:
+    def creator_of(self, found: DatabaseObject) -> ObjectOwnership | None:
         """Return an object's owner, or ``None`` if its origin is unknown."""
         if owner := self._owner_by_table_id.get(self._objects.extract_internal_table_id(found.identity)):
             return owner
         _, owner = self._known_objects.get(object_key(found), (None, None))
         if owner is ObjectOwnership.USER:
             return owner
-        return self._owner_from_ddl_history(found, owner)
+        return self._creator_from_ddl_history(found, owner)
 
-    def _owner_from_ddl_history(
+    def _creator_from_ddl_history(
         self, found: DatabaseObject, at_start: ObjectOwnership | None
     ) -> ObjectOwnership | None:
         return next(
@@ -125,13 +125,13 @@ class OwnershipTracker:
     def is_modifiable_by_scenario(self, found: DatabaseObject) -> bool:
         """Return whether the benchmark script may alter or drop a database object. If it may change a table, it may
         also change that table's indexes and triggers."""
-        owners = {self.owner_of(found)}
+        owners = {self.creator_of(found)}
         if found.parent:
             owners |= {owner for each, owner in self._known_objects.values() if each.reference == found.parent}
-            owners.add(self.owner_of(DatabaseObject("table", found.schema, found.table, found.parent, "")))
+            owners.add(self.creator_of(DatabaseObject("table", found.schema, found.table, found.parent, "")))
         return bool(owners - {None, ObjectOwnership.USER})
 
-    def update_owners_after_ddl(self, references: Sequence[ObjectReference], *, is_certain: bool) -> None:
+    def record_effects_of_ddl(self, references: Sequence[ObjectReference], *, is_certain: bool) -> None:
         """Record which database objects a DDL statement has created, altered, renamed or dropped.
 
         Pass ``is_certain=False`` if the outcome is unknown, as after a timeout.
@@ -139,21 +139,25 @@ class OwnershipTracker:
         Call ``fetch_referenced_objects`` before sending the statement, so that existing objects are not mistaken for
         new ones. A successful plain ``CREATE`` does not need that call.
         """
-        changed = [self._owner_of_name(each) for each in references if each.action.action_kind is ActionKind.ALTERS]
+        changed = [
+            self._creator_of_named_object(each)
+            for each in references
+            if each.action.action_kind is SqlEffectKind.ALTERS
+        ]
         for position, reference in enumerate(references):
             verb, is_table = reference.action.action_kind, reference.action.object_type == "table"
-            if verb is ActionKind.CREATES and is_certain:
+            if verb is SqlEffectKind.CREATES and is_certain:
                 self._history.append((reference, ObjectOwnership.JUST_CREATED_BY_SCENARIO))
-            elif verb in (ActionKind.CREATES, ActionKind.MAY_CREATE, ActionKind.CREATES_OR_REPLACES):
+            elif verb in (SqlEffectKind.CREATES, SqlEffectKind.MAY_CREATE, SqlEffectKind.CREATES_OR_REPLACES):
                 self._history.append(
                     (
                         reference,
-                        self._owner_from_metadata_and_ddl(reference) or ObjectOwnership.JUST_CREATED_BY_SCENARIO,
+                        self._infer_object_creator(reference) or ObjectOwnership.JUST_CREATED_BY_SCENARIO,
                     )
                 )
-            elif verb is ActionKind.ASSIGNS_NEW_NAME:
+            elif verb is SqlEffectKind.ASSIGNS_NEW_NAME:
                 source = references[position - 1]
-                owners = [self._owner_of_name(source), self._owner_from_metadata_and_ddl(reference)]
+                owners = [self._creator_of_named_object(source), self._infer_object_creator(reference)]
                 if is_certain:
                     self._history.append((source, None))
                 else:
@@ -161,39 +165,39 @@ class OwnershipTracker:
                 self._history.append(
                     (reference, min(filter(None, owners), default=ObjectOwnership.JUST_CREATED_BY_SCENARIO))
                 )
-            elif verb is ActionKind.DROPS and is_table and is_certain:
+            elif verb is SqlEffectKind.DROPS and is_table and is_certain:
                 self._history.append((reference, None))
-            elif verb is ActionKind.ALTERS and is_table and ObjectOwnership.USER in changed:
+            elif verb is SqlEffectKind.ALTERS and is_table and ObjectOwnership.USER in changed:
                 self.has_altered_user_table = True
 
-    def _owner_of_name(self, reference: ObjectReference) -> ObjectOwnership | None:
+    def _creator_of_named_object(self, reference: ObjectReference) -> ObjectOwnership | None:
         return (
             ObjectOwnership.USER
-            if self.refers_to_user_object(reference)
-            else self._owner_from_metadata_and_ddl(reference)
+            if self.refers_to_preexisting_object(reference)
+            else self._infer_object_creator(reference)
         )
 
-    def refers_to_user_object(self, reference: ObjectReference) -> bool:
-        return ObjectOwnership.USER in self._known_owners(reference)
+    def refers_to_preexisting_object(self, reference: ObjectReference) -> bool:
+        return ObjectOwnership.USER in self._creators_of_matching_objects(reference)
 
-    def _owner_from_metadata_and_ddl(self, reference: ObjectReference) -> ObjectOwnership | None:
+    def _infer_object_creator(self, reference: ObjectReference) -> ObjectOwnership | None:
         """Return whether the user or the benchmark script created the named database object, or ``None`` if unknown.
 
         The server is not queried. The result comes from the DDL sent so far, or else from the saved list of objects
         that the script has created.
         """
-        at_start = min(self._known_owners(reference) - {ObjectOwnership.USER}, default=None)
-        return self._owner_from_ddl_history(reference.to_catalog_lookup_key(), at_start)
+        at_start = min(self._creators_of_matching_objects(reference) - {ObjectOwnership.USER}, default=None)
+        return self._creator_from_ddl_history(reference.to_database_object(), at_start)
 
-    def _known_owners(self, reference: ObjectReference) -> set[ObjectOwnership]:
+    def _creators_of_matching_objects(self, reference: ObjectReference) -> set[ObjectOwnership]:
         return {owner for each, owner in self._known_objects.values() if self.may_refer_to(reference, each)}
 
-    async def fetch_unprotected_objects(self) -> dict[DatabaseObject, ObjectOwnership]:
+    async def fetch_droppable_objects(self) -> dict[DatabaseObject, ObjectOwnership]:
         """Return the existing database objects that the benchmark script is allowed to alter or drop, each with its
         ownership status."""
         names = [each for each, owner in self._known_objects.values() if owner is not ObjectOwnership.USER]
-        names += [reference.to_catalog_lookup_key() for reference, _ in self._history]
-        owners = {each: self.owner_of(each) for each in await self._objects.find_by_names(names, self._database)}
+        names += [reference.to_database_object() for reference, _ in self._history]
+        owners = {each: self.creator_of(each) for each in await self._objects.find_by_names(names, self._database)}
         return {
             each: owner for each, owner in owners.items() if owner is not None and owner is not ObjectOwnership.USER
         }
@@ -202,4 +206,4 @@ class OwnershipTracker:
         return [each for each in found if self.may_refer_to(reference, each)]
 
     def may_refer_to(self, reference: ObjectReference, found: DatabaseObject) -> bool:
-        return self._objects.statement_may_refer_to(reference.action, found, reference.search_path)
+        return self._objects.statement_may_target_object(reference.action, found, reference.search_path)

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, cast
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.key_value_table import KeyValueTable
-from ycsbpy.databases.sql.schema.actions import ActionKind, SqlActionOnObject, normalize_object_type
+from ycsbpy.databases.sql.schema.actions import SqlEffectKind, SqlEffectOnObject, normalize_object_type
 from ycsbpy.databases.sql.schema.batch_log import SqlLoadProgressLog
 from ycsbpy.databases.sql.schema.objects import OBJECT_KINDS_KEPT_IF_IN_USE, build_drop_sql, group_by_drop_statement
 from ycsbpy.databases.sql.schema.script_guard import DestructiveSqlGuard
@@ -23,9 +23,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
     from ycsbpy._native.channels import Rows
-    from ycsbpy.databases.sql.catalog import SqlCatalog
+    from ycsbpy.databases.sql.catalog import SqlTableAdmin
     from ycsbpy.databases.sql.dialect import Dialect
-    from ycsbpy.databases.sql.schema.objects import SchemaObjects
+    from ycsbpy.databases.sql.schema.objects import SchemaObjectManager
     from ycsbpy.databases.sql.sessions import SqlSession
     from ycsbpy.drivers.scenario_tables import (
         CommittedBatchLog,
@@ -51,9 +51,9 @@ also runs on a table without a unique key, and would insert duplicates there.
 
 class SqlScenarioTableManager(ScenarioTableManager):
     has_non_table_objects = True
-    _schema_objects_class: ClassVar[type[SchemaObjects]]
+    _schema_objects_class: ClassVar[type[SchemaObjectManager]]
 
-    def __init__(self, dialect: Dialect, catalog: SqlCatalog) -> None:
+    def __init__(self, dialect: Dialect, catalog: SqlTableAdmin) -> None:
         self._dialect, self._catalog = dialect, catalog
         self._objects = self._schema_objects_class(dialect, catalog)
         self._rows = self._objects.fetch_text_rows
@@ -64,8 +64,8 @@ class SqlScenarioTableManager(ScenarioTableManager):
     async def tables_with_unchanged_id(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
         return await self._objects.objects_with_unchanged_id(recorded, present)
 
-    def to_stable_table_id(self, identity: str) -> str:
-        return self._objects.to_stable_table_id(identity)
+    def table_id_that_survives_alter(self, identity: str) -> str:
+        return self._objects.table_id_that_survives_alter(identity)
 
     async def table_ids(self) -> set[str]:
         return await self._objects.table_ids()
@@ -90,11 +90,13 @@ class SqlScenarioTableManager(ScenarioTableManager):
         if not objects:
             return []
         names = [
-            SqlActionOnObject(ActionKind.CREATES, normalize_object_type(each.kind), each.name, each.schema, each.table)
+            SqlEffectOnObject(
+                SqlEffectKind.CREATES, normalize_object_type(each.kind), each.name, each.schema, each.table
+            )
             for each in objects
         ]
         found = await self._objects.find_by_names(objects, await self.database_name())
-        return [each for each in found if any(self._objects.statement_may_refer_to(name, each) for name in names)]
+        return [each for each in found if any(self._objects.statement_may_target_object(name, each) for name in names)]
 
     async def dependent_views(
         self, candidates: Sequence[DatabaseObject], names: Sequence[str], objects: Sequence[DatabaseObject]
@@ -165,28 +167,28 @@ class SqlScenarioTableManager(ScenarioTableManager):
     async def analyze(self, names: Sequence[str], clients: int, notify: Callable[[str], None]) -> None:
         tables = [table for table in (await self._objects.fetch_tables(names)).values() if table.kind == "table"]
         statements = [f"{self._dialect.analyze_table_sql} {table.reference}" for table in tables]
-        calls = [partial(self._catalog.run_long_statement, statement) for statement in statements]
+        calls = [partial(self._catalog.execute_with_long_timeout, statement) for statement in statements]
         await run_concurrently(calls, clients, notify, "updating the statistics")
 
     async def create_key_value_table(self, table: str) -> None:
         await KeyValueTable(self._dialect, self._catalog, table).create()
 
     async def has_key_value_table(self, table: str) -> bool:
-        return (await self._catalog.refresh_layout(table)).is_key_value_table
+        return (await self._catalog.refresh_table_definition(table)).is_key_value_table
 
     async def drop_key_value_table(self, table: str) -> None:
-        name = self._dialect.qualified_name(self._catalog.cached_layout(table).name)
-        await self._catalog.run_long_statement(f"DROP TABLE IF EXISTS {name}")
-        await self._catalog.refresh_layout(table)
+        name = self._dialect.qualified_name(self._catalog.cached_table_definition(table).name)
+        await self._catalog.execute_with_long_timeout(f"DROP TABLE IF EXISTS {name}")
+        await self._catalog.refresh_table_definition(table)
 
     async def read_committed_batch_log(self, table: str) -> CommittedBatchLog:
-        return await (await SqlLoadProgressLog.for_table(self._dialect, self._catalog, table)).read()
+        return await (await SqlLoadProgressLog.open_for_table(self._dialect, self._catalog, table)).read()
 
     async def make_statement_idempotency_test(self) -> Callable[[Any], bool]:
         return lambda text: isinstance(text, str) and _INSERT_IF_ABSENT_PATTERN.fullmatch(text) is not None
 
     async def clear_committed_batch_log(self, table: str) -> None:
-        await (await SqlLoadProgressLog.for_table(self._dialect, self._catalog, table)).clear()
+        await (await SqlLoadProgressLog.open_for_table(self._dialect, self._catalog, table)).clear()
 
 
 async def query_on_client_connection(clients: SessionFactory, sql: str, *values: object) -> Rows:

@@ -9,27 +9,27 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.databases.sql.schema.actions import ActionKind, SqlActionOnObject, parse_actions, unquoted
+from ycsbpy.databases.sql.schema.actions import SqlEffectKind, SqlEffectOnObject, parse_effects_on_objects, unquoted
 from ycsbpy.databases.sql.settings import NOTES
 from ycsbpy.databases.sql.statements.scripts import tokenize_sql
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ycsbpy.databases.sql.schema.objects import SessionState
+    from ycsbpy.databases.sql.schema.objects import SqlSessionSettings
     from ycsbpy.databases.sql.statements.parsing import Syntax
     from ycsbpy.databases.sql.statements.scripts import ScriptStatement
 
 __all__ = ["CREATING_ACTIONS", "DESTRUCTIVE_ACTIONS", "AnalyzedStatement", "ScriptAnalyzer"]
 
-CREATING_ACTIONS = frozenset({ActionKind.CREATES, ActionKind.MAY_CREATE, ActionKind.CREATES_OR_REPLACES})
+CREATING_ACTIONS = frozenset({SqlEffectKind.CREATES, SqlEffectKind.MAY_CREATE, SqlEffectKind.CREATES_OR_REPLACES})
 DESTRUCTIVE_ACTIONS = frozenset(
     {
-        ActionKind.DROPS,
-        ActionKind.CREATES_OR_REPLACES,
-        ActionKind.DELETES_ALL_ROWS,
-        ActionKind.DELETES_SOME_ROWS,
-        ActionKind.ALTERS,
+        SqlEffectKind.DROPS,
+        SqlEffectKind.CREATES_OR_REPLACES,
+        SqlEffectKind.DELETES_ALL_ROWS,
+        SqlEffectKind.DELETES_SOME_ROWS,
+        SqlEffectKind.ALTERS,
     }
 )
 _CODE_BLOCK_KEYWORDS = frozenset({"do", "if", "case", "for", "loop", "repeat", "while", "prepare", "execute", "call"})
@@ -46,7 +46,7 @@ class AnalyzedStatement(NamedTuple):
     source: ScriptStatement
     first_keyword: str
     """The statement's first keyword, in lower case."""
-    actions: Sequence[SqlActionOnObject]
+    actions: Sequence[SqlEffectOnObject]
     search_path: tuple[str, ...] | None
     """The schema search path for unqualified names; ``None`` if unknown."""
     runs_procedural_code: bool
@@ -64,7 +64,7 @@ class AnalyzedStatement(NamedTuple):
 class ScriptAnalyzer:
     """Analyses one connection's statements in order, tracking the session settings that affect parsing."""
 
-    def __init__(self, syntax: Syntax, state: SessionState, routines: dict[str, Sequence[str]]) -> None:
+    def __init__(self, syntax: Syntax, state: SqlSessionSettings, routines: dict[str, Sequence[str]]) -> None:
         """Create an analyser for an SQL script.
 
         - ``state``: the session's initial settings, such as the search path.
@@ -72,18 +72,20 @@ class ScriptAnalyzer:
         """
         self._syntax, self._state, self._routines = syntax, state, routines
         self._search_path: tuple[str, ...] | None = state.search_path
-        self._nonstandard_escape_quotes = state.quote_chars_with_custom_escaping
+        self._nonstandard_escape_quotes = state.quotes_with_nondefault_escaping
         self._has_destructive_sql_variable = False
 
     def analyze(self, script_statement: ScriptStatement) -> AnalyzedStatement:
         syntax = self._syntax
         tokens = tokenize_sql(script_statement.text, syntax)
         words = [token.lower() for token in tokens] or [""]
-        actions = parse_actions(tokens, is_mysql=syntax.is_mysql)
+        actions = parse_effects_on_objects(tokens, is_mysql=syntax.is_mysql)
         if syntax.is_mysql and "/*" in script_statement.text:
-            plain = parse_actions(tokenize_sql(script_statement.text, syntax, runs_comments=False), is_mysql=True)
+            plain = parse_effects_on_objects(
+                tokenize_sql(script_statement.text, syntax, runs_comments=False), is_mysql=True
+            )
             actions += [
-                action for action in plain if action.action_kind in DESTRUCTIVE_ACTIONS | {ActionKind.USES_DATABASE}
+                action for action in plain if action.action_kind in DESTRUCTIVE_ACTIONS | {SqlEffectKind.USES_DATABASE}
             ]
         targets_metadata_table = bool(actions) and all(NOTES in (action.name, action.table) for action in actions)
         is_block = words[0] in _CODE_BLOCK_KEYWORDS or words[:2] == ["begin", "not"] or words[1:2] == [":"]
@@ -92,12 +94,12 @@ class ScriptAnalyzer:
             if action.object_type == "function" and words[0] == "create":
                 self._routines[action.name.lower()] = tokens
         if is_block or words[0] in ("select", "set"):
-            for code in self._executed_code_blocks(tokens, is_block=is_block):
+            for code in self._procedural_code_in_statement(tokens, is_block=is_block):
                 inner = list(_inner_statements(code))
                 actions += [
                     _as_conditional_create(each)
                     for part in inner
-                    for each in parse_actions(part, is_mysql=syntax.is_mysql)
+                    for each in parse_effects_on_objects(part, is_mysql=syntax.is_mysql)
                 ]
                 sends_texts = any(part[0].lower() in ("execute", "prepare") for part in inner)
                 builds_removal |= sends_texts and (
@@ -118,7 +120,7 @@ class ScriptAnalyzer:
         self._track_session_settings(tokens, words)
         return statement
 
-    def _executed_code_blocks(self, tokens: Sequence[str], *, is_block: bool) -> Iterator[Sequence[str]]:
+    def _procedural_code_in_statement(self, tokens: Sequence[str], *, is_block: bool) -> Iterator[Sequence[str]]:
         """Yield each piece of procedural code that a statement runs, as a list of tokens.
 
         The pieces are:
@@ -200,8 +202,10 @@ def _changed_replication_setting(words: Sequence[str]) -> str:
     return found[1] if found else ""
 
 
-def _as_conditional_create(action: SqlActionOnObject) -> SqlActionOnObject:
-    return action._replace(action_kind=ActionKind.MAY_CREATE) if action.action_kind is ActionKind.CREATES else action
+def _as_conditional_create(action: SqlEffectOnObject) -> SqlEffectOnObject:
+    return (
+        action._replace(action_kind=SqlEffectKind.MAY_CREATE) if action.action_kind is SqlEffectKind.CREATES else action
+    )
 
 
 def _is_string_literal(token: str) -> bool:

@@ -13,12 +13,12 @@ from itertools import takewhile
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.sql.schema.actions import ActionKind, SqlActionOnObject, parse_actions, unquoted
+from ycsbpy.databases.sql.schema.actions import SqlEffectKind, SqlEffectOnObject, parse_effects_on_objects, unquoted
 from ycsbpy.databases.sql.schema.objects import object_key, split_table_name
 from ycsbpy.databases.sql.schema.ownership_tracker import (
     ObjectOwnership,
     ObjectReference,
-    OwnershipTracker,
+    SchemaObjectCreatorTracker,
     object_references,
 )
 from ycsbpy.databases.sql.schema.script_analyzer import CREATING_ACTIONS, DESTRUCTIVE_ACTIONS, ScriptAnalyzer
@@ -35,7 +35,7 @@ from ycsbpy.drivers.scenario_tables import (
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.databases.sql.schema.objects import SchemaObjects, SessionState
+    from ycsbpy.databases.sql.schema.objects import SchemaObjectManager, SqlSessionSettings
     from ycsbpy.databases.sql.schema.script_analyzer import AnalyzedStatement
     from ycsbpy.databases.sql.statements.scripts import ScriptStatement
     from ycsbpy.drivers.scenario_tables import DatabaseObject, DdlSafetyContext
@@ -44,7 +44,7 @@ if TYPE_CHECKING:
 __all__ = ["DestructiveSqlGuard"]
 
 _DROP_REPLACE_TRUNCATE_ACTIONS = frozenset(
-    {ActionKind.DROPS, ActionKind.CREATES_OR_REPLACES, ActionKind.DELETES_ALL_ROWS}
+    {SqlEffectKind.DROPS, SqlEffectKind.CREATES_OR_REPLACES, SqlEffectKind.DELETES_ALL_ROWS}
 )
 """The actions that destroy an object's entire content."""
 _TABLE_CONTAINER_TYPES = frozenset({"database", "schema", "owned"})
@@ -58,10 +58,10 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
 
     statement_may_be_running = False
     are_statements_retryable = True
-    _session_state: SessionState
-    _ownership_tracker: OwnershipTracker
+    _session_state: SqlSessionSettings
+    _ownership_tracker: SchemaObjectCreatorTracker
 
-    def __init__(self, permissions: DdlSafetyContext, objects: SchemaObjects) -> None:
+    def __init__(self, permissions: DdlSafetyContext, objects: SchemaObjectManager) -> None:
         super().__init__(permissions)
         self.send_locks: defaultdict[SessionFactory, asyncio.Lock] = defaultdict(asyncio.Lock)
         """One lock per session factory. It keeps a later ``db.sql`` call from overtaking one that is still being
@@ -115,25 +115,25 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
             [each for each in object_refs if self._needs_catalog_lookup(each, is_script=is_script)]
         )
         if hook is DdlHookKind.BEFORE_DROP:
-            return [each for each in statements if await self._should_send_cleanup_statement(each, found)]
+            return [each for each in statements if await self._is_teardown_sql_safe_and_needed(each, found)]
         for statement in statements:
             if reason := await self._find_unsafe_partition_move(statement) or await self._find_rename_inside_procedure(
                 statement
             ):
                 raise _rejection_error(statement, reason + self.permissions.hint_for_rejected_sql, is_script=is_script)
         may_remove_any = hook is DdlHookKind.BEFORE_RUN and not is_script
-        await self._record_colliding_tables(object_refs, found)
+        await self._record_table_name_clashes(object_refs, found)
         for statement in statements:
             if (
                 reason := ""
                 if may_remove_any
-                else await self._find_damage_to_user_data(statement, found, is_strict=is_strict)
+                else await self._why_statement_is_destructive(statement, found, is_strict=is_strict)
             ):
                 reason += "; take that statement out, or drop the object yourself if nobody needs it"
             if reason := reason or await self._find_write_to_user_table(self._written_tables(statement)):
                 raise _rejection_error(statement, reason + self.permissions.hint_for_rejected_sql, is_script=is_script)
-        await self._save_objects_to_be_created(object_refs)
-        return [each for each in statements if may_remove_any or not self._should_skip_replication_setting(each)]
+        await self._persist_names_before_create(object_refs)
+        return [each for each in statements if may_remove_any or not self._skip_if_it_alters_replication(each)]
 
     async def find_write_to_user_table(self, texts: Sequence[str], *, only_removals: bool = False) -> str:
         if self._single_statement_parser is None:
@@ -144,7 +144,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
             writes = [each for each in writes if each.action.action_kind in DESTRUCTIVE_ACTIONS]
         if any(each.action.name == INTERPOLATED_VALUE_PLACEHOLDER for each in writes):
             writes += [
-                ObjectReference(SqlActionOnObject(ActionKind.WRITES, "table", text), self._session_state.search_path)
+                ObjectReference(SqlEffectOnObject(SqlEffectKind.WRITES, "table", text), self._session_state.search_path)
                 for text in texts
                 if text
             ]
@@ -155,12 +155,14 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         self._session_state = await objects.session_state()
         tables = await objects.fetch_tables(permissions.owned_tables)
         self._owned_before = [*await objects.objects_that_still_exist(permissions.owned_objects), *tables.values()]
-        self._ownership_tracker = OwnershipTracker(objects, self._session_state.database, permissions.unowned_table_ids)
-        self._ownership_tracker.assign_owner(
-            await objects.objects_that_still_exist(permissions.replaceable_objects),
-            ObjectOwnership.REPLACEABLE_USER_OBJECT,
+        self._ownership_tracker = SchemaObjectCreatorTracker(
+            objects, self._session_state.database, permissions.unowned_table_ids
         )
-        self._ownership_tracker.assign_owner(self._owned_before, ObjectOwnership.SCENARIO)
+        self._ownership_tracker.set_creator(
+            await objects.objects_that_still_exist(permissions.replaceable_objects),
+            ObjectOwnership.SCENARIO_MAY_RECREATE,
+        )
+        self._ownership_tracker.set_creator(self._owned_before, ObjectOwnership.SCENARIO)
 
     def _needs_catalog_lookup(self, reference: ObjectReference, *, is_script: bool) -> bool:
         """Return whether to check if an object exists before sending DDL that names it.
@@ -170,15 +172,15 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         may send it twice.
         """
         action = reference.action
-        if action.action_kind is ActionKind.WRITES:
+        if action.action_kind is SqlEffectKind.WRITES:
             return False
-        if is_script or action.action_kind is not ActionKind.CREATES:
+        if is_script or action.action_kind is not SqlEffectKind.CREATES:
             return True
         if action.object_type == "table" and self.permissions.hook is DdlHookKind.AFTER_LOAD:
             return True
-        return action.object_type == "function" or not action.name or not reference.to_catalog_lookup_key().schema
+        return action.object_type == "function" or not action.name or not reference.to_database_object().schema
 
-    def _should_skip_replication_setting(self, statement: AnalyzedStatement) -> bool:
+    def _skip_if_it_alters_replication(self, statement: AnalyzedStatement) -> bool:
         """Return whether to skip a statement because it changes a replication setting.
 
         For example, after ``SET sql_log_bin=0``, a ``CREATE TABLE`` would not reach the replicas. Later writes to that
@@ -198,7 +200,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         Dropping the benchmark table would then destroy the user's rows. Return an error message, or an empty string if
         the statement is safe.
         """
-        tables = object_references(statement, (ActionKind.WRITES, ActionKind.ALTERS))
+        tables = object_references(statement, (SqlEffectKind.WRITES, SqlEffectKind.ALTERS))
         if (
             self.permissions.may_remove_user_objects
             or statement.first_keyword != "alter"
@@ -207,7 +209,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
             return ""
         found = await self._ownership_tracker.fetch_referenced_objects(tables)
         owners = {
-            self._ownership_tracker.owner_of(table): table
+            self._ownership_tracker.creator_of(table): table
             for each in tables
             for table in self._ownership_tracker.matching_objects(each, found)
         }
@@ -244,7 +246,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
                 names.update(map(unquoted, tokens))
         return ""
 
-    async def _record_colliding_tables(
+    async def _record_table_name_clashes(
         self, object_refs: Sequence[ObjectReference], found: Sequence[DatabaseObject]
     ) -> None:
         """Record, and warn about, the user's existing tables that have the same name as a table that the scenario tries
@@ -256,7 +258,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         found = [*found, *await ownership.fetch_referenced_objects(refused)]
         for reference in (
             *refused,
-            *(each for each in object_refs if each.action.action_kind is ActionKind.MAY_CREATE),
+            *(each for each in object_refs if each.action.action_kind is SqlEffectKind.MAY_CREATE),
         ):
             if reference.action.object_type != "table":
                 continue
@@ -274,15 +276,17 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
 
     def _written_tables(self, statement: AnalyzedStatement) -> list[ObjectReference]:
         """Return references to the tables whose rows a statement may change."""
-        actions = [each for each in statement.actions if each.action_kind in (ActionKind.WRITES, *DESTRUCTIVE_ACTIONS)]
+        actions = [
+            each for each in statement.actions if each.action_kind in (SqlEffectKind.WRITES, *DESTRUCTIVE_ACTIONS)
+        ]
         if statement.first_keyword in ("with", "update"):
             tokens = tokenize_sql(statement.source.text, self._objects.dialect.syntax)
             for start, word in enumerate(map(str.lower, tokens)):
                 if word in ("insert", "update", "merge"):
-                    actions += parse_actions(tokens[start:], is_mysql=self._is_mysql)
+                    actions += parse_effects_on_objects(tokens[start:], is_mysql=self._is_mysql)
                 if word == "update" and self._is_mysql:  # MySQL can update each table of a join
                     joined = takewhile(lambda token: token.lower() != "set", tokens[start:])
-                    actions += [SqlActionOnObject(ActionKind.WRITES, "table", unquoted(token)) for token in joined]
+                    actions += [SqlEffectOnObject(SqlEffectKind.WRITES, "table", unquoted(token)) for token in joined]
         return [ObjectReference(action, statement.search_path) for action in actions if action.name]
 
     async def _find_write_to_user_table(self, writes: Sequence[ObjectReference]) -> str:
@@ -305,13 +309,13 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
                 )
         return ""
 
-    async def _save_objects_to_be_created(self, object_refs: Sequence[ObjectReference]) -> None:
+    async def _persist_names_before_create(self, object_refs: Sequence[ObjectReference]) -> None:
         planned = [
-            each.to_catalog_lookup_key()
+            each.to_database_object()
             for each in object_refs
-            if each.action.action_kind in (*CREATING_ACTIONS, ActionKind.ASSIGNS_NEW_NAME) and each.action.name
+            if each.action.action_kind in (*CREATING_ACTIONS, SqlEffectKind.ASSIGNS_NEW_NAME) and each.action.name
             if (each.action.table or each.action.name) not in self.permissions.declared_tables
-            if not self._ownership_tracker.refers_to_user_object(each)
+            if not self._ownership_tracker.refers_to_preexisting_object(each)
         ]
         if planned and self.permissions.save_planned_objects is not None:
             await self.permissions.save_planned_objects(planned)
@@ -329,11 +333,12 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
             if (
                 database == home
                 and is_database
-                and action.action_kind in (ActionKind.DROPS, ActionKind.CREATES_OR_REPLACES)
+                and action.action_kind in (SqlEffectKind.DROPS, SqlEffectKind.CREATES_OR_REPLACES)
             ):
                 return f"{action.action_kind.value} the database {action.name}, with all that is in it"
             if database != home and (
-                action.action_kind is ActionKind.USES_DATABASE or (is_strict and database not in self._named_databases)
+                action.action_kind is SqlEffectKind.USES_DATABASE
+                or (is_strict and database not in self._named_databases)
             ):
                 what = f"the database {database}" if is_database else f"{database}.{action.table or action.name}"
                 return (
@@ -344,7 +349,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
     def _fold_case(self, database: str) -> str:
         return self._objects.dialect.fold_case(database) if self._is_mysql else database
 
-    async def _find_damage_to_user_data(
+    async def _why_statement_is_destructive(
         self, statement: AnalyzedStatement, found: Sequence[DatabaseObject], *, is_strict: bool
     ) -> str:
         """Check whether a statement may destroy data that the scenario did not create. Return an error message, or an
@@ -360,7 +365,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
             return "builds a statement that removes something, and ycsbpy cannot tell what"
         for action in statement.actions:
             if action.action_kind not in DESTRUCTIVE_ACTIONS or (
-                action.action_kind is ActionKind.DELETES_SOME_ROWS and not is_strict
+                action.action_kind is SqlEffectKind.DELETES_SOME_ROWS and not is_strict
             ):
                 continue
             if action.object_type not in self._objects.listable_object_types:
@@ -387,11 +392,11 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         return ""
 
     async def _is_routine_unchanged(
-        self, action: SqlActionOnObject, statement: AnalyzedStatement, target: DatabaseObject
+        self, action: SqlEffectOnObject, statement: AnalyzedStatement, target: DatabaseObject
     ) -> bool:
         """Return whether a ``CREATE OR REPLACE`` statement has the same body as the existing function or procedure, and
         is therefore harmless."""
-        if action.action_kind is not ActionKind.CREATES_OR_REPLACES or action.object_type != "function":
+        if action.action_kind is not SqlEffectKind.CREATES_OR_REPLACES or action.object_type != "function":
             return False
         syntax = self._objects.dialect.syntax
         body, tokens = await self._objects.routine_body(target), tokenize_sql(statement.source.text, syntax)
@@ -402,24 +407,24 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
             return tokens[-len(code) :] == code
         return body in map(unquoted, tokens)
 
-    async def _find_user_object_in_cascade(self, action: SqlActionOnObject, target: DatabaseObject) -> str:
+    async def _find_user_object_in_cascade(self, action: SqlEffectOnObject, target: DatabaseObject) -> str:
         """Describe an object that the scenario does not own and that ``CASCADE`` may drop or truncate along with
         ``target``. Return an empty string if there is none."""
         if not action.cascades and not (
             self._is_mysql and target.kind == "schema" and action.action_kind in _DROP_REPLACE_TRUNCATE_ACTIONS
         ):
             return ""
-        dependents = await self._objects.dependents(list(await self._ownership_tracker.fetch_unprotected_objects()))
+        dependents = await self._objects.dependents(list(await self._ownership_tracker.fetch_droppable_objects()))
         return next(
             (
                 each.description
                 for each in dependents
-                if each.is_foreign_key or action.action_kind is not ActionKind.DELETES_ALL_ROWS
+                if each.is_foreign_key or action.action_kind is not SqlEffectKind.DELETES_ALL_ROWS
             ),
             "",
         )
 
-    async def _should_send_cleanup_statement(
+    async def _is_teardown_sql_safe_and_needed(
         self, statement: AnalyzedStatement, found: Sequence[DatabaseObject]
     ) -> bool:
         """Return true to execute a statement from the benchmark script's cleanup code, or false to skip it.
@@ -448,7 +453,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
             )
             statement = statement._replace(has_destructive_dynamic_sql=False)
         if (
-            reason := await self._find_damage_to_user_data(
+            reason := await self._why_statement_is_destructive(
                 statement, found, is_strict=not permissions.is_schema_created
             )
             or mistaken_write
@@ -463,7 +468,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
 
     # -- while its statements are sent
 
-    async def before_send(self, statement: AnalyzedStatement) -> None:
+    async def record_statement_before_sending(self, statement: AnalyzedStatement) -> None:
         """Persist a hash of a DDL statement before sending it.
 
         The server may complete the statement even if ycsbpy is killed. When the load is resumed, the hash shows that an
@@ -474,14 +479,14 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
             return
         tables = [each for each in object_references(statement, CREATING_ACTIONS) if each.action.object_type == "table"]
         if not any(
-            map(self._ownership_tracker.refers_to_user_object, tables)
+            map(self._ownership_tracker.refers_to_preexisting_object, tables)
         ):  # or a resumed load would claim the table
             self.permissions.sent_ddl_checksums.add(_checksum(statement))
             async with self._lock:
                 await self.permissions.save_ddl_checksums()
 
     def record_success(self, statement: AnalyzedStatement) -> None:
-        self._ownership_tracker.update_owners_after_ddl(
+        self._ownership_tracker.record_effects_of_ddl(
             object_references(statement), is_certain=not statement.runs_procedural_code
         )
 
@@ -498,18 +503,18 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
             looked_up = [
                 each for each in object_references(statement) if self._needs_catalog_lookup(each, is_script=is_script)
             ]
-            self._ownership_tracker.update_owners_after_ddl(looked_up, is_certain=False)
+            self._ownership_tracker.record_effects_of_ddl(looked_up, is_certain=False)
             self._has_run_code = True
         self.statement_may_be_running |= not is_certain
 
-    def may_have_run_before(self, statement: AnalyzedStatement) -> bool:
+    def may_have_run_in_interrupted_load(self, statement: AnalyzedStatement) -> bool:
         """Return whether an earlier, interrupted data load may already have executed this DDL statement."""
         return (
             self.permissions.earlier_ddl_checksums is None
             or _checksum(statement) in self.permissions.earlier_ddl_checksums
         )
 
-    async def was_created_by_earlier_attempt(self, statement: AnalyzedStatement) -> bool:
+    async def was_created_by_interrupted_load(self, statement: AnalyzedStatement) -> bool:
         """Return whether this statement failed with "already exists" only because an interrupted load had run it
         before. A resumed load can ignore such an error."""
         ownership, creations = self._ownership_tracker, object_references(statement, CREATING_ACTIONS)
@@ -521,7 +526,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
                 ownership.matching_objects(each, found) for each in creations if each.action.object_type == "index"
             )
         if len(targets := [target for each in creations for target in ownership.matching_objects(each, found)]) == 1:
-            ownership.assign_owner(
+            ownership.set_creator(
                 targets, ObjectOwnership.JUST_CREATED_BY_SCENARIO
             )  # that call may have been killed before recording it
         return True
@@ -532,8 +537,10 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         if self._single_statement_parser is None:
             return await super().list_objects_created_by_script(has_failed=has_failed)
         named = await self._objects.fetch_tables(self.permissions.declared_tables)
-        tables = {name: each for name, each in named.items() if self._is_scenario_table(each, has_failed=has_failed)}
-        present = await self._ownership_tracker.fetch_unprotected_objects()
+        tables = {
+            name: each for name, each in named.items() if self._was_table_created_by_script(each, has_failed=has_failed)
+        }
+        present = await self._ownership_tracker.fetch_droppable_objects()
         parents = {each.reference for each in (*present, *tables.values())}
         named_keys = set(map(object_key, named.values()))
         by_owner: dict[ObjectOwnership, list[DatabaseObject]] = {owner: [] for owner in ObjectOwnership}
@@ -547,7 +554,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
                 by_owner[owner].append(each)
         owned, kept, new = (
             by_owner[ObjectOwnership.SCENARIO],
-            by_owner[ObjectOwnership.REPLACEABLE_USER_OBJECT],
+            by_owner[ObjectOwnership.SCENARIO_MAY_RECREATE],
             by_owner[ObjectOwnership.JUST_CREATED_BY_SCENARIO],
         )
         if not self.permissions.hook.runs_during_load:
@@ -556,7 +563,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
             new = list((await self._objects.refetch(new)).values())
         return ScenarioOwnedObjects(list(tables), [*owned, *new], kept)
 
-    def _is_scenario_table(self, table: DatabaseObject, *, has_failed: bool) -> bool:
+    def _was_table_created_by_script(self, table: DatabaseObject, *, has_failed: bool) -> bool:
         """Return whether the benchmark script, rather than the user, created this table.
 
         A table that appeared without a visible ``CREATE`` is assumed to come from one of the script's stored
@@ -565,7 +572,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         ownership = self._ownership_tracker
         if self._is_table_possibly_recreated(table):
             return False
-        if (owner := ownership.owner_of(table)) is not None:
+        if (owner := ownership.creator_of(table)) is not None:
             return owner in (ObjectOwnership.JUST_CREATED_BY_SCENARIO, ObjectOwnership.SCENARIO)
         if ownership.has_altered_user_table or any(
             ownership.may_refer_to(each, table) for each in self._failed_creates
@@ -580,9 +587,9 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         """
         if not self._has_run_code or found.kind != "table" or self._objects.extract_internal_table_id(found.identity):
             return False
-        if self._ownership_tracker.owner_of(found) is ObjectOwnership.JUST_CREATED_BY_SCENARIO:
+        if self._ownership_tracker.creator_of(found) is ObjectOwnership.JUST_CREATED_BY_SCENARIO:
             return False
-        lasting = self._objects.to_stable_table_id
+        lasting = self._objects.table_id_that_survives_alter
         earlier = (each for each in self._owned_before if object_key(each) == object_key(found))
         return any(lasting(each.identity) != lasting(found.identity) for each in earlier)
 

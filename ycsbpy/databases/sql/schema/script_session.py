@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, cast
 
 from ycsbpy._native.channels import Rows, SqlStatement
 from ycsbpy.config.values import printable
-from ycsbpy.databases.sql.schema.actions import ActionKind
+from ycsbpy.databases.sql.schema.actions import SqlEffectKind
 from ycsbpy.databases.sql.sessions import SqlSession, SqlTransaction
 from ycsbpy.databases.sql.statements.parsing import SqlStatementCategory, reject_unsupported_sql
 from ycsbpy.databases.sql.statements.scripts import ScriptStatement, split_script
@@ -77,14 +77,14 @@ class ScriptSession(SqlSession):
             modifies_session_state(step.text, syntax) for step in statements
         ):  # they are meant for other statements
             self.session_factory.first_session_change = self.session_factory.first_session_change or statements[0].text
-        return self._run_script(statements, _current_script_guard())
+        return self._run_script(statements, _current_destructive_sql_guard())
 
     async def _run_script(self, statements: Sequence[ScriptStatement], guard: DestructiveSqlGuard) -> Rows:
         """Validate and run a script, and return the rows of its last statement."""
         session, rows = SqlSession(self.session_factory), Rows()
         try:
             async with guard.send_locks[self.session_factory]:
-                for statement in await guard.validate(self._wrap_for_pooler(statements), is_script=True):
+                for statement in await guard.validate(self._wrap_in_transaction_if_pooled(statements), is_script=True):
                     rows = await self._send_script_statement(session, statement, guard)
             if session._channel is not None and session._channel.is_in_transaction:
                 raise UsageError("db.sql: the script has left a transaction open; end it with COMMIT")
@@ -118,7 +118,7 @@ class ScriptSession(SqlSession):
             outcome, name = error.result.outcome, error.result.error
             raise StatementError(outcome, name, detail, is_script_error=error.is_script_error) from None
 
-    def _wrap_for_pooler(self, statements: Sequence[ScriptStatement]) -> Sequence[ScriptStatement]:
+    def _wrap_in_transaction_if_pooled(self, statements: Sequence[ScriptStatement]) -> Sequence[ScriptStatement]:
         """Wrap a script in one transaction if a pooler such as PgBouncer would lose its ``SET`` statements.
 
         A pooler may switch server connections between transactions, so settings last only within one transaction.
@@ -134,7 +134,7 @@ class ScriptSession(SqlSession):
         return [ScriptStatement("BEGIN", 1), *work, *(ScriptStatement(text, statements[-1].line) for text in ending)]
 
 
-def _current_script_guard() -> DestructiveSqlGuard:
+def _current_destructive_sql_guard() -> DestructiveSqlGuard:
     guard = CURRENT_SCHEMA_GUARD.get()
     assert guard is not None, "a function that may change the schema runs only under a guard"
     return cast("DestructiveSqlGuard", guard)
@@ -148,7 +148,7 @@ def _is_idempotent(statement: AnalyzedStatement) -> bool:
         return "(" not in text.lower().replace("version()", "")
     if _ATOMIC_DDL_PATTERN.match(text):
         return not _UNNAMED_INDEX_PATTERN.match(text) and all(
-            action.action_kind is not ActionKind.ALTERS for action in statement.actions
+            action.action_kind is not SqlEffectKind.ALTERS for action in statement.actions
         )
     return statement.first_keyword in ("analyze", "vacuum")
 
@@ -161,7 +161,7 @@ async def _validate_and_send_statement(session: SqlSession, text: str, values: S
 
     if not isinstance(text, str):
         return cast("Rows", await send())  # raises the TypeError
-    guard = _current_script_guard()
+    guard = _current_destructive_sql_guard()
     async with guard.send_locks[session.session_factory]:
         statements = await guard.validate([ScriptStatement(text, 1)], is_script=False)
         return (
@@ -171,7 +171,7 @@ async def _validate_and_send_statement(session: SqlSession, text: str, values: S
         )
 
 
-async def _send_after_index_build(send: Callable[[], Awaitable[Rows]], timeout_s: float) -> Rows:
+async def _retry_while_index_is_building(send: Callable[[], Awaitable[Rows]], timeout_s: float) -> Rows:
     """Send a statement that creates an index, and retry while TiDB reports that the same index is already being built.
 
     Such a build can be left over from an interrupted load. It may still fail, so the statement cannot simply be
@@ -201,12 +201,12 @@ async def _send_and_record_outcome(
     ignored. Inside a transaction they are still raised, because PostgreSQL has already aborted the transaction.
     """
     text, notify = statement.source.text, guard.permissions.notify
-    may_be_repeated = guard.may_have_run_before(statement)
-    await guard.before_send(statement)
+    may_be_repeated = guard.may_have_run_in_interrupted_load(statement)
+    await guard.record_statement_before_sending(statement)
     guard.are_statements_retryable &= _is_idempotent(statement)
     try:
         rows = await (
-            _send_after_index_build(send, session.session_factory.call_timeout_s) if may_be_repeated else send()
+            _retry_while_index_is_building(send, session.session_factory.call_timeout_s) if may_be_repeated else send()
         )
     except StatementError as error:
         result, channel = error.result, session._channel
@@ -217,7 +217,7 @@ async def _send_and_record_outcome(
         guard.record_failure(statement, is_certain=is_certain, is_script=is_script)
         is_in_transaction = channel is not None and channel.is_in_transaction
         may_pass = exists and may_be_repeated and not is_in_transaction and _ATOMIC_DDL_PATTERN.match(text)
-        if not may_pass or not await guard.was_created_by_earlier_attempt(statement):
+        if not may_pass or not await guard.was_created_by_interrupted_load(statement):
             raise
         notify(f"skipped a statement: {result.detail}")
         return Rows()

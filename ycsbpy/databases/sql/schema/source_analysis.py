@@ -7,7 +7,7 @@ from contextlib import suppress
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.sql.schema.actions import ActionKind, normalize_object_type
+from ycsbpy.databases.sql.schema.actions import SqlEffectKind, normalize_object_type
 from ycsbpy.databases.sql.schema.script_analyzer import CREATING_ACTIONS, ScriptAnalyzer
 from ycsbpy.databases.sql.statements.scripts import ScriptStatement, split_script
 from ycsbpy.drivers.scenario_tables import INTERPOLATED_VALUE_PLACEHOLDER, ObjectsNamedInDdl
@@ -16,8 +16,8 @@ from ycsbpy.errors import UsageError
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ycsbpy.databases.sql.schema.actions import SqlActionOnObject
-    from ycsbpy.databases.sql.schema.objects import SchemaObjects, SessionState
+    from ycsbpy.databases.sql.schema.actions import SqlEffectOnObject
+    from ycsbpy.databases.sql.schema.objects import SchemaObjectManager, SqlSessionSettings
     from ycsbpy.databases.sql.schema.script_analyzer import AnalyzedStatement
     from ycsbpy.databases.sql.statements.parsing import Syntax
     from ycsbpy.drivers.scenario_tables import DatabaseObject
@@ -28,7 +28,7 @@ _FORMAT_FIELD_PATTERN = re.compile(r"\{\w*\}|%[sd]")
 
 
 def parse_string_literals_as_sql(
-    texts: Sequence[str], syntax: Syntax, state: SessionState
+    texts: Sequence[str], syntax: Syntax, state: SqlSessionSettings
 ) -> Iterator[AnalyzedStatement]:
     """Parse the string literals of a scenario's source code as SQL, to find the objects that they affect. A string that
     is not SQL affects none."""
@@ -40,7 +40,7 @@ def parse_string_literals_as_sql(
             )
 
 
-async def find_objects_named_in_ddl(texts: Sequence[str], objects: SchemaObjects) -> ObjectsNamedInDdl:
+async def find_objects_named_in_ddl(texts: Sequence[str], objects: SchemaObjectManager) -> ObjectsNamedInDdl:
     """Return the existing database objects named by the ``CREATE`` and ``RENAME`` statements in ``texts``.
 
     ``texts`` are string literals from a benchmark's Python source; nothing is executed. A variable name, as in
@@ -55,11 +55,11 @@ async def find_objects_named_in_ddl(texts: Sequence[str], objects: SchemaObjects
     if not (named := [*creations, *new_names]):
         return ObjectsNamedInDdl()
 
-    def is_named(found: DatabaseObject, action: SqlActionOnObject) -> bool:
+    def is_named(found: DatabaseObject, action: SqlEffectOnObject) -> bool:
         is_all_computed = INTERPOLATED_VALUE_PLACEHOLDER in action.name and not action.name.replace(
             INTERPOLATED_VALUE_PLACEHOLDER, ""
         )
-        if is_all_computed and action.action_kind is not ActionKind.ASSIGNS_NEW_NAME and found.name not in texts:
+        if is_all_computed and action.action_kind is not SqlEffectKind.ASSIGNS_NEW_NAME and found.name not in texts:
             return False
         if normalize_object_type(found.kind) != action.object_type or (
             found.schema and not action.schema and found.schema not in schemas
@@ -81,7 +81,7 @@ async def find_objects_named_in_ddl(texts: Sequence[str], objects: SchemaObjects
     )
 
 
-def _find_renames_of_user_objects(actions: Sequence[SqlActionOnObject]) -> list[SqlActionOnObject]:
+def _find_renames_of_user_objects(actions: Sequence[SqlEffectOnObject]) -> list[SqlEffectOnObject]:
     """Return all renames in an SQL script if it renames any object that it did not create; otherwise an empty list.
 
     All are returned because a user's table can be renamed repeatedly: from ``a`` to ``b``, and then from ``b`` to
@@ -90,12 +90,12 @@ def _find_renames_of_user_objects(actions: Sequence[SqlActionOnObject]) -> list[
     created = set()
     for action, following in pairwise(actions):
         if (
-            action.action_kind in (ActionKind.CREATES, ActionKind.ASSIGNS_NEW_NAME)
+            action.action_kind in (SqlEffectKind.CREATES, SqlEffectKind.ASSIGNS_NEW_NAME)
             and INTERPOLATED_VALUE_PLACEHOLDER not in action.name
         ):
             created.add((action.schema, action.name))
-        if following.action_kind is ActionKind.ASSIGNS_NEW_NAME and (action.schema, action.name) not in created:
-            return [each for each in actions if each.action_kind is ActionKind.ASSIGNS_NEW_NAME]
+        if following.action_kind is SqlEffectKind.ASSIGNS_NEW_NAME and (action.schema, action.name) not in created:
+            return [each for each in actions if each.action_kind is SqlEffectKind.ASSIGNS_NEW_NAME]
     return []
 
 

@@ -70,7 +70,7 @@ class StatementBuilder:
         self._known_types = {} if types is None else types
         self._syntax, self._counts, self._is_insert_only = syntax, counts, is_insert_only
 
-    def statement(self, text: str) -> SqlStatement:
+    def build_from_sql(self, text: str) -> SqlStatement:
         return self._build_statement(text, self._parameter_types(text), (), self._make_rewriter(text))
 
     def _build_rewritten_statement(
@@ -109,7 +109,7 @@ class StatementBuilder:
         elsewhere = {
             placeholder.parameter_index
             for placeholder in find_placeholders(text, self._syntax)
-            if placeholder.context not in _COMPARISON_CONTEXTS
+            if placeholder.syntax_role not in _COMPARISON_CONTEXTS
         }
         compared = set(parsed.parameter_order) - elsewhere
         types = ParameterTypes(

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 __all__ = ["InsertTarget", "TargetColumn", "inspect_mysql_table", "inspect_postgres_table"]
 
-_POSTGRES_TABLE_QUERY = """SELECT oid::text FROM pg_class
+_PG_CAN_REORDER_INSERTS_QUERY = """SELECT oid::text FROM pg_class
     WHERE oid = to_regclass($1) AND relkind IN ('r', 'p') AND NOT relhasrules AND NOT relrowsecurity
     AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = pg_class.oid AND NOT tgisinternal)
     AND NOT EXISTS (SELECT FROM pg_attrdef WHERE adrelid = pg_class.oid AND (
@@ -32,7 +32,7 @@ _POSTGRES_REFERENCED_TABLES_QUERY = (
 )
 _POSTGRES_COLUMNS_QUERY = """SELECT attname, format_type(atttypid, NULL), attidentity = 'a' FROM pg_attribute
     WHERE attrelid = $1::oid AND attnum > 0 AND NOT attisdropped ORDER BY attnum"""
-_MYSQL_TABLE_QUERY = """SELECT 1 FROM information_schema.tables
+_MYSQL_CAN_REORDER_INSERTS_QUERY = """SELECT 1 FROM information_schema.tables
     WHERE table_schema = $1 AND table_name = $2 AND table_type = 'BASE TABLE' AND NOT EXISTS (
         SELECT 1 FROM information_schema.triggers WHERE event_object_schema = $1 AND event_object_table = $2
     ) AND NOT EXISTS (SELECT 1 FROM information_schema.columns
@@ -74,7 +74,7 @@ async def inspect_postgres_table(query: Query, name: str) -> InsertTarget | None
     [(version,)] = await query("SELECT version()")
     if not re.match(r"PostgreSQL \d\d(?!.*-YB-)", version):
         return None
-    for (table,) in await query(_POSTGRES_TABLE_QUERY, name):
+    for (table,) in await query(_PG_CAN_REORDER_INSERTS_QUERY, name):
         parents = frozenset(parent for (parent,) in await query(_POSTGRES_REFERENCED_TABLES_QUERY, table))
         columns = [TargetColumn(*row) for row in await query(_POSTGRES_COLUMNS_QUERY, table)]
         return InsertTarget(table, parents, columns)
@@ -91,7 +91,7 @@ async def inspect_mysql_table(query: Query, name: str) -> InsertTarget | None:
     *given_schema, table = (part.strip('"`') for part in name.split("."))
     [(usual_schema,)] = await query("SELECT DATABASE()")
     schema = given_schema[0] if given_schema else usual_schema
-    if not await query(_MYSQL_TABLE_QUERY, schema, table):
+    if not await query(_MYSQL_CAN_REORDER_INSERTS_QUERY, schema, table):
         return None
     parents = [parent for (parent,) in await query(_MYSQL_REFERENCED_TABLES_QUERY, schema, table)]
     names = (parent.decode() if isinstance(parent, bytes) else parent for parent in parents)

@@ -9,12 +9,12 @@ import re
 
 from ycsbpy.errors import UsageError
 
-__all__ = ["CHARACTER_SETS_QUERY", "check_character_sets", "reject_backslash_quotes"]
+__all__ = ["CHARACTER_SETS_QUERY", "reject_backslash_quotes", "require_utf8mb4_charset"]
 
 CHARACTER_SETS_QUERY = "SELECT @@character_set_client, @@character_set_connection"
 
 
-def check_character_sets(*names: object) -> None:
+def require_utf8mb4_charset(*names: object) -> None:
     """Raise ``UsageError`` unless the session's character sets are utf8mb4, because others would alter literals.
     ``names`` is the result row of ``CHARACTER_SETS_QUERY``."""
     for name in names:

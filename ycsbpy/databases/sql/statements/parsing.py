@@ -27,8 +27,8 @@ __all__ = [
     "calls_procedure",
     "find_placeholders",
     "iter_tokens",
+    "max_cached_statements",
     "parse",
-    "parse_cache_capacity",
     "reject_unsupported_sql",
 ]
 
@@ -42,7 +42,7 @@ class SqlStatementCategory(IntEnum):
     CONTROLS_TRANSACTION = 2
     """A transaction or session control statement other than ``COMMIT``, such as ``BEGIN``, ``ROLLBACK``, ``SAVEPOINT``
     or ``SET``."""
-    COMMITS = 3
+    COMMITS_TRANSACTION = 3
     UNKNOWN = 4
     """The statement may write and commit, like a procedure call or DDL."""
 
@@ -97,7 +97,7 @@ class Placeholder(NamedTuple):
     parameter_index: int
     start: int
     end: int
-    context: PlaceholderSyntaxRole
+    syntax_role: PlaceholderSyntaxRole
     in_clause_column_count: int = 0
     """For a placeholder in ``IN ($1)``, the number of columns on the left, such as 2 for ``(a, b) IN ($1)``. Otherwise
     0."""
@@ -114,7 +114,7 @@ _STATEMENT_CATEGORY_BY_KEYWORD = {
         ("begin", "start", "rollback", "abort", "savepoint", "release", "set"),
         SqlStatementCategory.CONTROLS_TRANSACTION,
     ),
-    **dict.fromkeys(("commit", "end"), SqlStatementCategory.COMMITS),
+    **dict.fromkeys(("commit", "end"), SqlStatementCategory.COMMITS_TRANSACTION),
 }
 _TABLE_CHECK_COMMANDS = (
     ["admin", "check"],
@@ -134,12 +134,12 @@ _PLACEHOLDER_OR_WORD_PATTERN = r"\$(?P<mark>[0-9]+)|(?P<word>[^\W0-9][\w$]*)|(?P
 _OPERATOR_PATTERN = re.compile(r"[<>=!]+|\S")
 COMPARISON_OPERATORS = ("=", "<", ">", "<=", ">=", "<>", "!=")
 _TOKENS_BEFORE_CONDITION = ("where", "and", "or", "not", "on", "having", "when", "select", "row", "(", ",")
-_FUNCTIONS_WITH_INTERVALS = ("date_add", "date_sub", "adddate", "subdate")
+_DATE_ARITHMETIC_FUNCTIONS = ("date_add", "date_sub", "adddate", "subdate")
 _MAX_PAREN_SEARCH_TOKENS = 200
 _statement_ids = itertools.count(1)
 
 
-def parse_cache_capacity(text: str) -> int:
+def max_cached_statements(text: str) -> int:
     """Return the capacity of the statement cache that ``text`` belongs in.
 
     There are two caches: a large one for short SQL texts, and a small one for long texts, to limit memory use.
@@ -150,10 +150,10 @@ def parse_cache_capacity(text: str) -> int:
 def parse(text: str, syntax: Syntax) -> ParsedStatement:
     """Parse an SQL statement to find its placeholders, and whether it reads, writes or commits. Raises ``UsageError``
     if the text cannot be sent."""
-    return _CACHED_PARSERS[parse_cache_capacity(text)](text, syntax)
+    return _CACHED_PARSERS[max_cached_statements(text)](text, syntax)
 
 
-def _parse(text: str, syntax: Syntax) -> ParsedStatement:
+def _parse_statement_uncached(text: str, syntax: Syntax) -> ParsedStatement:
     reject_unsupported_sql(text, syntax)
     tokens = list(syntax.token_pattern.finditer(text))
     words = [token["word"].lower() for token in tokens if token["word"]]
@@ -175,7 +175,7 @@ def _parse(text: str, syntax: Syntax) -> ParsedStatement:
     else:
         order = sorted(set(order))
     may_be_plain = (
-        effect in (SqlStatementCategory.CONTROLS_TRANSACTION, SqlStatementCategory.COMMITS)
+        effect in (SqlStatementCategory.CONTROLS_TRANSACTION, SqlStatementCategory.COMMITS_TRANSACTION)
         or words[:2] in _TABLE_CHECK_COMMANDS
     )
     is_plain = may_be_plain and not order and not any(token["end"] for token in tokens)
@@ -185,7 +185,9 @@ def _parse(text: str, syntax: Syntax) -> ParsedStatement:
     )
 
 
-_CACHED_PARSERS = {size: lru_cache(size)(_parse) for size in (_SHORT_SQL_CACHE_SIZE, _LONG_SQL_CACHE_SIZE)}
+_CACHED_PARSERS = {
+    size: lru_cache(size)(_parse_statement_uncached) for size in (_SHORT_SQL_CACHE_SIZE, _LONG_SQL_CACHE_SIZE)
+}
 
 
 def calls_procedure(text: str, syntax: Syntax) -> bool:
@@ -207,10 +209,13 @@ def find_placeholders(text: str, syntax: Syntax) -> list[Placeholder]:
     for index, piece in enumerate(pieces):
         if piece.lastgroup == "mark":
             placeholder = Placeholder(
-                int(piece["mark"]) - 1, piece.start(), piece.end(), _placeholder_context(tokens, index)
+                int(piece["mark"]) - 1, piece.start(), piece.end(), _placeholder_syntax_role(tokens, index)
             )
-            if placeholder.context in (PlaceholderSyntaxRole.OPERAND_OF_IN, PlaceholderSyntaxRole.OPERAND_OF_NOT_IN):
-                operator = index - (3 if placeholder.context is PlaceholderSyntaxRole.OPERAND_OF_NOT_IN else 2)
+            if placeholder.syntax_role in (
+                PlaceholderSyntaxRole.OPERAND_OF_IN,
+                PlaceholderSyntaxRole.OPERAND_OF_NOT_IN,
+            ):
+                operator = index - (3 if placeholder.syntax_role is PlaceholderSyntaxRole.OPERAND_OF_NOT_IN else 2)
                 placeholder = placeholder._replace(
                     in_clause_column_count=_count_columns_in_tuple(tokens, operator - 1),
                     in_clause_end_offset=pieces[index + 1].end(),
@@ -230,7 +235,7 @@ def iter_tokens(text: str, syntax: Syntax) -> Iterator[re.Match[str]]:
     yield from _OPERATOR_PATTERN.finditer(text, end)
 
 
-def _placeholder_context(tokens: Sequence[str], index: int) -> PlaceholderSyntaxRole:
+def _placeholder_syntax_role(tokens: Sequence[str], index: int) -> PlaceholderSyntaxRole:
     third, second, before, after = (
         tokens[near] if 0 <= near < len(tokens) else "" for near in (index - 3, index - 2, index - 1, index + 1)
     )
@@ -249,7 +254,7 @@ def _placeholder_context(tokens: Sequence[str], index: int) -> PlaceholderSyntax
         return PlaceholderSyntaxRole.COMPARISON_OPERAND
     return (
         PlaceholderSyntaxRole.PLUS_OR_MINUS_OPERAND
-        if before_list in _FUNCTIONS_WITH_INTERVALS
+        if before_list in _DATE_ARITHMETIC_FUNCTIONS
         else PlaceholderSyntaxRole.OTHER
     )
 
@@ -321,9 +326,11 @@ def _takes_parameters(words: list[str]) -> bool:
     return "function" not in words[:4] and "procedure" not in words[:4] and words[:1] != ["prepare"]
 
 
-def _build_syntax(*skipped: str, is_mysql: bool) -> Syntax:
-    tokens = re.compile("|".join((*skipped, _PLACEHOLDER_OR_WORD_PATTERN)), re.DOTALL)
-    return Syntax(tokens, skipped, is_mysql, encode_mysql_parameter if is_mysql else encode_postgres_parameter)
+def _build_sql_dialect_syntax(*quote_and_comment_patterns: str, is_mysql: bool) -> Syntax:
+    tokens = re.compile("|".join((*quote_and_comment_patterns, _PLACEHOLDER_OR_WORD_PATTERN)), re.DOTALL)
+    return Syntax(
+        tokens, quote_and_comment_patterns, is_mysql, encode_mysql_parameter if is_mysql else encode_postgres_parameter
+    )
 
 
 def _nested_comment_pattern(depth: int) -> str:
@@ -333,14 +340,14 @@ def _nested_comment_pattern(depth: int) -> str:
 
 
 _ESCAPE_STRING_PATTERN = r"'(?>[^'\\]|\\.|'')*+'"
-POSTGRES_SYNTAX = _build_syntax(
+POSTGRES_SYNTAX = _build_sql_dialect_syntax(
     # an escape string can continue on the next line
     rf"[Ee]{_ESCAPE_STRING_PATTERN}(?>[ \t]*+[\r\n]\s*+{_ESCAPE_STRING_PATTERN})*+",
     *(r"'[^']*+'", r'"[^"]*+"', r"--[^\r\n]*", _nested_comment_pattern(10)),
     r"(?P<quote>\$(?:(?![0-9])(?>\w|[^\x00-\x7f])++)?\$).*?(?P=quote)",
     is_mysql=False,
 )
-MYSQL_SYNTAX = _build_syntax(
+MYSQL_SYNTAX = _build_sql_dialect_syntax(
     *(r"'(?>[^'\\]|\\.)*+'", r'"(?>[^"\\]|\\.)*+"', r"`[^`]*+`", r"(?:--(?=\s|\Z)|#)[^\n]*", r"/\*.*?\*/"),
     is_mysql=True,
 )

@@ -57,7 +57,7 @@ _NUMBER_OIDS = (*_INTEGER_OIDS, _FLOAT4_OID, _FLOAT8_OID, _NUMERIC_OID)
 _INT_PARAMETER_TYPE_BY_COLUMN_TYPE = {_FLOAT4_OID: _FLOAT8_OID} | {
     same: same for same in (_INT8_OID, _FLOAT8_OID, _NUMERIC_OID, _TEXT_OID, _VARCHAR_OID)
 }
-_TYPE_NOT_CHOSEN = -1
+_UNRESOLVED_TYPE_OID = -1
 
 _DEFAULT_OID_BY_VALUE_KIND = {
     ValueKind.BOOLEAN: _BOOL_OID,
@@ -84,7 +84,7 @@ _FALLBACK_OID_BY_VALUE_KIND = {
     ValueKind.LIST_OF_FLOATS: _FLOAT8_ARRAY_OID,
 }
 """The type OID for each value kind if the server infers no type, or a wrong one."""
-_UNSUITABLE_INFERRED_TYPES = {
+_INCOMPATIBLE_OIDS_BY_VALUE_KIND = {
     ValueKind.DATE: (_INTERVAL_OID, *_NUMBER_OIDS),
     ValueKind.DATETIME: (_INTERVAL_OID, *_NUMBER_OIDS),
     ValueKind.AWARE_DATETIME: (_INTERVAL_OID, *_NUMBER_OIDS),
@@ -136,7 +136,7 @@ class ParameterTypes:
             compared,
             is_insert_only,
         )
-        self.chosen = [_TYPE_NOT_CHOSEN] * (parameter_count * len(ValueKind))
+        self.chosen = [_UNRESOLVED_TYPE_OID] * (parameter_count * len(ValueKind))
         """The chosen type OID for each parameter and value kind, as a flat matrix."""
         self.lookup: Future[None] | None = None
         """Set by the connection that is running ``resolve_and_cache_types``, so that other connections can wait for its
@@ -153,26 +153,26 @@ class ParameterTypes:
         """
         if is_in_transaction:  # an error would abort the transaction
             yield TypeLookupRequest(b"SAVEPOINT " + _SAVEPOINT_NAME)
-        while (kinds := self._find_uncached_value_types(values)) is not None:
+        while (kinds := self._value_kinds_needing_pg_type(values)) is not None:
             types = yield from _TypeResolver(self, kinds, is_in_transaction).resolve_types()
             if types is None:
                 break
-            self._store_types(kinds, types)
+            self._remember_resolved_types(kinds, types)
         if is_in_transaction:
             yield TypeLookupRequest(b"RELEASE SAVEPOINT " + _SAVEPOINT_NAME)
 
     @staticmethod
-    def text_of_list(items: Sequence[object], chosen_type: int) -> str | None:
+    def encode_list_parameter(items: Sequence[object], type_oid: int) -> str | None:
         """Encode a list for a parameter type that needs a special format, such as JSON. Return ``None`` if the default
         array literal will do."""
         with suppress(TypeError, ValueError):  # the server then rejects the default encoding
-            if chosen_type in (_JSON_OID, _JSONB_OID):
+            if type_oid in (_JSON_OID, _JSONB_OID):
                 return json_text(items)
-            if chosen_type in (_TEXT_ARRAY_OID, _CHAR_ARRAY_OID, _VARCHAR_ARRAY_OID) and bytes in map(type, items):
+            if type_oid in (_TEXT_ARRAY_OID, _CHAR_ARRAY_OID, _VARCHAR_ARRAY_OID) and bytes in map(type, items):
                 return array_literal(items, decodes_bytes=True)
         return None
 
-    def _find_uncached_value_types(self, values: Iterable[tuple[int, int]]) -> list[ValueKind] | None:
+    def _value_kinds_needing_pg_type(self, values: Iterable[tuple[int, int]]) -> list[ValueKind] | None:
         """Return the kind of Python value (integer, date, …) of each parameter, if any still needs a PostgreSQL type.
         Otherwise return ``None``.
 
@@ -182,13 +182,13 @@ class ParameterTypes:
         kinds = [ValueKind.NULL] * self.parameter_count
         is_missing = False
         for index, kind in values:
-            has_no_type = self.chosen[index * len(ValueKind) + kind] == _TYPE_NOT_CHOSEN
+            has_no_type = self.chosen[index * len(ValueKind) + kind] == _UNRESOLVED_TYPE_OID
             is_missing |= has_no_type
             if kind != ValueKind.NULL and (has_no_type or kinds[index] == ValueKind.NULL):
                 kinds[index] = ValueKind(kind)
         return kinds if is_missing else None
 
-    def _store_types(self, kinds: Sequence[ValueKind], types: Sequence[int]) -> None:
+    def _remember_resolved_types(self, kinds: Sequence[ValueKind], types: Sequence[int]) -> None:
         """Remember to send parameter ``i`` as the PostgreSQL type ``types[i]`` whenever its Python value is of
         ``kinds[i]``.
 
@@ -196,7 +196,7 @@ class ParameterTypes:
         """
         for index, (kind, chosen_type) in enumerate(zip(kinds, types, strict=True)):
             first = index * len(ValueKind)
-            if max(self.chosen[first + 1 : first + len(ValueKind)]) == _TYPE_NOT_CHOSEN:
+            if max(self.chosen[first + 1 : first + len(ValueKind)]) == _UNRESOLVED_TYPE_OID:
                 self.chosen[first + ValueKind.NULL] = chosen_type
             if kind != ValueKind.NULL:
                 self.chosen[first + kind] = chosen_type
@@ -211,20 +211,20 @@ class _TypeResolver:
         self._last_error = ""
 
     def resolve_types(self) -> LookupGenerator[Sequence[int] | None]:
-        best = yield from self._find_accepted_types()
+        best = yield from self._find_types_server_accepts()
         if best is None:
             return None
         kinds = dict(enumerate(self._kinds))
         wrong = [
             index
             for index, kind in kinds.items()
-            if best.parameter_types[index] in _UNSUITABLE_INFERRED_TYPES.get(kind, ())
+            if best.parameter_types[index] in _INCOMPATIBLE_OIDS_BY_VALUE_KIND.get(kind, ())
         ]
-        best = yield from self._try_type_changes(
+        best = yield from self._try_changing_parameter_types(
             best, {index: _FALLBACK_OID_BY_VALUE_KIND[kinds[index]] for index in wrong}
         )
-        better = yield from self._find_usable_inferred_types(best)
-        best = yield from self._try_type_changes(best, better, keeps_columns=True)
+        better = yield from self._infer_lossless_parameter_types(best)
+        best = yield from self._try_changing_parameter_types(best, better, keeps_columns=True)
         if self._statement.is_insert_only:  # so that a text has the type of the numbers in its column
             return best.parameter_types
         types = [
@@ -236,19 +236,19 @@ class _TypeResolver:
                 types[index] = _TEXT_ARRAY_OID  # the server then rejects the comparison, instead of finding no row
         return types
 
-    def _find_accepted_types(self) -> LookupGenerator[_DescribeResult | None]:
+    def _find_types_server_accepts(self) -> LookupGenerator[_DescribeResult | None]:
         """Find parameter types that the server accepts. As many parameters as possible keep the natural type of their
         Python value, such as ``float8`` for a ``float``."""
         first_choices = [_DEFAULT_OID_BY_VALUE_KIND.get(kind, _UNSPECIFIED_OID) for kind in self._kinds]
         accepted = yield from self._describe_statement(first_choices)
         if accepted is not None or self._last_error not in _TYPE_ERROR_CODES:
             return accepted
-        for types in dict.fromkeys(self._fallback_type_combinations(first_choices)):
+        for types in dict.fromkeys(self._fallback_parameter_types(first_choices)):
             if list(types) != first_choices and (accepted := (yield from self._describe_statement(types))) is not None:
-                return (yield from self._try_type_changes(accepted, dict(enumerate(first_choices))))
+                return (yield from self._try_changing_parameter_types(accepted, dict(enumerate(first_choices))))
         return None
 
-    def _fallback_type_combinations(self, first_choices: Sequence[int]) -> Iterator[tuple[int, ...]]:
+    def _fallback_parameter_types(self, first_choices: Sequence[int]) -> Iterator[tuple[int, ...]]:
         kinds = self._kinds
         inferred = [_INTERVAL_OID if kind == ValueKind.INTERVAL else _UNSPECIFIED_OID for kind in kinds]
         for own_types in (
@@ -260,24 +260,26 @@ class _TypeResolver:
                 yield tuple(map(own_types.get, kinds, others))
         yield (_UNSPECIFIED_OID,) * len(kinds)
 
-    def _find_usable_inferred_types(self, best: _DescribeResult) -> LookupGenerator[dict[int, int]]:
+    def _infer_lossless_parameter_types(self, current_types: _DescribeResult) -> LookupGenerator[dict[int, int]]:
         """Ask the server to infer the parameter types, and return them as OIDs by parameter index. Omit types that
         would alter the value, such as ``integer`` for 1.5."""
         candidates = [
             index
             for index in range(len(self._kinds))
-            if best.requested_types[index] != _UNSPECIFIED_OID and self._may_use_inferred_type(index)
+            if current_types.requested_types[index] != _UNSPECIFIED_OID and self._may_use_inferred_type(index)
         ]
-        inferred = yield from self._try_type_changes(best, dict.fromkeys(candidates, _UNSPECIFIED_OID))
+        inferred = yield from self._try_changing_parameter_types(
+            current_types, dict.fromkeys(candidates, _UNSPECIFIED_OID)
+        )
         better = {
             index: found
             for index in candidates
-            if (found := self._usable_inferred_type(index, inferred.parameter_types[index]))
+            if (found := self._inferred_type_if_lossless(index, inferred.parameter_types[index]))
         }
         # Bytes become text only where the server would convert any type to text, and so print them in hex. The type
         # point tests for that: md5($1), which is meaningful for bytes, rejects it.
         of_bytes = [index for index in better if self._kinds[index] == ValueKind.BYTES]
-        with_points = yield from self._try_type_changes(best, dict.fromkeys(of_bytes, _POINT_OID))
+        with_points = yield from self._try_changing_parameter_types(current_types, dict.fromkeys(of_bytes, _POINT_OID))
         return {
             index: better[index]
             for index in better
@@ -292,7 +294,7 @@ class _TypeResolver:
             return index in self._statement.compared
         return kind in (ValueKind.FLOAT, ValueKind.INTEGER_VALUED_FLOAT, ValueKind.BYTES)
 
-    def _usable_inferred_type(self, index: int, inferred: int) -> int | None:
+    def _inferred_type_if_lossless(self, index: int, inferred: int) -> int | None:
         kind = self._kinds[index]
         if kind == ValueKind.BYTES:
             return None if inferred == _BYTEA_OID else inferred
@@ -304,7 +306,7 @@ class _TypeResolver:
             return _INT8_OID
         return _NUMERIC_OID if inferred == _NUMERIC_OID else None
 
-    def _try_type_changes(
+    def _try_changing_parameter_types(
         self, start: _DescribeResult, changes: dict[int, int], *, keeps_columns: bool = False
     ) -> LookupGenerator[_DescribeResult]:
         """Apply those parameter type changes that the server accepts, and return its new description of the statement.
@@ -323,7 +325,7 @@ class _TypeResolver:
             return changed
         if len(pairs) > 1:
             for half in (pairs[: len(pairs) // 2], pairs[len(pairs) // 2 :]):
-                start = yield from self._try_type_changes(start, dict(half), keeps_columns=keeps_columns)
+                start = yield from self._try_changing_parameter_types(start, dict(half), keeps_columns=keeps_columns)
         return start
 
     def _describe_statement(self, types: Sequence[int]) -> LookupGenerator[_DescribeResult | None]:

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.databases.sql.statements.mysql_time_zones import find_datetime_placeholders
 from ycsbpy.databases.sql.statements.parsing import MAX_PARAMETERS, PlaceholderSyntaxRole
-from ycsbpy.databases.sql.statements.values import LIST_PARAMETER_HINT, MICROSECOND
+from ycsbpy.databases.sql.statements.values import MICROSECOND, UNEXPECTED_LIST_ERROR_HINT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Generator, Sequence
@@ -39,14 +39,14 @@ _PLAIN_PLACEHOLDER_TEMPLATE, _CONVERT_TZ_TEMPLATE, _INTERVAL_TEMPLATE = (
 placeholder, such as ``$1``."""
 _NOT_OPERATOR_PATTERN = re.compile(r"\bnot\b(?!\s+(?:null|in|like)\b)", re.IGNORECASE)
 _CONDITION_CLAUSE_PATTERN = re.compile(r"\b(where|having|on)\b.*?(\bset\b|\bupdate\b|\Z)", re.IGNORECASE | re.DOTALL)
-_ROUND_UP_IN_CLAUSE_SIZE_ABOVE = 16
+_IN_CLAUSE_PADDING_THRESHOLD = 16
 _MAX_CACHED_SQL_REWRITES = 256
 
 
 class _BindMode(Enum):
     SINGLE_VALUE = auto()
     ONE_PARAMETER_PER_ITEM = auto()
-    INTERVAL_AS_MICROSECONDS = auto()
+    CONVERT_TO_MICROSECONDS = auto()
 
 
 class _RewrittenStatement(NamedTuple):
@@ -75,7 +75,7 @@ class StatementRewriter:
         compared = (
             placeholder
             for placeholder in placeholders
-            if placeholder.context is PlaceholderSyntaxRole.COMPARISON_OPERAND
+            if placeholder.syntax_role is PlaceholderSyntaxRole.COMPARISON_OPERAND
         )
         self._in_conditions = [
             placeholder.parameter_index
@@ -99,17 +99,19 @@ class StatementRewriter:
         Return the new statement and parameters, or ``None`` if no change is needed. Raises ``TypeError``.
         """
         if self._is_mysql and self._has_list_instead_of_scalar(values):
-            raise TypeError(f"MySQL would get a value as JSON; {LIST_PARAMETER_HINT}; for JSON, pass json.dumps(value)")
+            raise TypeError(
+                f"MySQL would get a value as JSON; {UNEXPECTED_LIST_ERROR_HINT}; for JSON, pass json.dumps(value)"
+            )
         lists = {
-            number: _flatten_in_list(values[number], width)
+            number: _parameters_for_in_clause(values[number], width)
             for number, width in self._widths.items()
             if isinstance(values[number], list | tuple)
         }
-        shapes: list[ParameterShape] = [*self._placeholder_templates(values)]
+        shapes: list[ParameterShape] = [*self._sql_templates_for_parameters(values)]
         if not lists and shapes.count(_PLAIN_PLACEHOLDER_TEMPLATE) == len(shapes):
             return None
         for number, items in lists.items():
-            shapes[number] = tuple(self._placeholder_templates(items))
+            shapes[number] = tuple(self._sql_templates_for_parameters(items))
         shaped = self._cached_rewrite(tuple(shapes))
         new_values: list[object] = []
         for number, use in shaped.first_placeholder_by_parameter:
@@ -126,11 +128,11 @@ class StatementRewriter:
             return "json" not in self._text.lower()
         return any(isinstance(values[number], list | tuple) for number in self._in_conditions)
 
-    def _placeholder_templates(self, values: Sequence[object]) -> list[str]:
+    def _sql_templates_for_parameters(self, values: Sequence[object]) -> list[str]:
         if not self._is_mysql:
             return [_PLAIN_PLACEHOLDER_TEMPLATE] * len(values)
         return [
-            _mysql_time_placeholder_template(value)
+            _mysql_template_for_time_value(value)
             if isinstance(value, dt.datetime | dt.timedelta)
             else _PLAIN_PLACEHOLDER_TEMPLATE
             for value in values
@@ -140,10 +142,10 @@ class StatementRewriter:
         if shapes not in self._variants:
             if len(self._variants) >= _MAX_CACHED_SQL_REWRITES:
                 self._variants.clear()
-            self._variants[shapes] = self._build_rewrite(shapes)
+            self._variants[shapes] = self._build_rewritten_statement(shapes)
         return self._variants[shapes]
 
-    def _build_rewrite(self, shapes: tuple[ParameterShape, ...]) -> _RewrittenStatement:
+    def _build_rewritten_statement(self, shapes: tuple[ParameterShape, ...]) -> _RewrittenStatement:
         """Rewrite the statement's placeholders, for example ``IN ($1)`` to ``IN ($1, $2)``.
 
         ``shapes`` has a format string for each parameter, such as ``"{}"`` or ``"INTERVAL {} MICROSECOND"``. A list
@@ -183,7 +185,10 @@ class StatementRewriter:
             first = first_placeholders[placeholder.parameter_index, use]
             new_placeholders = [form.format(f"${number}") for number, form in enumerate(forms, first + 1)]
             if use is _BindMode.ONE_PARAMETER_PER_ITEM:
-                pieces += self._text[written : placeholder.start], self._render_in_list(new_placeholders, placeholder)
+                pieces += (
+                    self._text[written : placeholder.start],
+                    self._sql_for_in_clause(new_placeholders, placeholder),
+                )
                 written = placeholder.in_clause_end_offset
             else:
                 pieces += self._text[written : placeholder.start], *new_placeholders
@@ -192,21 +197,21 @@ class StatementRewriter:
             raise TypeError(f"the lists for IN have more than the {MAX_PARAMETERS:,} values that a statement can have")
         return "".join(pieces) + self._text[written:], first_placeholders
 
-    def _render_in_list(self, placeholders: Sequence[str], placeholder: Placeholder) -> str:
+    def _sql_for_in_clause(self, placeholders: Sequence[str], placeholder: Placeholder) -> str:
         """Build the SQL after ``IN (``: the placeholders and the closing parenthesis."""
         width = placeholder.in_clause_column_count
         items = placeholders or ["NULL"] * width
         if width > 1:
             items = [f"({', '.join(items[first : first + width])})" for first in range(0, len(items), width)]
-        return f"{', '.join(items)})" if placeholders else self._render_empty_in_list(items[0], placeholder)
+        return f"{', '.join(items)})" if placeholders else self._sql_for_empty_in_clause(items[0], placeholder)
 
-    def _render_empty_in_list(self, nulls: str, placeholder: Placeholder) -> str:
+    def _sql_for_empty_in_clause(self, nulls: str, placeholder: Placeholder) -> str:
         """Return the SQL to put after ``x IN (`` when the list is empty, because ``x IN ()`` is invalid.
 
         On PostgreSQL, the full condition becomes ``x IN (NULL) IS TRUE``. This is always false, so the server need not
         read the table.
         """
-        if placeholder.context is PlaceholderSyntaxRole.OPERAND_OF_NOT_IN:
+        if placeholder.syntax_role is PlaceholderSyntaxRole.OPERAND_OF_NOT_IN:
             return f"{nulls}) IS NOT FALSE"
         if not self._is_mysql:
             return f"{nulls}) IS TRUE"
@@ -217,7 +222,7 @@ class StatementRewriter:
         return f"SELECT {nulls.strip('()')} FROM (SELECT 1) AS nothing WHERE FALSE)"  # noqa: S608  no data
 
 
-def _mysql_time_placeholder_template(value: dt.datetime | dt.timedelta) -> str:
+def _mysql_template_for_time_value(value: dt.datetime | dt.timedelta) -> str:
     if isinstance(value, dt.timedelta):
         return _INTERVAL_TEMPLATE
     return _PLAIN_PLACEHOLDER_TEMPLATE if value.utcoffset() is None else _CONVERT_TZ_TEMPLATE
@@ -233,21 +238,21 @@ def _choose_placeholder_binding(placeholder: Placeholder, shape: ParameterShape)
         return _BindMode.ONE_PARAMETER_PER_ITEM, [
             _CONVERT_TZ_TEMPLATE if form == _CONVERT_TZ_TEMPLATE else _PLAIN_PLACEHOLDER_TEMPLATE for form in shape
         ]
-    if shape == _INTERVAL_TEMPLATE and placeholder.context is PlaceholderSyntaxRole.PLUS_OR_MINUS_OPERAND:
-        return _BindMode.INTERVAL_AS_MICROSECONDS, [_INTERVAL_TEMPLATE]
+    if shape == _INTERVAL_TEMPLATE and placeholder.syntax_role is PlaceholderSyntaxRole.PLUS_OR_MINUS_OPERAND:
+        return _BindMode.CONVERT_TO_MICROSECONDS, [_INTERVAL_TEMPLATE]
     return _BindMode.SINGLE_VALUE, [
         _CONVERT_TZ_TEMPLATE if shape == _CONVERT_TZ_TEMPLATE else _PLAIN_PLACEHOLDER_TEMPLATE
     ]
 
 
-def _flatten_in_list(items: Sequence[Any], width: int) -> Sequence[object]:
+def _parameters_for_in_clause(items: Sequence[Any], width: int) -> Sequence[object]:
     """Convert the items of an SQL ``IN`` list to a flat list of parameters. ``width`` is the number of columns per
     item, such as 2 for ``(a, b) IN (…)``.
 
     Each list length needs its own prepared statement. To need fewer, long lists are padded by repeating the last item,
     for example from 17 items to 20.
     """
-    if len(items) > _ROUND_UP_IN_CLAUSE_SIZE_ABOVE:
+    if len(items) > _IN_CLAUSE_PADDING_THRESHOLD:
         step = 1 << (len(items).bit_length() - 3)
         missing = -len(items) % step
         if (len(items) + missing) * width <= MAX_PARAMETERS // 2:

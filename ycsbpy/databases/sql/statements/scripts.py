@@ -55,7 +55,7 @@ class _StatementFragment(NamedTuple):
     start: int
     end: int
     normalized_sql: str
-    statement_may_continue: bool
+    may_be_incomplete_statement: bool
     """Whether the statement may continue after this segment, because its semicolon may be inside a routine body."""
 
 
@@ -160,7 +160,7 @@ def _split_at_delimiters(
         elif token_match["end"] and (depth <= 0 or syntax.is_mysql):
             if start is not None:
                 yield _StatementFragment(
-                    start, token_match.start(), "".join(words), statement_may_continue=delimiter == ";"
+                    start, token_match.start(), "".join(words), may_be_incomplete_statement=delimiter == ";"
                 )
             start, words, depth = None, [], 0
         elif not _is_comment(token_match, syntax) or (keeps_hints and token_match[0].startswith("/*+")):
@@ -168,7 +168,7 @@ def _split_at_delimiters(
             words += [token_match["word"].lower() + " "] if token_match["word"] else []
             depth += (token_match[0] == "(") - (token_match[0] == ")")
     if start is not None:
-        yield _StatementFragment(start, len(text), "".join(words), statement_may_continue=False)
+        yield _StatementFragment(start, len(text), "".join(words), may_be_incomplete_statement=False)
 
 
 def _is_comment(token_match: re.Match[str], syntax: Syntax) -> bool:
@@ -199,7 +199,7 @@ def _find_end_of_statement(segments: Sequence[_StatementFragment], first: int, *
     else:
         has_body = _ROUTINE_DEFINITION_PATTERN.match(words) and _BEGIN_ATOMIC_PATTERN.search(words)
     last = first
-    for number in range(first + 1, len(segments) if has_body and segments[first].statement_may_continue else 0):
+    for number in range(first + 1, len(segments) if has_body and segments[first].may_be_incomplete_statement else 0):
         if _ROUTINE_DEFINITION_PATTERN.match(segments[number].normalized_sql):
             break
         if segments[number].normalized_sql.startswith(("end ", "until ")):

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 __all__ = ["modifies_session_state", "restarts_transaction"]
 
-_MAX_LEADING_TOKENS = 12
+_MAX_SQL_TOKENS_TO_INSPECT = 12
 _CHAINED_COMMIT_PATTERN = re.compile(r"(commit|end) (work |transaction )?and chain\b")
 _BEGIN_PATTERN = re.compile(r"begin\b(?! not atomic)|start transaction\b")
 _SESSION_CHANGE_PATTERN = re.compile(
@@ -43,4 +43,4 @@ def modifies_session_state(text: str, syntax: Syntax) -> bool:
 
 def _leading_tokens(text: str, syntax: Syntax) -> str:
     """Return a statement's first tokens in lower case, separated by spaces and without comments."""
-    return " ".join(piece[0] for piece in islice(iter_tokens(text, syntax), _MAX_LEADING_TOKENS)).lower()
+    return " ".join(piece[0] for piece in islice(iter_tokens(text, syntax), _MAX_SQL_TOKENS_TO_INSPECT)).lower()

@@ -15,8 +15,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
 __all__ = [
-    "LIST_PARAMETER_HINT",
     "MICROSECOND",
+    "UNEXPECTED_LIST_ERROR_HINT",
     "TextEncodedValue",
     "ValueKind",
     "array_literal",
@@ -25,7 +25,7 @@ __all__ = [
     "json_text",
 ]
 
-LIST_PARAMETER_HINT = "write db.sql(text, item) without a tuple around the values, or IN ($1) for a list"
+UNEXPECTED_LIST_ERROR_HINT = "write db.sql(text, item) without a tuple around the values, or IN ($1) for a list"
 MICROSECOND = dt.timedelta(microseconds=1)
 
 

@@ -26,7 +26,7 @@ from ycsbpy.databases.tikv.errors import (
 )
 from ycsbpy.databases.tikv.lock_resolver import LockState
 from ycsbpy.databases.tikv.region_client import CallFailed, KeysSpanRegionsError, StoreRpc
-from ycsbpy.databases.tikv.txn.locks import LockBackoff, background_cleanup_deadline
+from ycsbpy.databases.tikv.txn.locks import LockBackoff, lock_cleanup_deadline
 from ycsbpy.databases.tikv.txn.timestamps import add_ms
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
@@ -46,7 +46,7 @@ _MAX_COMMIT_TS_AHEAD_MS = 2000
 """How far in the future an async commit's timestamp may lie before stores reject the async commit."""
 _MIN_LOCK_TTL_MS = 3000
 _MAX_LOCK_TTL_MS = 20_000
-_TTL_MS_PER_SQRT_MIB = 6000
+_LOCK_TTL_MS_PER_SQRT_MIB = 6000
 _INITIAL_BACKOFF_S = 0.1
 _MIN_TXN_STATUS_TIMEOUT_S = 1.0
 """The minimum time allowed for determining whether a transaction was committed, even past its deadline."""
@@ -72,7 +72,7 @@ def lock_ttl_ms(size: int, age_ms: int) -> int:
 
     TiKV counts the TTL from the transaction's start, so the time that has already passed (``age_ms``) is added.
     """
-    by_size = int(_TTL_MS_PER_SQRT_MIB * (size / 2**20) ** 0.5) if size >= _PREWRITE_BATCH_BYTES else 0
+    by_size = int(_LOCK_TTL_MS_PER_SQRT_MIB * (size / 2**20) ** 0.5) if size >= _PREWRITE_BATCH_BYTES else 0
     return min(max(by_size, _MIN_LOCK_TTL_MS), _MAX_LOCK_TTL_MS) + age_ms
 
 
@@ -258,7 +258,7 @@ class Committer:
 
     def _commit_in_background(self, keys: Collection[bytes], commit_ts: int) -> None:
         async def commit(group: Sequence[bytes]) -> None:
-            await self._commit(group, commit_ts, [], max(self._deadline, background_cleanup_deadline()))
+            await self._commit(group, commit_ts, [], max(self._deadline, lock_cleanup_deadline()))
 
         if keys:
             self._locks.run_in_background(self._regions.run_per_region(keys, commit))

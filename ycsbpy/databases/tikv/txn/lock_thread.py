@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 __all__ = ["LockResolverThread"]
 
 ResultT = TypeVar("ResultT")
-_CLOSED_MESSAGE = "the phase has ended"
+_PHASE_ENDED_MESSAGE = "the phase has ended"
 
 
 class LockResolverThread:
@@ -64,7 +64,7 @@ class LockResolverThread:
     ) -> Future[ResultT]:
         with self._lock:
             if self._is_closed:
-                raise ClusterError(_CLOSED_MESSAGE)
+                raise ClusterError(_PHASE_ENDED_MESSAGE)
             if self._thread is None:
                 self._thread = threading.Thread(
                     target=lambda: asyncio.run(self._serve()), name="ycsbpy-locks", daemon=True

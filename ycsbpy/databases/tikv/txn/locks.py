@@ -29,11 +29,11 @@ if TYPE_CHECKING:
     from ycsbpy.databases.tikv.region_client import RegionClient
     from ycsbpy.databases.tikv.txn.timestamps import TsoClient
 
-__all__ = ["LockBackoff", "LockManager", "background_cleanup_deadline", "check_key_error"]
+__all__ = ["LockBackoff", "LockManager", "check_key_error", "lock_cleanup_deadline"]
 
-_STATUS_CACHE_SIZE = 2048
+_TXN_STATUS_CACHE_SIZE = 2048
 """The number of finished transactions whose status is cached."""
-_LARGE_TXN_KEYS = 16
+_LARGE_TXN_MIN_KEY_COUNT = 16
 """The key count at which a transaction counts as large. A large transaction's leftover locks are resolved for a whole
 Region in one request, instead of key by key."""
 _LOCK_CLEANUP_IDLE_TIMEOUT_S = 2.0
@@ -128,7 +128,7 @@ class LockManager:
         if is_write:
             await self._remove_lock(lock, status, deadline)
             return LockResolution(LockState.REMOVED)
-        self.run_in_background(self._remove_lock(lock, status, background_cleanup_deadline()))
+        self.run_in_background(self._remove_lock(lock, status, lock_cleanup_deadline()))
         return LockResolution(LockState.COMMITTED if 0 < status.commit_ts <= start_ts else LockState.READER_MAY_BYPASS)
 
     async def resolve_commit(self, start_ts: int, primary: bytes, keys: Iterable[bytes], deadline: float) -> int:
@@ -139,7 +139,7 @@ class LockManager:
         status = await self._txn_status_from_primary(primary, start_ts, 0, MAX_TS, deadline, roll_back_if_missing=True)
         if status.commit_ts:
             self.run_in_background(
-                self.resolve_locks_on_keys(start_ts, status.commit_ts, keys, background_cleanup_deadline())
+                self.resolve_locks_on_keys(start_ts, status.commit_ts, keys, lock_cleanup_deadline())
             )
         else:
             self.roll_back(start_ts, keys)
@@ -154,7 +154,7 @@ class LockManager:
                 return kvrpcpb.BatchRollbackRequest(start_version=start_ts, keys=group)
 
             call = StoreRpc("KvBatchRollback", kvrpcpb.BatchRollbackResponse, request, last_key=group[-1])
-            await self.regions.run(call, group[0], background_cleanup_deadline())
+            await self.regions.run(call, group[0], lock_cleanup_deadline())
 
         self.run_in_background(self.regions.run_per_region(keys, roll_back))
 
@@ -192,7 +192,7 @@ class LockManager:
             self._status_cache[start_ts] = status._replace(
                 async_commit_keys=()
             )  # the caller removes the locks on all keys
-            if len(self._status_cache) > _STATUS_CACHE_SIZE:
+            if len(self._status_cache) > _TXN_STATUS_CACHE_SIZE:
                 self._status_cache.popitem(last=False)
         return status
 
@@ -285,7 +285,7 @@ class LockManager:
         start_ts = lock.lock_version
         if lock.lock_type == kvrpcpb.PessimisticLock:
             await self._pessimistic_rollback(lock, deadline)
-        elif lock.txn_size >= _LARGE_TXN_KEYS and not status.async_commit_keys:
+        elif lock.txn_size >= _LARGE_TXN_MIN_KEY_COUNT and not status.async_commit_keys:
             await self._resolve_lock(start_ts, status.commit_ts, (), lock.key, deadline)
         else:
             await self.resolve_locks_on_keys(
@@ -320,6 +320,6 @@ class LockManager:
             raise CallFailed([classify_key_error(response.errors[0])])
 
 
-def background_cleanup_deadline() -> float:
+def lock_cleanup_deadline() -> float:
     """Return the deadline for a background lock cleanup that starts now, on the event loop's clock."""
     return asyncio.get_running_loop().time() + _LOCK_CLEANUP_TIMEOUT_S

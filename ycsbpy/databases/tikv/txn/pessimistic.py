@@ -27,7 +27,7 @@ __all__ = ["PessimisticLocks"]
 
 _INITIAL_BACKOFF_S = 0.01
 _LOCK_TTL_S = 20.0
-_TTL_MARGIN_S = 3.0
+_LOCK_TTL_MARGIN_S = 3.0
 """The maximum time by which a lock outlives its transaction's deadline."""
 _DEADLOCK_FAILURE = Failure(
     "deadlock", WriteOutcome.NOT_APPLIED, "it waited long for a lock while it held that of a later key"
@@ -106,7 +106,7 @@ class PessimisticLocks:
 
     def _ttl_ms(self) -> int:
         """Return the TTL for a new or renewed lock, counted from the start of the transaction."""
-        end = min(self._loop.time() + _LOCK_TTL_S, self._deadline + _TTL_MARGIN_S)
+        end = min(self._loop.time() + _LOCK_TTL_S, self._deadline + _LOCK_TTL_MARGIN_S)
         return round(1000 * (end - self._began))
 
     def _build_lock_request(self, key: bytes) -> kvrpcpb.PessimisticLockRequest:

@@ -39,7 +39,7 @@ class Snapshot:
         def request() -> kvrpcpb.GetRequest:
             return kvrpcpb.GetRequest(context=self._request_context(), key=key, version=self.timestamp)
 
-        response = await self._read_resolving_locks(StoreRpc("KvGet", kvrpcpb.GetResponse, request), key)
+        response = await self._read_and_retry_if_locked(StoreRpc("KvGet", kvrpcpb.GetResponse, request), key)
         return None if response.not_found else response.value
 
     async def get_many(self, keys: Iterable[bytes]) -> dict[bytes, bytes]:
@@ -51,7 +51,7 @@ class Snapshot:
                 return kvrpcpb.BatchGetRequest(context=self._request_context(), keys=group, version=self.timestamp)
 
             call = StoreRpc("KvBatchGet", kvrpcpb.BatchGetResponse, request, last_key=group[-1])
-            response = await self._read_resolving_locks(call, group[0])
+            response = await self._read_and_retry_if_locked(call, group[0])
             values.update(await self._reread_locked_keys(response.pairs))
 
         await self._locks.regions.run_per_region(keys, get)
@@ -92,7 +92,7 @@ class Snapshot:
     def _request_context(self) -> kvrpcpb.Context:
         return kvrpcpb.Context(resolved_locks=self._ignored_txns, committed_locks=self._committed_txns)
 
-    async def _read_resolving_locks(self, call: StoreRpc[Any], key: bytes) -> Any:
+    async def _read_and_retry_if_locked(self, call: StoreRpc[Any], key: bytes) -> Any:
         """Send a read request. If TiKV rejects it because of a lock, resolve the lock and retry.
 
         The caller must handle lock errors on individual rows of the response.

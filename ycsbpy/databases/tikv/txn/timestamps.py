@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 import grpc
 
 from ycsbpy.databases.tikv.errors import Failure, WriteOutcome
-from ycsbpy.databases.tikv.pd_client import CancellablePdCalls
+from ycsbpy.databases.tikv.pd_client import InFlightPdCalls
 from ycsbpy.databases.tikv.region_client import CallFailed, connect
 from ycsbpy.errors import ClusterError
 from ycsbpy.proto import pdpb_pb2 as pdpb
@@ -48,7 +48,7 @@ class TsoClient:
     def __init__(self, client: PdClient, credentials: grpc.ChannelCredentials | None) -> None:
         self._client = client
         self._credentials = credentials
-        self._calls = CancellablePdCalls()
+        self._calls = InFlightPdCalls()
         self._waiting: list[asyncio.Future[int]] = []
         self._fetch_task: asyncio.Task[None] | None = None
         self._channel: grpc.aio.Channel | None = None
