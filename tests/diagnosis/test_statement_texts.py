@@ -135,9 +135,9 @@ def test_only_a_statement_that_the_user_has_written_is_named(text, is_named):
         text,
         counts,
         time_in_statement_ns=50,
-        operation_count=1,
-        total_operation_ns=100,
-        fastest_operation_ns=100,
+        parent_operation_count=1,
+        parent_operation_total_ns=100,
+        parent_operation_min_ns=100,
     )
     assert (choose_most_time_consuming_call([call], None, ["add"]) is not None) == is_named
 

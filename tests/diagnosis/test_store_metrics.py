@@ -30,7 +30,7 @@ def test_the_time_of_a_restart_does_not_count():
     growth = MetricDeltas()
     for at_s, cpu in enumerate((100, 102, 1, 3)):
         growth.add(at_s, {"cpu": cpu})
-    store = growth.copy_store_with_metrics(Store(1, ""), 0)
+    store = growth.attach_metrics_to_store(Store(1, ""), 0)
     assert (store.rate("cpu"), [point.cpu for point in store.points]) == (2, [2, None, 2])
 
 
@@ -38,7 +38,7 @@ def test_a_long_run_keeps_few_points_and_exact_sums():
     growth = MetricDeltas(20)
     for at_s in range(1, 1002):
         growth.add(at_s, {"sync.count": 10 * at_s, "sync.sum": at_s / 100})
-    store = growth.copy_store_with_metrics(Store(1, ""), 0)
+    store = growth.attach_metrics_to_store(Store(1, ""), 0)
     assert len(store.points) <= 20
     assert (store.count("sync"), {point.sync_ns for point in store.points}) == (10_000, {1_000_000})
 
@@ -51,7 +51,7 @@ def test_counters_of_rocksdb_move_every_ten_seconds(first_step_s, seconds, rate)
     for at_s in range(0, seconds + 1, 5):
         steps = len(range(first_step_s, at_s + 1, 10))
         growth.add(at_s, {"cpu": 1 + at_s, "cache_misses": 90_000 * min(steps, 1) + 70 * steps})
-    assert growth.copy_store_with_metrics(Store(1, ""), 0).rate("cache_misses") == pytest.approx(rate)
+    assert growth.attach_metrics_to_store(Store(1, ""), 0).rate("cache_misses") == pytest.approx(rate)
 
 
 def test_many_stores_are_scraped_less_often():

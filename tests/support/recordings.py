@@ -35,6 +35,6 @@ def recorded(name):
             if entry["store"]["status_address"].endswith(port):
                 growth.add(float(at_s), parse_metrics([files()[f"{name}/{port}.{when}.prom"]]))
         stores.append(
-            growth.copy_store_with_metrics(replace(parse_store(entry), config=config), summary.started_wall_ns / 1e9)
+            growth.attach_metrics_to_store(replace(parse_store(entry), config=config), summary.started_wall_ns / 1e9)
         )
     return replace(document, phases=(replace(summary, diagnosis=diagnose(summary, stores)),))

@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.diagnosis.client_waits import with_latency_components
-from ycsbpy.diagnosis.phase_metrics import ping_times_s, round_trip_ns
+from ycsbpy.diagnosis.phase_metrics import estimate_network_rtt_ns, ping_times_s
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, WRITE_REQUEST_TYPES
 from ycsbpy.drivers.access import WRITE_CONFLICT
 from ycsbpy.measure.diagnosis import IN_STORES, PARTS, Breakdown
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.store_info import Store
     from ycsbpy.measure.summary import Series, Summary
 
-__all__ = ["compute_latency_breakdowns", "latency_breakdown_of", "request_time_per_stage"]
+__all__ = ["compute_latency_breakdowns", "latency_breakdown_of", "tikv_latency_by_stage"]
 
 LatencyByComponent = dict[str, float]
 
@@ -56,7 +56,9 @@ def compute_latency_breakdowns(summary: Summary, stores: Sequence[Store]) -> tup
     If it is unknown which operation type sent which TiKV requests, return one breakdown for all types together.
     """
     series = {
-        name: _series_of_all_outcomes(summary, name) for name, ended in sorted(summary.by_kind.items()) if ended.done
+        name: _success_and_failure_latencies(summary, name)
+        for name, ended in sorted(summary.by_kind.items())
+        if ended.done
     }
     if not series:
         return ()
@@ -75,9 +77,9 @@ def compute_latency_breakdowns(summary: Summary, stores: Sequence[Store]) -> tup
     ]
     current = [store for store in stores if _has_fresh_metrics(store, request_types)]
     stages = {
-        request_type: request_time_per_stage(request_type, current, request_types) for request_type in request_types
+        request_type: tikv_latency_by_stage(request_type, current, request_types) for request_type in request_types
     }
-    trip_ns = round_trip_ns(summary, ping_times_s(stores))
+    trip_ns = estimate_network_rtt_ns(summary, ping_times_s(stores))
     return tuple(
         _split_out_network_time(
             _compute_latency_breakdown(
@@ -104,12 +106,12 @@ def latency_breakdown_of(summary: Summary, name: str, known: Sequence[Breakdown]
     if found := next((each for each in known if each.operation == name), None):
         return found
     whole = _compute_latency_breakdown(
-        name, _series_of_all_outcomes(summary, name), {}, {}, _time_in_script_and_backoff(summary, name)
+        name, _success_and_failure_latencies(summary, name), {}, {}, _time_in_script_and_backoff(summary, name)
     )
     return replace(whole, parts_ns={"calls" if part == "rest" else part: ns for part, ns in whole.parts_ns.items()})
 
 
-def _series_of_all_outcomes(summary: Summary, name: str) -> list[Series]:
+def _success_and_failure_latencies(summary: Summary, name: str) -> list[Series]:
     return [summary.series[name + end] for end in _OUTCOME_SUFFIXES if name + end in summary.series]
 
 
@@ -141,9 +143,9 @@ def _compute_latency_breakdown(
         seen = sums.get(f"{request_type}.ns")
         if sum(parts.values()) > _MAX_STORE_TO_CLIENT_LATENCY_RATIO * (seen or left):
             parts = {}
-        requests.append(_adjust_latencies_to_sum(parts, seen, "rest") if seen else parts)
+        requests.append(_fit_latencies_to_total(parts, seen, "rest") if seen else parts)
     # The requests of a batch overlap, so their sum can exceed the time of the operation.
-    parts = {"client": response - service, **waits, **_adjust_latencies_to_sum(added(requests), left, "rest")}
+    parts = {"client": response - service, **waits, **_fit_latencies_to_total(added(requests), left, "rest")}
     return Breakdown(name, count, {part: round(parts[part] / count) for part in PARTS if parts.get(part, 0) >= count})
 
 
@@ -168,16 +170,16 @@ def _time_per_stage_from_responses(
     sampled_ns = sums.get(f"{request_type}.detailed_ns", 0)
     weight = max(responses, sums[f"{request_type}.count"] * sampled_ns / (sums.get(f"{request_type}.ns") or 1))
     parts = _scale_latencies(
-        _adjust_latencies_to_sum(parts, sums.get(f"{request_type}.store_ns", 0), "store_rest"), 1 / weight
+        _fit_latencies_to_total(parts, sums.get(f"{request_type}.store_ns", 0), "store_rest"), 1 / weight
     )
     # If the read pool has a queue, TiKV merges gets, and their responses report neither queue nor read time.
     unreported = {stage: from_metrics.get(stage, 0) - parts.get(stage, 0) for stage in ("read_queue", "read")}
     unreported["read"] -= parts.get("block_read", 0)
     unexplained = parts.pop("store_rest", 0)
-    return added([parts, _adjust_latencies_to_sum(unreported, unexplained, "store_rest")])
+    return added([parts, _fit_latencies_to_total(unreported, unexplained, "store_rest")])
 
 
-def request_time_per_stage(
+def tikv_latency_by_stage(
     request_type: str, stores: Sequence[Store], request_types: Collection[str]
 ) -> LatencyByComponent:
     """Return the mean time that one request type spent in each stage inside TiKV, such as queueing, fsync and apply.
@@ -187,7 +189,7 @@ def request_time_per_stage(
     rate = sum(store.rate(f"{request_type}.count") for store in stores)
     return added(
         _scale_latencies(
-            _adjust_latencies_to_sum(
+            _fit_latencies_to_total(
                 _time_per_stage_from_store_metrics(request_type, store, request_types),
                 store.mean_ns(request_type),
                 "store_rest",
@@ -226,8 +228,8 @@ def _time_per_stage_from_store_metrics(
     if request_type in READ_REQUEST_TYPES:
         return {"read_queue": mean("read_queue"), "read": mean(f"{request_type}.work"), "grpc": mean("grpc")}
     raft = {"raft_queue": store.mean_ns("raft_queue"), "sync": store.mean_ns("sync")}
-    raft = _adjust_latencies_to_sum(raft, store.mean_ns("raft") or sum(raft.values()), "replication")
-    raft |= _adjust_latencies_to_sum({"apply_queue": store.mean_ns("apply_queue")}, store.mean_ns("apply"), "apply")
+    raft = _fit_latencies_to_total(raft, store.mean_ns("raft") or sum(raft.values()), "replication")
+    raft |= _fit_latencies_to_total({"apply_queue": store.mean_ns("apply_queue")}, store.mean_ns("apply"), "apply")
     proposed = min(1.0, (store.count("apply") or calls) / calls)  # a write that meets a conflict is not proposed
     parts = {"latch": per_call("latch"), "throttle": per_call("throttle"), "grpc": mean("grpc")}
     parts |= _scale_latencies(raft, proposed)
@@ -288,7 +290,7 @@ def _scale_down_latencies_to_total(parts: Mapping[str, float], whole: float) -> 
     return _scale_latencies(parts, min(1.0, whole / (sum(ns for ns in parts.values() if ns > 0) or 1)))
 
 
-def _adjust_latencies_to_sum(parts: Mapping[str, float], whole: float, remainder_key: str) -> LatencyByComponent:
+def _fit_latencies_to_total(parts: Mapping[str, float], whole: float, remainder_key: str) -> LatencyByComponent:
     """Return a copy of the latencies in ``parts``, adjusted so that their sum equals ``whole``.
 
     If the sum is too large, all values are scaled down. If it is too small, the difference is added under the key

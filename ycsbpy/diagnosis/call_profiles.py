@@ -38,9 +38,9 @@ class StatementProfile(NamedTuple):
     """The timing statistics of one SQL statement or command within one operation type, such as TPC-C's payment.
 
     - ``statement``: the statement's text. Empty if only whole operations are timed, as in YCSB workloads.
-    - ``counts``: the statement's call count and summed latency.
+    - ``call_stats``: the statement's call count and summed latency.
     - ``time_in_statement_ns``: the total wait for the statement. Less than the summed latency if calls overlapped.
-    - ``operation_count``, ``total_operation_ns``, ``fastest_operation_ns``: statistics of the enclosing operations.
+    - ``parent_operation_count``, ``parent_operation_total_ns``, ``parent_operation_min_ns``: statistics of the enclosing operations.
 
     Statements that differ only in a table number (``sbtest1``, ``sbtest2``) share one profile. ``statement_texts``
     lists these variants.
@@ -48,24 +48,24 @@ class StatementProfile(NamedTuple):
 
     operation: str
     statement: str
-    counts: StatementCounts
+    call_stats: StatementCounts
     time_in_statement_ns: float
-    operation_count: int
-    total_operation_ns: float
-    fastest_operation_ns: float
+    parent_operation_count: int
+    parent_operation_total_ns: float
+    parent_operation_min_ns: float
     statement_texts: tuple[str, ...] = ()
 
     @property
     def fraction_of_operation_time(self) -> float:
-        return self.time_in_statement_ns / self.total_operation_ns
+        return self.time_in_statement_ns / self.parent_operation_total_ns
 
     @property
     def mean_ns(self) -> float:
-        return self.counts.sum_ns / self.counts.count
+        return self.call_stats.sum_ns / self.call_stats.count
 
     @property
     def calls_per_operation(self) -> float:
-        return self.counts.count / self.operation_count
+        return self.call_stats.count / self.parent_operation_count
 
     @property
     def is_commit(self) -> bool:
@@ -95,8 +95,8 @@ class StatementProfile(NamedTuple):
             return f"a statement of {self.operation}"
         if len(self.statement) <= _MAX_LABEL_CHARS and " " not in self.statement:
             return self.statement
-        if self.counts.places:
-            return f"the statement ({self.counts.places[0]})"
+        if self.call_stats.places:
+            return f"the statement ({self.call_stats.places[0]})"
         return (
             f'"{self.statement[:_MAX_LABEL_CHARS]}…"'
             if len(self.statement) > _MAX_LABEL_CHARS
@@ -108,13 +108,13 @@ class BottleneckCause(NamedTuple):
     """A diagnosed bottleneck, and the statement that is responsible for it.
 
     - ``finding``: the evidence and advice for the user.
-    - ``call``: the responsible statement, if known.
+    - ``blamed_statement``: the responsible statement, if known.
     - ``server_time_fraction``: the fraction of the server's time that the statement used, or 0 if not reported.
     - ``operation``: the affected operation type, or empty if the bottleneck is not specific to one type.
     """
 
     finding: Finding
-    call: StatementProfile | None = None
+    blamed_statement: StatementProfile | None = None
     server_time_fraction: float = 0.0
     operation: str = ""
 
@@ -160,8 +160,8 @@ def choose_most_time_consuming_call(
     If the bottleneck ``cause`` was traced to a statement, that statement is chosen. Otherwise, the choice is the
     statement on which the given operation types spent the most time.
     """
-    if cause is not None and cause.call is not None:
-        call, server_share = cause.call, cause.server_time_fraction
+    if cause is not None and cause.blamed_statement is not None:
+        call, server_share = cause.blamed_statement, cause.server_time_fraction
     else:
         candidates = (call for call in calls if call.operation in operations or TOTAL in operations)
         call, server_share = next(candidates, None), 0.0  # type: ignore[assignment]
@@ -173,5 +173,5 @@ def choose_most_time_consuming_call(
         return None
     share, per_operation = round(call.fraction_of_operation_time, 4), round(call.calls_per_operation, 2)
     return MostTimeConsumingCall(
-        call.operation, call.statement, call.counts.places, share, per_operation, round(server_share, 4)
+        call.operation, call.statement, call.call_stats.places, share, per_operation, round(server_share, 4)
     )

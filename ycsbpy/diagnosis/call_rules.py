@@ -20,18 +20,18 @@ if TYPE_CHECKING:
 
 __all__ = ["LARGE_RESULT_BYTES", "detect_large_results", "detect_many_round_trips", "detect_slow_network"]
 
-_MIN_LATENCY_FRACTION_TO_REPORT = 0.5
+_MIN_OP_TIME_FRACTION_TO_REPORT = 0.5
 _MIN_STATEMENT_REPEATS_TO_REPORT = 20
 """How often one operation must send the same statement before the diagnosis reports too many round trips."""
 _MIN_CALLS_PER_OP_TO_REPORT = 100
-_OVERLAPPING_CALLS_THRESHOLD = 1.5
+_MAX_CALL_TO_OP_TIME_RATIO = 1.5
 """The threshold for detecting concurrent database calls within an operation.
 
 The calls must have overlapped if their durations add up to more than this multiple of the operation's duration.
 """
 _LARGE_RESULT_ROWS, LARGE_RESULT_BYTES = 500, 100_000
 """The minimum rows or bytes per call for which the diagnosis reports large results or values."""
-_MAX_FETCH_NS_PER_ROW, _MAX_FETCH_NS_PER_BYTE = 10_000, 50
+_MAX_EXPECTED_FETCH_NS_PER_ROW, _MAX_EXPECTED_FETCH_NS_PER_BYTE = 10_000, 50
 """Rough upper bounds for the time to read, send and decode one row and one byte, excluding CPU waits. Used to check
 whether a result's size can explain a call's latency."""
 _BATCH_EQUIVALENTS = {"db.get": "db.get_many", "db.put": "db.put_many", "db.delete": "db.delete_many"}
@@ -58,16 +58,17 @@ def detect_many_round_trips(run: PhaseMetrics, calls: Sequence[StatementProfile]
         counts = run.summary.calls.get(call.operation)
         if counts is None:
             continue
-        all_calls = counts.calls / call.operation_count  # a pipeline counts as one call
+        all_calls = counts.calls / call.parent_operation_count  # a pipeline counts as one call
         together = [each for each in run.statement_profiles if each.operation == call.operation]
         if (
             all_calls < _MIN_STATEMENT_REPEATS_TO_REPORT
-            or sum(each.counts.sum_ns for each in together) > _OVERLAPPING_CALLS_THRESHOLD * call.total_operation_ns
+            or sum(each.call_stats.sum_ns for each in together)
+            > _MAX_CALL_TO_OP_TIME_RATIO * call.parent_operation_total_ns
         ):
             continue
         if (
             call.calls_per_operation >= _MIN_STATEMENT_REPEATS_TO_REPORT
-            and call.fraction_of_operation_time >= _MIN_LATENCY_FRACTION_TO_REPORT
+            and call.fraction_of_operation_time >= _MIN_OP_TIME_FRACTION_TO_REPORT
         ):
             sends, ns = (
                 f"sends {call.name} {min(call.calls_per_operation, all_calls):,.0f} times",
@@ -79,7 +80,7 @@ def detect_many_round_trips(run: PhaseMetrics, calls: Sequence[StatementProfile]
             each_ns = ns / counts.calls
         else:
             continue
-        if ns >= _MIN_LATENCY_FRACTION_TO_REPORT * call.total_operation_ns:
+        if ns >= _MIN_OP_TIME_FRACTION_TO_REPORT * call.parent_operation_total_ns:
             evidence = f"{call.operation} {sends}, one after the other, and waits {format_latency(each_ns)} for each"
             return BottleneckCause(
                 Finding("round_trips", "Many small calls", evidence, _batching_advice(call), ns / run.operation_count),
@@ -106,23 +107,23 @@ def detect_large_results(
     Built-in workloads do not count transferred bytes, so their record size, ``record_bytes``, is used instead.
     """
     for call in calls:
-        record_counts = CallCounts(bytes_read=record_bytes * call.operation_count)
+        record_counts = CallCounts(bytes_read=record_bytes * call.parent_operation_count)
         counts = run.summary.calls.get(call.operation, record_counts)
         written = 0 if run.summary.phase == "load" else counts.bytes_written  # a load sends whole batches
         rows, size = counts.keys_found, max(counts.bytes_read, written)
-        has_many_rows = rows >= _LARGE_RESULT_ROWS * call.counts.count
-        if call.fraction_of_operation_time < _MIN_LATENCY_FRACTION_TO_REPORT or not (
-            has_many_rows or size >= LARGE_RESULT_BYTES * call.counts.count
+        has_many_rows = rows >= _LARGE_RESULT_ROWS * call.call_stats.count
+        if call.fraction_of_operation_time < _MIN_OP_TIME_FRACTION_TO_REPORT or not (
+            has_many_rows or size >= LARGE_RESULT_BYTES * call.call_stats.count
         ):
             continue
         if (
-            rows * _MAX_FETCH_NS_PER_ROW + size * _MAX_FETCH_NS_PER_BYTE
-        ) / call.operation_count < _MIN_LATENCY_FRACTION_TO_REPORT * call.fastest_operation_ns:
+            rows * _MAX_EXPECTED_FETCH_NS_PER_ROW + size * _MAX_EXPECTED_FETCH_NS_PER_BYTE
+        ) / call.parent_operation_count < _MIN_OP_TIME_FRACTION_TO_REPORT * call.parent_operation_min_ns:
             continue
-        amount = f"{size / call.operation_count / 1e6:,.2f} MB"
+        amount = f"{size / call.parent_operation_count / 1e6:,.2f} MB"
         if has_many_rows:
             amount = (
-                f"{rows / call.operation_count:,.0f} "
+                f"{rows / call.parent_operation_count:,.0f} "
                 f"{'keys' if call.statement.startswith('db.') else 'rows'} ({amount})"
             )
         title, evidence = "Large results", f"each {call.operation} receives {amount}"

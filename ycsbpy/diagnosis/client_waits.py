@@ -22,11 +22,11 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
 
 __all__ = [
+    "add_client_side_delays",
     "busiest_thread_load",
     "is_builtin_scenario",
     "thread_time_fraction_in_scenario_code",
     "with_latency_components",
-    "with_load_generator_delays",
 ]
 
 _SLOW_SCENARIO_CODE_NS = 1_000_000
@@ -74,7 +74,7 @@ def thread_time_fraction_in_scenario_code(summary: Summary) -> float:
     )
 
 
-def with_load_generator_delays(
+def add_client_side_delays(
     breakdowns: Sequence[Breakdown], summary: Summary, unexplained_part: str
 ) -> tuple[Breakdown, ...]:
     """Return copies of the latency breakdowns, with two estimated delays inside the load generator added:

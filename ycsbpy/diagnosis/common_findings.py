@@ -17,8 +17,8 @@ __all__ = [
     "SLOW_ROUND_TRIP_NS",
     "SPREAD_WRITES_ADVICE",
     "cache_miss_finding",
+    "format_percent_of_latency",
     "format_possible_causes",
-    "format_time_fraction",
     "other_traffic_finding",
     "slow_disk_finding",
 ]
@@ -47,7 +47,7 @@ CONTENTION_ADVICE = format_possible_causes(
 )
 
 
-def format_time_fraction(time: LatencyComponent) -> str:
+def format_percent_of_latency(time: LatencyComponent) -> str:
     """Format a fraction of latency, such as ``90% of UPDATE's time``."""
     whose = "the" if time.most_affected_operation == TOTAL else f"{time.most_affected_operation}'s"
     return f"{min(1.0, time.service_time_fraction):.0%} of {whose} time"
@@ -60,7 +60,7 @@ def slow_disk_finding(log: str, sync_ns: float, where: str, time: LatencyCompone
     ``setting`` names the server setting that moves the log to another disk.
     """
     takes = f"{format_latency(sync_ns)} {where}".strip()
-    evidence = f"syncing the {log} takes {takes}, and explains {format_time_fraction(time)}"
+    evidence = f"syncing the {log} takes {takes}, and explains {format_percent_of_latency(time)}"
     advice = f"Put the {log} on a faster disk"
     if setting:
         advice += f" ({setting})"
@@ -72,7 +72,7 @@ def cache_miss_finding(
 ) -> Finding:
     """Build the finding that reports cache misses. ``time`` is the latency that they cause, or ``None`` if the server
     does not measure it."""
-    evidence = [] if time is None else [f"reading {unit} from disk explains {format_time_fraction(time)}"]
+    evidence = [] if time is None else [f"reading {unit} from disk explains {format_percent_of_latency(time)}"]
     if miss_ratio:
         evidence.append(f"{miss_ratio:.0%} of the {unit} are not in the cache")
     advice = f"Raise {setting}, or warm the cache (warmuptime)"

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.diagnosis.breakdown import compute_latency_breakdowns, latency_breakdown_of
 from ycsbpy.diagnosis.call_profiles import choose_most_time_consuming_call
-from ycsbpy.diagnosis.client_waits import with_load_generator_delays
+from ycsbpy.diagnosis.client_waits import add_client_side_delays
 from ycsbpy.diagnosis.phase_metrics import PhaseMetrics
 from ycsbpy.diagnosis.plan_cache import find_poorly_cached_statements
 from ycsbpy.diagnosis.rules import find_tikv_bottlenecks
@@ -42,7 +42,7 @@ seconds in total.
 _MIN_DURATION_FOR_METRICS_S = 2.0
 """How long a phase must run to get metrics from the TiKV stores. Rates need two scrapes of ``/metrics``, and a shorter
 phase may end after the first."""
-_MAX_UNSATURATED_CPU = 0.7
+_HIGH_CPU_USAGE_THRESHOLD = 0.7
 _SESSION_NAME_COLLISION_MESSAGE = "what the clients waited for (sessions of others have the same name)"
 
 
@@ -59,7 +59,7 @@ def diagnose(
     ``covers_all_shards`` is false if the summary has the results of only one of several workers. ``problem`` is the
     error message to show if the stores' metrics could not be read.
     """
-    parts = with_load_generator_delays(compute_latency_breakdowns(summary, stores), summary, "rest")
+    parts = add_client_side_delays(compute_latency_breakdowns(summary, stores), summary, "rest")
     late = _operations_violating_slo(summary)
     missed = tuple(latency_breakdown_of(summary, name, parts) for name in late if name != TOTAL)
     run = PhaseMetrics(
@@ -76,7 +76,7 @@ def diagnose(
         findings=found,
         ruled_out=_describe_store_cpu_headroom(run, found),
         gap=gap,
-        _subject=_find_dominant_call(run, causes),
+        _subject=_find_most_time_consuming_call(run, causes),
     )
 
 
@@ -125,7 +125,7 @@ def diagnose_from_recorded_metrics(
         ruled_out="" if is_short else _describe_store_cpu_headroom(run, [cause.finding for cause in causes]),
         gap=gap,
         is_short=is_short,
-        _subject=None if is_short or counters.restarted else _find_dominant_call(run, causes),
+        _subject=None if is_short or counters.restarted else _find_most_time_consuming_call(run, causes),
         _operation=causes[0].operation if causes else "",
         _counters=replace(
             counters, low_plan_cache=find_poorly_cached_statements(summary, counters) if covers_all_shards else ()
@@ -133,12 +133,14 @@ def diagnose_from_recorded_metrics(
     )
 
 
-def _find_dominant_call(run: PhaseMetrics, causes: Sequence[BottleneckCause]) -> MostTimeConsumingCall | None:
+def _find_most_time_consuming_call(
+    run: PhaseMetrics, causes: Sequence[BottleneckCause]
+) -> MostTimeConsumingCall | None:
     """Choose the statement that the diagnosis names as the main consumer of time.
 
     Return ``None`` if most of the latency arises in the client or the network, which delay all statements alike.
     """
-    blame = next((cause for cause in causes if cause.call), None)
+    blame = next((cause for cause in causes if cause.blamed_statement), None)
     explained = [cause.operation for cause in causes[:1] if cause.operation] or run.operations_to_diagnose
     operation = max(run.latency_breakdowns, key=lambda each: (each.operation in explained, each.count * each.mean_ns))
     is_outside = operation.of(*CLIENT_LATENCY_COMPONENTS, "network", "scenario") >= operation.service_ns / 2
@@ -211,7 +213,7 @@ def _describe_store_cpu_headroom(run: PhaseMetrics, found: Sequence[Finding]) ->
         return ""
     host = run.host_loads[0]
     thread = max(store.rate(f"busiest.{pool}") for store in run.stores for pool in THREAD_POOLS)
-    if max(thread, host.used_cores / host.total_cores, run.machine_cpu_fraction) > _MAX_UNSATURATED_CPU or any(
+    if max(thread, host.used_cores / host.total_cores, run.machine_cpu_fraction) > _HIGH_CPU_USAGE_THRESHOLD or any(
         finding.rule == "full_pool" for finding in found
     ):
         return ""

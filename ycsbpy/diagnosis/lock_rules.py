@@ -10,10 +10,10 @@ from ycsbpy.diagnosis.call_profiles import BottleneckCause
 from ycsbpy.diagnosis.common_findings import (
     CONTENTION_ADVICE,
     MIN_BOTTLENECK_TIME_FRACTION,
+    format_percent_of_latency,
     format_possible_causes,
-    format_time_fraction,
 )
-from ycsbpy.diagnosis.server_metrics import MIN_SAMPLE_SIZE
+from ycsbpy.diagnosis.server_metrics import MIN_EVENTS_TO_DIAGNOSE
 from ycsbpy.measure.diagnosis import Finding
 from ycsbpy.measure.waits import LATENCY_COMPONENT_BY_ACTIVITY, LOCK_ACTIVITIES, SessionActivity
 from ycsbpy.runner.contention import count_conflict_failures, time_lost_to_conflicts
@@ -29,7 +29,7 @@ __all__ = ["detect_conflicts", "detect_frequent_aborts", "may_have_slow_lock_hol
 _SLOW_SCENARIO_CODE_NS = 1_000_000
 """How long a scenario must compute or sleep inside a transaction before the diagnosis reports that it holds locks
 needlessly."""
-_MAX_NORMAL_LOCKED_ROWS = 100
+_LOCKED_ROWS_WARNING_THRESHOLD = 100
 """The row count per operation above which the diagnosis advises the user to lock fewer rows."""
 _LOCK_LABELS = {
     SessionActivity.ROW_LOCK: "locks on rows",
@@ -43,14 +43,14 @@ _ADVICE_IF_BENCHMARK_HOLDS_LOCK = {
     SessionActivity.GLOBAL_LOCK: "Leave that statement out of the run",
     SessionActivity.ADVISORY_LOCK: "Use more different locks, or fewer clients",
 }
-_FIND_SESSION_ADVICE = "Look for it among the server's other sessions"
+_ADVICE_TO_FIND_LOCK_HOLDER = "Look for it among the server's other sessions"
 _ADVICE_IF_LOCK_HOLDER_UNKNOWN = {
     SessionActivity.ROW_LOCK: CONTENTION_ADVICE,
     SessionActivity.TABLE_LOCK: format_possible_causes(
-        "a backup", "LOCK TABLES", "a change of the schema", test=_FIND_SESSION_ADVICE
+        "a backup", "LOCK TABLES", "a change of the schema", test=_ADVICE_TO_FIND_LOCK_HOLDER
     ),
     SessionActivity.GLOBAL_LOCK: format_possible_causes(
-        "a backup", "FLUSH TABLES WITH READ LOCK", "fsyncLock", test=_FIND_SESSION_ADVICE
+        "a backup", "FLUSH TABLES WITH READ LOCK", "fsyncLock", test=_ADVICE_TO_FIND_LOCK_HOLDER
     ),
     SessionActivity.ADVISORY_LOCK: format_possible_causes(
         "the clients take the same lock", "another program holds it", test="With --threads 1, only the second remains"
@@ -148,7 +148,7 @@ def _describe_aborts(server: ServerMetrics) -> tuple[_ConflictType | None, list[
     )
     if "serialization_failures" in counters.growth:
         deadlocks = ended - others
-    is_frequent = bool(lost) or failed >= max(MIN_SAMPLE_SIZE, run.operation_count / 10)
+    is_frequent = bool(lost) or failed >= max(MIN_EVENTS_TO_DIAGNOSE, run.operation_count / 10)
     if deadlocks >= max(1, others) and (
         is_frequent or _max_deadlock_wait_ns(server, deadlocks) >= MIN_BOTTLENECK_TIME_FRACTION * run.total_service_ns
     ):
@@ -166,14 +166,11 @@ def _describe_aborts(server: ServerMetrics) -> tuple[_ConflictType | None, list[
     if is_frequent and not lost:
         facts.append(f"{failed:,} of {format_count(run.operation_count, 'operation')} failed with a conflict")
     repeated = counters.counter_delta("conflicts") * server.benchmark_traffic_fraction
-    if server.write_operation_count and repeated >= max(
-        MIN_SAMPLE_SIZE,
-        MIN_BOTTLENECK_TIME_FRACTION
-        * server.write_operation_count
-        * server.accessed_record_count
-        / run.operation_count,
+    if server.number_of_writes and repeated >= max(
+        MIN_EVENTS_TO_DIAGNOSE,
+        MIN_BOTTLENECK_TIME_FRACTION * server.number_of_writes * server.accessed_record_count / run.operation_count,
     ):
-        facts.append(f"{format_count(server.write_operation_count, 'write')} met {repeated:,.0f} write conflicts")
+        facts.append(f"{format_count(server.number_of_writes, 'write')} met {repeated:,.0f} write conflicts")
     return _ConflictType.OTHER_CONFLICTS if facts else None, facts, ""
 
 
@@ -191,7 +188,9 @@ def _max_deadlock_wait_ns(server: ServerMetrics, deadlocks: int) -> float:
 def _most_awaited_lock_type(server: ServerMetrics, operation: Breakdown) -> SessionActivity:
     return max(
         LOCK_ACTIVITIES,
-        key=lambda kind: sum(server.activity_time_ns(call, kind) for call in server.statement_profiles_of(operation)),
+        key=lambda kind: sum(
+            server.time_in_session_states_ns(call, kind) for call in server.statement_profiles_of(operation)
+        ),
     )
 
 
@@ -210,7 +209,7 @@ def _describe_lock_waits(server: ServerMetrics, operation: Breakdown) -> tuple[s
     )
     time = run.summarize_latency_component(lambda each: each.of("lock_waits") if each is operation else 0.0)
     clients, waiting = run.summary.clients, round(time.mean_ns * run.operation_count / run.summary.elapsed_ns)
-    evidence = f"{format_time_fraction(time)} is spent waiting for {_LOCK_LABELS[kind]}"
+    evidence = f"{format_percent_of_latency(time)} is spent waiting for {_LOCK_LABELS[kind]}"
     if waiting >= max(2, MIN_BOTTLENECK_TIME_FRACTION * clients):
         evidence = f"{min(waiting, clients):,} of {clients:,} clients wait for {_LOCK_LABELS[kind]}"
     if holder == SessionActivity.EXTERNAL_LOCK_HOLDER:
@@ -229,7 +228,10 @@ def _describe_lock_waits(server: ServerMetrics, operation: Breakdown) -> tuple[s
         counts.keys_found / operation.count if counts else 0
     )
     scanned = sum(server.counters.deltas_by_table_or_command("scanned_rows").values()) / run.operation_count
-    if kind is SessionActivity.ROW_LOCK and max(rows, scanned / MIN_SAMPLE_SIZE) > _MAX_NORMAL_LOCKED_ROWS:
+    if (
+        kind is SessionActivity.ROW_LOCK
+        and max(rows, scanned / MIN_EVENTS_TO_DIAGNOSE) > _LOCKED_ROWS_WARNING_THRESHOLD
+    ):
         return evidence, "Let a transaction read and lock fewer rows"
     if kind is SessionActivity.TABLE_LOCK:
         return evidence, format_possible_causes(

@@ -32,14 +32,14 @@ __all__ = [
     "LatencyComponent",
     "PhaseMetrics",
     "StoreRequestStats",
+    "estimate_network_rtt_ns",
     "ping_times_s",
-    "round_trip_ns",
     "sum_stall_latencies_ns",
     "thread_pool_size",
 ]
 
 _MIN_STALL_NS = 100_000_000
-_MIN_TIME_FRACTION_TO_DIAGNOSE = 0.05
+_MIN_FRACTION_OF_TOTAL_LATENCY = 0.05
 
 
 class LatencyComponent(NamedTuple):
@@ -72,12 +72,12 @@ class StoreRequestStats(NamedTuple):
     """
 
     request_count: float
-    mean_ns: float
+    mean_latency_ns: float
     mean_stall_ns: float = 0.0
     latencies: CoarseCounts | None = None
 
 
-def round_trip_ns(summary: Summary, times_s: Iterable[float]) -> float:
+def estimate_network_rtt_ns(summary: Summary, times_s: Iterable[float]) -> float:
     """Estimate the network round-trip time from the ping times ``times_s``, or return 0 if there are none.
 
     The estimate is the fastest ping. On an overloaded machine every ping can be slow, so the estimate is capped at the
@@ -157,12 +157,12 @@ class PhaseMetrics:
         """
         if self.operations_to_diagnose:
             return [call for call in self.statement_profiles if call.operation in self.operations_to_diagnose]
-        min_ns = _MIN_TIME_FRACTION_TO_DIAGNOSE * self.mean_service_ns * self.operation_count
-        return [call for call in self.statement_profiles if call.total_operation_ns >= min_ns]
+        min_ns = _MIN_FRACTION_OF_TOTAL_LATENCY * self.mean_service_ns * self.operation_count
+        return [call for call in self.statement_profiles if call.parent_operation_total_ns >= min_ns]
 
     @property
     def round_trip_ns(self) -> float:
-        return round_trip_ns(self.summary, ping_times_s(self.stores))
+        return estimate_network_rtt_ns(self.summary, ping_times_s(self.stores))
 
     def summarize_latency_component(self, extract_ns: Callable[[Breakdown], float]) -> LatencyComponent:
         """Return the mean time that operations spent on one activity, such as lock waits, and the most affected
@@ -216,10 +216,10 @@ class PhaseMetrics:
 
     def fraction_of_latency_from(self, stores: Collection[int]) -> float:
         """Return the fraction of total request time that was spent on these stores."""
-        times = {store: each.request_count * each.mean_ns for store, each in self.requests_by_store.items()}
+        times = {store: each.request_count * each.mean_latency_ns for store, each in self.requests_by_store.items()}
         return sum(times.get(store, 0.0) for store in stores) / (sum(times.values()) or 1)
 
-    def expected_latency_ns(self, store: int) -> float:
+    def latency_on_other_stores_ns(self, store: int) -> float:
         """Estimate the mean latency that a TiKV store should have, judging by the other stores.
 
         The estimate is raised if the store gets more expensive requests than the others, such as more writes. Return 0
@@ -230,7 +230,7 @@ class PhaseMetrics:
         ]
         if not others:
             return 0.0
-        usual = median(self.requests_by_store[other].mean_ns for other in others)
+        usual = median(self.requests_by_store[other].mean_latency_ns for other in others)
         costs = [
             self._best_case_latency_ns_by_store[other]
             for other in others

@@ -24,12 +24,12 @@ from ycsbpy.diagnosis.common_findings import (
     MIN_BOTTLENECK_TIME_FRACTION,
     SPREAD_WRITES_ADVICE,
     cache_miss_finding,
-    format_time_fraction,
+    format_percent_of_latency,
     other_traffic_finding,
     slow_disk_finding,
 )
 from ycsbpy.diagnosis.phase_metrics import thread_pool_size
-from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, SLOW_SYNC_S, THREAD_POOLS
+from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, SLOW_FSYNC_THRESHOLD_S, THREAD_POOLS
 from ycsbpy.measure.diagnosis import CLIENT_LATENCY_COMPONENTS, FEW_CLIENTS, SLOW_NETWORK_RULE, Finding
 from ycsbpy.measure.problems import BUSY_MACHINE_TITLE, ProblemKind, has_problem
 from ycsbpy.measure.stalls import has_outage
@@ -45,7 +45,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.store_info import Store
 
 __all__ = [
-    "SATURATION_THRESHOLD",
+    "CPU_SATURATION_THRESHOLD",
     "TIKV_DIAGNOSIS_RULES",
     "detect_client_cpu_bottleneck",
     "detect_too_few_clients",
@@ -55,15 +55,15 @@ __all__ = [
     "top_bottlenecks",
 ]
 
-SATURATION_THRESHOLD = 0.8
+CPU_SATURATION_THRESHOLD = 0.8
 """The utilisation from which a thread or core counts as saturated, because queues then grow quickly."""
 _YCSB_DEFAULT_RECORD_COUNT = 1000
 """The record count of YCSB's sample workloads. The diagnosis does not suggest more clients for loading so few
 records."""
 _NS_PER_MS = 1_000_000
 _MIB = 1 << 20
-_STORE_QUEUE_COMPONENTS = ("read_queue", "scheduler", "raft_queue", "apply_queue", "grpc")
-_CPU_STARVED_FRACTION = 0.6
+_TIKV_QUEUE_NAMES = ("read_queue", "scheduler", "raft_queue", "apply_queue", "grpc")
+_CPU_WAIT_FRACTION_THRESHOLD = 0.6
 _DOMINANT_CAUSE_TIME_FRACTION = 0.4
 """A bottleneck counts as the main limit on throughput if it accounts for at least this fraction of the mean latency.
 
@@ -153,11 +153,11 @@ def detect_too_few_clients(run: PhaseMetrics, *, has_write_timings: bool = False
         return None
     is_behind = waited.mean_ns >= run.mean_service_ns or has_problem(summary.problems, ProblemKind.TARGET_MISSED)
     if (summary.target and not is_behind) or any(
-        host.used_cores >= SATURATION_THRESHOLD * host.total_cores for host in run.host_loads
+        host.used_cores >= CPU_SATURATION_THRESHOLD * host.total_cores for host in run.host_loads
     ):
         return None
     has_capacity = True if run.host_loads else None
-    if run.time_spent_on(*_STORE_QUEUE_COMPONENTS).mean_ns > run.mean_service_ns / 2:
+    if run.time_spent_on(*_TIKV_QUEUE_NAMES).mean_ns > run.mean_service_ns / 2:
         has_capacity = False
     finding = diagnose_too_few_clients(
         summary,
@@ -173,7 +173,7 @@ def detect_client_cpu_bottleneck(run: PhaseMetrics) -> Finding | None:
     summary = run.summary
     load, scenario_fraction = busiest_thread_load(summary), thread_time_fraction_in_scenario_code(summary)
     is_starved = (
-        load.waiting >= _CPU_STARVED_FRACTION
+        load.waiting >= _CPU_WAIT_FRACTION_THRESHOLD
         and run.time_spent_on("core").mean_ns >= MIN_BOTTLENECK_TIME_FRACTION * run.mean_service_ns
     )
     if not (is_client_bound(summary) or (is_starved and not run.stores)):
@@ -202,7 +202,7 @@ def detect_slow_timestamps(run: PhaseMetrics) -> Finding | None:
         or is_client_bound(run.summary)
     ):
         return None
-    evidence = f"an operation waits {format_latency(time.mean_ns)} for PD, {format_time_fraction(time)}"
+    evidence = f"an operation waits {format_latency(time.mean_ns)} for PD, {format_percent_of_latency(time)}"
     advice = "Check the CPU of PD's leader and the network to it"
     return Finding("slow_timestamps", "Slow timestamps", evidence, advice, time.mean_ns)
 
@@ -214,7 +214,9 @@ def detect_non_benchmark_traffic(run: PhaseMetrics) -> Finding | None:
     for locks, disk or network.
     """
     received, others = run.total_and_non_benchmark_qps
-    return other_traffic_finding(others, received, "requests per second to the stores", _cpu_bound_latency_ns(run))
+    return other_traffic_finding(
+        others, received, "requests per second to the stores", _latency_due_to_store_cpu_ns(run)
+    )
 
 
 # ---- keys and their placement
@@ -234,7 +236,7 @@ def detect_conflicts(run: PhaseMetrics) -> Finding | None:
     keys = _describe_hot_keys(run)
     title = "Conflicts on hot keys" if keys else "Conflicts and latches"
     evidence = (
-        [f"latches, locks and retries take {format_time_fraction(time)}"]
+        [f"latches, locks and retries take {format_percent_of_latency(time)}"]
         if time.service_time_fraction >= MIN_BOTTLENECK_TIME_FRACTION
         else []
     )
@@ -257,11 +259,13 @@ def detect_hot_keys(run: PhaseMetrics) -> Finding | None:
     """Detect queueing on a few keys that get most requests. Splitting Regions cannot spread a single key."""
     store, excess = find_overloaded_store(run)
     keys = _describe_hot_keys(run)
-    if not keys or not (store or run.mean_operations_in_flight >= max(8, SATURATION_THRESHOLD * run.summary.clients)):
+    if not keys or not (
+        store or run.mean_operations_in_flight >= max(8, CPU_SATURATION_THRESHOLD * run.summary.clients)
+    ):
         return None
     stores = (store,) if store else ()
     advice = "One store serves each key: use more records or a flatter distribution"
-    return Finding("hot_keys", "Hot keys", keys, advice, _cpu_bound_latency_ns(run) * (excess or 0.5), stores)
+    return Finding("hot_keys", "Hot keys", keys, advice, _latency_due_to_store_cpu_ns(run) * (excess or 0.5), stores)
 
 
 def detect_uneven_load(run: PhaseMetrics) -> Finding | None:
@@ -269,7 +273,7 @@ def detect_uneven_load(run: PhaseMetrics) -> Finding | None:
     store, excess = find_overloaded_store(run)
     if not store or _describe_hot_keys(run):
         return None
-    share, ns = run.fraction_of_requests_sent_to([store]), _cpu_bound_latency_ns(run) * excess
+    share, ns = run.fraction_of_requests_sent_to([store]), _latency_due_to_store_cpu_ns(run) * excess
     gets = f"{format_stores(run, [store])} gets {share:.0%} of the requests"
     leaders = {each.id: each.leaders for each in run.stores}
     regions = run.key_heatmap.hot_regions if run.key_heatmap else ()
@@ -293,11 +297,11 @@ def detect_slow_store(run: PhaseMetrics) -> Finding | None:
     )
     if excess < 0.8 * MIN_BOTTLENECK_TIME_FRACTION:
         return None
-    served, usual = run.requests_by_store[store], run.expected_latency_ns(store)
-    evidence = f"{format_stores(run, [store])} takes {format_latency(served.mean_ns)} for a request"
+    served, usual = run.requests_by_store[store], run.latency_on_other_stores_ns(store)
+    evidence = f"{format_stores(run, [store])} takes {format_latency(served.mean_latency_ns)} for a request"
     if usual:
         evidence += f", the others {format_latency(usual)}"
-    if served.latencies is not None and served.mean_stall_ns > MIN_BOTTLENECK_TIME_FRACTION * served.mean_ns:
+    if served.latencies is not None and served.mean_stall_ns > MIN_BOTTLENECK_TIME_FRACTION * served.mean_latency_ns:
         evidence += f"; it stalls for up to {format_latency(served.latencies.max_ns)}"
     advice = "Check its machine for pauses, CPU limits, its disk and its network"
     ns = excess * (run.mean_service_ns - run.time_spent_on("scenario", "timestamps").mean_ns)
@@ -311,12 +315,12 @@ def detect_saturated_host(run: PhaseMetrics) -> Finding | None:
     """Detect a machine whose CPU the stores saturate together, even if no single store looks busy."""
     hosts = _saturated_hosts(run)
     stores = sorted(store for host in hosts for store in host.store_ids)
-    ns = _cpu_bound_latency_ns(run) * run.fraction_of_latency_from(stores)
+    ns = _latency_due_to_store_cpu_ns(run) * run.fraction_of_latency_from(stores)
     if ns < MIN_BOTTLENECK_TIME_FRACTION * run.mean_service_ns:
         return None
     evidence = f"{hosts[0].used_cores:.1f} of {hosts[0].total_cores:g} cores are busy on "
     evidence += f"{'the machine of ' * (len(hosts) == 1)}{format_stores(run, stores)}"
-    if queued := run.time_spent_on(*_STORE_QUEUE_COMPONENTS).mean_ns:
+    if queued := run.time_spent_on(*_TIKV_QUEUE_NAMES).mean_ns:
         evidence += f"; an operation waits {format_latency(queued)} for threads"
     advice = "Give each store a machine of its own" if len(hosts[0].store_ids) > 1 else "Add cores or stores"
     return Finding(
@@ -324,7 +328,7 @@ def detect_saturated_host(run: PhaseMetrics) -> Finding | None:
         "Stores' CPU",
         evidence,
         advice,
-        ns * _fraction_blamed_on_cpu_shortage(run, stores),
+        ns * _non_hotspot_load_fraction(run, stores),
         tuple(stores),
     )
 
@@ -344,7 +348,7 @@ def detect_cpu_taken_by_other_programs(run: PhaseMetrics) -> Finding | None:
         f"and the stores and the client get only {host.used_cores:.1f} of its "
         f"{host.total_cores:g} cores"
     )
-    ns = _cpu_bound_latency_ns(run) * (1 - host.used_cores / host.total_cores)
+    ns = _latency_due_to_store_cpu_ns(run) * (1 - host.used_cores / host.total_cores)
     return Finding("other_programs", BUSY_MACHINE_TITLE, evidence, "Stop the other programs", ns)
 
 
@@ -361,16 +365,16 @@ def detect_saturated_pool(run: PhaseMetrics) -> Finding | None:
         threads = f" with {format_count(size, 'thread')}" if size else ""
         evidence = (
             f"it uses {used:.1f} cores{threads} on {format_stores(run, stores)}, "
-            f"and takes up to {format_time_fraction(time)}"
+            f"and takes up to {format_percent_of_latency(time)}"
         )
         advice = (
             f"Raise {pool.size_setting}" if pool.size_setting else "An embedded store has only one; measure a real TiKV"
         )
-        if used < SATURATION_THRESHOLD * size:
+        if used < CPU_SATURATION_THRESHOLD * size:
             advice = (
                 f"Its threads also wait for cores or the disk: look for other programs, or raise {pool.size_setting}"
             )
-        ns = time.mean_ns * share * _fraction_blamed_on_cpu_shortage(run, stores)
+        ns = time.mean_ns * share * _non_hotspot_load_fraction(run, stores)
         found.append(Finding("full_pool", f"Full {pool.title}", evidence, advice, ns, tuple(stores)))
     return max(found, key=lambda finding: finding.explains_ns, default=None)
 
@@ -380,7 +384,7 @@ def detect_saturated_grpc_thread(run: PhaseMetrics) -> Finding | None:
     full = [
         store
         for store in run.stores
-        if store.rate("busiest.grpc") >= SATURATION_THRESHOLD and not _is_pool_saturated(run, store, "grpc")
+        if store.rate("busiest.grpc") >= CPU_SATURATION_THRESHOLD and not _is_pool_saturated(run, store, "grpc")
     ]
     stores, time = (
         [store.id for store in full],
@@ -410,10 +414,12 @@ def detect_slow_syncs(run: PhaseMetrics) -> Finding | None:
     A write can wait for two fsyncs: the one already in progress, and the one that includes the write.
     """
     timed = [store for store in run.stores if store.count("sync") >= 10]
-    slow = [store for store in timed if store.mean_ns("sync") >= SLOW_SYNC_S * 1e9]
+    slow = [store for store in timed if store.mean_ns("sync") >= SLOW_FSYNC_THRESHOLD_S * 1e9]
     if len(slow) <= len(timed) / 2:  # a store that stands still has a few very long syncs, without a slow disk
         slow = [
-            store for store in slow if store.figures.get("quick_syncs", 0) < SATURATION_THRESHOLD * store.count("sync")
+            store
+            for store in slow
+            if store.figures.get("quick_syncs", 0) < CPU_SATURATION_THRESHOLD * store.count("sync")
         ]
     stores = [store.id for store in slow]
     if slow:
@@ -422,7 +428,7 @@ def detect_slow_syncs(run: PhaseMetrics) -> Finding | None:
         sync_ns, where = 0.0 if timed else max(each.of("sync") for each in run.latency_breakdowns), "for an operation"
     time = _raft_log_fsync_wait_time(run)
     # Without a free core, a thread also waits for one after each sync.
-    if sync_ns < SLOW_SYNC_S * 1e9 or time.service_time_fraction < MIN_BOTTLENECK_TIME_FRACTION * (
+    if sync_ns < SLOW_FSYNC_THRESHOLD_S * 1e9 or time.service_time_fraction < MIN_BOTTLENECK_TIME_FRACTION * (
         2 if _saturated_hosts(run) else 1
     ):
         return None
@@ -456,7 +462,7 @@ def detect_compaction_debt(run: PhaseMetrics) -> Finding | None:
         lambda each: each.of("throttle") + (each.of("apply", "apply_queue") if stalled > 0.05 else 0.0)
     )
     evidence = (
-        [f"the stores hold writes back for {format_time_fraction(time)}"]
+        [f"the stores hold writes back for {format_percent_of_latency(time)}"]
         if time.service_time_fraction >= MIN_BOTTLENECK_TIME_FRACTION
         else []
     )
@@ -507,7 +513,7 @@ def _raft_log_fsync_wait_time(run: PhaseMetrics) -> LatencyComponent:
     )
 
 
-def _cpu_bound_latency_ns(run: PhaseMetrics) -> float:
+def _latency_due_to_store_cpu_ns(run: PhaseMetrics) -> float:
     """Return the mean latency minus the waits that more store CPU would not shorten, such as for locks, disk or
     network."""
     other_ns = run.time_spent_on(
@@ -516,7 +522,7 @@ def _cpu_bound_latency_ns(run: PhaseMetrics) -> float:
     return max(0.0, run.mean_service_ns - other_ns - _raft_log_fsync_wait_time(run).mean_ns)
 
 
-def _fraction_blamed_on_cpu_shortage(run: PhaseMetrics, stores: Sequence[int]) -> float:
+def _non_hotspot_load_fraction(run: PhaseMetrics, stores: Sequence[int]) -> float:
     """Return the fraction of the stores' load that is caused neither by hotspots nor by other programs.
 
     Only this part counts as a CPU shortage. Hotspots and other programs are reported as separate bottlenecks.
@@ -533,7 +539,7 @@ def _are_requests_queueing(run: PhaseMetrics, parallelism: float) -> bool:
     """
     return (
         run.mean_operations_in_flight > 2 * parallelism
-        or run.time_spent_on(*_STORE_QUEUE_COMPONENTS).service_time_fraction >= 2 * MIN_BOTTLENECK_TIME_FRACTION
+        or run.time_spent_on(*_TIKV_QUEUE_NAMES).service_time_fraction >= 2 * MIN_BOTTLENECK_TIME_FRACTION
     )
 
 
@@ -541,13 +547,14 @@ def _saturated_hosts(run: PhaseMetrics) -> list[HostLoad]:
     return [
         host
         for host in run.host_loads
-        if host.used_cores >= SATURATION_THRESHOLD * host.total_cores and _are_requests_queueing(run, host.total_cores)
+        if host.used_cores >= CPU_SATURATION_THRESHOLD * host.total_cores
+        and _are_requests_queueing(run, host.total_cores)
     ]
 
 
 def _is_pool_saturated(run: PhaseMetrics, store: Store, pool: str) -> bool:
     size = thread_pool_size(store, pool)
-    if size and store.rate(f"cpu.{pool}") >= SATURATION_THRESHOLD * size:
+    if size and store.rate(f"cpu.{pool}") >= CPU_SATURATION_THRESHOLD * size:
         return _are_requests_queueing(run, size)
     # By Little's law, the waiting time per second is the mean length of the queue.
     if store.rate(f"{pool}_queue.sum") < 2 * (size or 4) or store.mean_ns(f"{pool}_queue") < _NS_PER_MS:
@@ -572,21 +579,21 @@ def find_overloaded_store(run: PhaseMetrics) -> tuple[int, float]:
     is_full = any(
         _is_pool_saturated(run, store, pool) for store in run.stores if store.id == busiest for pool in THREAD_POOLS
     )
-    is_slower = 0 < 1.5 * run.expected_latency_ns(busiest) < served.mean_ns - served.mean_stall_ns
+    is_slower = 0 < 1.5 * run.latency_on_other_stores_ns(busiest) < served.mean_latency_ns - served.mean_stall_ns
     queues = (
         is_slower
-        or run.time_spent_on(*_STORE_QUEUE_COMPONENTS).service_time_fraction >= MIN_BOTTLENECK_TIME_FRACTION
+        or run.time_spent_on(*_TIKV_QUEUE_NAMES).service_time_fraction >= MIN_BOTTLENECK_TIME_FRACTION
         or _is_on_saturated_host(run, busiest)
     )
     excess = of_time * (1 - fair / share)
     if (
         not (is_full or (queues and run.mean_operations_in_flight * of_time >= 4))
-        or served.mean_stall_ns > served.mean_ns / 2
+        or served.mean_stall_ns > served.mean_latency_ns / 2
     ):
         return 0, 0.0
     return (
         (busiest, excess)
-        if excess * _cpu_bound_latency_ns(run) >= MIN_BOTTLENECK_TIME_FRACTION * run.mean_service_ns
+        if excess * _latency_due_to_store_cpu_ns(run) >= MIN_BOTTLENECK_TIME_FRACTION * run.mean_service_ns
         else (0, 0.0)
     )
 
@@ -597,7 +604,7 @@ def _is_on_saturated_host(run: PhaseMetrics, store: int) -> bool:
 
 def _time_fraction_lost_to_slow_store(run: PhaseMetrics, store: int) -> float:
     """Return the fraction of total request time that is lost because this store is slower than the others."""
-    served, usual = run.requests_by_store[store], run.expected_latency_ns(store)
+    served, usual = run.requests_by_store[store], run.latency_on_other_stores_ns(store)
     stalls = median([each.mean_stall_ns for other, each in run.requests_by_store.items() if other != store] or [0.0])
     excess = served.mean_stall_ns - stalls if served.mean_stall_ns > 4 * stalls else 0.0
     # On a full machine, the clients pile up at whichever store has a little more to do.
@@ -611,11 +618,11 @@ def _time_fraction_lost_to_slow_store(run: PhaseMetrics, store: int) -> float:
     if (
         usual
         and served.request_count >= 10
-        and served.mean_ns > max(factor * usual, usual + _NS_PER_MS)
+        and served.mean_latency_ns > max(factor * usual, usual + _NS_PER_MS)
         and (is_often or excess)
     ):
-        excess = served.mean_ns - usual
-    return run.fraction_of_latency_from([store]) * excess / max(1.0, served.mean_ns)
+        excess = served.mean_latency_ns - usual
+    return run.fraction_of_latency_from([store]) * excess / max(1.0, served.mean_latency_ns)
 
 
 def _disk_read_fraction(run: PhaseMetrics, stores: Sequence[Store]) -> float:

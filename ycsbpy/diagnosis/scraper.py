@@ -51,11 +51,11 @@ __all__ = [
 HTTP_TIMEOUT_S = 5.0
 FINAL_SCRAPE_WAIT_S = 0.5
 """How long to wait for the stores' metrics at the end of a phase. The wait is extended by 10 ms per store."""
-_DELAY_BETWEEN_STORES_S = 0.15
+_DELAY_BETWEEN_STORE_SCRAPES_S = 0.15
 """The delay between scraping one store and the next. Staggering avoids bursts of network and CPU load on the client."""
 _STORE_DISCOVERY_INTERVAL_S = 10.0
 _MAX_RESPONSE_BYTES = 64 << 20
-_MAX_TOTAL_TIMELINE_POINTS = 2000
+_MAX_DATA_POINTS_OF_ALL_STORES = 2000
 
 
 def scrape_interval_s(stores: int, size: int) -> float:
@@ -164,7 +164,7 @@ class _StoreStatusClient:
 
     def get_store_with_metrics(self, phase_start_s: float) -> Store:
         with self._lock:
-            store = self._deltas.copy_store_with_metrics(
+            store = self._deltas.attach_metrics_to_store(
                 replace(self.store, config=self._config, problem=self._problem), phase_start_s
             )
         if store.figures and self.round_trip_s:
@@ -257,7 +257,7 @@ class Scraper:
             elif not store.labels.get("engine", "").startswith("tiflash"):
                 address = status_address(store.address, str(entry["store"].get("status_address", "")))
                 source = _StoreStatusClient(
-                    store, address, context, min(240, max(16, _MAX_TOTAL_TIMELINE_POINTS // len(entries)))
+                    store, address, context, min(240, max(16, _MAX_DATA_POINTS_OF_ALL_STORES // len(entries)))
                 )
                 thread = threading.Thread(target=self._poll_store, args=(source, index), name="scrapes", daemon=True)
                 thread.start()
@@ -267,7 +267,7 @@ class Scraper:
         if source.read_config() and not self._ended.is_set():
             source.round_trip_s = round_trip_s(source.store.address, self._tls)
         self._begun.wait()
-        pause = index * _DELAY_BETWEEN_STORES_S * min(1.0, len(self._sources) / 10)
+        pause = index * _DELAY_BETWEEN_STORE_SCRAPES_S * min(1.0, len(self._sources) / 10)
         size = 0  # scrape again early, because a busy store may miss the final scrape of a short run
         while not self._ended.wait(pause):
             source.scrape()

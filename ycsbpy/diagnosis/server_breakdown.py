@@ -11,8 +11,8 @@ from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.diagnosis.breakdown import request_time_per_stage
-from ycsbpy.diagnosis.client_waits import with_latency_components, with_load_generator_delays
+from ycsbpy.diagnosis.breakdown import tikv_latency_by_stage
+from ycsbpy.diagnosis.client_waits import add_client_side_delays, with_latency_components
 from ycsbpy.diagnosis.common_findings import SLOW_ROUND_TRIP_NS
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, WRITE_REQUEST_TYPES
 from ycsbpy.measure.call_counts import BEGINNINGS
@@ -36,7 +36,7 @@ def compute_server_latency_breakdowns(server: ServerMetrics) -> tuple[Breakdown,
     times_work = any(name.startswith(("running_s", "command_s")) for name in server.counters.growth)
     has_samples = server.sampled_waits.samples and not server.counters.is_tidb  # TiDB's samples show only locks
     unexplained_part = "unexplained" if has_samples or times_work else "server"
-    return with_load_generator_delays(
+    return add_client_side_delays(
         [_break_down_call_latency(each, server, unexplained_part) for each in server.phase_metrics.latency_breakdowns],
         server.phase_metrics.summary,
         unexplained_part,
@@ -73,7 +73,7 @@ def _split_tikv_time_into_stages(parts: defaultdict[str, float], stores: Sequenc
         seen_s = {kind: sum(store.figures.get(f"tidb.{kind}.sum", 0.0) for store in stores) for kind in kinds}
         whole_ns = parts[part]
         for kind in filter(seen_s.__getitem__, kinds):
-            stages = request_time_per_stage(kind, stores, (*READ_REQUEST_TYPES, *WRITE_REQUEST_TYPES))
+            stages = tikv_latency_by_stage(kind, stores, (*READ_REQUEST_TYPES, *WRITE_REQUEST_TYPES))
             seen_ns = seen_s[kind] * NS_PER_SECOND / sum(store.count(f"tidb.{kind}") for store in stores)
             factor = whole_ns * seen_s[kind] / sum(seen_s.values()) / max(seen_ns, sum(stages.values()))
             for stage, ns in stages.items():
@@ -91,17 +91,17 @@ def _estimate_round_trips(calls: Sequence[StatementProfile], server: ServerMetri
         server.counters.requests_per_record.get(first.operation.removeprefix("BATCH_"), math.inf) * summary.batch
     )
     if (counts := summary.calls.get(first.operation)) and summary.phase != "load":  # a load merges its calls
-        commits = sum(call.counts.count for call in calls if call.is_commit)
+        commits = sum(call.call_stats.count for call in calls if call.is_commit)
         max_trips = (
-            min(sum(call.counts.count for call in calls), counts.calls + commits) / first.operation_count
+            min(sum(call.call_stats.count for call in calls), counts.calls + commits) / first.parent_operation_count
         )  # pipelines
         if any(text.startswith(BEGINNINGS) for text in counts.statements):  # BEGIN and ROLLBACK are no calls of ``db``
-            max_trips = sum(each.count for each in counts.statements.values()) / first.operation_count
+            max_trips = sum(each.count for each in counts.statements.values()) / first.parent_operation_count
         min_trips = min(
             max_trips,
             sum(call.time_in_statement_ns / call.mean_ns for call in calls if call.time_in_statement_ns)
-            / first.operation_count,
+            / first.parent_operation_count,
         )  # calls at once
     if server.round_trip_ns < SLOW_ROUND_TRIP_NS:
         return min_trips
-    return max(min_trips, min(max_trips, math.floor(first.fastest_operation_ns / server.round_trip_ns + 0.25)))
+    return max(min_trips, min(max_trips, math.floor(first.parent_operation_min_ns / server.round_trip_ns + 0.25)))

@@ -12,8 +12,8 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.diagnosis.phase_metrics import round_trip_ns
-from ycsbpy.diagnosis.store_metrics import SLOW_SYNC_S
+from ycsbpy.diagnosis.phase_metrics import estimate_network_rtt_ns
+from ycsbpy.diagnosis.store_metrics import SLOW_FSYNC_THRESHOLD_S
 from ycsbpy.measure.waits import SessionActivity, SessionWaitStats
 from ycsbpy.ops import READING_KINDS
 
@@ -25,10 +25,10 @@ if TYPE_CHECKING:
 
     ActivityTimesByCall = dict[StatementProfile, dict[str, float]]
 
-__all__ = ["MAX_SERVER_TO_CLIENT_TIME_RATIO", "MIN_SAMPLE_SIZE", "ServerMetrics"]
+__all__ = ["MAX_SERVER_TO_CLIENT_TIME_RATIO", "MIN_EVENTS_TO_DIAGNOSE", "ServerMetrics"]
 
 MAX_SERVER_TO_CLIENT_TIME_RATIO = 1.25
-MIN_SAMPLE_SIZE = 10
+MIN_EVENTS_TO_DIAGNOSE = 10
 """How often an event, such as a conflict or an fsync, must occur before the diagnosis draws conclusions from it."""
 _MIN_LOCK_HOLDER_SAMPLES = 3
 _SATURATED_CPU_FRACTION = 0.95
@@ -39,7 +39,7 @@ operation.
 
 They are subtracted from the server's request count, so that they are not mistaken for another program's traffic.
 """
-_METADATA_REQUESTS_PER_S, _REQUESTS_PER_SAMPLE = 6, 2
+_ASSUMED_HOUSEKEEPING_QPS, _REQUESTS_PER_SAMPLE = 6, 2
 _ASSUMED_SETUP_QUERIES_PER_PROCESS = 50
 """An allowance for the metadata queries and checks that each ycsbpy process sends, so that they are not mistaken for
 another program's traffic."""
@@ -60,7 +60,7 @@ class ServerMetrics:
 
     phase_metrics: PhaseMetrics
     counters: ServerCounters
-    server_config: DatabaseSetup
+    database_setup: DatabaseSetup
     execution_and_wait_times: ActivityTimesByCall = field(default_factory=dict)
 
     @property
@@ -74,8 +74,8 @@ class ServerMetrics:
         """
         if self.sampled_waits.samples:
             return True
-        return self.server_config.copies == 1 and (
-            self.server_config.syncs is False or "sync_s" in self.counters.growth
+        return self.database_setup.copies == 1 and (
+            self.database_setup.syncs is False or "sync_s" in self.counters.growth
         )
 
     @cached_property
@@ -86,7 +86,7 @@ class ServerMetrics:
         )
 
     @cached_property
-    def write_operation_count(self) -> int:
+    def number_of_writes(self) -> int:
         return sum(each.count for each in self.phase_metrics.latency_breakdowns if _is_write(each))
 
     @cached_property
@@ -119,19 +119,19 @@ class ServerMetrics:
         ours *= 1 + 2 * counters.lag_s / summary.seconds  # the step before this one may have had twice the rate
         ours += _REQUESTS_PER_SAMPLE * counters.waits.samples if counters.waits and counter == "requests" else 0
         ours += _SETUP_REQUESTS_PER_CONNECTION * summary.clients * max(1, counters.servers)
-        ours += (_ASSUMED_SETUP_QUERIES_PER_PROCESS + _METADATA_REQUESTS_PER_S * counters.seconds) * max(
+        ours += (_ASSUMED_SETUP_QUERIES_PER_PROCESS + _ASSUMED_HOUSEKEEPING_QPS * counters.seconds) * max(
             1, len(summary.load_generators)
         )
         return max(0.0, counters.counter_delta(counter) - ours)
 
     @property
     def round_trip_ns(self) -> float:
-        return round_trip_ns(self.phase_metrics.summary, [self.counters.round_trip_s])
+        return estimate_network_rtt_ns(self.phase_metrics.summary, [self.counters.round_trip_s])
 
     def statement_profiles_of(self, operation: Breakdown) -> list[StatementProfile]:
         return [call for call in self.phase_metrics.statement_profiles if call.operation == operation.operation]
 
-    def activity_time_ns(self, call: StatementProfile, *activities: str) -> float:
+    def time_in_session_states_ns(self, call: StatementProfile, *activities: str) -> float:
         """Return the total time that the server spent on a statement in the given activities, such as running or
         waiting for a lock."""
         return sum(self.execution_and_wait_times[call].get(activity, 0.0) for activity in activities)
@@ -196,9 +196,7 @@ class ServerMetrics:
         only as an upper bound, because it includes other programs."""
         calls = self.phase_metrics.summary.calls.values()
         transactions = sum(each.transactions or each.calls for each in calls if each.bytes_written)
-        return max(
-            1.0, min(self.counters.counter_delta("writes") or math.inf, transactions or self.write_operation_count)
-        )
+        return max(1.0, min(self.counters.counter_delta("writes") or math.inf, transactions or self.number_of_writes))
 
     # ---- the machine
 
@@ -215,4 +213,6 @@ class ServerMetrics:
     def slow_sync_threshold_ns(self) -> float:
         """The duration from which a log sync counts as slow. It is higher on a saturated machine, where measured syncs
         include waiting for a CPU."""
-        return (_SLOW_FSYNC_THRESHOLD_IF_CPU_BUSY_S if self.is_machine_saturated else SLOW_SYNC_S) * NS_PER_SECOND
+        return (
+            _SLOW_FSYNC_THRESHOLD_IF_CPU_BUSY_S if self.is_machine_saturated else SLOW_FSYNC_THRESHOLD_S
+        ) * NS_PER_SECOND

@@ -69,7 +69,7 @@ _EXPENSIVE_STATEMENT_RULES = (
     wait_rules.detect_frequent_cache_misses,
     _detect_large_results,
 )
-_RULES_BY_LATENCY_COMPONENTS: dict[tuple[str, ...], tuple[Rule, ...]] = {
+_DETECTORS_BY_LATENCY_SOURCE: dict[tuple[str, ...], tuple[Rule, ...]] = {
     CLIENT_LATENCY_COMPONENTS: (
         work_rules.detect_slow_command,
         *_RESULT_SIZE_AND_ROUND_TRIP_RULES,
@@ -88,7 +88,7 @@ _RULES_BY_LATENCY_COMPONENTS: dict[tuple[str, ...], tuple[Rule, ...]] = {
     ),
     ("sleep",): (work_rules.diagnose_sleep_call_in_sql,),
     ("other_waits",): (_detect_large_results, work_rules.detect_slow_statement),
-    tidb_rules.CLUSTER_LATENCY_COMPONENTS: (
+    tidb_rules.TIDB_AND_TIKV_LATENCY_SOURCES: (
         work_rules.detect_wasteful_scans,
         tidb_rules.detect_old_mvcc_versions,
         _detect_large_results,
@@ -180,10 +180,12 @@ def find_server_bottlenecks(server: ServerMetrics) -> list[BottleneckCause]:
     causes = _diagnose_latency_components(components, server)
     if not any(cause.finding.rule == "conflicts" for cause in causes):
         causes += filter(None, [lock_rules.detect_frequent_aborts(server)])
-    if traffic := detect_other_traffic(server):
+    if traffic := detect_non_benchmark_traffic(server):
         causes.append(BottleneckCause(traffic))
     if not causes and components and components[0].component_names == UNEXPLAINED_LATENCY_COMPONENTS:
-        causes += filter(None, [_apply_rules(components[0], [work_rules.detect_unexplained_time], server)])
+        causes += filter(
+            None, [_find_cause_of_latency(components[0], [work_rules.detect_latency_of_unknown_cause], server)]
+        )
     if not causes or causes[0].finding.rule == SLOW_NETWORK_RULE:
         last = None if causes else detect_client_cpu_bottleneck(run) or detect_busy_machine(server)
         causes += map(
@@ -199,7 +201,7 @@ def _latency_component_times(operations: Iterable[Breakdown]) -> list[_LatencyCo
     components = (
         _LatencyContribution(each.of(*parts) * each.count, each, parts)
         for each in operations
-        for parts in _RULES_BY_LATENCY_COMPONENTS
+        for parts in _DETECTORS_BY_LATENCY_SOURCE
     )
     return sorted(components, key=lambda component: -component.total_ns)
 
@@ -214,7 +216,7 @@ def _diagnose_latency_components(
     """
     causes: list[BottleneckCause] = []
     for component in components:
-        cause = _apply_rules(component, _RULES_BY_LATENCY_COMPONENTS[component.component_names], server)
+        cause = _find_cause_of_latency(component, _DETECTORS_BY_LATENCY_SOURCE[component.component_names], server)
         if cause is not None and cause.finding.rule != "client_cpu":
             found = (
                 [*_explain_long_held_locks(component, server), cause]
@@ -229,7 +231,7 @@ def _diagnose_latency_components(
     return causes
 
 
-def _apply_rules(
+def _find_cause_of_latency(
     component: _LatencyContribution, rules: Sequence[Rule], server: ServerMetrics
 ) -> BottleneckCause | None:
     cause = next(filter(None, (rule(server, component.latency_breakdown) for rule in rules)), None)
@@ -263,21 +265,21 @@ def _explain_long_held_locks(locks: _LatencyContribution, server: ServerMetrics)
         CLIENT_LATENCY_COMPONENTS,
         UNEXPLAINED_LATENCY_COMPONENTS,
     ):  # on a busy machine, these hide the work of a server
-        cause = _apply_rules(largest, [work_rules.detect_wasteful_scans], server)
+        cause = _find_cause_of_latency(largest, [work_rules.detect_wasteful_scans], server)
     else:
-        cause = _apply_rules(
+        cause = _find_cause_of_latency(
             largest._replace(total_ns=largest.total_ns + locks.total_ns),
-            _RULES_BY_LATENCY_COMPONENTS[largest.component_names],
+            _DETECTORS_BY_LATENCY_SOURCE[largest.component_names],
             server,
         )
     return [] if cause is None else [cause]
 
 
-def detect_other_traffic(server: ServerMetrics) -> Finding | None:
+def detect_non_benchmark_traffic(server: ServerMetrics) -> Finding | None:
     """Detect that the server receives many requests from other clients."""
     counters, run = server.counters, server.phase_metrics
     in_server_ns = run.time_spent_on(
-        "running", "queues", *UNEXPLAINED_LATENCY_COMPONENTS, *tidb_rules.CLUSTER_LATENCY_COMPONENTS
+        "running", "queues", *UNEXPLAINED_LATENCY_COMPONENTS, *tidb_rules.TIDB_AND_TIKV_LATENCY_SOURCES
     ).mean_ns
     for counter in ("requests", "writes") if run.covers_all_shards and counters.seconds else ():
         others, received = (
@@ -302,7 +304,7 @@ def detect_busy_machine(server: ServerMetrics) -> Finding | None:
         "queues",
         "other_waits",
         *UNEXPLAINED_LATENCY_COMPONENTS,
-        *tidb_rules.CLUSTER_LATENCY_COMPONENTS,
+        *tidb_rules.TIDB_AND_TIKV_LATENCY_SOURCES,
     ).mean_ns
     if (
         not server.is_machine_saturated

@@ -12,7 +12,7 @@ from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.diagnosis.server_metrics import MAX_SERVER_TO_CLIENT_TIME_RATIO, MIN_SAMPLE_SIZE
+from ycsbpy.diagnosis.server_metrics import MAX_SERVER_TO_CLIENT_TIME_RATIO, MIN_EVENTS_TO_DIAGNOSE
 from ycsbpy.measure.call_counts import BEGINNINGS, OTHER_STATEMENTS
 from ycsbpy.measure.statement_names import normalize_statement
 from ycsbpy.measure.waits import LATENCY_COMPONENT_BY_ACTIVITY, SessionActivity
@@ -26,10 +26,10 @@ if TYPE_CHECKING:
 
 __all__ = [
     "attribute_server_time",
-    "calls_matching_fingerprint",
     "find_profile_of_redis_command",
-    "is_ycsb_redis_command",
+    "is_generated_by_redis_driver",
     "mean_fsync_ns",
+    "statements_matching_fingerprint",
 ]
 
 Key = TypeVar("Key")
@@ -43,8 +43,8 @@ _WRITE_ACTIVITIES = (
     SessionActivity.LOG_WRITE_WAIT,
     SessionActivity.REPLICATION_WAIT,
 )
-_WRITE_ONLY_CALLS = ("INSERT", "UPDATE", "DELETE", "db.put", "db.put_many", "db.delete", "db.delete_many")
-_READ_ONLY_CALLS = (*READING_KINDS, "db.get", "db.get_many", "db.scan")
+_WRITE_ONLY_DB_OPERATIONS = ("INSERT", "UPDATE", "DELETE", "db.put", "db.put_many", "db.delete", "db.delete_many")
+_READ_ONLY_DB_OPERATIONS = (*READING_KINDS, "db.get", "db.get_many", "db.scan")
 _YCSB_REDIS_COMMAND_PATTERN = re.compile(r"H?M?[GS]ET(ALL)?|DEL|UNLINK")
 _SERVER_ACTIVITY_BY_METRIC_NAME = {
     **{
@@ -64,12 +64,12 @@ The counter of fsync time is omitted. Many commits share one fsync, so it would 
 def attribute_server_time(server: ServerMetrics) -> ActivityTimesByCall:
     """Return each statement's total time in each server activity, such as running or waiting for a lock."""
     times_by_call: ActivityTimesByCall = {call: defaultdict(float) for call in server.phase_metrics.statement_profiles}
-    _attribute_statement_timings(times_by_call, server)
+    _add_times_from_statement_stats(times_by_call, server)
     _assign_sampled_waits_to_statements(times_by_call, server)
     _attribute_redis_command_time(times_by_call, server)
     for counter, activity in _SERVER_ACTIVITY_BY_METRIC_NAME.items():
         if seconds := server.counters.counter_delta(counter):
-            _distribute_time_over_statements(
+            _split_server_time_by_statement(
                 times_by_call, server, activity, seconds * NS_PER_SECOND * server.benchmark_traffic_fraction
             )
     if not any(
@@ -82,7 +82,7 @@ def attribute_server_time(server: ServerMetrics) -> ActivityTimesByCall:
     return times_by_call
 
 
-def _attribute_statement_timings(times_by_call: ActivityTimesByCall, server: ServerMetrics) -> None:
+def _add_times_from_statement_stats(times_by_call: ActivityTimesByCall, server: ServerMetrics) -> None:
     """Add the execution and wait times from the server's per-statement statistics to ``times_by_call``.
 
     The server may combine several statements in one entry. They then share the entry's time, each weighted by its
@@ -97,7 +97,7 @@ def _attribute_statement_timings(times_by_call: ActivityTimesByCall, server: Ser
             activity: counters.counter_delta(f"{activity}_s:{fingerprint}")
             for activity in LATENCY_COMPONENT_BY_ACTIVITY
         }
-        calls = calls_matching_fingerprint(server.phase_metrics.statement_profiles, fingerprint)
+        calls = statements_matching_fingerprint(server.phase_metrics.statement_profiles, fingerprint)
         left = {call: max(0.0, call.time_in_statement_ns - sum(times_by_call[call].values())) for call in calls}
         benchmark_fraction = min(
             1.0,
@@ -109,7 +109,7 @@ def _attribute_statement_timings(times_by_call: ActivityTimesByCall, server: Ser
                 times_by_call[call][activity] += ns
 
 
-def calls_matching_fingerprint(calls: Sequence[StatementProfile], fingerprint: str) -> list[StatementProfile]:
+def statements_matching_fingerprint(calls: Sequence[StatementProfile], fingerprint: str) -> list[StatementProfile]:
     """Return the benchmark's statements that may match ``fingerprint``, a normalised SQL text from the server's
     statistics."""
     if fingerprint == "begin":
@@ -118,7 +118,7 @@ def calls_matching_fingerprint(calls: Sequence[StatementProfile], fingerprint: s
     if same := [call for call in calls if fingerprint in map(normalize_statement, call.statement_texts)]:
         return same
     unnamed = [call for call in calls if call.statement in ("", OTHER_STATEMENTS) or call.statement.startswith("db.")]
-    others = _WRITE_ONLY_CALLS if fingerprint.startswith("select") else _READ_ONLY_CALLS
+    others = _WRITE_ONLY_DB_OPERATIONS if fingerprint.startswith("select") else _READ_ONLY_DB_OPERATIONS
     return [call for call in unnamed if not (call.statement or call.operation).endswith(others)]
 
 
@@ -134,9 +134,9 @@ def _execution_count_upper_bound(server: ServerMetrics, call: StatementProfile, 
         statements = server.phase_metrics.summary.calls[call.operation].statements
         return sum(statements[text].count for text in call.statement_texts if normalize_statement(text) == fingerprint)
     if call.statement and not call.statement.startswith("db.") and fingerprint != "begin":
-        return call.counts.count
+        return call.call_stats.count
     per_record = server.counters.requests_per_record.get(call.operation.removeprefix("BATCH_"), math.inf)
-    return call.counts.count * server.phase_metrics.summary.batch * per_record
+    return call.call_stats.count * server.phase_metrics.summary.batch * per_record
 
 
 def _assign_sampled_waits_to_statements(times_by_call: ActivityTimesByCall, server: ServerMetrics) -> None:
@@ -165,7 +165,7 @@ def _assign_sampled_waits_to_statements(times_by_call: ActivityTimesByCall, serv
         times.update({activity: times[activity] + ns for activity, ns in missed.items()})
 
 
-def _distribute_time_over_statements(
+def _split_server_time_by_statement(
     times_by_call: ActivityTimesByCall, server: ServerMetrics, activity: SessionActivity, total_activity_ns: float
 ) -> None:
     """Divide the server's total time in one activity, such as lock waits, among the statements in ``times_by_call``.
@@ -189,10 +189,10 @@ def _distribute_time_over_statements(
         for call in calls
     }
     for call, part_ns in _split_by_weight(missed_ns, unclear).items():
-        _reclassify_execution_time(times_by_call[call], activity, part_ns, server)
+        _count_execution_time_as_wait(times_by_call[call], activity, part_ns, server)
 
 
-def _reclassify_execution_time(
+def _count_execution_time_as_wait(
     times: dict[str, float], activity: SessionActivity, ns: float, server: ServerMetrics
 ) -> None:
     if (server.sampled_waits.samples or server.counters.is_tidb) and activity is not SessionActivity.RUNNING:
@@ -207,9 +207,9 @@ def mean_fsync_ns(server: ServerMetrics) -> float:
     if "syncs" not in counters.growth and server.phase_metrics.covers_all_shards:
         count = min(
             counters.counter_delta("most_syncs"),
-            server.write_operation_count + server.request_count_of_other_programs("requests"),
+            server.number_of_writes + server.request_count_of_other_programs("requests"),
         )
-    return counters.counter_delta("sync_s") / count * NS_PER_SECOND if count >= MIN_SAMPLE_SIZE else 0.0
+    return counters.counter_delta("sync_s") / count * NS_PER_SECOND if count >= MIN_EVENTS_TO_DIAGNOSE else 0.0
 
 
 def _add_estimated_fsync_waits(times_by_call: ActivityTimesByCall, server: ServerMetrics) -> None:
@@ -218,17 +218,17 @@ def _add_estimated_fsync_waits(times_by_call: ActivityTimesByCall, server: Serve
     A commit first waits for any fsync that is already in progress, and then for the fsync of its own log record.
     """
     counters, sync_ns = server.counters, mean_fsync_ns(server)
-    if not sync_ns or server.server_config.syncs is False:
+    if not sync_ns or server.database_setup.syncs is False:
         return
     busy = min(1.0, counters.counter_delta("sync_s") / (counters.seconds * counters.servers or 1))
     with_commit = {call.operation for call in times_by_call if call.is_commit}
     for call, times in times_by_call.items():
         may_commit = call.is_commit or call.operation not in (*READING_KINDS, *with_commit)
         if may_commit and sync_ns <= MAX_SERVER_TO_CLIENT_TIME_RATIO * call.mean_ns:
-            _reclassify_execution_time(
+            _count_execution_time_as_wait(
                 times,
                 SessionActivity.LOG_FSYNC,
-                min(call.time_in_statement_ns, (1 + busy) * sync_ns * call.counts.count),
+                min(call.time_in_statement_ns, (1 + busy) * sync_ns * call.call_stats.count),
                 server,
             )
 
@@ -243,9 +243,9 @@ def _attribute_redis_command_time(times_by_call: ActivityTimesByCall, server: Se
     for name, (count, seconds) in server.redis_command_stats.items():
         if call := find_profile_of_redis_command(run.statement_profiles, name):
             times_by_call[call][SessionActivity.RUNNING] += (
-                seconds * NS_PER_SECOND * min(1.0, call.counts.count / count)
+                seconds * NS_PER_SECOND * min(1.0, call.call_stats.count / count)
             )
-        elif is_ycsb_redis_command(server, name):
+        elif is_generated_by_redis_driver(server, name):
             for call, ns in _split_by_weight(
                 seconds * NS_PER_SECOND * server.benchmark_traffic_fraction,
                 {one: one.time_in_statement_ns for one in times_by_call},
@@ -263,7 +263,7 @@ def _attribute_redis_command_time(times_by_call: ActivityTimesByCall, server: Se
             times_by_call[call][SessionActivity.LATCH] += ns
 
 
-def is_ycsb_redis_command(server: ServerMetrics, command: str) -> bool:
+def is_generated_by_redis_driver(server: ServerMetrics, command: str) -> bool:
     """Return whether ycsbpy's Redis driver may have generated this command, such as ``HSET`` or ``GET``, to access
     records.
 

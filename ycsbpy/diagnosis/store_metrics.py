@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "READ_REQUEST_TYPES",
-    "SLOW_SYNC_S",
+    "SLOW_FSYNC_THRESHOLD_S",
     "THREAD_POOLS",
     "WRITE_REQUEST_TYPES",
     "MetricDeltas",
@@ -36,7 +36,7 @@ WRITE_REQUEST_TYPES = (
 )
 """TiKV's gRPC request types that write, as they are named in the stores' latency metrics."""
 
-SLOW_SYNC_S = 0.004
+SLOW_FSYNC_THRESHOLD_S = 0.004
 """The duration above which an fsync counts as slow. SSDs sync in less than 1 ms, and cloud disks in 1 to 3 ms."""
 
 
@@ -73,7 +73,7 @@ _THREAD_NAME_PATTERN = re.compile(
     "|".join(f"(?P<{name}>{pool.thread_name_pattern})" for name, pool in THREAD_POOLS.items())
 )
 
-_TIMER_BY_PROMETHEUS_NAME = {
+_LATENCY_METRIC_SHORT_NAMES = {
     "tikv_grpc_msg_duration_seconds": "call",
     "tikv_grpc_batch_commands_wait_duration_seconds": "grpc",
     "tikv_scheduler_command_duration_seconds": "work",
@@ -91,7 +91,7 @@ _TIMER_BY_PROMETHEUS_NAME = {
 _METRIC_BY_PROMETHEUS_NAME = {
     **{
         f"{metric}_{end}": f"{name}.{end}"
-        for metric, name in _TIMER_BY_PROMETHEUS_NAME.items()
+        for metric, name in _LATENCY_METRIC_SHORT_NAMES.items()
         for end in ("sum", "count")
     },
     "raft_engine_sync_log_duration_seconds_bucket": "quick_syncs",
@@ -108,9 +108,9 @@ _METRIC_BY_PROMETHEUS_NAME = {
     "tikv_engine_pending_compaction_bytes": "debt",
 }
 _GAUGE_METRICS = ("cores", "started", "debt", "block_read_us")
-_ROCKSDB_UPDATE_INTERVAL_S = 10.0
+_ROCKSDB_METRICS_REFRESH_S = 10.0
 _ROCKSDB_COUNTERS = ("cache_hits", "cache_misses", "stall_us")
-"""The RocksDB counters, which TiKV updates only every ``_ROCKSDB_UPDATE_INTERVAL_S``."""
+"""The RocksDB counters, which TiKV updates only every ``_ROCKSDB_METRICS_REFRESH_S``."""
 _METRIC_BY_TYPE_LABEL = {
     "block_cache_data_hit": "cache_hits",
     "block_cache_data_miss": "cache_misses",
@@ -169,13 +169,13 @@ def _metric_name(name: str, labels: Mapping[str, str]) -> str:
             return f"thread.{pool}.{labels.get('tid') or labels.get('name')}"
         name = f"{pool}_{name}" if pool in ("read", "scheduler") else ""
     elif name == "quick_syncs":
-        name = name if float(labels.get("le", "inf")) <= SLOW_SYNC_S else ""
+        name = name if float(labels.get("le", "inf")) <= SLOW_FSYNC_THRESHOLD_S else ""
     elif name in ("cache", "block_read_us"):
         name = _METRIC_BY_TYPE_LABEL.get(kind, "")
     return name if labels.get("db", "kv") == "kv" else ""
 
 
-class _ScrapeTotals(NamedTuple):
+class _CumulativeStoreMetrics(NamedTuple):
     """A store's cumulative metrics at one scrape."""
 
     scraped_at_s: float
@@ -202,7 +202,7 @@ class _RocksdbDeltas:
 
         The interval lasts ``seconds``, and starts ``begin_s`` seconds after scraping began.
         """
-        if begin_s >= _ROCKSDB_UPDATE_INTERVAL_S:
+        if begin_s >= _ROCKSDB_METRICS_REFRESH_S:
             self._seconds += seconds
             self._updates_seen += bool(deltas)
             for name, value in deltas.items():
@@ -214,14 +214,14 @@ class _RocksdbDeltas:
         The rate is approximate, because TiKV publishes these counters only every ten seconds, and a scrape can miss an
         update.
         """
-        covered_s = max(self._updates_seen * _ROCKSDB_UPDATE_INTERVAL_S, self._seconds - _ROCKSDB_UPDATE_INTERVAL_S)
+        covered_s = max(self._updates_seen * _ROCKSDB_METRICS_REFRESH_S, self._seconds - _ROCKSDB_METRICS_REFRESH_S)
         return {name: value * seconds / covered_s for name, value in self._deltas.items()}
 
 
 class MetricDeltas:
     """Accumulates the increases of one store's metrics between scrapes, in constant memory."""
 
-    MIN_INTERVAL_S = 0.5
+    MIN_SCRAPE_INTERVAL_S = 0.5
     """The minimum interval between scrapes. A scrape that comes sooner is ignored, because thread CPU times have a
     resolution of only 10 ms."""
 
@@ -230,7 +230,7 @@ class MetricDeltas:
         self._deltas: dict[str, float] = defaultdict(float)
         self._rocksdb = _RocksdbDeltas()
         self._seconds = 0.0
-        self._totals: DownsampledList[_ScrapeTotals] = DownsampledList(max_points)
+        self._totals: DownsampledList[_CumulativeStoreMetrics] = DownsampledList(max_points)
 
     def add(self, at_s: float, scraped: Mapping[str, float], uncertainty_s: float = 0.0) -> None:
         """Record one reading of the store's metrics, and add each counter's increase since the previous reading to its
@@ -239,7 +239,7 @@ class MetricDeltas:
         Nothing is added if the store restarted in between. The reading was taken at ``at_s``, give or take
         ``uncertainty_s``.
         """
-        if self._totals and at_s - self._totals[-1].scraped_at_s < self.MIN_INTERVAL_S:
+        if self._totals and at_s - self._totals[-1].scraped_at_s < self.MIN_SCRAPE_INTERVAL_S:
             return
         self._deltas["doubt_s"] = max(self._deltas["doubt_s"], uncertainty_s)
         last, self._last = self._last, scraped
@@ -258,9 +258,9 @@ class MetricDeltas:
                     self._deltas[name] += value
         metrics = self._aggregate_metrics()
         cpu, syncs, sync_s = (metrics.get(name, 0.0) for name in ("cpu", "sync.count", "sync.sum"))
-        self._totals.add(_ScrapeTotals(at_s, self._seconds, cpu, syncs, sync_s, scraped.get("debt", 0.0)))
+        self._totals.add(_CumulativeStoreMetrics(at_s, self._seconds, cpu, syncs, sync_s, scraped.get("debt", 0.0)))
 
-    def copy_store_with_metrics(self, store: Store, phase_start_s: float) -> Store:
+    def attach_metrics_to_store(self, store: Store, phase_start_s: float) -> Store:
         """Return a copy of ``store`` with the accumulated metrics. Timestamps are made relative to the start of the
         phase."""
         store = replace(store, cores=self._last.get("cores", 0.0))
@@ -298,7 +298,9 @@ class MetricDeltas:
         return dict(metrics)
 
 
-def _timeline_point(first: _ScrapeTotals, last: _ScrapeTotals, phase_start_s: float) -> StoreMetricsSample:
+def _timeline_point(
+    first: _CumulativeStoreMetrics, last: _CumulativeStoreMetrics, phase_start_s: float
+) -> StoreMetricsSample:
     seconds, syncs = last.monitored_duration_s - first.monitored_duration_s, last.fsync_count - first.fsync_count
     return StoreMetricsSample(
         round((first.scraped_at_s + last.scraped_at_s) / 2 - phase_start_s, 1),

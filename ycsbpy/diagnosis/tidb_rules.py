@@ -16,8 +16,12 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis import rules
 from ycsbpy.diagnosis.call_profiles import BottleneckCause
-from ycsbpy.diagnosis.common_findings import MIN_BOTTLENECK_TIME_FRACTION, format_possible_causes, format_time_fraction
-from ycsbpy.diagnosis.server_metrics import MIN_SAMPLE_SIZE
+from ycsbpy.diagnosis.common_findings import (
+    MIN_BOTTLENECK_TIME_FRACTION,
+    format_percent_of_latency,
+    format_possible_causes,
+)
+from ycsbpy.diagnosis.server_metrics import MIN_EVENTS_TO_DIAGNOSE
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES
 from ycsbpy.diagnosis.work_rules import is_slow_statement, rows_per_call
 from ycsbpy.measure.diagnosis import IN_STORES, SLOW_STORES_RULE, TIDB_STORE_WAIT_COMPONENTS, Finding
@@ -34,7 +38,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.store_info import Store
 
 __all__ = [
-    "CLUSTER_LATENCY_COMPONENTS",
+    "TIDB_AND_TIKV_LATENCY_SOURCES",
     "detect_cluster_bottleneck",
     "detect_old_mvcc_versions",
     "detect_slow_timestamps",
@@ -42,7 +46,7 @@ __all__ = [
     "diagnose_throttling",
 ]
 
-CLUSTER_LATENCY_COMPONENTS = ("tidb", *TIDB_STORE_WAIT_COMPONENTS, *IN_STORES)
+TIDB_AND_TIKV_LATENCY_SOURCES = ("tidb", *TIDB_STORE_WAIT_COMPONENTS, *IN_STORES)
 """The names of the latency components that arise inside TiDB or TiKV.
 
 They are diagnosed as one group. TiDB does not time all of its TiKV requests, so some TiKV time appears as TiDB time.
@@ -68,11 +72,11 @@ TiDB reads from TiKV over the network, so its statements normally take longer th
 """
 
 
-def _latency_component(server: ServerMetrics, operation: Breakdown, *parts: str) -> LatencyComponent:
+def _operation_time_spent_on(server: ServerMetrics, operation: Breakdown, *parts: str) -> LatencyComponent:
     return server.phase_metrics.summarize_latency_component(lambda each: each.of(*parts) if each is operation else 0.0)
 
 
-def _tolerated_slowdown_factor(server: ServerMetrics) -> int:
+def _latency_threshold_multiplier(server: ServerMetrics) -> int:
     return _SLOWDOWN_TOLERATED_ON_BUSY_HOST if server.machine_cpu_fraction >= _BUSY_CPU_FRACTION else 1
 
 
@@ -85,7 +89,7 @@ def detect_slow_timestamps(server: ServerMetrics, operation: Breakdown) -> Bottl
     TiDB's statement statistics hide this wait for queries other than point reads. So the server-wide mean wait is
     checked too, and reported if it is at least half of the operation's latency.
     """
-    counters, time = server.counters, _latency_component(server, operation, "timestamps")
+    counters, time = server.counters, _operation_time_spent_on(server, operation, "timestamps")
     waited_s = counters.counter_delta("all_timestamps_s") or sum(
         counters.deltas_by_table_or_command("timestamp_s").values()
     )
@@ -94,24 +98,22 @@ def detect_slow_timestamps(server: ServerMetrics, operation: Breakdown) -> Bottl
         * NS_PER_SECOND
         / (counters.counter_delta("all_timestamps") or counters.counter_delta("timestamps") or math.inf)
     )
-    fastest_ns = min(call.fastest_operation_ns for call in server.statement_profiles_of(operation))
+    fastest_ns = min(call.parent_operation_min_ns for call in server.statement_profiles_of(operation))
     may_be_hidden = fastest_ns >= each_ns / 2 and min(each_ns, operation.of("tidb")) >= operation.service_ns / 2
-    if each_ns < _SLOW_TSO_REQUEST_THRESHOLD_NS * _tolerated_slowdown_factor(server) or (
+    if each_ns < _SLOW_TSO_REQUEST_THRESHOLD_NS * _latency_threshold_multiplier(server) or (
         time.service_time_fraction < MIN_BOTTLENECK_TIME_FRACTION / 2 and not may_be_hidden
     ):
         return None
     evidence = f"TiDB waits {format_latency(each_ns)} for a timestamp from PD"
     if time.service_time_fraction >= MIN_BOTTLENECK_TIME_FRACTION / 2:
-        evidence += f", which explains {format_time_fraction(time)}"
+        evidence += f", which explains {format_percent_of_latency(time)}"
     advice = "Check the CPU of PD's leader, the network to it, and whether TiDB lacks cores"
     return BottleneckCause(Finding("slow_timestamps", "Slow timestamps", evidence, advice))
 
 
 def diagnose_throttling(server: ServerMetrics, operation: Breakdown) -> BottleneckCause:
     """Report that TiDB throttles statements because their resource group has used up its request units."""
-    evidence = (
-        f"{format_time_fraction(_latency_component(server, operation, 'quota'))} is spent waiting for request units"
-    )
+    evidence = f"{format_percent_of_latency(_operation_time_spent_on(server, operation, 'quota'))} is spent waiting for request units"
     advice = "Raise RU_PER_SEC of the user's resource group, or read the result as what that group allows"
     return BottleneckCause(Finding("resource_group", "Resource group", evidence, advice))
 
@@ -119,7 +121,7 @@ def diagnose_throttling(server: ServerMetrics, operation: Breakdown) -> Bottlene
 def diagnose_retry_backoff(server: ServerMetrics, operation: Breakdown) -> BottleneckCause:
     """Report the time that TiDB spends backing off before it retries store requests."""
     evidence = (
-        f"{format_time_fraction(_latency_component(server, operation, 'retries'))} "
+        f"{format_percent_of_latency(_operation_time_spent_on(server, operation, 'retries'))} "
         "is spent in TiDB's backoff between retries"
     )
     causes = "a store is down or busy", "Regions split or move", "reads meet the locks of long transactions"
@@ -134,13 +136,13 @@ def detect_old_mvcc_versions(server: ServerMetrics, operation: Breakdown) -> Bot
     """Detect reads that skip many deleted or old MVCC versions which garbage collection has not yet removed."""
     call = max(
         server.statement_profiles_of(operation),
-        key=lambda call: server.activity_time_ns(call, SessionActivity.TIKV_READ_WAIT),
+        key=lambda call: server.time_in_session_states_ns(call, SessionActivity.TIKV_READ_WAIT),
     )
     skipped = rows_per_call(server, call, "skipped_rows")
     if (
         skipped < _MIN_OLD_MVCC_VERSIONS_TO_REPORT
-        or server.activity_time_ns(call, SessionActivity.TIKV_READ_WAIT)
-        < MIN_BOTTLENECK_TIME_FRACTION * call.total_operation_ns
+        or server.time_in_session_states_ns(call, SessionActivity.TIKV_READ_WAIT)
+        < MIN_BOTTLENECK_TIME_FRACTION * call.parent_operation_total_ns
     ):
         return None
     evidence = f"the stores skip about {float(f'{skipped:.2g}'):,.0f} deleted or old versions for each call"
@@ -162,7 +164,7 @@ def detect_cluster_bottleneck(server: ServerMetrics, operation: Breakdown) -> Bo
             rules.detect_saturated_grpc_thread,
         )
         found += [
-            _detect_slow_syncs(server),
+            _detect_slow_fsyncs(server),
             _detect_slow_store(server),
             _detect_hot_store(server),
             *(rule(run) for rule in tikv_rules),
@@ -177,17 +179,17 @@ def detect_cluster_bottleneck(server: ServerMetrics, operation: Breakdown) -> Bo
 
 def _detect_slow_commits(server: ServerMetrics, operation: Breakdown) -> Finding | None:
     """Detect that TiKV commits transactions slowly although they write few keys (at most 30 on average)."""
-    counters, time = server.counters, _latency_component(server, operation, "store_writes")
+    counters, time = server.counters, _operation_time_spent_on(server, operation, "store_writes")
     commits = counters.counter_delta("commits")
     each_ns = sum(counters.deltas_by_table_or_command("store_write_s").values()) * NS_PER_SECOND / (commits or math.inf)
     is_small = counters.counter_delta("written_keys") <= _MAX_KEYS_IN_SMALL_TRANSACTION * commits
     if (
         time.service_time_fraction < MIN_BOTTLENECK_TIME_FRACTION
         or not is_small
-        or each_ns < _SLOW_COMMIT_THRESHOLD_NS * _tolerated_slowdown_factor(server)
+        or each_ns < _SLOW_COMMIT_THRESHOLD_NS * _latency_threshold_multiplier(server)
     ):
         return None
-    evidence = f"a commit waits {format_latency(each_ns)} for them, which explains {format_time_fraction(time)}"
+    evidence = f"a commit waits {format_latency(each_ns)} for them, which explains {format_percent_of_latency(time)}"
     test = "The stores' metrics show which" if server.phase_metrics.stores else "--pd shows which"
     advice = format_possible_causes("slow disks", "one slow store", "a hot Region", "too little CPU", test=test)
     return Finding(SLOW_STORES_RULE, "Slow stores", evidence, advice, time.mean_ns)
@@ -195,13 +197,13 @@ def _detect_slow_commits(server: ServerMetrics, operation: Breakdown) -> Finding
 
 def _detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
     busy = (SessionActivity.RUNNING, SessionActivity.TIKV_READ_WAIT)
-    call = max(server.statement_profiles_of(operation), key=lambda call: server.activity_time_ns(call, *busy))
-    ns = server.activity_time_ns(call, *busy)
-    if ns < MIN_BOTTLENECK_TIME_FRACTION * call.total_operation_ns or not is_slow_statement(
+    call = max(server.statement_profiles_of(operation), key=lambda call: server.time_in_session_states_ns(call, *busy))
+    ns = server.time_in_session_states_ns(call, *busy)
+    if ns < MIN_BOTTLENECK_TIME_FRACTION * call.parent_operation_total_ns or not is_slow_statement(
         server, call, ns / _EXPECTED_SLOWDOWN_VS_OTHER_DBS
     ):
         return None
-    evidence = f"{call.name} takes {format_latency(ns / call.counts.count)} in TiDB and its reads from the stores"
+    evidence = f"{call.name} takes {format_latency(ns / call.call_stats.count)} in TiDB and its reads from the stores"
     causes = ["a costly function, sort or join"] * bool(call.statement) + [
         "too few cores in TiDB",
         "a slow store or PD",
@@ -219,7 +221,7 @@ def _detect_saturated_node(server: ServerMetrics) -> Finding | None:
     counters = server.counters
     used = {node: cpu_s / counters.seconds for node, cpu_s in counters.deltas_by_table_or_command("node_cpu_s").items()}
     cores = counters.deltas_by_table_or_command("node_cores")
-    full = [node for node in used if used[node] >= rules.SATURATION_THRESHOLD * cores.get(node, math.inf)]
+    full = [node for node in used if used[node] >= rules.CPU_SATURATION_THRESHOLD * cores.get(node, math.inf)]
     if not full:
         return None
     evidence = f"the node {full[0]} uses {used[full[0]]:.1f} of its {cores[full[0]]:g} cores"
@@ -232,11 +234,11 @@ def _detect_saturated_node(server: ServerMetrics) -> Finding | None:
         "TiDB's CPU",
         evidence,
         advice,
-        server.phase_metrics.time_spent_on(*CLUSTER_LATENCY_COMPONENTS).mean_ns,
+        server.phase_metrics.time_spent_on(*TIDB_AND_TIKV_LATENCY_SOURCES).mean_ns,
     )
 
 
-def _detect_slow_syncs(server: ServerMetrics) -> Finding | None:
+def _detect_slow_fsyncs(server: ServerMetrics) -> Finding | None:
     finding = rules.detect_slow_syncs(server.phase_metrics)
     slowest_ns = max(store.mean_ns("sync") for store in server.phase_metrics.stores)
     return finding if slowest_ns >= server.slow_sync_threshold_ns else None
@@ -244,7 +246,7 @@ def _detect_slow_syncs(server: ServerMetrics) -> Finding | None:
 
 def _detect_slow_store(server: ServerMetrics) -> Finding | None:
     """Detect a store for which TiDB waits much longer than for the others."""
-    run, factor = server.phase_metrics, max(2, _tolerated_slowdown_factor(server))
+    run, factor = server.phase_metrics, max(2, _latency_threshold_multiplier(server))
     all_ns = sum(
         store.mean_ns(f"tidb.{kind}") * store.count(f"tidb.{kind}")
         for store in run.stores
@@ -253,10 +255,12 @@ def _detect_slow_store(server: ServerMetrics) -> Finding | None:
     worst = None
     for store in run.stores:
         others = [other for other in run.stores if other is not store]
-        kinds = [kind for kind in _RPCS_COMPARED_ACROSS_STORES if store.count(f"tidb.{kind}") >= MIN_SAMPLE_SIZE / 2]
+        kinds = [
+            kind for kind in _RPCS_COMPARED_ACROSS_STORES if store.count(f"tidb.{kind}") >= MIN_EVENTS_TO_DIAGNOSE / 2
+        ]
         count = sum(store.count(f"tidb.{kind}") for kind in kinds) or math.inf
         seen_ns = sum(store.mean_ns(f"tidb.{kind}") * store.count(f"tidb.{kind}") for kind in kinds)
-        usual_ns = sum(_expected_latency_ns(store, others, kind) * store.count(f"tidb.{kind}") for kind in kinds)
+        usual_ns = sum(_latency_on_other_stores_ns(store, others, kind) * store.count(f"tidb.{kind}") for kind in kinds)
         share = (seen_ns - usual_ns) / (all_ns or 1)
         if (
             seen_ns > factor * usual_ns
@@ -273,7 +277,7 @@ def _detect_slow_store(server: ServerMetrics) -> Finding | None:
     return worst
 
 
-def _expected_latency_ns(store: Store, others: Sequence[Store], kind: str) -> float:
+def _latency_on_other_stores_ns(store: Store, others: Sequence[Store], kind: str) -> float:
     """Estimate the latency that TiDB would see for one request type if ``store`` were as fast as the other stores.
 
     This is the median latency of the other stores.
@@ -282,7 +286,7 @@ def _expected_latency_ns(store: Store, others: Sequence[Store], kind: str) -> fl
     The result is then ``this store's processing time + the others' median network delay``.
     """
     seen = f"tidb.{kind}"
-    if alike := [other for other in others if other.count(seen) >= max(MIN_SAMPLE_SIZE, store.count(seen) / 5)]:
+    if alike := [other for other in others if other.count(seen) >= max(MIN_EVENTS_TO_DIAGNOSE, store.count(seen) / 5)]:
         return median(other.mean_ns(seen) for other in alike)
     network_ns = [
         max(0.0, other.mean_ns(f"tidb.{each}") - other.mean_ns(each))
@@ -304,9 +308,9 @@ def _detect_hot_store(server: ServerMetrics) -> Finding | None:
     writes = {store.id: store.count("tidb.kv_prewrite") or store.count("kv_prewrite") for store in run.stores}
     store = max(writes, key=writes.__getitem__)
     share, what = writes[store] / (sum(writes.values()) or 1), "writes"
-    time = run.time_spent_on(*CLUSTER_LATENCY_COMPONENTS)
+    time = run.time_spent_on(*TIDB_AND_TIKV_LATENCY_SOURCES)
     only_inserts = counters.counter_delta("inserts") >= max(
-        MIN_SAMPLE_SIZE,
+        MIN_EVENTS_TO_DIAGNOSE,
         _HOTSPOT_THRESHOLD_FRACTION * counters.counter_delta("requests") * server.benchmark_traffic_fraction,
     )
     if not (

@@ -13,8 +13,8 @@ from ycsbpy.diagnosis.call_profiles import BottleneckCause
 from ycsbpy.diagnosis.common_findings import (
     MIN_BOTTLENECK_TIME_FRACTION,
     cache_miss_finding,
+    format_percent_of_latency,
     format_possible_causes,
-    format_time_fraction,
     slow_disk_finding,
 )
 from ycsbpy.diagnosis.server_time import mean_fsync_ns
@@ -36,7 +36,7 @@ __all__ = [
     "diagnose_cache_misses",
 ]
 
-_MAJORITY_FRACTION = 0.5
+_DOMINANT_WAIT_THRESHOLD = 0.5
 _MIN_CACHE_MISSES_TO_REPORT = 500
 """The minimum number of cache misses to report. Even with enough cache, a server reads about this many system pages
 after startup or for new connections."""
@@ -50,19 +50,19 @@ def _time_lost_to_wait_type(server: ServerMetrics, operation: Breakdown, part: s
     """
     parts = (
         (part, "lock_waits")
-        if server.sampled_waits.fraction_of_lock_holders_waiting(part) >= _MAJORITY_FRACTION
+        if server.sampled_waits.fraction_of_lock_holders_waiting(part) >= _DOMINANT_WAIT_THRESHOLD
         else (part,)
     )
     return server.phase_metrics.summarize_latency_component(lambda each: each.of(*parts) if each is operation else 0.0)
 
 
-def _wait_per_commit_ns(server: ServerMetrics, operation: Breakdown, part: str) -> float:
+def _mean_wal_or_replica_wait_ns(server: ServerMetrics, operation: Breakdown, part: str) -> float:
     """Return a commit's mean wait for the write-ahead log (``part="log"``) or for replicas (``part="replicas"``).
 
     On a saturated machine, waits for a CPU can look like these waits. A slow disk or replica would delay every commit,
     so on such a machine, return 0 if any operation finished quickly.
     """
-    fastest_ns = min(call.fastest_operation_ns for call in server.statement_profiles_of(operation))
+    fastest_ns = min(call.parent_operation_min_ns for call in server.statement_profiles_of(operation))
     if server.is_machine_saturated and fastest_ns < server.slow_sync_threshold_ns:
         return 0.0
     return (
@@ -77,7 +77,7 @@ def detect_slow_syncs(server: ServerMetrics, operation: Breakdown) -> Bottleneck
 
     If the fsync duration is unknown, it is inferred from the commits' wait, assuming at most two fsyncs per commit.
     """
-    if server.server_config.syncs is False:
+    if server.database_setup.syncs is False:
         return None
     time, counters = _time_lost_to_wait_type(server, operation, "log"), server.counters
     sampled_ns = server.sampled_waits.seconds_in_activities(SessionActivity.LOG_FSYNC) * NS_PER_SECOND
@@ -87,10 +87,10 @@ def detect_slow_syncs(server: ServerMetrics, operation: Breakdown) -> Bottleneck
         finding = slow_disk_finding("log", sync_ns, "" if "syncs" in counters.growth else "or more", time)
         if sync_ns >= server.slow_sync_threshold_ns:
             return BottleneckCause(finding)
-    wait_ns = _wait_per_commit_ns(server, operation, "log")
+    wait_ns = _mean_wal_or_replica_wait_ns(server, operation, "log")
     if wait_ns < 2 * server.slow_sync_threshold_ns + 4 * sync_ns:
         return None
-    evidence = f"a commit waits {format_latency(wait_ns)} for the log, which explains {format_time_fraction(time)}"
+    evidence = f"a commit waits {format_latency(wait_ns)} for the log, which explains {format_percent_of_latency(time)}"
     if sync_ns:
         advice = format_possible_causes(
             "a delay for group commits", "a second log", test="The log's own syncs are quick"
@@ -104,11 +104,11 @@ def detect_slow_syncs(server: ServerMetrics, operation: Breakdown) -> Bottleneck
 
 def detect_slow_replicas(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
     """Detect commits that wait long for synchronous replicas."""
-    wait_ns = _wait_per_commit_ns(server, operation, "replicas")
+    wait_ns = _mean_wal_or_replica_wait_ns(server, operation, "replicas")
     if wait_ns < 2 * server.slow_sync_threshold_ns:  # a replica has to receive the write, and to sync it
         return None
-    whom = "a replica" if server.server_config.copies > 1 else "a replica or the log"
-    share = format_time_fraction(_time_lost_to_wait_type(server, operation, "replicas"))
+    whom = "a replica" if server.database_setup.copies > 1 else "a replica or the log"
+    share = format_percent_of_latency(_time_lost_to_wait_type(server, operation, "replicas"))
     evidence = f"a commit waits {format_latency(wait_ns)} for {whom}, which explains {share}"
     advice = "Check the replicas' disks and the network to them, or wait for fewer replicas"
     return BottleneckCause(Finding("slow_replicas", "Slow replica", evidence, advice))
@@ -154,11 +154,11 @@ def detect_latch_contention(server: ServerMetrics, operation: Breakdown) -> Bott
     time = _time_lost_to_wait_type(server, operation, "queues")
     if (
         not server.sampled_waits.samples
-        or time.service_time_fraction < _MAJORITY_FRACTION
+        or time.service_time_fraction < _DOMINANT_WAIT_THRESHOLD
         or server.is_machine_saturated
     ):
         return None
-    evidence = f"{format_time_fraction(time)} is spent waiting for {ACTIVITY_LABELS[SessionActivity.LATCH]}"
+    evidence = f"{format_percent_of_latency(time)} is spent waiting for {ACTIVITY_LABELS[SessionActivity.LATCH]}"
     return BottleneckCause(Finding("inner_locks", "Crowded server", evidence, "Use fewer clients"))
 
 
@@ -166,7 +166,7 @@ def detect_exhausted_pooler(server: ServerMetrics, _: Breakdown) -> BottleneckCa
     """Detect a connection pooler with far fewer server sessions than there are calls in flight."""
     run, waits = server.phase_metrics, server.sampled_waits
     sessions = waits.sessions + 1  # the sample itself takes one
-    if not waits.has_pooler or not waits.samples or sessions > _MAJORITY_FRACTION * run.mean_operations_in_flight:
+    if not waits.has_pooler or not waits.samples or sessions > _DOMINANT_WAIT_THRESHOLD * run.mean_operations_in_flight:
         return None
     queued = min(run.summary.clients, round(run.mean_operations_in_flight)) - sessions
     evidence = f"about {queued:,} of {run.summary.clients:,} clients wait for its {format_count(sessions, 'session')}"

@@ -16,11 +16,11 @@ from ycsbpy.diagnosis.call_profiles import BottleneckCause
 from ycsbpy.diagnosis.call_rules import LARGE_RESULT_BYTES
 from ycsbpy.diagnosis.common_findings import MIN_BOTTLENECK_TIME_FRACTION, format_possible_causes
 from ycsbpy.diagnosis.phase_metrics import sum_stall_latencies_ns
-from ycsbpy.diagnosis.server_metrics import MIN_SAMPLE_SIZE
+from ycsbpy.diagnosis.server_metrics import MIN_EVENTS_TO_DIAGNOSE
 from ycsbpy.diagnosis.server_time import (
-    calls_matching_fingerprint,
     find_profile_of_redis_command,
-    is_ycsb_redis_command,
+    is_generated_by_redis_driver,
+    statements_matching_fingerprint,
 )
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.measure.diagnosis import UNEXPLAINED_LATENCY_COMPONENTS, UNEXPLAINED_TIME_RULE, Finding
@@ -37,9 +37,9 @@ if TYPE_CHECKING:
     from ycsbpy.measure.diagnosis import Breakdown
 
 __all__ = [
+    "detect_latency_of_unknown_cause",
     "detect_slow_command",
     "detect_slow_statement",
-    "detect_unexplained_time",
     "detect_wasteful_scans",
     "diagnose_sleep_call_in_sql",
     "is_slow_statement",
@@ -56,24 +56,24 @@ _QUERY_EXECUTION_ACTIVITIES = (
     ),
     SessionActivity.TIKV_READ_WAIT,
 )
-_MIN_FRACTION_TO_BLAME_STATEMENT, _MIN_STALL_FRACTION = 0.5, 0.4
+_MIN_WORK_FRACTION_TO_BLAME, _MIN_STALL_FRACTION = 0.5, 0.4
 _MIN_ROWS_FOR_WASTEFUL_SCAN = 3000
 """The minimum rows read per call for reporting a wasteful scan. A smaller scan costs about as much as the call's
 overhead, and needs no index."""
-_WASTEFUL_READ_RATIO = 10
+_MAX_ROWS_READ_PER_ROW_RETURNED = 10
 """A statement counts as wasteful if it reads at least this many rows for each row that it returns or changes."""
 _MIN_SCAN_NS_PER_ROW, _MAX_SCAN_NS_PER_ROW = 15, 20_000
-_MIN_INNODB_NS_PER_ROW, _MIN_NS_PER_LOCKED_ROW = 40, 100
+_FASTEST_INNODB_SCAN_NS_PER_ROW, _MIN_NS_PER_LOCKED_ROW = 40, 100
 _SLOW_STATEMENT_NS = 5_000_000
 _SLOW_COMMAND_NS = 250_000
-_NOTABLE_REDIS_TIME_FRACTION = 0.1
+_MIN_REDIS_UTILIZATION_TO_REPORT = 0.1
 """The fraction of Redis's time that one command type must use to be reported as delaying all other commands."""
 _READ_QUERY_PATTERN = re.compile(
     r"(?:(?:--|#)[^↵]*↵|/\*.*?\*/|[^\w#/-])*(SELECT|WITH|find|aggregate|count|distinct)\b", re.IGNORECASE
 )
 _PLAIN_INSERT_PATTERN = re.compile(r"(INSERT|REPLACE)\b(?!.*\bSELECT\b)", re.IGNORECASE)
 _FROM_CLAUSE_PATTERN = re.compile(r"\b(?:FROM|JOIN) +[`\"]?([\w.*]+)[`\"]?(?: +\w+)?(,?)", re.IGNORECASE)
-_FILTER_PATTERN = re.compile(r"\bWHERE\b|\$match\b|^\w+ \S+ by ", re.IGNORECASE)
+_WHERE_CLAUSE_PATTERN = re.compile(r"\bWHERE\b|\$match\b|^\w+ \S+ by ", re.IGNORECASE)
 _JOIN_PATTERN = re.compile(r"\bJOIN\b|\$lookup\b", re.IGNORECASE)
 _SORT_PATTERN = re.compile(r"\b(ORDER|GROUP) BY\b|\$sort\b", re.IGNORECASE)
 _CHECK_SCHEMA_ADVICE = "See the table's triggers, constraints and indexes"
@@ -87,14 +87,14 @@ _ADVICE_BY_COMMAND = {
 }
 
 
-class _RowsRead(NamedTuple):
+class _RowReadCounters(NamedTuple):
     """A server's count of the rows that it read, either in full table scans or through indexes.
 
     - ``full_scan_count``: the number of full scans, or ``None`` if the rows were read through indexes.
     - ``table``: the table that was read, or empty if the count is for the whole server.
     """
 
-    rows: float
+    total_row_count: float
     full_scan_count: float | None
     table: str = ""
 
@@ -107,7 +107,7 @@ def detect_wasteful_scans(server: ServerMetrics, operation: Breakdown) -> Bottle
     counters = server.counters
     calls = sorted(
         server.statement_profiles_of(operation),
-        key=lambda call: -server.activity_time_ns(call, *_QUERY_EXECUTION_ACTIVITIES),
+        key=lambda call: -server.time_in_session_states_ns(call, *_QUERY_EXECUTION_ACTIVITIES),
     )
     calls = [
         call
@@ -116,10 +116,10 @@ def detect_wasteful_scans(server: ServerMetrics, operation: Breakdown) -> Bottle
         >= MIN_BOTTLENECK_TIME_FRACTION * _time_excluding_waits_ns(server, *calls)
     ]
     if counters.is_tidb:
-        return next(filter(None, (_detect_tidb_scan(server, call) for call in calls)), None)
+        return next(filter(None, (_detect_wasteful_tidb_scan(server, call) for call in calls)), None)
     counts, rows_by_table = _counter_by_table(server, "full_scans"), _counter_by_table(server, "scanned_rows")
-    scanned = [_RowsRead(rows, counts.get(table, 0.0), table) for table, rows in rows_by_table.items()]
-    for reads in (*sorted(scanned, reverse=True), _RowsRead(counters.counter_delta("indexed_rows"), None)):
+    scanned = [_RowReadCounters(rows, counts.get(table, 0.0), table) for table, rows in rows_by_table.items()]
+    for reads in (*sorted(scanned, reverse=True), _RowReadCounters(counters.counter_delta("indexed_rows"), None)):
         fitting = [
             call
             for call in calls
@@ -155,7 +155,7 @@ def rows_per_call(server: ServerMetrics, call: StatementProfile, counter: str) -
     ours = {
         fingerprint: rows
         for fingerprint, rows in counters.deltas_by_table_or_command(counter).items()
-        if call in calls_matching_fingerprint(calls, fingerprint)
+        if call in statements_matching_fingerprint(calls, fingerprint)
     }
     if len(call.statement_texts) > 1:
         return sum(ours.values()) / (
@@ -167,29 +167,31 @@ def rows_per_call(server: ServerMetrics, call: StatementProfile, counter: str) -
     )
 
 
-def _detect_tidb_scan(server: ServerMetrics, call: StatementProfile) -> BottleneckCause | None:
+def _detect_wasteful_tidb_scan(server: ServerMetrics, call: StatementProfile) -> BottleneckCause | None:
     """Detect a wasteful scan from TiDB's per-statement row counts and plans."""
-    rows = rows_per_call(server, call, "read_rows") * call.counts.count
+    rows = rows_per_call(server, call, "read_rows") * call.call_stats.count
     if rows < max(
-        _MIN_ROWS_FOR_WASTEFUL_SCAN * call.counts.count, _WASTEFUL_READ_RATIO * _rows_returned_or_changed(server, call)
+        _MIN_ROWS_FOR_WASTEFUL_SCAN * call.call_stats.count,
+        _MAX_ROWS_READ_PER_ROW_RETURNED * _rows_returned_or_changed(server, call),
     ):
         return None
     scanned = _counter_by_table(server, "scanned_rows")
     tables = [
         table
         for table in scanned
-        if scanned[table] >= _MIN_FRACTION_TO_BLAME_STATEMENT * rows
-        and (_mentions_table(call, table) or not call.statement)
+        if scanned[table] >= _MIN_WORK_FRACTION_TO_BLAME * rows and (_mentions_table(call, table) or not call.statement)
     ]
     table = max(tables, key=scanned.__getitem__, default="")
-    return _diagnose_wasteful_reads(server, call, _RowsRead(rows, call.counts.count if table else None, table))
+    return _diagnose_wasteful_reads(
+        server, call, _RowReadCounters(rows, call.call_stats.count if table else None, table)
+    )
 
 
 def _time_excluding_waits_ns(server: ServerMetrics, *calls: StatementProfile) -> float:
     """Return an upper bound for the time that the server worked on these calls: their total time minus known waits."""
     return sum(
         call.time_in_statement_ns
-        - server.activity_time_ns(call, *(set(SessionActivity) - set(_QUERY_EXECUTION_ACTIVITIES)))
+        - server.time_in_session_states_ns(call, *(set(SessionActivity) - set(_QUERY_EXECUTION_ACTIVITIES)))
         for call in calls
     )
 
@@ -200,7 +202,7 @@ def _mentions_table(call: StatementProfile, table: str) -> bool:
     return bool(table) and (is_named or call.statement.endswith(TRUNCATION_SUFFIX))
 
 
-def _is_source_of_excess_row_reads(server: ServerMetrics, call: StatementProfile, reads: _RowsRead) -> bool:
+def _is_source_of_excess_row_reads(server: ServerMetrics, call: StatementProfile, reads: _RowReadCounters) -> bool:
     """Return whether ``call`` is the likely source of the excessive row reads that the server counted (``reads``).
 
     The server must have read far more rows than the statement returned or changed. The statement must also have run
@@ -208,33 +210,31 @@ def _is_source_of_excess_row_reads(server: ServerMetrics, call: StatementProfile
     """
     if not reads.table and _reads_no_rows(server, call):  # the counter is that of the whole server
         return False
-    count, rows = call.counts.count, _estimate_rows_read(call, reads)
-    if rows < max(_MIN_ROWS_FOR_WASTEFUL_SCAN * count, _WASTEFUL_READ_RATIO * _rows_returned_or_changed(server, call)):
+    count, rows = call.call_stats.count, _estimate_rows_read(call, reads)
+    if rows < max(
+        _MIN_ROWS_FOR_WASTEFUL_SCAN * count, _MAX_ROWS_READ_PER_ROW_RETURNED * _rows_returned_or_changed(server, call)
+    ):
         return False
     # On a full machine, samples miss short statements. But the fastest operation has hardly waited for a core.
     fastest_ns = (
-        call.fastest_operation_ns * call.fraction_of_operation_time / call.calls_per_operation - server.round_trip_ns
+        call.parent_operation_min_ns * call.fraction_of_operation_time / call.calls_per_operation - server.round_trip_ns
     )
     worked_ns = max(
-        server.activity_time_ns(call, *_QUERY_EXECUTION_ACTIVITIES) / count,
+        server.time_in_session_states_ns(call, *_QUERY_EXECUTION_ACTIVITIES) / count,
         fastest_ns if fastest_ns >= _SLOW_STATEMENT_NS / 5 else 0.0,
     )
     if worked_ns < rows / count * _MIN_SCAN_NS_PER_ROW or fastest_ns > rows / count * _MAX_SCAN_NS_PER_ROW:
         return False
-    if "innodb_buffer_pool_size" in server.server_config.settings and not _is_latency_consistent_with_scan(
+    if "innodb_buffer_pool_size" in server.database_setup.settings and not _ran_long_enough_to_scan_rows(
         server, call, rows / count, fastest_ns
     ):
         return False
     # MySQL counts the scans of queries only. Those of our samples are among them.
     is_uncounted = not reads.table and not _READ_QUERY_PATTERN.match(call.statement)
-    return (
-        reads.full_scan_count is None
-        or reads.full_scan_count >= _MIN_FRACTION_TO_BLAME_STATEMENT * count
-        or is_uncounted
-    )
+    return reads.full_scan_count is None or reads.full_scan_count >= _MIN_WORK_FRACTION_TO_BLAME * count or is_uncounted
 
 
-def _is_latency_consistent_with_scan(
+def _ran_long_enough_to_scan_rows(
     server: ServerMetrics, call: StatementProfile, rows: float, min_latency_ns: float
 ) -> bool:
     """Return whether a statement ran long enough to have scanned ``rows`` rows per execution on MySQL.
@@ -247,18 +247,18 @@ def _is_latency_consistent_with_scan(
     if (
         not call.statement
         and call.operation in ("READ", "UPDATE", "READ_MODIFY_WRITE")
-        and not server.server_config.layout
+        and not server.database_setup.layout
     ):
         return False  # it uses the primary key of a table without triggers
-    working_ns = server.activity_time_ns(call, *_QUERY_EXECUTION_ACTIVITIES)
+    working_ns = server.time_in_session_states_ns(call, *_QUERY_EXECUTION_ACTIVITIES)
     if _is_write(call) and server.sampled_waits.samples:  # the fastest write has also waited for locks and syncs
         min_latency_ns *= working_ns / (call.time_in_statement_ns or 1)
     ns = (
-        max(min_latency_ns, working_ns / call.counts.count)
+        max(min_latency_ns, working_ns / call.call_stats.count)
         if is_slow_statement(server, call, working_ns)
         else min_latency_ns
     )
-    return ns >= rows * (_MIN_NS_PER_LOCKED_ROW if _is_write(call) else _MIN_INNODB_NS_PER_ROW)
+    return ns >= rows * (_MIN_NS_PER_LOCKED_ROW if _is_write(call) else _FASTEST_INNODB_SCAN_NS_PER_ROW)
 
 
 def _reads_no_rows(server: ServerMetrics, call: StatementProfile) -> bool:
@@ -268,15 +268,19 @@ def _reads_no_rows(server: ServerMetrics, call: StatementProfile) -> bool:
     return bool(is_insert or call.is_commit) and not _describe_triggers(server, call)
 
 
-def _estimate_rows_read(call: StatementProfile, reads: _RowsRead) -> float:
+def _estimate_rows_read(call: StatementProfile, reads: _RowReadCounters) -> float:
     """Estimate the total number of rows that a statement read, from the server's counters in ``reads``.
 
     Normally, all counted rows are attributed to the statement. But if, for example, it ran 100 times and the server
     counted 1000 scans, other statements must have scanned too. It then gets only a tenth of the rows.
     """
-    if reads.full_scan_count and not reads.table and reads.full_scan_count > 2 * call.counts.count + MIN_SAMPLE_SIZE**2:
-        return reads.rows * call.counts.count / reads.full_scan_count
-    return reads.rows
+    if (
+        reads.full_scan_count
+        and not reads.table
+        and reads.full_scan_count > 2 * call.call_stats.count + MIN_EVENTS_TO_DIAGNOSE**2
+    ):
+        return reads.total_row_count * call.call_stats.count / reads.full_scan_count
+    return reads.total_row_count
 
 
 def _rows_returned_or_changed(server: ServerMetrics, call: StatementProfile) -> float:
@@ -287,12 +291,14 @@ def _rows_returned_or_changed(server: ServerMetrics, call: StatementProfile) -> 
     """
     counts = server.phase_metrics.summary.calls.get(call.operation)
     if counts is None:
-        return call.operation_count * server.phase_metrics.summary.batch * (500 if call.operation == "SCAN" else 1)
+        return (
+            call.parent_operation_count * server.phase_metrics.summary.batch * (500 if call.operation == "SCAN" else 1)
+        )
     return counts.keys_found + (server.counters.counter_delta("changed_rows") if counts.bytes_written else 0.0)
 
 
-def _diagnose_wasteful_reads(server: ServerMetrics, call: StatementProfile, reads: _RowsRead) -> BottleneckCause:
-    rows = f"{float(f'{_estimate_rows_read(call, reads) / call.counts.count:.2g}'):,.0f}"
+def _diagnose_wasteful_reads(server: ServerMetrics, call: StatementProfile, reads: _RowReadCounters) -> BottleneckCause:
+    rows = f"{float(f'{_estimate_rows_read(call, reads) / call.call_stats.count:.2g}'):,.0f}"
     if reads.full_scan_count is None:
         evidence = (
             f"the server reads about {rows} rows by an index for each call{_describe_temp_file_spills(server, call)}"
@@ -327,25 +333,25 @@ def _detect_collection_scan(server: ServerMetrics, call: StatementProfile) -> Bo
     the primary.
     """
     ns, counts = (
-        server.activity_time_ns(call, SessionActivity.SCAN),
+        server.time_in_session_states_ns(call, SessionActivity.SCAN),
         server.phase_metrics.summary.calls.get(call.operation),
     )
     if ns < max(
-        _SLOW_STATEMENT_NS / 5 * call.counts.count,
-        _MIN_FRACTION_TO_BLAME_STATEMENT * server.activity_time_ns(call, *_QUERY_EXECUTION_ACTIVITIES),
+        _SLOW_STATEMENT_NS / 5 * call.call_stats.count,
+        _MIN_WORK_FRACTION_TO_BLAME * server.time_in_session_states_ns(call, *_QUERY_EXECUTION_ACTIVITIES),
     ):
         return None
     if (
-        server.counters.counter_delta("full_scans:") >= _MIN_FRACTION_TO_BLAME_STATEMENT * call.counts.count
+        server.counters.counter_delta("full_scans:") >= _MIN_WORK_FRACTION_TO_BLAME * call.call_stats.count
     ):  # the counters show no waste
         return None
     if (
         counts is not None
-        and _WASTEFUL_READ_RATIO * counts.keys_found >= _MIN_ROWS_FOR_WASTEFUL_SCAN * call.counts.count
+        and _MAX_ROWS_READ_PER_ROW_RETURNED * counts.keys_found >= _MIN_ROWS_FOR_WASTEFUL_SCAN * call.call_stats.count
     ):  # it may need them all
         return None
     evidence = f"the server scans the whole collection {_sole_table_name(call)}".strip()
-    evidence += f" for each call, which takes {format_latency(ns / call.counts.count)}"
+    evidence += f" for each call, which takes {format_latency(ns / call.call_stats.count)}"
     return BottleneckCause(Finding("full_scan", "Full scan", evidence, _full_scan_advice(call)), call)
 
 
@@ -363,7 +369,7 @@ def _is_write(call: StatementProfile) -> bool:
 
 
 def _full_scan_advice(call: StatementProfile) -> str:
-    patterns = {"condition": _FILTER_PATTERN, "join": _JOIN_PATTERN, "order": _SORT_PATTERN}
+    patterns = {"condition": _WHERE_CLAUSE_PATTERN, "join": _JOIN_PATTERN, "order": _SORT_PATTERN}
     parts = [name for name, pattern in patterns.items() if pattern.search(call.statement)]
     if not parts and not _is_write(call):
         return "Let it read less, or keep its result in a table of its own"
@@ -383,12 +389,12 @@ def _advice_to_run_explain(call: StatementProfile) -> str:
 
 def _describe_triggers(server: ServerMetrics, call: StatementProfile) -> str:
     return (
-        ", and the table has triggers" if _is_write(call) and "triggers" in (server.server_config.layout or "") else ""
+        ", and the table has triggers" if _is_write(call) and "triggers" in (server.database_setup.layout or "") else ""
     )
 
 
 def _describe_temp_file_spills(server: ServerMetrics, call: StatementProfile) -> str:
-    megabytes = server.counters.counter_delta("temporary_bytes") / call.counts.count / 1e6
+    megabytes = server.counters.counter_delta("temporary_bytes") / call.call_stats.count / 1e6
     return f", and writes {megabytes:.2g} MB of temporary files (work_mem)" if megabytes >= 0.5 else ""
 
 
@@ -407,10 +413,10 @@ def is_slow_statement(server: ServerMetrics, call: StatementProfile, ns: float) 
     summary = server.phase_metrics.summary
     if summary.phase == "load" and summary.calls:  # a statement inserts a whole batch
         return False
-    count, elapsed_ns = call.counts.count * summary.batch, summary.elapsed_ns
+    count, elapsed_ns = call.call_stats.count * summary.batch, summary.elapsed_ns
     if ns < _SLOW_STATEMENT_NS * count:
         return False
-    fastest_ns = call.fastest_operation_ns * call.operation_count * ns / call.total_operation_ns
+    fastest_ns = call.parent_operation_min_ns * call.parent_operation_count * ns / call.parent_operation_total_ns
     margin = 4 if server.is_machine_saturated else 1
     min_ns = _SLOW_STATEMENT_NS * count
     return fastest_ns >= min_ns * min(margin, max(1, ns / elapsed_ns / 4)) or min(ns, elapsed_ns) >= min_ns * max(
@@ -423,12 +429,12 @@ def detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> Bottle
     full scan, was found."""
     call = max(
         server.statement_profiles_of(operation),
-        key=lambda call: server.activity_time_ns(call, *_QUERY_EXECUTION_ACTIVITIES),
+        key=lambda call: server.time_in_session_states_ns(call, *_QUERY_EXECUTION_ACTIVITIES),
     )
-    ns = server.activity_time_ns(call, *_QUERY_EXECUTION_ACTIVITIES)
+    ns = server.time_in_session_states_ns(call, *_QUERY_EXECUTION_ACTIVITIES)
     if server.redis_command_stats or not is_slow_statement(server, call, ns):
         return None
-    each = format_latency(ns / call.counts.count)
+    each = format_latency(ns / call.call_stats.count)
     evidence = (
         f"the server works on {call.name} for "
         f"{each}{_describe_temp_file_spills(server, call)}{_describe_triggers(server, call)}"
@@ -442,7 +448,7 @@ def detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> Bottle
     elif _is_write(call):
         causes, test = ["a constraint", "many indexes or rows to change", "a costly expression"], _CHECK_SCHEMA_ADVICE
         causes = causes if call.is_mongodb_command else ["a trigger", *causes]
-    if call.fastest_operation_ns < ns / call.operation_count / 4:
+    if call.parent_operation_min_ns < ns / call.parent_operation_count / 4:
         causes.append("too few cores in the server")
     return BottleneckCause(
         Finding("slow_statement", "Slow statement", evidence, format_possible_causes(*causes, test=test)), call
@@ -452,9 +458,10 @@ def detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> Bottle
 def diagnose_sleep_call_in_sql(server: ServerMetrics, operation: Breakdown) -> BottleneckCause:
     """Report a statement that sleeps in the server, directly or in a trigger or function."""
     call = max(
-        server.statement_profiles_of(operation), key=lambda call: server.activity_time_ns(call, SessionActivity.SLEEP)
+        server.statement_profiles_of(operation),
+        key=lambda call: server.time_in_session_states_ns(call, SessionActivity.SLEEP),
     )
-    each_ns = server.activity_time_ns(call, SessionActivity.SLEEP) / call.counts.count
+    each_ns = server.time_in_session_states_ns(call, SessionActivity.SLEEP) / call.call_stats.count
     evidence = f"{call.name} sleeps in the server for {format_latency(each_ns)}"
     advice = "Remove the sleep, unless it is intended"
     if "sleep" not in call.statement.lower():
@@ -462,10 +469,12 @@ def diagnose_sleep_call_in_sql(server: ServerMetrics, operation: Breakdown) -> B
     return BottleneckCause(Finding("slow_statement", "Slow statement", evidence, advice), call)
 
 
-def detect_unexplained_time(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
+def detect_latency_of_unknown_cause(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
     """Detect slow calls that no measurement explains."""
     summary, calls = server.phase_metrics.summary, server.statement_profiles_of(operation)
-    call = max(calls, key=lambda call: call.time_in_statement_ns - server.activity_time_ns(call, *SessionActivity))
+    call = max(
+        calls, key=lambda call: call.time_in_statement_ns - server.time_in_session_states_ns(call, *SessionActivity)
+    )
     ns = min(call.time_in_statement_ns, operation.of(*UNEXPLAINED_LATENCY_COMPONENTS) * operation.count)
     if total_stall_ns(summary) or has_outage(summary):  # already shown in the report's headline
         return None
@@ -480,9 +489,7 @@ def detect_unexplained_time(server: ServerMetrics, operation: Breakdown) -> Bott
     causes = ["large requests or responses", "a proxy", "a server that pauses or lacks a core"]
     if "server" in operation.parts_ns:
         causes = ["the server's own work", *["its disk or replicas"] * _is_write(call), "locks", *causes[::2]]
-    evidence = (
-        f"{call.name} takes {format_latency(ns / call.counts.count)} more than the round trip and all that was measured"
-    )
+    evidence = f"{call.name} takes {format_latency(ns / call.call_stats.count)} more than the round trip and all that was measured"
     advice = format_possible_causes(*causes, test="Compare with --threads 1, and with a run on the server's machine")
     return BottleneckCause(Finding(UNEXPLAINED_TIME_RULE, "Unexplained time", evidence, advice), call)
 
@@ -523,13 +530,13 @@ def detect_slow_command(server: ServerMetrics, operation: Breakdown) -> Bottlene
         call in server.statement_profiles_of(operation)
         and operation.of("running") >= MIN_BOTTLENECK_TIME_FRACTION * operation.service_ns
     )
-    if not (load >= _NOTABLE_REDIS_TIME_FRACTION or is_own_time) or (
-        mean_ns < _SLOW_COMMAND_NS and load < _MIN_FRACTION_TO_BLAME_STATEMENT
+    if not (load >= _MIN_REDIS_UTILIZATION_TO_REPORT or is_own_time) or (
+        mean_ns < _SLOW_COMMAND_NS and load < _MIN_WORK_FRACTION_TO_BLAME
     ):
         return None
     evidence = f"{name} takes Redis {format_latency(mean_ns)} each time, and all other commands wait meanwhile"
     advice = _ADVICE_BY_COMMAND.get(name, "Let it handle less at a time")
-    if call is None and is_ycsb_redis_command(server, name):
+    if call is None and is_generated_by_redis_driver(server, name):
         advice = "Use smaller values, or fewer fields (fieldlength, fieldcount)"
     elif call is None:
         evidence = f"{name} takes Redis {format_latency(mean_ns)} each time, and fills {load:.0%} of its time"
@@ -537,5 +544,5 @@ def detect_slow_command(server: ServerMetrics, operation: Breakdown) -> Bottlene
     return BottleneckCause(
         Finding("slow_command", "Slow command", evidence, advice),
         call,
-        load if load >= _NOTABLE_REDIS_TIME_FRACTION else 0.0,
+        load if load >= _MIN_REDIS_UTILIZATION_TO_REPORT else 0.0,
     )
