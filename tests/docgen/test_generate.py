@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ycsbpy.config import PROPERTIES, load_config
-from ycsbpy.docgen.properties import RENDERERS_BY_OUTPUT_PATH, main, properties_page, workload_template
+from ycsbpy.docgen.properties import RENDERERS_BY_OUTPUT_PATH, main, properties_page, render_default_properties_file
 from ycsbpy.drivers.server_names import SERVER_DRIVERS
 
 if TYPE_CHECKING:
@@ -35,7 +35,7 @@ def test_check_finds_a_difference_and_writing_mends_it(tmp_path: Path, capsys: p
 
 def test_the_template_is_all_defaults(tmp_path: Path) -> None:
     path = tmp_path / "workload_template"
-    path.write_text(workload_template())
+    path.write_text(render_default_properties_file())
     config = load_config([str(path)])
     assert config.warnings == ()
     assert config.non_default() == {}
@@ -46,7 +46,9 @@ def test_the_template_is_all_defaults(tmp_path: Path) -> None:
 
 def test_every_alternative_in_the_template_works(tmp_path: Path) -> None:
     """Each commented line is valid if it is enabled."""
-    offered = [line[1:] for line in workload_template().splitlines() if line[:1] == "#" and line[1:2].isalpha()]
+    offered = [
+        line[1:] for line in render_default_properties_file().splitlines() if line[:1] == "#" and line[1:2].isalpha()
+    ]
     assert len(offered) > 20
     names = set()
     for line in offered:
@@ -58,7 +60,7 @@ def test_every_alternative_in_the_template_works(tmp_path: Path) -> None:
 
 
 def test_every_property_is_on_the_page_and_in_the_template() -> None:
-    page, template = properties_page(), workload_template()
+    page, template = properties_page(), render_default_properties_file()
     for entry in PROPERTIES:
         assert f"| `{entry.name}` |" in page
         assert entry.name in template
@@ -72,4 +74,4 @@ def test_the_properties_of_each_database_are_on_the_page() -> None:
 
 
 def test_the_template_is_easy_to_read() -> None:
-    assert max(len(line) for line in workload_template().splitlines()) <= 110
+    assert max(len(line) for line in render_default_properties_file().splitlines()) <= 110

@@ -28,7 +28,7 @@ def test_the_page_in_the_checkout_has_every_command() -> None:
 
 def test_the_python_page_has_what_the_package_exports() -> None:
     """The page can be read without building the site."""
-    text = "".join(api_reference.pages()[f"api/{page.file}"] for page in MAIN_REFERENCE_PAGES)
+    text = "".join(api_reference.render_api_reference_pages()[f"api/{page.file}"] for page in MAIN_REFERENCE_PAGES)
     here = {name for name in ycsbpy.__all__ if f"## {name}\n" in text}
     assert set(ycsbpy.__all__) - here == {"__version__"}
     assert all(f"## {name}\n" in text for name in ("Glance", "Recovery"))  # parts of a Summary
@@ -38,12 +38,14 @@ def test_the_python_page_has_what_the_package_exports() -> None:
 
 def test_the_python_page_defines_the_types_that_it_names() -> None:
     """Results and aliases of signatures, and the types of their fields."""
-    others = api_reference.pages()["api/other-types.md"]
+    others = api_reference.render_api_reference_pages()["api/other-types.md"]
     assert all(f"## {name}\n" in others for name in ("Dropped", "Files", "Verification", "CapacityPoint"))
     assert "## Summary\n" not in others
 
 
 def test_each_documented_import_works_and_appears_once() -> None:
-    imports = re.findall(r"(?m)^`from (\S+) import (\w+)`$", "".join(api_reference.pages().values()))
+    imports = re.findall(
+        r"(?m)^`from (\S+) import (\w+)`$", "".join(api_reference.render_api_reference_pages().values())
+    )
     assert len(imports) == len(set(imports)) > 100
     assert [name for module, name in imports if name not in import_module(module).__all__] == []

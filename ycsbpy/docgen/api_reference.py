@@ -14,7 +14,7 @@ from ycsbpy.docgen.named_types import find_definition, names_in_annotation, pars
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-__all__ = ["pages"]
+__all__ = ["render_api_reference_pages"]
 
 _INDEX_HEADER = """# Python API
 
@@ -39,7 +39,7 @@ _MAX_SIGNATURE_WIDTH = 76
 Function = ast.FunctionDef | ast.AsyncFunctionDef
 
 
-def pages() -> dict[str, str]:
+def render_api_reference_pages() -> dict[str, str]:
     """Return the Markdown of the index and of each page, by path within ``docs/``."""
     documented = list[tuple[str, ast.ClassDef | Function]]()
     sections = {page: list(_page_sections(page, documented)) for page in (*MAIN_REFERENCE_PAGES, COMPATIBILITY_PAGE)}
@@ -57,7 +57,7 @@ def _page_sections(page: ApiPage, documented: list[tuple[str, ast.ClassDef | Fun
     for source in page.names_to_document:
         module, _, selected = source.partition(":")
         tree = parse_module(module)
-        if module in page.names_to_document and module == _public_module(module) and module not in introduced:
+        if module in page.names_to_document and module == _public_import_path(module) and module not in introduced:
             introduced.add(module)
             yield f"---\n\n`{module}`: {ast.get_docstring(tree)}\n"
         nodes = {node.name: node for node in tree.body if isinstance(node, ast.ClassDef | Function)}
@@ -68,7 +68,7 @@ def _page_sections(page: ApiPage, documented: list[tuple[str, ast.ClassDef | Fun
             yield f"## {name}\n"
             if getattr(ycsbpy, name, None) is value:
                 yield f"`from ycsbpy import {name}`\n"
-            elif path := _public_module(module):
+            elif path := _public_import_path(module):
                 yield f"`from {path} import {name}`\n"
             if isinstance(node, ast.ClassDef):
                 yield from _format_class(_add_inherited_cython_methods(deepcopy(node), value, documented))
@@ -76,7 +76,7 @@ def _page_sections(page: ApiPage, documented: list[tuple[str, ast.ClassDef | Fun
                 yield from _format_function(node)
 
 
-def _public_module(module: str) -> str | None:
+def _public_import_path(module: str) -> str | None:
     """Return the public import path of a module's names, or ``None`` if the module is internal."""
     if module == "ycsbpy.measure.count_types":
         return "ycsbpy.measure.summary"

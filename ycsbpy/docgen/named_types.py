@@ -40,7 +40,7 @@ def names_in_annotation(annotation: ast.expr | None) -> Iterator[str]:
 
 def find_definition(module: str, name: str) -> TypeDefinition | None:
     """Follow a module's imports to the definition of a name. Return ``None`` if ycsbpy does not define the name."""
-    for node in _statements(parse_module(module).body):
+    for node in _flatten_if_blocks(parse_module(module).body):
         if isinstance(node, ast.ClassDef) and node.name == name:
             return TypeDefinition(module, node)
         if isinstance(node, ast.Assign) and ast.unparse(node.targets[0]) == name:
@@ -54,6 +54,6 @@ def find_definition(module: str, name: str) -> TypeDefinition | None:
     return None
 
 
-def _statements(body: list[ast.stmt]) -> Iterator[ast.stmt]:
+def _flatten_if_blocks(body: list[ast.stmt]) -> Iterator[ast.stmt]:
     for node in body:
-        yield from _statements(node.body) if isinstance(node, ast.If) else [node]
+        yield from _flatten_if_blocks(node.body) if isinstance(node, ast.If) else [node]

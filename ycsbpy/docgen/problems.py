@@ -70,8 +70,8 @@ def render_problems_page() -> str:
     ``ProblemKind``.
     """
     exit_codes, links = (
-        _index_text_by_problem_kind(_PROBLEM_KINDS_BY_EXIT_CODE),
-        _index_text_by_problem_kind(_PROBLEM_KINDS_BY_DOC_LINK),
+        _map_problem_kinds_to_text(_PROBLEM_KINDS_BY_EXIT_CODE),
+        _map_problem_kinds_to_text(_PROBLEM_KINDS_BY_DOC_LINK),
     )
     failures = ["## Problems that fail a command", "", "| Problem and `kind` | When | Exit code |", "| --- " * 3 + "|"]
     warnings = ["## Warnings", "", "| Warning and `kind` | When |", "| --- " * 2 + "|"]
@@ -85,5 +85,5 @@ def render_problems_page() -> str:
     return "\n".join([_PAGE_INTRO_MARKDOWN, *failures, "", *warnings, ""])
 
 
-def _index_text_by_problem_kind(table: dict[str, str]) -> dict[ProblemKind, str]:
+def _map_problem_kinds_to_text(table: dict[str, str]) -> dict[ProblemKind, str]:
     return {ProblemKind[name.upper()]: text for text, names in table.items() for name in names.split()}

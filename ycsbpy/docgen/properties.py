@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config.property_class import Property
 
-__all__ = ["RENDERERS_BY_OUTPUT_PATH", "main", "properties_page", "workload_template"]
+__all__ = ["RENDERERS_BY_OUTPUT_PATH", "main", "properties_page", "render_default_properties_file"]
 
 _COMMENT_WRAP_WIDTH = 100
 _PROPERTIES_TO_COMMENT_OUT = ("giveupafter", "core_workload_insertion_retry")
@@ -61,7 +61,7 @@ last column tells whether go-ycsb and Java YCSB have the same property.
 """
 
 
-def workload_template() -> str:
+def render_default_properties_file() -> str:
     """The text of ``workloads/workload_template``, a properties file with all defaults."""
     blocks = [_prefix_lines_with_hash(_TEMPLATE_HEAD)]
     for section, entries in _properties_by_section():
@@ -102,12 +102,15 @@ def properties_page() -> str:
     return "\n".join(parts)
 
 
-RENDERERS_BY_OUTPUT_PATH = {"workloads/workload_template": workload_template, "docs/properties.md": properties_page}
+RENDERERS_BY_OUTPUT_PATH = {
+    "workloads/workload_template": render_default_properties_file,
+    "docs/properties.md": properties_page,
+}
 """Maps the path of each generated file, relative to the repository, to the function that returns its contents."""
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Generate ``workload_template`` and ``properties.md``, or with ``--check`` verify that they are up to date. Return
+    """Generate ``render_default_properties_file`` and ``properties.md``, or with ``--check`` verify that they are up to date. Return
     the exit code."""
     parser = argparse.ArgumentParser(
         prog="python -m ycsbpy.docgen.properties", description="Generate files from the table of properties."
