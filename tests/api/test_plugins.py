@@ -164,8 +164,8 @@ def test_the_hooks_of_a_database_are_called_in_the_order_of_the_steps(monkeypatc
         driver.events.append((intent.operations, intent.max_record_bytes))
 
     record = Capabilities(
-        check_job=lambda driver, _: driver.events.append("check"),
-        check_server=check_server,
+        validate_job_before_connect=lambda driver, _: driver.events.append("check"),
+        check_server_can_run_job=check_server,
         create_server_watcher=Watcher,
     )
     kind = plugin(ycsbpy.Driver, monkeypatch, _ycsbpy_capabilities=record)

@@ -11,7 +11,7 @@ from ycsbpy._native.calls import TikvCallSender
 from ycsbpy._native.recording import LatencyRecorder
 from ycsbpy._native.workload import IntegrityChecker, OperationSource
 from ycsbpy.drivers.data_limits import DataLimits
-from ycsbpy.drivers.engine_adapter import RecordConstraints
+from ycsbpy.drivers.engine_adapter import RecordEncodingLimits
 
 HAS_TLS: bool
 """Whether this build supports TLS."""
@@ -22,7 +22,7 @@ class OperationQueue:
 
     def __init__(
         self,
-        record_constraints: RecordConstraints,
+        record_constraints: RecordEncodingLimits,
         limits: DataLimits,
         *,
         max_bytes: int,

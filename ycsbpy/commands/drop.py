@@ -41,7 +41,7 @@ def drop(
     failed. The table may then be partly deleted; call this function again to delete the rest.
     """
     database = make_database(name, config.without("ignoremanifest"), driver)
-    if not database.capabilities.has_catalog:
+    if not database.capabilities.can_manage_tables:
         raise _make_cannot_drop_error(database)
     if config.text("table").partition(":")[0] == _METADATA_TABLE:
         raise config.error("table", "is reserved for ycsbpy's metadata; drop the tables that it describes")

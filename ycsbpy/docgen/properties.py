@@ -25,7 +25,7 @@ from ycsbpy.config.property_docs import (
     format_ycsb_compatibility,
     unsupported_values,
 )
-from ycsbpy.drivers.server_names import SERVERS
+from ycsbpy.drivers.server_names import BUILT_IN_DATABASES
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -77,7 +77,7 @@ def properties_page() -> str:
     """The text of ``docs/properties.md``."""
     sections = {section.value: entries for section, entries in _properties_by_section()}
     ignored = sections.pop(Section.PEERS.value)
-    for server in SERVERS:
+    for server in BUILT_IN_DATABASES:
         declared = pkgutil.resolve_name(server.driver).properties
         sections[server.title] = [entry for entry in declared if not entry.ignored]
         ignored += [entry for entry in declared if entry.ignored]

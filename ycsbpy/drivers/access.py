@@ -30,7 +30,7 @@ __all__ = [
     "AccessError",
     "AutoCommitKeyValueApi",
     "KeyValueApi",
-    "KeyValueCalls",
+    "KeyValueReadWriteApi",
     "Pair",
     "Transaction",
     "UncommittedWrites",
@@ -56,7 +56,7 @@ ISOLATION_LEVELS = ("read uncommitted", "read committed", "repeatable read", "se
 LOCK_HEARTBEAT_INTERVAL_S = 10.0
 """The heartbeat interval of a transaction with pessimistic locks. The locks expire after two intervals."""
 
-_UNSUPPORTED_MESSAGES = {
+_NOT_SUPPORTED_ERROR_MESSAGES = {
     "begin": "transactions need tikv.type=txn",
     "ended": "the transaction has ended; await all of its calls before it ends",
     "ttl": "TiKV has a time to live only for tikv.type=raw",
@@ -98,11 +98,11 @@ def aborted_transaction_error(error: AccessError) -> UsageError:
 
 
 def unsupported_call_error(message_key: str) -> NotSupportedError:
-    """Build the error for an unsupported call. The argument is a key of ``_UNSUPPORTED_MESSAGES``."""
-    return NotSupportedError(_UNSUPPORTED_MESSAGES[message_key])
+    """Build the error for an unsupported call. The argument is a key of ``_NOT_SUPPORTED_ERROR_MESSAGES``."""
+    return NotSupportedError(_NOT_SUPPORTED_ERROR_MESSAGES[message_key])
 
 
-class KeyValueCalls(Protocol):
+class KeyValueReadWriteApi(Protocol):
     """The key-value calls that are available both inside and outside a transaction."""
 
     @abstractmethod
@@ -145,7 +145,7 @@ class KeyValueCalls(Protocol):
     def delete_many(self, keys: Iterable[bytes]) -> Awaitable[None]: ...
 
 
-class Transaction(KeyValueCalls, Protocol):
+class Transaction(KeyValueReadWriteApi, Protocol):
     """A key-value transaction, which must be committed or rolled back.
 
     Reads see a snapshot taken at the transaction's first call, plus the transaction's own writes.
@@ -166,7 +166,7 @@ class Transaction(KeyValueCalls, Protocol):
         """Discard all writes. This never raises, and has no effect after ``commit``."""
 
 
-class KeyValueApi(KeyValueCalls, Protocol):
+class KeyValueApi(KeyValueReadWriteApi, Protocol):
     """Key-value access to one table, shared by any number of clients.
 
     Each call takes effect independently. With ``tikv.type=txn``, each call is a separate transaction that is retried
@@ -202,12 +202,12 @@ class AutoCommitKeyValueApi(KeyValueApi):
     def __init__(self, seconds: float) -> None:
         self._retry_timeout_s = seconds
 
-    def _begin_read(self) -> Transaction:
+    def _begin_read_transaction(self) -> Transaction:
         """Begin the transaction for a single ``get``."""
         return self.begin()
 
     async def _run_in_transaction(
-        self, begin: Callable[[], Transaction], call: Callable[[KeyValueCalls], Awaitable[ResultT]]
+        self, begin: Callable[[], Transaction], call: Callable[[KeyValueReadWriteApi], Awaitable[ResultT]]
     ) -> ResultT:
         deadline = time.monotonic() + self._retry_timeout_s
         while True:
@@ -224,7 +224,7 @@ class AutoCommitKeyValueApi(KeyValueApi):
                 await transaction.rollback()
 
     async def get(self, key: bytes, *, for_update: bool = False) -> bytes | None:
-        return await self._run_in_transaction(self._begin_read, lambda calls: calls.get(key))
+        return await self._run_in_transaction(self._begin_read_transaction, lambda calls: calls.get(key))
 
     async def get_many(self, keys: Iterable[bytes], *, for_update: bool = False) -> dict[bytes, bytes]:
         listed = list(keys)

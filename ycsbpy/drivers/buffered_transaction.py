@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.access import Pair
 
-__all__ = ["BufferedTransaction", "validate_and_sort_keys", "validate_and_sort_pairs", "write_conflict_error"]
+__all__ = ["BufferedTransaction", "validate_and_sort_key_values", "validate_and_sort_keys", "write_conflict_error"]
 
 
 def validate_and_sort_keys(keys: Iterable[bytes]) -> list[bytes]:
@@ -28,7 +28,7 @@ def validate_and_sort_keys(keys: Iterable[bytes]) -> list[bytes]:
     return sorted({_require_bytes(key, "key") for key in keys})
 
 
-def validate_and_sort_pairs(pairs: Mapping[bytes, bytes]) -> dict[bytes, bytes]:
+def validate_and_sort_key_values(pairs: Mapping[bytes, bytes]) -> dict[bytes, bytes]:
     """Return a copy sorted by key. Raises ``TypeError`` if a key or value is not ``bytes``."""
     return {key: _require_bytes(pairs[key], "value") for key in validate_and_sort_keys(pairs)}
 
@@ -103,7 +103,7 @@ class BufferedTransaction(Transaction):
     async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
         if ttl:
             raise NotSupportedError("a transaction cannot give a time to live; leave out ttl")
-        self._buffer_writes(validate_and_sort_pairs(pairs))
+        self._buffer_writes(validate_and_sort_key_values(pairs))
 
     async def delete(self, key: bytes) -> None:
         await self.delete_many([key])

@@ -28,16 +28,16 @@ if TYPE_CHECKING:
 
 __all__ = [
     "Capabilities",
-    "PlannedJob",
+    "JobToValidate",
     "ServerStatsWatcher",
     "capabilities_of",
-    "catalog_of",
     "engine_adapter_of",
+    "get_table_admin",
+    "get_underlying_driver",
     "splits_read_modify_write",
-    "unwrapped",
 ]
 
-_DRIVER_FLAG_TYPES = {
+_CAPABILITY_ATTRIBUTE_TYPES = {
     "needs_tikv": object,
     "keeps_data": object,
     "batches": object,
@@ -58,7 +58,7 @@ _TIDB_DATABASE_IMPORT_PATH = "ycsbpy.databases.tidb.database:TidbDatabase"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class PlannedJob:
+class JobToValidate:
     """A summary of a planned job, which the database validates before the job starts."""
 
     command: Command
@@ -81,7 +81,7 @@ class PlannedJob:
     operations."""
     scenario_tables: Sequence[str] = ()
     """The names of the tables that the benchmark script declares with ``tables=``."""
-    transaction_modes: Sequence[bool | str] = ()
+    transaction_option_values: Sequence[bool | str] = ()
     """The transaction modes that the benchmark script uses, such as ``"serializable"``, or ``True`` for the default
     mode."""
     resumes_load: bool = False
@@ -146,12 +146,12 @@ class Capabilities:
     skips_noop_updates: bool = False
     """Whether the server writes nothing for an update that changes nothing."""
 
-    scenario_apis: frozenset[str] = frozenset({"keys"})
+    supported_query_apis: frozenset[str] = frozenset({"keys"})
     """The APIs that scenarios can use: any of ``keys`` (key-value), ``sql`` and ``command``."""
-    locks_keys: bool = True
+    supports_pessimistic_locks: bool = True
     """Whether a scenario's pessimistic transaction locks keys and waits for other transactions' locks."""
 
-    has_catalog: bool = False
+    can_manage_tables: bool = False
     has_key_value_api: bool = False
     can_preconnect_clients: bool = False
     can_list_unreachable_stores: bool = False
@@ -164,15 +164,15 @@ class Capabilities:
     get_ttl_insert_function: Callable[[Any], Callable[..., Awaitable[Result]] | None] | None = None
     """Returns an ``insert`` function that takes a time to live as its last argument, if the driver's settings allow
     one."""
-    insert_overwrites: Callable[[Any, str], bool] | None = None
+    does_insert_overwrite: Callable[[Any, str], bool] | None = None
     """Returns whether an insert into a table overwrites a record with the same key. ``None`` if inserts always
     overwrite."""
-    check_job: Callable[[Any, PlannedJob], None] | None = None
+    validate_job_before_connect: Callable[[Any, JobToValidate], None] | None = None
     """A hook that validates a job before the driver connects, and raises ``UsageError`` if the job cannot work."""
-    check_server: Callable[[Any, PlannedJob], Awaitable[None]] | None = None
+    check_server_can_run_job: Callable[[Any, JobToValidate], Awaitable[None]] | None = None
     """A hook that validates a job against the connected server, and raises ``UsageError`` if the job cannot work. It
     must not write."""
-    validate_sql_or_command: Callable[[Any, tuple[object, ...]], list[str] | None] | None = None
+    validate_and_split_statements: Callable[[Any, tuple[object, ...]], list[str] | None] | None = None
     """A hook that validates the arguments of a scenario's ``db.command`` or ``db.sql`` call in a dry run. If the SQL is
     a multi-statement script, the hook returns the individual statements."""
     create_table_manager: Callable[[Any], ScenarioTableManager] | None = None
@@ -183,27 +183,27 @@ class Capabilities:
     warning if some may still be running."""
     create_server_watcher: Callable[[Any], ServerStatsWatcher] | None = None
     create_engine_adapter: Callable[[Any], NativeEngineAdapter] | None = None
-    may_be_tidb: bool = False
+    supports_tidb: bool = False
 
     def __set_name__(self, driver: type, _name: str) -> None:
         """Expose the non-default capabilities as attributes of the driver class, so that users can write, for example,
         ``MysqlDriver.has_server``."""
-        for name in _DRIVER_FLAG_TYPES:
+        for name in _CAPABILITY_ATTRIBUTE_TYPES:
             if getattr(self, name) != getattr(_DEFAULT_CAPABILITIES, name):
                 setattr(driver, name, getattr(self, name))
 
     @property
-    def is_remote(self) -> bool:
+    def is_database_out_of_process(self) -> bool:
         """Whether the database runs outside the ycsbpy process."""
         return self.has_server or self.needs_tikv
 
     @property
-    def database_class_path(self) -> str:
+    def cluster_support_class_path(self) -> str:
         """The import path of the ``DatabaseUnderTest`` subclass that finds and monitors a TiKV or TiDB cluster during a
         job. It is empty for other databases."""
         if self.needs_tikv:
             return _TIKV_DATABASE_IMPORT_PATH
-        return _TIDB_DATABASE_IMPORT_PATH if self.may_be_tidb else ""
+        return _TIDB_DATABASE_IMPORT_PATH if self.supports_tidb else ""
 
 
 _DEFAULT_CAPABILITIES = Capabilities()
@@ -212,11 +212,11 @@ _DEFAULT_CAPABILITIES = Capabilities()
 def capabilities_of(driver: DriverBase | type[DriverBase]) -> Capabilities:
     """Return the capabilities of a driver or driver class."""
     flags: dict[str, Any] = {}
-    for name, kind in _DRIVER_FLAG_TYPES.items():
+    for name, kind in _CAPABILITY_ATTRIBUTE_TYPES.items():
         flags[name] = getattr(driver if has_attribute_of_type(driver, name, kind) else _DEFAULT_CAPABILITIES, name)
     return replace(
         getattr(driver, "_ycsbpy_capabilities", _DEFAULT_CAPABILITIES),
-        has_catalog=overrides_method(driver, Driver, "catalog") or bool(driver.needs_tikv),
+        can_manage_tables=overrides_method(driver, Driver, "catalog") or bool(driver.needs_tikv),
         has_key_value_api=overrides_method(driver, Driver, "access"),
         can_preconnect_clients=overrides_method(driver, Driver, "expect_clients"),
         can_list_unreachable_stores=overrides_method(driver, Driver, "unreachable_stores"),
@@ -224,7 +224,7 @@ def capabilities_of(driver: DriverBase | type[DriverBase]) -> Capabilities:
     )
 
 
-def catalog_of(
+def get_table_admin(
     driver: DriverBase, config: Config, known_metadata_names: Callable[[], Sequence[str]] = tuple
 ) -> Catalog | None:
     """Return the ``Catalog`` that manages an open driver's tables and metadata, or ``None``.
@@ -246,7 +246,7 @@ def engine_adapter_of(driver: DriverBase) -> NativeEngineAdapter | None:
     return None if native is None else native(driver)
 
 
-def unwrapped(driver: DriverBase) -> DriverBase:
+def get_underlying_driver(driver: DriverBase) -> DriverBase:
     """Return the underlying driver of a wrapper, or else the driver itself."""
     return driver.unwrapped if has_attribute_of_type(driver, "unwrapped", DriverBase) else driver
 

@@ -17,7 +17,7 @@ from ycsbpy.measure.problems import (
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-__all__ = ["ConnectionLog", "connection_log", "use_connection_log"]
+__all__ = ["ConnectionLog", "current_connection_log", "use_connection_log"]
 
 
 class ConnectionLog:
@@ -86,7 +86,7 @@ class ConnectionLog:
         if self.cache_warning is None:
             self._evicted_statements[server, advice] += count
 
-    def problems(self) -> Iterator[Problem]:
+    def warnings_for_report(self) -> Iterator[Problem]:
         if count := self._lost.total():
             places, again = ", ".join(sorted(self._lost)), self._reopened.total()
             made = {0: "none was", 1: "1 was"}.get(again, f"{again:,} were")
@@ -126,7 +126,7 @@ class ConnectionLog:
 _CURRENT_CONNECTION_LOG: ContextVar[ConnectionLog | None] = ContextVar("connection log", default=None)
 
 
-def connection_log() -> ConnectionLog:
+def current_connection_log() -> ConnectionLog:
     """Return the current context's connection log, or a throwaway log if there is none."""
     return _CURRENT_CONNECTION_LOG.get() or ConnectionLog()
 

@@ -10,7 +10,7 @@ from ycsbpy.config.config import Placed
 from ycsbpy.config.database_url import DatabaseUrl, is_url, scheme_of
 from ycsbpy.config.masking import register_secrets
 from ycsbpy.config.origins import Origin
-from ycsbpy.drivers.server_names import SERVERS
+from ycsbpy.drivers.server_names import BUILT_IN_DATABASES
 from ycsbpy.errors import UsageError
 
 __all__ = ["parse_database_name_or_url", "unknown_database_hint"]
@@ -25,7 +25,7 @@ def parse_database_name_or_url(text: str) -> tuple[str, dict[str, str]]:
         return text, {}
     register_secrets("database", text)
     scheme = scheme_of(text)
-    for server in SERVERS:
+    for server in BUILT_IN_DATABASES:
         if server.url_syntax is not None and scheme in server.url_syntax.schemes:
             values = {
                 name: Placed(value, Origin.URL_SCHEME)
@@ -42,7 +42,7 @@ def parse_database_name_or_url(text: str) -> tuple[str, dict[str, str]]:
 def unknown_database_hint(name: str) -> str:
     """Return a suffix for the "unknown database" error that suggests the right name, such as ``pg`` for ``psql``.
     Return an empty string if there is no suggestion."""
-    meant = [server for server in SERVERS if name.lower() in (*server.aliases, *server.names_in_other_tools)]
+    meant = [server for server in BUILT_IN_DATABASES if name.lower() in (*server.aliases, *server.names_in_other_tools)]
     if not meant:
         return ""
     hint = "; write " + " or ".join(server.name for server in meant)
@@ -52,12 +52,14 @@ def unknown_database_hint(name: str) -> str:
 
 
 def _scheme_hint(scheme: str) -> str:
-    known = [each for server in SERVERS if server.url_syntax is not None for each in server.url_syntax.schemes]
+    known = [
+        each for server in BUILT_IN_DATABASES if server.url_syntax is not None for each in server.url_syntax.schemes
+    ]
     if scheme.removeprefix("jdbc:") in known:
         return '; leave out "jdbc:"'
     if scheme in ("tikv", "pd"):
         return "; for TiKV, write --pd HOST:PORT"
-    for server in SERVERS:
+    for server in BUILT_IN_DATABASES:
         if advice := server.unsupported_scheme_hints.get(scheme):
             return f"; {advice}"
     return unknown_database_hint(scheme.removeprefix("jdbc:")) or f"; write one of {'://, '.join(known)}://"

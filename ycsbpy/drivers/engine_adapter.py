@@ -20,10 +20,10 @@ if TYPE_CHECKING:
     """The arguments of ``db.sql``: a statement, and then its parameters in the order of their placeholders."""
 
 __all__ = [
-    "EngineRequirements",
-    "NativeEngine",
     "NativeEngineAdapter",
-    "RecordConstraints",
+    "NativeLoadGenerator",
+    "RecordEncodingLimits",
+    "RequiredWorkloadFeatures",
     "SingleStatementOperation",
     "UnsupportedByNativeEngineError",
 ]
@@ -39,7 +39,7 @@ class UnsupportedByNativeEngineError(NotSupportedError):
 
 
 @dataclass(frozen=True, slots=True)
-class EngineRequirements:
+class RequiredWorkloadFeatures:
     """The features that a phase needs from the native engine.
 
     ``operations`` lists the operation types, such as ``READ``. A batched read is also listed as ``READ``.
@@ -51,11 +51,11 @@ class EngineRequirements:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class RecordConstraints:
+class RecordEncodingLimits:
     """The C++ load generator's restrictions on records for one database, such as "values must be UTF-8". They apply in
     addition to the driver's ``DataLimits``."""
 
-    fields: Sequence[str]
+    configured_field_names: Sequence[str]
     """The workload's configured field names."""
     is_supported_field_name: Callable[[str], object] = lambda _: True
     """Returns whether the C++ load generator can send a field with this name. It is called only for names other than
@@ -85,7 +85,7 @@ class SingleStatementOperation:
     generate_sql_call: Callable[[Phase, int], SqlCall]
     source_location: str
     """The source location of the statement, such as ``oltp.py:12``."""
-    counter_increments_if_no_rows: Mapping[str, int]
+    events_to_count_on_empty_result: Mapping[str, int]
     """The script's custom counters to increase whenever the statement finds no row. Maps each counter's name to the
     amount to add."""
     failure_if_no_rows: Result | None
@@ -93,7 +93,7 @@ class SingleStatementOperation:
     """The maximum number of retries after conflicts."""
 
 
-class NativeEngine(ABC):
+class NativeLoadGenerator(ABC):
     """A native engine together with its Python background tasks, such as reconnects and topology queries."""
 
     engine: LoadGeneratorBase
@@ -124,18 +124,18 @@ class NativeEngineAdapter(ABC):
     workloads."""
 
     @abstractmethod
-    def unsupported_reason(self, work: EngineRequirements) -> str:
+    def why_workload_is_unsupported(self, work: RequiredWorkloadFeatures) -> str:
         """Return why the engine cannot run this phase, or an empty string. The driver need not be open."""
 
     @abstractmethod
-    def get_record_constraints(self) -> RecordConstraints:
+    def get_record_encoding_limits(self) -> RecordEncodingLimits:
         """Return the native engine's restrictions on records for this database, such as UTF-8 values. Operations
         generated in Python are checked against them."""
 
     @abstractmethod
-    def create_phase_engine(
+    def create_load_generator(
         self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
-    ) -> NativeEngine:
+    ) -> NativeLoadGenerator:
         """Create the C++ load generator for one benchmark phase. The driver must be open. If ``threads`` is 0, the
         adapter chooses the number.
 
@@ -148,25 +148,25 @@ class NativeEngineAdapter(ABC):
         standard YCSB operations. Only SQL databases support this."""
         raise NotImplementedError
 
-    def call_counts(self) -> Mapping[str, CallCounts]:
+    def sql_call_counts_by_operation(self) -> Mapping[str, CallCounts]:
         """Return the calls, rows and bytes counted so far for custom SQL statements, by operation name. The result is
         empty for standard YCSB workloads."""
         return {}
 
-    def is_script_error(self, error: str) -> bool:
+    def is_bug_in_user_script(self, error: str) -> bool:
         """Return whether an error name from the engine indicates a bug in the scenario."""
         return False
 
-    def create_engine_for_python_clients(self, table: str, clients: int) -> NativeEngine | None:
+    def create_native_transport(self, table: str, clients: int) -> NativeLoadGenerator | None:
         """Create a C++ engine that does the network I/O for a workload that runs in Python. Return ``None`` if the
         driver does its own network I/O."""
         return None
 
-    async def route_calls_through(self, engine: NativeEngine) -> None:
+    async def route_driver_requests_through(self, engine: NativeLoadGenerator) -> None:
         """Make the driver send its requests through ``engine``, which must come from
-        ``create_engine_for_python_clients`` and be connected."""
+        ``create_native_transport`` and be connected."""
         raise NotImplementedError
 
-    def total_response_queue_time_ns(self) -> int:
+    def total_response_pickup_delay_ns(self) -> int:
         """Return the total time between the native engine receiving responses and the Python thread picking them up."""
         return 0

@@ -29,15 +29,15 @@ if TYPE_CHECKING:
 
 __all__ = ["InMemoryKeyValueApi", "MemoryKeyValueStore", "track_memory_use"]
 
-_MISSING_KEY_ENTRY = (None, math.inf)
+_VALUE_AND_EXPIRY_IF_MISSING = (None, math.inf)
 _VALUE_OVERHEAD_BYTES = 150
 """The approximate Python object overhead per stored value, in bytes."""
-_memory_guard = MemoryGuard("the database memory")
+_out_of_memory_guard = MemoryGuard("the database memory")
 
 
 def track_memory_use(key_bytes: int, values: Collection[bytes]) -> None:
     """Account for values that are about to be stored, and abort the job if memory is nearly full."""
-    _memory_guard.track_allocation(key_bytes + sum(map(len, values)) + _VALUE_OVERHEAD_BYTES * (1 + len(values)))
+    _out_of_memory_guard.track_allocation(key_bytes + sum(map(len, values)) + _VALUE_OVERHEAD_BYTES * (1 + len(values)))
 
 
 class MemoryKeyValueStore:
@@ -50,7 +50,7 @@ class MemoryKeyValueStore:
         self.open_transactions: set[_Transaction] = set()
 
     def get(self, key: bytes) -> bytes | None:
-        value, expires = self._values.get(_require_bytes(key), _MISSING_KEY_ENTRY)
+        value, expires = self._values.get(_require_bytes(key), _VALUE_AND_EXPIRY_IF_MISSING)
         return value if time.monotonic() < expires else None
 
     def scan(self, start: bytes, end: bytes, count: int, *, reverse: bool) -> list[Pair]:
@@ -61,9 +61,9 @@ class MemoryKeyValueStore:
 
     def write(self, key: bytes, value: bytes | None, ttl: int | None = None) -> None:
         """Store a value, or delete the key if the value is ``None``."""
-        _memory_guard.track_allocation(len(key) + len(value or b"") + _VALUE_OVERHEAD_BYTES)
+        _out_of_memory_guard.track_allocation(len(key) + len(value or b"") + _VALUE_OVERHEAD_BYTES)
         for transaction in self.open_transactions:
-            transaction.save_snapshot_value(key, self.get(key))
+            transaction.save_value_before_overwrite(key, self.get(key))
         if value is not None:
             if key not in self._values:
                 self._order.add(key)
@@ -112,7 +112,7 @@ class _Transaction(Transaction):
         """The transaction's writes, and the snapshot values of keys that other writers have changed since it began."""
         pairs.open_transactions.add(self)
 
-    def save_snapshot_value(self, key: bytes, old: bytes | None) -> None:
+    def save_value_before_overwrite(self, key: bytes, old: bytes | None) -> None:
         """Save a key's snapshot value before another writer changes it."""
         self._changed.add(key)
         if key not in self._overlay.values:

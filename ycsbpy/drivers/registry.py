@@ -25,7 +25,12 @@ from ycsbpy.deprecated import RENAMED_DRIVERS, resolve_deprecated_driver_name
 from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.database_names import unknown_database_hint
-from ycsbpy.drivers.server_names import SERVER_DRIVERS, SERVERS, missing_library_message, missing_packages_message
+from ycsbpy.drivers.server_names import (
+    BUILT_IN_DATABASES,
+    SERVER_DRIVERS,
+    missing_library_message,
+    missing_packages_message,
+)
 from ycsbpy.errors import DriverError, NotSupportedError, UsageError, did_you_mean
 from ycsbpy.garbage import restore_gc_for_user_code
 
@@ -37,7 +42,7 @@ if TYPE_CHECKING:
 __all__ = [
     "DATABASE_TIKV",
     "ENTRY_POINT_GROUP",
-    "DriverChoice",
+    "SelectedDriver",
     "choose_driver",
     "credential_files",
     "driver_class",
@@ -70,7 +75,7 @@ TiKV drivers ignore ``dropdata``, as in go-ycsb, so that scripts written for go-
 """
 
 
-class DriverChoice(NamedTuple):
+class SelectedDriver(NamedTuple):
     """The selected driver. ``reason`` says why no faster driver was selected; it is empty if the user named the
     driver."""
 
@@ -111,18 +116,18 @@ def driver_class(name: str) -> type[DriverBase]:
     return _load_driver_class(name, _package_of(entries[0]), entries[0].load)
 
 
-def choose_driver(database: str, config: Config) -> DriverChoice:
+def choose_driver(database: str, config: Config) -> SelectedDriver:
     """Select the driver for a command's DB argument.
 
     Raises ``UsageError`` for an unknown name, ``DriverError`` if the driver cannot be imported, and
     ``NotSupportedError`` if no TiKV driver supports the properties.
     """
     if database != DATABASE_TIKV:
-        return DriverChoice(database, driver_class(database))
+        return SelectedDriver(database, driver_class(database))
     name = config.text("tikv.driver")
     if name == "auto":
         return _choose_tikv_driver(TikvSettings.from_config(config))
-    return DriverChoice(name, driver_class(name))
+    return SelectedDriver(name, driver_class(name))
 
 
 def driver_properties(database: str, tikv_driver: str | None = None) -> list[Property]:
@@ -135,7 +140,7 @@ def driver_properties(database: str, tikv_driver: str | None = None) -> list[Pro
     Raises the same errors as ``driver_class``.
     """
     if database != DATABASE_TIKV:
-        return [*driver_specific_properties(driver_class(database)), *_list_unsupported_properties(database)]
+        return [*driver_specific_properties(driver_class(database)), *_properties_rejected_by_driver(database)]
     others = sorted(_entry_points())
     if not others:
         return []
@@ -148,15 +153,19 @@ def driver_specific_properties(driver: DriverBase | type[DriverBase]) -> list[Pr
     """Return the properties that have an effect only with this driver."""
     capabilities = capabilities_of(driver)
     declared = (driver if isinstance(driver, type) else type(driver)).properties
-    return [*declared, _DROPDATA_PROPERTY] if capabilities.has_catalog and not capabilities.needs_tikv else [*declared]
+    return (
+        [*declared, _DROPDATA_PROPERTY]
+        if capabilities.can_manage_tables and not capabilities.needs_tikv
+        else [*declared]
+    )
 
 
 def credential_files() -> list[tuple[str, Path | str]]:
     """Return a label and path for each credentials file that database clients read by convention."""
-    return [file for server in SERVERS for file in server.list_credential_files()]
+    return [file for server in BUILT_IN_DATABASES for file in server.list_credential_files()]
 
 
-def _list_unsupported_properties(database: str) -> list[UnsupportedDriverProperty]:
+def _properties_rejected_by_driver(database: str) -> list[UnsupportedDriverProperty]:
     if (server := SERVER_DRIVERS.get(database)) is None:
         return []
     others = server.unsupported_property_hints.items()
@@ -183,7 +192,7 @@ def _unknown_driver_error(name: str) -> UsageError:
     return UsageError(f'unknown database "{name}"; available: {", ".join(names)}{did_you_mean(name, names)}')
 
 
-def _choose_tikv_driver(tikv: TikvSettings) -> DriverChoice:
+def _choose_tikv_driver(tikv: TikvSettings) -> SelectedDriver:
     """Select the fastest driver that can be imported and supports the settings."""
     skip_reasons: list[str] = []
     refused = False
@@ -195,7 +204,7 @@ def _choose_tikv_driver(tikv: TikvSettings) -> DriverChoice:
             continue
         refusals = driver.refusals(tikv)
         if not refusals:
-            return DriverChoice(name, driver, "; ".join(skip_reasons), tikv)
+            return SelectedDriver(name, driver, "; ".join(skip_reasons), tikv)
         refused = True
         skip_reasons += [f"{prop}: {why}" for prop, why in refusals.items()]
     message = f"no TiKV driver can be used: {'; '.join(skip_reasons)}"

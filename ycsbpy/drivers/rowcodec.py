@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 __all__ = ["RowCodec", "field_names", "record_key", "table_prefix", "table_range"]
 
-_MAX_UNKNOWN_COLUMNS = 1024
+_MAX_COLUMNS_BEYOND_FIELD_COUNT = 1024
 """The maximum number of columns beyond ``fieldcount`` that an update preserves in a stored row. Such columns exist if
 the data was loaded with a larger ``fieldcount``."""
 
@@ -83,7 +83,7 @@ class RowCodec:
         # field's name.
         self._all_names = [
             *self._names,
-            *(f"\0{column}" for column in range(first_spare, first_spare + _MAX_UNKNOWN_COLUMNS)),
+            *(f"\0{column}" for column in range(first_spare, first_spare + _MAX_COLUMNS_BEYOND_FIELD_COUNT)),
         ]
         self._all_columns = {name: column for column, name in enumerate(self._all_names)}
 

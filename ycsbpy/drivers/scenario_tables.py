@@ -21,20 +21,20 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.sessions import SessionFactory
 
 __all__ = [
-    "CURRENT_SCHEMA_GUARD",
-    "INTERPOLATED_VALUE_PLACEHOLDER",
+    "ACTIVE_DESTRUCTIVE_SQL_GUARD",
+    "FSTRING_FIELD_PLACEHOLDER",
     "CommittedBatchLog",
     "DatabaseObject",
     "DdlHookKind",
-    "DdlSafetyContext",
     "DestructiveStatementGuard",
     "ObjectsNamedInDdl",
     "ScenarioOwnedObjects",
     "ScenarioTableManager",
+    "ScriptDdlPermissions",
     "ScriptRefusedError",
 ]
 
-INTERPOLATED_VALUE_PLACEHOLDER = "__computed__"
+FSTRING_FIELD_PLACEHOLDER = "__computed__"
 """The text that replaces a computed part, such as an f-string field, when SQL strings are extracted from a scenario's
 source code."""
 
@@ -80,12 +80,12 @@ class ScenarioOwnedObjects(NamedTuple):
 
     tables: Sequence[str]
     """The names of the tables that the benchmark script has created."""
-    objects: Sequence[DatabaseObject]
+    other_schema_objects: Sequence[DatabaseObject]
     """The views, types and other objects that the load created, apart from those in ``Scenario(tables=…)``."""
-    replaceable_objects: Sequence[DatabaseObject]
+    objects_script_may_recreate: Sequence[DatabaseObject]
     """The objects, such as scratch tables, that the benchmark script may recreate. ycsbpy's automatic cleanup skips
     them."""
-    objects_created_by_run_setup: Sequence[DatabaseObject] = ()
+    created_by_before_run_hook: Sequence[DatabaseObject] = ()
     """The database objects that the benchmark's setup code created at the start of this run. ``ycsbpy drop`` skips
     them, because it deletes only what ``ycsbpy load`` created."""
 
@@ -100,28 +100,28 @@ class DdlHookKind(StrEnum):
     BEFORE_DROP = auto()
 
     @property
-    def runs_during_load(self) -> bool:
+    def is_called_during_data_load(self) -> bool:
         return self in (DdlHookKind.SCHEMA, DdlHookKind.AFTER_LOAD)
 
 
 @dataclass(slots=True)
-class DdlSafetyContext:
+class ScriptDdlPermissions:
     """The information needed to check a benchmark script's DDL, mainly which objects it may drop, truncate or
     replace."""
 
-    hook: DdlHookKind
+    hook_running_the_ddl: DdlHookKind
     declared_tables: Sequence[str]
     """The names of all tables that the benchmark script lists in ``Scenario(tables=…)``."""
-    owned_tables: Sequence[str]
+    tables_created_by_script: Sequence[str]
     """The names of the tables that the benchmark script has created."""
-    owned_objects: Sequence[DatabaseObject]
+    objects_created_by_script: Sequence[DatabaseObject]
     """The views, functions and other database objects that the benchmark script has created in addition to its main
     tables."""
-    replaceable_objects: Sequence[DatabaseObject]
+    objects_script_may_recreate: Sequence[DatabaseObject]
     """The objects, such as scratch tables, that the benchmark script may recreate. ycsbpy's automatic cleanup skips
     them."""
-    notify: Callable[[str], None]
-    unowned_table_ids: Collection[str] = ()
+    show_message: Callable[[str], None]
+    preexisting_table_ids: Collection[str] = ()
     """The server's internal ids of the user's tables, read before the benchmark script runs its DDL."""
     user_tables_with_name_clash: set[str] = field(default_factory=set)
     """The user's existing tables that have the same name as a table that the scenario tried to create. Writes to them
@@ -132,21 +132,21 @@ class DdlSafetyContext:
     hint_for_rejected_sql: str = ""
     """Advice to append to the error message when an SQL statement is rejected as unsafe, such as which flag overrides
     the check."""
-    is_schema_created: bool = False
+    has_table_creation_finished: bool = False
     """Whether the ``schema`` hook has completed without an error."""
-    earlier_ddl_checksums: frozenset[str] | None = frozenset()
+    ddl_hashes_of_interrupted_load: frozenset[str] | None = frozenset()
     """Checksums of the DDL statements that an interrupted load may already have executed in its ``after_load`` hook.
     When the load is resumed, "already exists" errors from these statements are ignored.
 
     ``None`` if the interrupted load used a release that did not record checksums.
     """
-    sent_ddl_checksums: set[str] = field(default_factory=set)
+    executed_statement_hashes: set[str] = field(default_factory=set)
     """Checksums of the DDL statements, such as ``CREATE INDEX``, that were sent after loading the data. A resumed load
     uses them to recognise statements that have already run."""
-    save_ddl_checksums: Callable[[], Awaitable[None]] | None = None
+    save_ddl_progress_for_resume: Callable[[], Awaitable[None]] | None = None
     """A callback that saves which post-load DDL statements, such as ``CREATE INDEX``, have been sent. If the load is
     interrupted and resumed, their "already exists" errors can then be ignored."""
-    save_planned_objects: Callable[[Sequence[DatabaseObject]], Awaitable[None]] | None = None
+    persist_names_before_create: Callable[[Sequence[DatabaseObject]], Awaitable[None]] | None = None
     """A callback that saves the names of objects before they are created, so that they can be found even if ycsbpy is
     killed. Set only during a load."""
 
@@ -157,16 +157,16 @@ class DestructiveStatementGuard:
     The SQL subclass checks each statement, and tracks the created objects. Non-SQL databases use this class as a no-op.
     """
 
-    statement_may_be_running = True
+    may_have_unfinished_statements = True
     """Whether the server may still be executing a statement that the client has given up on, for example after a
     timeout."""
     are_statements_retryable = False
     """Whether the statements sent so far are safe to send again, because they were only reads and DDL."""
 
-    def __init__(self, permissions: DdlSafetyContext) -> None:
+    def __init__(self, permissions: ScriptDdlPermissions) -> None:
         self.permissions = permissions
 
-    async def find_write_to_user_table(self, texts: Sequence[str], *, only_removals: bool = False) -> str:
+    async def find_write_to_preexisting_table(self, texts: Sequence[str], *, only_removals: bool = False) -> str:
         """Check whether the SQL strings ``texts`` write to a user's table because of a name collision. Return an error
         message, or an empty string.
 
@@ -182,12 +182,12 @@ class DestructiveStatementGuard:
         """
         return ScenarioOwnedObjects(
             self.permissions.declared_tables,
-            self.permissions.owned_objects,
-            self.permissions.replaceable_objects,
+            self.permissions.objects_created_by_script,
+            self.permissions.objects_script_may_recreate,
         )
 
 
-CURRENT_SCHEMA_GUARD: ContextVar[DestructiveStatementGuard | None] = ContextVar("guard", default=None)
+ACTIVE_DESTRUCTIVE_SQL_GUARD: ContextVar[DestructiveStatementGuard | None] = ContextVar("guard", default=None)
 """The validator that rejects destructive statements while a benchmark script's setup or cleanup code runs; otherwise
 ``None``."""
 
@@ -201,7 +201,7 @@ class CommittedBatchLog:
 
     loaded_ranges: Sequence[range]
     """The committed ranges of record numbers, sorted, with adjacent ranges merged."""
-    has_partial_batch: bool
+    has_partly_committed_batch: bool
     """Whether a batch was only partly committed, because one of its statements committed the transaction early."""
     sql_to_mark_batch_started: Callable[[int], tuple[str, Sequence[object]]]
     sql_to_mark_batch_done: Callable[[range], tuple[str, Sequence[object]]]
@@ -230,7 +230,7 @@ class ScenarioTableManager(ABC):
 
     word_for_table: ClassVar[str] = "table"
     """The database's term for a table, such as "collection", for messages."""
-    has_non_table_objects: ClassVar[bool] = False
+    supports_non_table_objects: ClassVar[bool] = False
     """Whether a scenario can own other objects, such as views, in addition to its ``tables=``."""
     keeps_rows_in_key_order: ClassVar[bool] = False
     """Whether rows are stored in key order regardless of the insert order. This is false for PostgreSQL's heap, where
@@ -272,7 +272,7 @@ class ScenarioTableManager(ABC):
         """Return the current database's name, or an empty string if databases have no names."""
         return ""
 
-    async def take_ownership(self, names: Sequence[str]) -> dict[str, str]:
+    async def mark_tables_as_created_by_ycsbpy(self, names: Sequence[str]) -> dict[str, str]:
         """Mark the named tables as created by the benchmark, so that ycsbpy may drop them later.
 
         Return each table's unique id, such as its OID, by table name. On a schemaless database, this must also work for
@@ -280,14 +280,14 @@ class ScenarioTableManager(ABC):
         """
         return await self.fetch_unique_table_ids(names)
 
-    def create_schema_guard(self, permissions: DdlSafetyContext) -> DestructiveStatementGuard:
+    def create_destructive_sql_guard(self, permissions: ScriptDdlPermissions) -> DestructiveStatementGuard:
         return DestructiveStatementGuard(permissions)
 
     async def objects_that_still_exist(self, recorded: Sequence[DatabaseObject]) -> list[DatabaseObject]:
         """Return those of the given database objects that still exist."""
         return []
 
-    async def objects_named_like(self, objects: Sequence[DatabaseObject]) -> list[DatabaseObject]:
+    async def find_objects_with_same_names(self, objects: Sequence[DatabaseObject]) -> list[DatabaseObject]:
         """Return the existing objects with the same names as ``objects``, regardless of who created them."""
         return []
 
@@ -370,7 +370,7 @@ class ScenarioTableManager(ABC):
         return False
 
     @abstractmethod
-    async def make_statement_idempotency_test(self) -> Callable[[Any], bool]:
+    async def make_is_idempotent_predicate(self) -> Callable[[Any], bool]:
         """Return a predicate that tests whether a statement or command is idempotent."""
 
     async def read_committed_batch_log(self, table: str) -> CommittedBatchLog | None:

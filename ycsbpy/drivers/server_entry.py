@@ -41,7 +41,7 @@ class DatabaseRegistryEntry:
     title: str
     driver: str
     """The driver's import path, as ``module:class``."""
-    libraries: tuple[str, ...] = ()
+    required_client_libraries: tuple[str, ...] = ()
     """The packages required to import the driver. Each package name is also its import name."""
     pip_requirements: tuple[str, ...] = ()
     """The requirements of the driver's pip extra, as in ``pyproject.toml``, such as ``asyncpg>=0.32``."""

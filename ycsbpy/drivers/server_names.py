@@ -10,17 +10,17 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from ycsbpy.drivers.server_entry import DatabaseRegistryEntry
 
-__all__ = ["SERVERS", "SERVER_DRIVERS", "aliases", "missing_library_message", "missing_packages_message"]
+__all__ = ["BUILT_IN_DATABASES", "SERVER_DRIVERS", "aliases", "missing_library_message", "missing_packages_message"]
 
-_SERVER_IMPORT_PATHS = (
+_REGISTRY_ENTRY_IMPORT_PATHS = (
     "ycsbpy.databases.mysql.entry:MYSQL",
     "ycsbpy.databases.postgres.entry:POSTGRESQL",
     "ycsbpy.databases.redis.entry:REDIS",
     "ycsbpy.databases.etcd.entry:ETCD",
     "ycsbpy.databases.mongodb.entry:MONGODB",
 )
-SERVERS: tuple[DatabaseRegistryEntry, ...] = tuple(map(resolve_name, _SERVER_IMPORT_PATHS))
-SERVER_DRIVERS = {name: server for server in SERVERS for name in (server.name, *server.aliases)}
+BUILT_IN_DATABASES: tuple[DatabaseRegistryEntry, ...] = tuple(map(resolve_name, _REGISTRY_ENTRY_IMPORT_PATHS))
+SERVER_DRIVERS = {name: server for server in BUILT_IN_DATABASES for name in (server.name, *server.aliases)}
 """The built-in databases, by name and alias.
 
 A plugin with the same name takes precedence, so that adding a built-in driver does not break an existing plugin.
@@ -29,12 +29,16 @@ A plugin with the same name takes precedence, so that adding a built-in driver d
 
 def aliases() -> list[str]:
     """Return the aliases of all built-in databases."""
-    return [alias for server in SERVERS for alias in server.aliases]
+    return [alias for server in BUILT_IN_DATABASES for alias in server.aliases]
 
 
 def missing_library_message(name: str) -> str:
     """Return an error message if the named driver's client library is not installed, otherwise an empty string."""
-    missing = [library for library in SERVER_DRIVERS[name].libraries if importlib.util.find_spec(library) is None]
+    missing = [
+        library
+        for library in SERVER_DRIVERS[name].required_client_libraries
+        if importlib.util.find_spec(library) is None
+    ]
     if not missing:
         return ""
     return f"{name} needs {' and '.join(missing)}; {SERVER_DRIVERS[name].install_hint()}"

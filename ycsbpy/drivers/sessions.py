@@ -167,7 +167,7 @@ class SessionFactory(ABC):
     call_timeout_s: float
     """The timeout of one call, and of a transaction including its retries."""
     statement_counters: StatementCountersByText
-    has_scenario_tables = False
+    script_declares_own_tables = False
     """Whether the benchmark script declares its own tables with ``tables=``. On an SQL server, this disables key-value
     calls such as ``db.get``."""
     skips_row_decoding = False
@@ -195,7 +195,7 @@ class SessionFactory(ABC):
         operation type, such as TPC-C's payment, gets one copy."""
 
     @abstractmethod
-    def copy_for_setup_and_checks(self, *, only_reads: bool) -> Self:
+    def clone_with_long_timeout(self, *, only_reads: bool) -> Self:
         """Return a copy of this factory with a timeout of days, for schema setup and consistency checks, which may
         process whole tables.
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from ycsbpy.drivers.access import CONFLICT_ERRORS
 
-__all__ = ["ALWAYS_RETRIED_ERRORS", "NOT_IDEMPOTENT_ERROR", "READ_MODIFY_WRITE_ERROR", "TRANSIENT_ERRORS"]
+__all__ = ["ALWAYS_RETRIED_ERRORS", "NOT_IDEMPOTENT_ERROR_NAME", "READ_MODIFY_WRITE_ERROR_NAME", "TRANSIENT_ERRORS"]
 
-NOT_IDEMPOTENT_ERROR, READ_MODIFY_WRITE_ERROR = "not_repeatable", "changes_what_it_read"
+NOT_IDEMPOTENT_ERROR_NAME, READ_MODIFY_WRITE_ERROR_NAME = "not_repeatable", "changes_what_it_read"
 """The error names for writes that are unsafe to repeat: a non-idempotent statement, and a read-modify-write of a key. A
 resumed load rejects them, because the interrupted load may already have applied them."""
 ALWAYS_RETRIED_ERRORS = CONFLICT_ERRORS | {

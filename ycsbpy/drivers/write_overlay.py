@@ -112,10 +112,10 @@ class UncommittedWrites:
         keys_only: bool,
     ) -> Pairs:
         """Scan the snapshot with the function ``scan_snapshot``, and merge in the transaction's writes. The other
-        arguments are those of ``KeyValueCalls.scan``."""
+        arguments are those of ``KeyValueReadWriteApi.scan``."""
         if not self.values:
             return await scan_snapshot(start, end, count, reverse=reverse, keys_only=keys_only)
-        present, deleted = self._present_and_deleted_keys()
+        present, deleted = self._get_written_and_deleted_keys()
         found: Pairs = []
         rest, max_extra = _ScanRange(start, end or None, reverse), _MAX_SCAN_OVERFETCH_KEYS
         while len(found) < count:
@@ -126,7 +126,7 @@ class UncommittedWrites:
                 page = await scan_snapshot(
                     requested.start, requested.end or b"", limit, reverse=reverse, keys_only=keys_only
                 )
-                self._cache_range_to_skip_in_scans(requested, page)
+                self._remember_overwritten_range(requested, page)
             is_last = len(page) < limit
             passed = rest
             if not is_last:
@@ -147,18 +147,18 @@ class UncommittedWrites:
         c. This is faster with client libraries that visit every buffered write in the range.
         """
         keys = _ScanRange(start, end or None, reverse=False).keys_in_range(
-            self._present_and_deleted_keys().written_keys
+            self._get_written_and_deleted_keys().written_keys
         )
         return next(islice(keys, min(count, len(self.values)), None), end)
 
-    def _present_and_deleted_keys(self) -> _SortedWrites:
+    def _get_written_and_deleted_keys(self) -> _SortedWrites:
         if self._order is None:
             present = sorted(key for key, value in self.values.items() if value is not None)
             deleted = sorted(key for key, value in self.values.items() if value is None)
             self._order = _SortedWrites(SortedKeys(present), SortedKeys(deleted))
         return self._order
 
-    def _cache_range_to_skip_in_scans(self, requested: _ScanRange, page: Pairs) -> None:
+    def _remember_overwritten_range(self, requested: _ScanRange, page: Pairs) -> None:
         replaced = list(takewhile(self.values.__contains__, (key for key, _ in page)))
         if any(self.values[key] is None for key in replaced):
             passed, _ = requested.split_after(replaced[-1])

@@ -238,7 +238,7 @@ class SweepCase:
     @cached_property
     def can_manage_tables(self) -> bool:
         """Whether ycsbpy can load and drop tables in this database."""
-        return make_database(self.database, self.job.config).capabilities.has_catalog
+        return make_database(self.database, self.job.config).capabilities.can_manage_tables
 
     @cached_property
     def hardcoded_table_names(self) -> set[str]:
@@ -556,7 +556,7 @@ def _build_validated_job(database: str, config: Config, options: SweepOptions) -
     job = options.make_job(database, config)
     is_local = not make_launcher(job, options.workers).uses_remote_workers
     checked = check_job(job, lambda _: None, is_local=is_local)  # each run prints these warnings
-    if checked.capabilities.has_catalog and job.settings.pre_split != 1:
+    if checked.capabilities.can_manage_tables and job.settings.pre_split != 1:
         checked.check_job(replace(job, command="load"), lambda _: None)
     plan = phase_plans(job, load_first=False)[-1]
     if plan.max_operations is None and not plan.time_limit_s:

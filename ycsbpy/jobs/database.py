@@ -1,7 +1,7 @@
 """The interface between jobs and a database: its driver, address, safety checks and monitoring.
 
 ``DatabaseUnderTest`` is enough for a server that the user runs. Subclasses, such as TiKV's, can also find, start or
-monitor a cluster. A driver selects its subclass by declaring ``database_class_path``.
+monitor a cluster. A driver selects its subclass by declaring ``cluster_support_class_path``.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from ycsbpy.config.config import Setting
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of
-from ycsbpy.drivers.registry import DriverChoice, choose_driver
+from ycsbpy.drivers.registry import SelectedDriver, choose_driver
 from ycsbpy.errors import DriverError, NotSupportedError
 from ycsbpy.jobs.driver_context import open_driver
 from ycsbpy.observe.events import record_cluster_events
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config, TikvSettings
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.capabilities import PlannedJob, ServerStatsWatcher
+    from ycsbpy.drivers.capabilities import JobToValidate, ServerStatsWatcher
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.progress import ProgressObserver
@@ -42,10 +42,10 @@ def make_database(name: str, config: Config, driver: DriverBase | None = None) -
     if driver is None:
         choice = choose_driver(name, config)
     elif isinstance(driver, Driver | SyncDriver):
-        choice = DriverChoice(driver.name, type(driver))
+        choice = SelectedDriver(driver.name, type(driver))
     else:
         raise DriverError(f"{type(driver).__name__} is neither a Driver nor a SyncDriver")
-    kind = capabilities_of(choice.driver_class if driver is None else driver).database_class_path
+    kind = capabilities_of(choice.driver_class if driver is None else driver).cluster_support_class_path
     made: DatabaseUnderTest = (pkgutil.resolve_name(kind) if kind else DatabaseUnderTest)(choice, config, driver)
     return made
 
@@ -57,7 +57,7 @@ class DatabaseUnderTest:
     report.
     """
 
-    def __init__(self, choice: DriverChoice, config: Config, user_driver: Driver | SyncDriver | None = None) -> None:
+    def __init__(self, choice: SelectedDriver, config: Config, user_driver: Driver | SyncDriver | None = None) -> None:
         self.choice = choice
         self.config = config
         self.user_driver = user_driver
@@ -140,7 +140,7 @@ class DatabaseUnderTest:
 
     @asynccontextmanager
     async def enforce_safety_checks(
-        self, running: RunningJob, driver: Driver | SyncDriver, intent: PlannedJob
+        self, running: RunningJob, driver: Driver | SyncDriver, intent: JobToValidate
     ) -> AsyncIterator[None]:
         """Protect the database from the job: reject a harmful job on entry, and stop the job later if needed, for
         example when a disk fills up. By default, do nothing."""

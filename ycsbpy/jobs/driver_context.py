@@ -9,7 +9,7 @@ from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.base import Driver, SyncDriver
-from ycsbpy.drivers.capabilities import capabilities_of, unwrapped
+from ycsbpy.drivers.capabilities import capabilities_of, get_underlying_driver
 from ycsbpy.runner.blocking import run_to_completion
 
 if TYPE_CHECKING:
@@ -48,7 +48,7 @@ async def wait_for_cancellations(driver: Driver | SyncDriver, report: Callable[[
 
     If some requests may still be running, pass a warning to ``report``.
     """
-    inner = unwrapped(driver)
+    inner = get_underlying_driver(driver)
     finish = capabilities_of(inner).wait_for_cancellations
     if finish is not None and (problem := await finish(inner)) is not None:
         report(problem)

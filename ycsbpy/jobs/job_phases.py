@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import SystemClock
 from ycsbpy.config.origins import Origin
-from ycsbpy.drivers.connection_log import connection_log
+from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.errors import (
     ClusterError,
 )
@@ -183,7 +183,7 @@ async def _start_checkpointing(running: RunningJob, workload: Workload, table: T
     if job.command != "load" or not job.config_matches_workload or table is None:
         return None
     checkpointer = running.checkpointer = lifecycle_for(workload).make_checkpointer(job, table)
-    connection_log().listeners.append(checkpointer.failover_watch.on_server_lost)
+    current_connection_log().listeners.append(checkpointer.failover_watch.on_server_lost)
     if lifecycle_for(workload).cannot_read_back_records and not table.is_evictable:
         checkpointer.has_batch_log = (
             await table.read_log_of_loaded_batches() is not None and not await why_load_progress_is_unreliable(table)

@@ -10,7 +10,7 @@ from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.processes.memory_limit import RECORD_COPIES_PER_WRITE, available_memory_bytes, memory_shortage_message
 
 if TYPE_CHECKING:
-    from ycsbpy.drivers.registry import DriverChoice
+    from ycsbpy.drivers.registry import SelectedDriver
     from ycsbpy.jobs.job import Job
 
 __all__ = ["check_records_fit_in_memory"]
@@ -20,7 +20,7 @@ _RECORD_OVERHEAD_BYTES, _FIELD_OVERHEAD_BYTES = 250, 55
 _FREE_MEMORY_CHECK_MIN_BYTES = 8 * 2**20
 
 
-def check_records_fit_in_memory(job: Job, choice: DriverChoice | None) -> None:
+def check_records_fit_in_memory(job: Job, choice: SelectedDriver | None) -> None:
     """Raise ``PropertyError`` if the job's records would not fit into this machine's memory.
 
     This covers the records of concurrent operations and, with the in-memory driver, the whole table.

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config import Rank
 from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.origins import is_setting_from_resumed_load
-from ycsbpy.drivers.capabilities import PlannedJob, capabilities_of
+from ycsbpy.drivers.capabilities import JobToValidate, capabilities_of
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.history.recorder import require_async_driver
 from ycsbpy.jobs.database import make_database
@@ -67,14 +67,14 @@ def check_job(
         warn(warning)
     if capabilities.has_server and not capabilities.needs_tikv and job.config.rank("tikv.pd") >= Rank.OPTION:
         address = database.describe_address() or "server that its own properties name"
-        if not capabilities.may_be_tidb:
+        if not capabilities.supports_tidb:
             warn(f"--pd: has no effect: it is the address of TiKV, and {job.database} uses the {address}")
         elif is_dry_run and job.database != "tidb":
             warn(f"--pd: has no effect, unless the {address} is TiDB")
     return database
 
 
-def check_driver_supports_job(job: Job, driver: DriverBase, intent: PlannedJob) -> None:
+def check_driver_supports_job(job: Job, driver: DriverBase, intent: JobToValidate) -> None:
     """Raise ``UsageError`` if the driver does not support the job. The driver need not be open.
 
     The check is repeated after connecting, because some settings, such as the record size, are then read from the
@@ -91,11 +91,11 @@ def check_driver_supports_job(job: Job, driver: DriverBase, intent: PlannedJob) 
         if workload.strict_data is not None:
             raise job.config.error("dataintegrity", f"strict needs the driver native, but {reason}")
         check_python_fallback_allowed(reason, workload, plan)
-    if capabilities.check_job is not None:
-        capabilities.check_job(driver, intent)
+    if capabilities.validate_job_before_connect is not None:
+        capabilities.validate_job_before_connect(driver, intent)
 
 
-def summarize_job_for_driver(job: Job, warn: Notify, *, is_new: bool) -> PlannedJob:
+def summarize_job_for_driver(job: Job, warn: Notify, *, is_new: bool) -> JobToValidate:
     """Summarise the job's operations and record sizes, so that a driver can check whether it supports them.
 
     Set ``is_new`` if the database starts empty. The inserts that populate it are then included.
@@ -105,7 +105,7 @@ def summarize_job_for_driver(job: Job, warn: Notify, *, is_new: bool) -> Planned
     if loads:
         operations |= phase_operation_names(job.workload, Phase.LOAD)
     settings = settings_of(job.workload)
-    intent = PlannedJob(
+    intent = JobToValidate(
         command=job.command,
         config=job.config,
         table=job.workload.table,

@@ -148,8 +148,8 @@ async def check_server(
     check_driver_supports_job(job, driver, intent)
     get_custom_operation_handlers(driver, job.workload, Phase.LOAD if job.command == "load" else Phase.RUN)
     await stack.enter_async_context(database.enforce_safety_checks(running, driver, intent))
-    if database.capabilities.check_server is not None:
-        await database.capabilities.check_server(driver, intent)
+    if database.capabilities.check_server_can_run_job is not None:
+        await database.capabilities.check_server_can_run_job(driver, intent)
     if table is not None and job.command == "load":
         await lifecycle_for(job.workload).check_safe_to_load(job, table)
     workload = job.workload

@@ -118,7 +118,7 @@ def uses_table_metadata(database: str, config: Config, driver: DriverBase | None
         return False
     if driver is None and database == DATABASE_TIKV:
         return True
-    return capabilities_of(driver_class(database) if driver is None else driver).has_catalog
+    return capabilities_of(driver_class(database) if driver is None else driver).can_manage_tables
 
 
 def must_fetch_table_metadata(database: str, config: Config, driver: DriverBase | None) -> bool:

@@ -9,7 +9,7 @@ from inspect import isawaitable
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.drivers.base import SyncDriver
-from ycsbpy.drivers.capabilities import capabilities_of, unwrapped
+from ycsbpy.drivers.capabilities import capabilities_of, get_underlying_driver
 from ycsbpy.drivers.engine_adapter import UnsupportedByNativeEngineError
 from ycsbpy.measure.statement_progress import report_elapsed_time
 from ycsbpy.runner.blocking import run_to_completion
@@ -55,7 +55,7 @@ class ConnectedClients:
         self.python_fallback_reason = reason
         if self.pregenerator is not None:
             self.workload = self.pregenerator.workload_for_rest_of_phase()
-        driver = unwrapped(self.driver)
+        driver = get_underlying_driver(self.driver)
         connect = self.workload._ycsbpy_maybe_connect_clients(  # noqa: SLF001
             self.driver, self.plan.phase, self.plan.active_client_count
         )

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.engine import LoadGeneratorBase, OperationQueue
     from ycsbpy._native.recording import LatencyRecorder
     from ycsbpy.clock import Clock
-    from ycsbpy.drivers.engine_adapter import NativeEngine, NativeEngineAdapter
+    from ycsbpy.drivers.engine_adapter import NativeEngineAdapter, NativeLoadGenerator
     from ycsbpy.measure.sinks import MeasurementSinks
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.stop import StopSignal
@@ -78,22 +78,22 @@ async def start_engine_for_network_io(
 
     Return ``None`` if the driver does its own networking, or if the benchmark was stopped.
     """
-    if (native := adapter.create_engine_for_python_clients(table, clients)) is None:
+    if (native := adapter.create_native_transport(table, clients)) is None:
         return None
     await _connect_unless_stopped(native, stop)
     if stop.reason:
         return None
-    await adapter.route_calls_through(native)
+    await adapter.route_driver_requests_through(native)
     return EngineStatsReader(native.engine)
 
 
-async def _connect_unless_stopped(native: NativeEngine, stop: StopSignal) -> None:
+async def _connect_unless_stopped(native: NativeLoadGenerator, stop: StopSignal) -> None:
     cancel = partial(_cancel_engine, native)
     with stop.listening(cancel):
         await run_to_completion(partial(native.connect, _CONNECT_TIMEOUT_S), cancel=cancel)
 
 
-def _cancel_engine(native: NativeEngine) -> None:
+def _cancel_engine(native: NativeLoadGenerator) -> None:
     native.engine.stop()
     native.cancel()
 
@@ -178,7 +178,7 @@ class ConnectedEngine(EngineStatsReader):
     """A native engine that is connected to the database and ready to run a phase. Created by
     ``connect_native_engine``."""
 
-    def __init__(self, native: NativeEngine, stop: StopSignal) -> None:
+    def __init__(self, native: NativeLoadGenerator, stop: StopSignal) -> None:
         super().__init__(native.engine)
         self._native = native
         self._stop = stop
@@ -241,10 +241,10 @@ def _make_engine(
     workload: Workload,
     sinks: MeasurementSinks,
     queue: OperationQueue | None,
-) -> NativeEngine:
+) -> NativeLoadGenerator:
     source = workload.native_source if queue is None else queue
     assert source is not None
-    return adapter.create_phase_engine(
+    return adapter.create_load_generator(
         source,
         workload.table,
         threads=plan.threads,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.capabilities import engine_adapter_of
-from ycsbpy.drivers.engine_adapter import EngineRequirements
+from ycsbpy.drivers.engine_adapter import RequiredWorkloadFeatures
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import KIND_NAMES, Phase
 from ycsbpy.workload.base import Workload
@@ -31,8 +31,8 @@ def engine_unsupported_reason(driver: DriverBase, workload: Workload, plan: Phas
         return "the engine leaves retries of inserts to Python"
     if (adapter := engine_adapter_of(driver)) is None:
         return f"the driver is {driver.name}"
-    return adapter.unsupported_reason(
-        EngineRequirements(
+    return adapter.why_workload_is_unsupported(
+        RequiredWorkloadFeatures(
             phase_operation_names(workload, plan.phase), plan.batch_size, workload.strict_data is not None
         )
     )

@@ -70,7 +70,7 @@ class OperationPregenerator:
         self._plan, self._workload = plan, workload
         self._times = plan.trace_schedule or make_send_schedule(plan)
         self.queue = OperationQueue(
-            adapter.get_record_constraints(),
+            adapter.get_record_encoding_limits(),
             capabilities_of(driver).data_limits,
             max_bytes=MAX_QUEUE_BYTES,
             blind_updates=bool(workload.blind_updates),

@@ -15,8 +15,8 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers.base import Driver, SyncDriver
-from ycsbpy.drivers.capabilities import capabilities_of, engine_adapter_of, unwrapped
-from ycsbpy.drivers.connection_log import connection_log, use_connection_log
+from ycsbpy.drivers.capabilities import capabilities_of, engine_adapter_of, get_underlying_driver
+from ycsbpy.drivers.connection_log import current_connection_log, use_connection_log
 from ycsbpy.garbage import restore_gc_threshold
 from ycsbpy.measure.collector import LatencyCollector
 from ycsbpy.measure.load_steps import LoadedRecordCounter, mean_batch_sizes
@@ -77,16 +77,20 @@ async def run_phase(
     raised. Pass ``start`` to begin at the same moment as other load generators.
     """
     stop, observer, sinks = stop or StopSignal(), observer or NullObserver(), sinks or MeasurementSinks()
-    replaces_records = capabilities_of(unwrapped(driver)).insert_overwrites
+    replaces_records = capabilities_of(get_underlying_driver(driver)).does_insert_overwrite
     is_scenario_load = bool(workload._ycsbpy_sizes_of_load_steps)  # noqa: SLF001  it decides itself what is safe to retry
-    if replaces_records and not is_scenario_load and not replaces_records(unwrapped(driver), workload.table):
+    if (
+        replaces_records
+        and not is_scenario_load
+        and not replaces_records(get_underlying_driver(driver), workload.table)
+    ):
         # a retry could duplicate a record
         plan = replace(plan, insert_retries=replace(plan.insert_retries, backoff_delays_s=()))
     if start is not None:
         await stop.unless_requested(start.wait_to_connect())
     async with AsyncExitStack() as stack:
-        connections = stack.enter_context(use_connection_log(connection_log()))
-        adapter = engine_adapter_of(unwrapped(driver))
+        connections = stack.enter_context(use_connection_log(current_connection_log()))
+        adapter = engine_adapter_of(get_underlying_driver(driver))
         clients = await stack.enter_async_context(
             connected_clients(plan, workload, driver, adapter, stop, sinks, notify)
         )
@@ -109,7 +113,7 @@ async def check_clients_connect(
     plan: PhasePlan, workload: Workload, driver: Driver | SyncDriver, stop: StopSignal, notify: Callable[[str], None]
 ) -> None:
     """Test that a phase's clients can connect, without running any operation. Connection and setup errors propagate."""
-    adapter = engine_adapter_of(unwrapped(driver))
+    adapter = engine_adapter_of(get_underlying_driver(driver))
     async with connected_clients(
         plan, workload, driver, adapter, stop, MeasurementSinks(), notify, prefill=False
     ) as clients:
@@ -162,7 +166,7 @@ class _PhaseRun:
         self._engine = clients.engine
         self._engine_name = "python" if clients.engine is None else "native"
         self._counting_engine = counting_engine
-        driver = unwrapped(state.driver)
+        driver = get_underlying_driver(state.driver)
         unreachable = driver.unreachable_stores if capabilities_of(driver).can_list_unreachable_stores else None
         self._monitor = PhaseMonitor(
             state.plan, state.stop, observer, state.origin_ns, unreachable, state.operations_in_flight
@@ -259,9 +263,9 @@ class _PhaseRun:
         assert adapter is not None
         for kind, outcome, name, count, example in counts.errors:
             self._state.errors.set_count(
-                kind, outcome, name, count, example, is_script_error=adapter.is_script_error(name)
+                kind, outcome, name, count, example, is_script_error=adapter.is_bug_in_user_script(name)
             )
-        self._calls_in_engine = adapter.call_counts()
+        self._calls_in_engine = adapter.sql_call_counts_by_operation()
         self._lost_stores, self._stores = counts.unreachable_stores, counts.store_metrics
         self._sampled_keys = counts.sampled_keys
         for kind, name, more in counts.latency_breakdown:
@@ -430,7 +434,7 @@ class _PhaseRun:
         summary = self._plan.build_summary(counts)
         service_ns = sum(part.service.sum_ns for name, part in summary.series.items() if name != TOTAL)
         if result.client_bottleneck_detector is not None:
-            advice = python_bottleneck_advice(self._plan, unwrapped(self._state.driver))
+            advice = python_bottleneck_advice(self._plan, get_underlying_driver(self._state.driver))
             if delayed := result.client_bottleneck_detector.detect_client_bottleneck(service_ns, advice):
                 summary = replace(summary, problems=(delayed,))
         summary = replace(summary, objectives=tuple(one.judge(summary) for one in self._plan.slos))
@@ -438,7 +442,7 @@ class _PhaseRun:
             *self._monitor.tikv_outage_warnings(self._state.clock.now_ns()),
             *self._collector.time_series_warnings(),
         ]
-        seen += connection_log().problems()
+        seen += current_connection_log().warnings_for_report()
         if self._slo_monitor.problem is not None:
             seen.append(self._slo_monitor.problem)
         return replace(summary, problems=find_problems(self._plan, summary, seen))

@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
 from ycsbpy.config.builtin_workloads import builtin_scenario_paths
-from ycsbpy.drivers.capabilities import capabilities_of, engine_adapter_of, unwrapped
+from ycsbpy.drivers.capabilities import capabilities_of, engine_adapter_of, get_underlying_driver
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.summary import ClientLoad
 
@@ -67,8 +67,8 @@ class EventLoopDelayDetector:
     """
 
     def __init__(self, begun: Callable[[], int], driver: DriverBase) -> None:
-        self._has_server = capabilities_of(unwrapped(driver)).is_remote
-        self._adapter = engine_adapter_of(unwrapped(driver))
+        self._has_server = capabilities_of(get_underlying_driver(driver)).is_database_out_of_process
+        self._adapter = engine_adapter_of(get_underlying_driver(driver))
         self.load: ClientLoad | None = None
         self._begun = begun
         self._blocked_ns: Counter[str] = Counter()
@@ -138,7 +138,7 @@ class GilContentionWatch:
     """Detects GIL contention among the client threads of a blocking driver. Use it as a context manager."""
 
     def __init__(self, driver: DriverBase) -> None:
-        self._has_server = capabilities_of(unwrapped(driver)).is_remote
+        self._has_server = capabilities_of(get_underlying_driver(driver)).is_database_out_of_process
         self._began_ns = time.monotonic_ns()
         self._exit_times: list[tuple[int, int, int]] = []
         self._samples = self._gil_waits = 0
@@ -235,7 +235,7 @@ def detect_thread_saturation(
 
 
 def _response_wait_ns(adapter: NativeEngineAdapter | None) -> int:
-    return 0 if adapter is None else adapter.total_response_queue_time_ns()
+    return 0 if adapter is None else adapter.total_response_pickup_delay_ns()
 
 
 def _user_code_location(frame: FrameType | None) -> str:

@@ -231,7 +231,7 @@ class BatchLoader:
             log = await log.reload()
         except ClusterError as error:
             raise StatementError(Outcome.FAILED, "connection_lost", str(error)) from error
-        if log.has_partial_batch:
+        if log.has_partly_committed_batch:
             raise UsageError("a statement has committed a part of a batch, so the batch cannot be retried")
         return log
 

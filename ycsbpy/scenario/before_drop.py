@@ -140,7 +140,7 @@ async def drop_with_hooks(
         return
     with open_db_without_metrics(scenario, config, driver, only_reads=False, db_type=_DbForBeforeDropHooks) as plain:
         db = cast("_DbForBeforeDropHooks", plain)
-        if (check_command := capabilities_of(driver).validate_sql_or_command) is not None:
+        if (check_command := capabilities_of(driver).validate_and_split_statements) is not None:
             db.split_script = partial(check_command, driver)
         for name, step in steps.items():
             notify(f"before the drop: {name} …")

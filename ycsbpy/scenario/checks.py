@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, DataIntegrityError, RunError, YcsbpyError
 from ycsbpy.measure.statement_progress import report_elapsed_time
-from ycsbpy.scenario.db import Db, db_error_as_operation_result, is_script_error
+from ycsbpy.scenario.db import Db, db_error_as_operation_result, is_bug_in_user_script
 from ycsbpy.scenario.hooks import call_and_check_db_errors, open_db_without_metrics
 from ycsbpy.scenario.step_executor import bind_parameters, exception_text
 
@@ -48,7 +48,7 @@ async def run_checks(scenario: Scenario, config: Config, driver: DriverBase, not
             errors.append(DataIntegrityError(f"the table {printable(config.text('table'))} is empty; load it first"))
             break
         except (Exception, SystemExit) as error:  # noqa: BLE001  the other checks still run
-            if (failure := db_error_as_operation_result(db)) and not is_script_error(db):
+            if (failure := db_error_as_operation_result(db)) and not is_bug_in_user_script(db):
                 errors.append(ClusterError(f"{name} could not read the data: {failure.detail or failure.error}"))
             elif isinstance(error, AssertionError):
                 errors.append(DataIntegrityError(f"{name} does not hold: {exception_text(step, error)}"))

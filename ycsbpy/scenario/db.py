@@ -37,8 +37,8 @@ __all__ = [
     "MissingAwaitError",
     "TableHandle",
     "db_error_as_operation_result",
+    "is_bug_in_user_script",
     "is_expected_outcome",
-    "is_script_error",
     "raise_unhandled_errors",
 ]
 
@@ -407,7 +407,7 @@ def db_error_as_operation_result(db: Db, error: AccessError | None = None) -> Re
     return failure.result._replace(outcome=Outcome.UNKNOWN) if has_written else failure.result
 
 
-def is_script_error(db: Db, error: AccessError | None = None) -> bool:
+def is_bug_in_user_script(db: Db, error: AccessError | None = None) -> bool:
     """Whether the operation failed on an invalid statement or command, which the user must fix."""
     return bool(getattr(error or db._unhandled_db_error, "is_script_error", False))
 

@@ -9,11 +9,17 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.masking import make_record_text_printable
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.connection_log import connection_log
+from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.drivers.sessions import READ_ONLY_HOOK_MESSAGE
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.scenario.cancellation import fail_if_awaited_task_cancelled
-from ycsbpy.scenario.db import Db, TableHandle, db_error_as_operation_result, is_script_error, raise_unhandled_errors
+from ycsbpy.scenario.db import (
+    Db,
+    TableHandle,
+    db_error_as_operation_result,
+    is_bug_in_user_script,
+    raise_unhandled_errors,
+)
 from ycsbpy.scenario.missing_awaits import detect_missing_awaits
 from ycsbpy.scenario.step_executor import bind_parameters, exception_text, make_table_handle
 
@@ -39,7 +45,7 @@ def open_db_without_metrics(
         access = _ReadOnlyKeyValueProxy(table.backend) if only_reads else table.backend
         yield db_type(replace(table, backend=access), access)
         return
-    sessions = table.backend.copy_for_setup_and_checks(only_reads=only_reads)
+    sessions = table.backend.clone_with_long_timeout(only_reads=only_reads)
     session = sessions.session()
     try:
         yield db_type(replace(table, backend=sessions, timeout_s=sessions.call_timeout_s), session)
@@ -71,7 +77,9 @@ async def call_hook(
         result = await call_hook_with_db(db, step, scenario, config)
     setting = getattr(db._table.backend, "first_session_change", "")  # noqa: SLF001  only SQL servers have it
     if setting and step in scenario.lookups.values():
-        connection_log().setting_before_run = printable(make_record_text_printable(" ".join(setting.split())), 80)
+        current_connection_log().setting_before_run = printable(
+            make_record_text_printable(" ".join(setting.split())), 80
+        )
     return result
 
 
@@ -87,7 +95,7 @@ async def call_hook_with_db(
     except ClusterError as error:  # a query of the guard has failed
         raise ClusterError(f"{step.name} has failed: {error}") from error
     except (Exception, SystemExit) as error:
-        if (failure := db_error_as_operation_result(db)) and not is_script_error(db):
+        if (failure := db_error_as_operation_result(db)) and not is_bug_in_user_script(db):
             raise ClusterError(f"{step.name} has failed: {failure.detail or failure.error}") from error
         raise RunError(f"{step.name} has failed: {exception_text(step, error)}") from error
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass, fields
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from ycsbpy.drivers.sessions import StatementError
-from ycsbpy.drivers.transient_errors import NOT_IDEMPOTENT_ERROR, READ_MODIFY_WRITE_ERROR
+from ycsbpy.drivers.transient_errors import NOT_IDEMPOTENT_ERROR_NAME, READ_MODIFY_WRITE_ERROR_NAME
 from ycsbpy.ops import Outcome
 from ycsbpy.scenario.db import Db, TableHandle
 
@@ -102,12 +102,13 @@ class IdempotencyEnforcingDb(Db):
 
     def _check_idempotent(self, call: object, noun: str) -> None:
         if not self._table.is_idempotent(call):
-            self._reject_non_idempotent_call(NOT_IDEMPOTENT_ERROR, f"this {noun} may not be safe to send twice")
+            self._reject_non_idempotent_call(NOT_IDEMPOTENT_ERROR_NAME, f"this {noun} may not be safe to send twice")
 
     def _reject_read_modify_write(self, value_read: bytes | None, value: bytes) -> None:
         if value_read is not None and value_read != value:
             self._reject_non_idempotent_call(
-                READ_MODIFY_WRITE_ERROR, "this call changes a value that it has read, which is not safe to do twice"
+                READ_MODIFY_WRITE_ERROR_NAME,
+                "this call changes a value that it has read, which is not safe to do twice",
             )
 
     def _reject_non_idempotent_call(self, error: str, reason: str) -> NoReturn:

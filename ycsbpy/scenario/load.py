@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.shard import UNSHARDED, Shard
 from ycsbpy.drivers.capabilities import capabilities_of
-from ycsbpy.drivers.transient_errors import NOT_IDEMPOTENT_ERROR, READ_MODIFY_WRITE_ERROR
+from ycsbpy.drivers.transient_errors import NOT_IDEMPOTENT_ERROR_NAME, READ_MODIFY_WRITE_ERROR_NAME
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.load_steps import DataLoadStepSize, batch_count_to_record_count
 from ycsbpy.ops import Operation, Outcome, Phase
@@ -80,7 +80,7 @@ class _RecordLoader(UserFunctionExecutor):
 
     async def _retry(self, operation: Operation) -> Result:
         result: Result = await self._idempotent.execute(operation)
-        if result.error in (NOT_IDEMPOTENT_ERROR, READ_MODIFY_WRITE_ERROR):
+        if result.error in (NOT_IDEMPOTENT_ERROR_NAME, READ_MODIFY_WRITE_ERROR_NAME):
             self.non_idempotent_records.add(operation.number)
             return self.unknown_results[operation.number]
         return result
@@ -254,7 +254,7 @@ class ScenarioDataLoader(ScenarioWorkload):
             await self._prepare_batches(scenario_tables(driver))
         if self.config.origin("insertcount") is Origin.RESUME_WITH_REPEATED_INSERTS:
             self._is_idempotent = (
-                await scenario_tables(driver).make_statement_idempotency_test() if scenario_tables else lambda _: False
+                await scenario_tables(driver).make_is_idempotent_predicate() if scenario_tables else lambda _: False
             )
         return await super()._ycsbpy_maybe_connect_clients(driver, phase, clients)
 

@@ -38,7 +38,7 @@ class DatabaseCallSettings(NamedTuple):
 
     @classmethod
     def from_config(cls, config: Config, capabilities: Capabilities) -> DatabaseCallSettings:
-        has_only_keys = capabilities.scenario_apis == {"keys"}
+        has_only_keys = capabilities.supported_query_apis == {"keys"}
         return cls(
             is_raw_kv_mode=has_only_keys and config.text("tikv.type") == "raw",
             pessimistic=config.boolean("tikv.pessimistic"),
@@ -60,7 +60,7 @@ def scenario_warnings(scenario: Scenario, config: Config, database: str, capabil
         if not config.is_example(name):
             yield no_effect_warning(name, f"it is for TiKV, not for {database}")
     is_pessimistic = settings.pessimistic or any(step.transaction == "pessimistic" for step in scenario.steps)
-    if is_pessimistic and not capabilities.locks_keys and not settings.is_raw_kv_mode:
+    if is_pessimistic and not capabilities.supports_pessimistic_locks and not settings.is_raw_kv_mode:
         yield f"{database} has no locks: a pessimistic transaction does not wait, but is retried after a conflict"
 
 
@@ -79,9 +79,9 @@ def unused_tikv_defaults(scenario: Scenario, config: Config, capabilities: Capab
 def _ignored_tikv_properties(scenario: Scenario, config: Config, capabilities: Capabilities) -> Iterator[str]:
     """Yield the TiKV properties that are set but that this database ignores."""
     honoured = {*_SILENTLY_IGNORED_TIKV_SETTINGS}
-    if "keys" in capabilities.scenario_apis and not scenario._has_tables:  # noqa: SLF001  ours
+    if "keys" in capabilities.supported_query_apis and not scenario._has_tables:  # noqa: SLF001  ours
         honoured.update(_SETTINGS_FOR_ALL_KV_STORES)
-    if capabilities.scenario_apis == {"keys"}:
+    if capabilities.supported_query_apis == {"keys"}:
         honoured.add("tikv.type")
     for name in config.settings:
         is_for_tikv = name.startswith("tikv.") or name == "scenario.readtimestamps"

@@ -58,7 +58,7 @@ def make_single_statement_operation(
         operation_type_id=kind,
         generate_sql_call=_StatementCapturingDb(function, source).generate_statement,
         source_location=empty.locations.pop(),
-        counter_increments_if_no_rows=empty.events,
+        events_to_count_on_empty_result=empty.events,
         failure_if_no_rows=failure,
         max_retries=config.integer("txn.retries") if config.was_set("txn.retries") else DEFAULT_TXN_RETRIES,
     )

@@ -17,7 +17,7 @@ from pathlib import Path
 from types import FunctionType, ModuleType
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.scenario_tables import INTERPOLATED_VALUE_PLACEHOLDER
+from ycsbpy.drivers.scenario_tables import FSTRING_FIELD_PLACEHOLDER
 from ycsbpy.scenario.script import source_file_of
 
 if TYPE_CHECKING:
@@ -158,4 +158,4 @@ def _evaluate_string(node: ast.expr, variables: Mapping[str, object]) -> str:
             return "".join(_evaluate_string(part, variables) for part in parts)
         case ast.BinOp(left=left, op=ast.Add(), right=right):
             return _evaluate_string(left, variables) + _evaluate_string(right, variables)
-    return INTERPOLATED_VALUE_PLACEHOLDER
+    return FSTRING_FIELD_PLACEHOLDER

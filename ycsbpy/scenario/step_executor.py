@@ -22,8 +22,8 @@ from ycsbpy.scenario.db import (
     MissingAwaitError,
     TableHandle,
     db_error_as_operation_result,
+    is_bug_in_user_script,
     is_expected_outcome,
-    is_script_error,
 )
 from ycsbpy.scenario.definition import validate_table_names
 from ycsbpy.scenario.expected import NOTHING_TO_ROLL_BACK_MESSAGE, ROLLBACK_COUNTER_NAME, Rollback
@@ -73,7 +73,7 @@ def make_table_handle(scenario: Scenario, config: Config, driver: DriverBase) ->
     )
     if not isinstance(access, SessionFactory):
         return table
-    access.has_scenario_tables = scenario._has_tables  # noqa: SLF001  ours
+    access.script_declares_own_tables = scenario._has_tables  # noqa: SLF001  ours
     return replace(table, timeout_s=access.call_timeout_s, has_session_per_client=True)
 
 
@@ -169,7 +169,7 @@ class UserFunctionExecutor(ScenarioFunctionCaller):
         failure = db_error_as_operation_result(db, transaction_error)
         if failure is None:
             return result_of_exception(self._step, error)
-        if is_script_error(db, transaction_error):
+        if is_bug_in_user_script(db, transaction_error):
             detail = exception_text(self._step, transaction_error or db._unhandled_db_error or error)  # noqa: SLF001
             return ScriptErrorResult(failure.outcome, error=failure.error, detail=detail)
         return failure

@@ -104,7 +104,7 @@ class ScenarioWorkload(OperationChooser, Workload):
 
     def _ycsbpy_as_single_sql_statement(self, driver: DriverBase, phase: Phase) -> SingleStatementOperation | None:
         names = self.operation_names(phase)
-        if phase == Phase.LOAD or len(names) != 1 or "sql" not in capabilities_of(driver).scenario_apis:
+        if phase == Phase.LOAD or len(names) != 1 or "sql" not in capabilities_of(driver).supported_query_apis:
             return None
         step, kind = self.scenario.operations[names[0]], self.kind_names.index(names[0], _FIRST_CUSTOM_OPERATION_KIND)
         return make_single_statement_operation(
@@ -114,7 +114,7 @@ class ScenarioWorkload(OperationChooser, Workload):
     async def _ycsbpy_before_phase(self, driver: DriverBase, phase: Phase) -> None:
         if phase == Phase.LOAD:
             return
-        if "sql" in capabilities_of(driver).scenario_apis:
+        if "sql" in capabilities_of(driver).supported_query_apis:
             self._ycsbpy_sql_scenario_name = self.scenario.name
             self._ycsbpy_tpmc_operation = self.scenario._traits.operation_counted_for_tpmc  # noqa: SLF001  ours
         for name, step in self.scenario.lookups.items():
@@ -156,8 +156,8 @@ class ScenarioWorkload(OperationChooser, Workload):
     def _ycsbpy_check_driver_supported(self, driver: DriverBase) -> None:
         if not isinstance(driver, Driver) or not capabilities_of(driver).has_key_value_api:
             raise NotSupportedError(f"the driver {driver.name} has no key-value API, which scenarios need")
-        self._supported_apis = capabilities_of(driver).scenario_apis
-        if check_command := capabilities_of(driver).validate_sql_or_command:
+        self._supported_apis = capabilities_of(driver).supported_query_apis
+        if check_command := capabilities_of(driver).validate_and_split_statements:
             self._command_validator = partial(check_command, driver)
         if self.tables and capabilities_of(driver).create_table_manager is not None:
             self._supported_apis -= {"keys"}

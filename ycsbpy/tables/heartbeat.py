@@ -17,7 +17,7 @@ from dataclasses import asdict, dataclass, field, fields, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.connection_log import connection_log
+from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.errors import RunError, UsageError, YcsbpyError
 from ycsbpy.formats import VersionedFormat
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
@@ -407,7 +407,7 @@ async def send_periodic_heartbeats(
         if (
             writer.command == "run"
             and heartbeat.name not in table.last_known_metadata
-            and connection_log().has_failover_reconnects
+            and current_connection_log().has_failover_reconnects
         ):
             table.is_read_only = True  # as a replica is
         async with call_every_second(heartbeat.check_and_renew):

@@ -130,7 +130,7 @@ def test_cancelled_calls_stay_cancelled_and_leave_their_places():
 def reported(scene):
     with use_connection_log(ConnectionLog()) as log:
         asyncio.run(scene)
-    return {problem.title: problem.text for problem in log.problems()}
+    return {problem.title: problem.text for problem in log.warnings_for_report()}
 
 
 @pytest.mark.parametrize("is_idle", [True, False])

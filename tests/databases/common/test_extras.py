@@ -9,12 +9,12 @@ import pytest
 
 from ycsbpy import make_config
 from ycsbpy.cli.subcommands import doctor_checks
-from ycsbpy.drivers.server_names import SERVERS
+from ycsbpy.drivers.server_names import BUILT_IN_DATABASES
 
 EXTRAS = tomllib.loads((Path(__file__).parents[3] / "pyproject.toml").read_text())["project"]["optional-dependencies"]
 
 
-@pytest.mark.parametrize("server", SERVERS, ids=lambda server: server.name)
+@pytest.mark.parametrize("server", BUILT_IN_DATABASES, ids=lambda server: server.name)
 def test_a_server_knows_its_extra(server):
     assert list(server.pip_requirements) == EXTRAS[server.name]
 

@@ -16,7 +16,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Self
 
 from ycsbpy.drivers.base import SyncDriver
-from ycsbpy.drivers.capabilities import catalog_of
+from ycsbpy.drivers.capabilities import get_table_admin
 from ycsbpy.jobs.connection import connect_driver
 from ycsbpy.jobs.event_loop import JobEventLoop
 
@@ -84,7 +84,9 @@ class ShellDatabase:
                 each.check_writes_are_safe(self._notify, table)
             self._writable_tables.add(table)
         function: Callable[..., Any] = getattr(self._driver, method)
-        catalog = catalog_of(self._driver, self._config) if method == "insert" and not self._driver.needs_tikv else None
+        catalog = (
+            get_table_admin(self._driver, self._config) if method == "insert" and not self._driver.needs_tikv else None
+        )
         with _collect_sigint_signals() as interrupts:
             if isinstance(self._driver, SyncDriver):
                 function = partial(self._loop.run_in_executor, self._executor, function)

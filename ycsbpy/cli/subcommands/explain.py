@@ -143,7 +143,7 @@ def _try_build_benchmark_job(command: Command, arguments: BenchArguments) -> Job
 
 
 def _may_be_tidb(job: Job) -> bool:
-    return capabilities_of(driver_class(job.database)).may_be_tidb
+    return capabilities_of(driver_class(job.database)).supports_tidb
 
 
 def _targets_tikv(job: Job) -> bool:

@@ -9,7 +9,7 @@ from typing import Generic, TypeVar
 
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.databases.common.reconnects import ReconnectTracker
-from ycsbpy.drivers.connection_log import connection_log
+from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.drivers.engine_adapter import UnsupportedByNativeEngineError
 from ycsbpy.errors import ClusterError
 from ycsbpy.processes.shared_limits import max_concurrent_logins
@@ -237,7 +237,7 @@ class Pool(ConnectionSource[ConnectionT]):
         self._connections[id(connection)] = connection
         self._round_at_connect[id(connection)] = rounds_before
         if self._unreplaced_losses:
-            connection_log().record_connect(self._unreplaced_losses.pop())
+            current_connection_log().record_connect(self._unreplaced_losses.pop())
         return connection
 
     def give_back(self, connection: ConnectionT) -> None:
@@ -260,7 +260,7 @@ class Pool(ConnectionSource[ConnectionT]):
         If one of several servers loses its last connection, also log that the benchmark continues without that server.
         At a low request rate, the outage might otherwise go unnoticed.
         """
-        log, lost_server = connection_log(), self.connector.disconnected_server_name(connection)
+        log, lost_server = current_connection_log(), self.connector.disconnected_server_name(connection)
         log.record_lost_connection(lost_server)
         self._unreplaced_losses.append(lost_server)
         server = self.connector.server_label_of(connection)
@@ -314,7 +314,7 @@ class SharedConnection(ConnectionSource[ConnectionT]):
             if connection is None:
                 self._round_at_connect = self.connector.reconnect_tracker.rounds
                 connection = self._current = await self.connector.connect_with_timeout()
-                connection_log().record_connect(self.connector.server_label)
+                current_connection_log().record_connect(self.connector.server_label)
             return connection
 
     def give_back(self, connection: ConnectionT) -> None:
@@ -325,7 +325,7 @@ class SharedConnection(ConnectionSource[ConnectionT]):
             self._current = None
             self.connector.abort(connection)
             if is_lost:
-                connection_log().record_lost_connection(self.connector.server_label)
+                current_connection_log().record_lost_connection(self.connector.server_label)
 
     def close_after_failover(self, connection: ConnectionT) -> None:
         if connection is self._current:

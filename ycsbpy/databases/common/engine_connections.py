@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Protocol
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.databases.common.login_socket import LoginSocket
-from ycsbpy.drivers.connection_log import connection_log, use_connection_log
-from ycsbpy.drivers.engine_adapter import NativeEngine, UnsupportedByNativeEngineError
+from ycsbpy.drivers.connection_log import current_connection_log, use_connection_log
+from ycsbpy.drivers.engine_adapter import NativeLoadGenerator, UnsupportedByNativeEngineError
 from ycsbpy.errors import ClusterError
 from ycsbpy.processes.shared_limits import max_concurrent_logins
 
@@ -66,7 +66,7 @@ class _ConnectionState:
     reconnect_task: asyncio.Task[None] | None = field(default=None, repr=False)
 
 
-class LoadGeneratorConnections(NativeEngine):
+class LoadGeneratorConnections(NativeLoadGenerator):
     """Opens database connections for the C++ load generator, and replaces lost ones. Create it on the driver's event
     loop, where its tasks run."""
 
@@ -75,7 +75,7 @@ class LoadGeneratorConnections(NativeEngine):
     def __init__(self, engine: DatabaseLoadGenerator, server: _LoginProvider, clients: int, threads: int) -> None:
         self.engine = engine
         self.clients, self.threads = clients, threads
-        self._log = connection_log()
+        self._log = current_connection_log()
         self._server = server
         self._loop = asyncio.get_running_loop()
         self._slots: list[_ConnectionState] = []

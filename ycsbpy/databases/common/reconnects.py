@@ -12,7 +12,7 @@ import threading
 from time import monotonic
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.drivers.connection_log import connection_log
+from ycsbpy.drivers.connection_log import current_connection_log
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -55,7 +55,7 @@ class ReconnectTracker:
         Nothing happens if they were marked very recently. This method is not thread-safe, so call it on the event loop.
         """
         if self.try_mark_for_reconnect(server):
-            connection_log().record_failover_reconnect(server, message)
+            current_connection_log().record_failover_reconnect(server, message)
 
     def try_mark_for_reconnect(self, server: str) -> bool:
         """Mark all current connections to a server for reopening, and return whether they were marked.

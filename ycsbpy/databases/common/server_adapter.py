@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.workload import OperationSource
     from ycsbpy.databases.common.engine_connections import LoadGeneratorConnections
     from ycsbpy.databases.common.login_socket import LoginSocket
-    from ycsbpy.drivers.engine_adapter import EngineRequirements, NativeEngine
+    from ycsbpy.drivers.engine_adapter import NativeLoadGenerator, RequiredWorkloadFeatures
 
     CodecArgs = Sequence[bytes | str | int]
 
@@ -80,7 +80,7 @@ class NativeEngineServerAdapter(NativeEngineAdapter):
     batch_size: int
     connections: LoadGeneratorConnections
 
-    def unsupported_reason(self, work: EngineRequirements) -> str:
+    def why_workload_is_unsupported(self, work: RequiredWorkloadFeatures) -> str:
         return "strict checks need TiKV" if work.needs_strict_data_integrity else ""
 
     def thread_count_for_clients(self, clients: int) -> int:
@@ -142,9 +142,9 @@ class NativeEngineServerAdapter(NativeEngineAdapter):
     def on_connection_lost(self, pool: int) -> None:
         """Handle a lost connection or a failed reconnect in this pool."""
 
-    def create_phase_engine(
+    def create_load_generator(
         self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
-    ) -> NativeEngine:
+    ) -> NativeLoadGenerator:
         from ycsbpy._native.engine import DatabaseLoadGenerator
         from ycsbpy.databases.common.engine_connections import LoadGeneratorConnections
 

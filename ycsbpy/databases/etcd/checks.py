@@ -14,7 +14,7 @@ from ycsbpy.proto.etcdpb_pb2 import PutRequest, RangeRequest, RequestOp, TxnRequ
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from ycsbpy.drivers.capabilities import PlannedJob
+    from ycsbpy.drivers.capabilities import JobToValidate
 
     SendRequest = Callable[[object], Awaitable[Any]]
 
@@ -38,7 +38,7 @@ async def send_ignoring_permission_error(send: SendRequest, request: object) -> 
         raise
 
 
-async def check_job_allowed(send: SendRequest, intent: PlannedJob) -> None:
+async def check_job_allowed(send: SendRequest, intent: JobToValidate) -> None:
     """Raise ``UsageError`` if the etcd user lacks a permission that the job needs.
 
     Also reject writes if the server is really TiKV's placement driver (PD), which embeds etcd and uses the same port.

@@ -30,7 +30,7 @@ from ycsbpy.databases.etcd.watcher import MemberWatcher
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.drivers.data_limits import DataLimits
-from ycsbpy.drivers.leader_reads import must_read_leader
+from ycsbpy.drivers.leader_reads import must_read_from_leader
 from ycsbpy.drivers.rowcodec import record_key, table_prefix, table_range
 from ycsbpy.ops import Outcome, Result
 from ycsbpy.proto.etcdpb_pb2 import Compare, DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest
@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ycsbpy.config import Config
-    from ycsbpy.drivers.capabilities import PlannedJob
+    from ycsbpy.drivers.capabilities import JobToValidate
     from ycsbpy.ops import Operation, Row
 
     Request = RangeRequest | PutRequest | DeleteRangeRequest | TxnRequest
@@ -54,11 +54,11 @@ class EtcdDriver(Driver):
     _ycsbpy_capabilities = Capabilities(
         has_server=True,
         batches=True,
-        locks_keys=False,
+        supports_pessimistic_locks=False,
         data_limits=DataLimits(record_bytes=3 * 1536 * 1024 // 4),  # base64 needs four bytes for three
         get_server_address=lambda driver: ",".join(member.address for member in driver.members.connectors),
-        check_job=lambda driver, intent: driver.suggest_blind_updates(intent),
-        check_server=lambda driver, intent: check_job_allowed(driver.request, intent),
+        validate_job_before_connect=lambda driver, intent: driver.suggest_blind_updates(intent),
+        check_server_can_run_job=lambda driver, intent: check_job_allowed(driver.request, intent),
         create_server_watcher=lambda driver: MemberWatcher(driver.members, driver.request),
         create_engine_adapter=lambda driver: EtcdAdapter(driver.members, driver.config),
     )
@@ -78,7 +78,7 @@ class EtcdDriver(Driver):
     def from_config(cls, config: Config) -> Self:
         return cls(config)
 
-    def suggest_blind_updates(self, intent: PlannedJob) -> None:
+    def suggest_blind_updates(self, intent: JobToValidate) -> None:
         if "UPDATE" in intent.operations and not intent.config.boolean("blindupdates"):
             self._info["remark"] = "an update reads and then writes; -p blindupdates=true makes it one call"
 
@@ -110,7 +110,7 @@ class EtcdDriver(Driver):
 
     @property
     def _uses_serializable_reads(self) -> bool:
-        return self._allows_stale_reads and not must_read_leader()
+        return self._allows_stale_reads and not must_read_from_leader()
 
     async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
         request = RangeRequest(key=record_key(table, key), serializable=self._uses_serializable_reads)

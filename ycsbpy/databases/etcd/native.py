@@ -14,8 +14,8 @@ from ycsbpy.databases.common.records import is_json_safe_name, json_unsupported_
 from ycsbpy.databases.common.server_adapter import NativeEngineServerAdapter
 from ycsbpy.databases.etcd.catalog import MAX_TXN_BYTES, MAX_TXN_REQUESTS
 from ycsbpy.databases.etcd.members import KEY_NOT_FOUND_MESSAGE, STALE_TOKEN_ERRORS, classify_status
-from ycsbpy.drivers.engine_adapter import RecordConstraints
-from ycsbpy.drivers.leader_reads import must_read_leader
+from ycsbpy.drivers.engine_adapter import RecordEncodingLimits
+from ycsbpy.drivers.leader_reads import must_read_from_leader
 from ycsbpy.drivers.rowcodec import field_names, table_range
 from ycsbpy.errors import ClusterError
 
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.login_socket import LoginSocket
     from ycsbpy.databases.common.server_adapter import CodecArgs
     from ycsbpy.databases.etcd.members import MemberConnections
-    from ycsbpy.drivers.engine_adapter import EngineRequirements
+    from ycsbpy.drivers.engine_adapter import RequiredWorkloadFeatures
     from ycsbpy.ops import Result
 
 __all__ = ["EtcdAdapter"]
@@ -43,7 +43,7 @@ class EtcdAdapter(NativeEngineServerAdapter):
     def __init__(self, members: MemberConnections, config: Config) -> None:
         self._members = members
         self._config = config
-        self._serializable = config.boolean("etcd.serializable_reads") and not must_read_leader()
+        self._serializable = config.boolean("etcd.serializable_reads") and not must_read_from_leader()
         self.product_name = "etcd"
         self.server_label = "etcd at " + ",".join(member.address for member in members.connectors)
         self.call_timeout_s = config.number("etcd.timeout")
@@ -51,11 +51,13 @@ class EtcdAdapter(NativeEngineServerAdapter):
             3 * members.connector.connect_timeout_s
         )  # health check, new channel, and engine connection
 
-    def unsupported_reason(self, work: EngineRequirements) -> str:
-        return super().unsupported_reason(work) or json_unsupported_reason(self._config)
+    def why_workload_is_unsupported(self, work: RequiredWorkloadFeatures) -> str:
+        return super().why_workload_is_unsupported(work) or json_unsupported_reason(self._config)
 
-    def get_record_constraints(self) -> RecordConstraints:
-        return RecordConstraints(fields=field_names(self._config), is_supported_field_name=is_json_safe_name)
+    def get_record_encoding_limits(self) -> RecordEncodingLimits:
+        return RecordEncodingLimits(
+            configured_field_names=field_names(self._config), is_supported_field_name=is_json_safe_name
+        )
 
     def thread_count_for_clients(self, clients: int) -> int:
         return max(1, min(super().thread_count_for_clients(clients), clients // _MIN_CLIENTS_PER_THREAD))

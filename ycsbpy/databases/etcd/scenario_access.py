@@ -20,11 +20,11 @@ from ycsbpy.databases.etcd.members import Channel
 from ycsbpy.drivers.access import WRITE_CONFLICT, AccessError, AutoCommitKeyValueApi, unsupported_call_error
 from ycsbpy.drivers.buffered_transaction import (
     BufferedTransaction,
+    validate_and_sort_key_values,
     validate_and_sort_keys,
-    validate_and_sort_pairs,
     write_conflict_error,
 )
-from ycsbpy.drivers.leader_reads import must_read_leader
+from ycsbpy.drivers.leader_reads import must_read_from_leader
 from ycsbpy.drivers.rowcodec import table_range
 from ycsbpy.ops import Outcome, Result
 from ycsbpy.proto.etcdpb_pb2 import (
@@ -163,7 +163,7 @@ class EtcdKeyValueApi(AutoCommitKeyValueApi):
 
     @property
     def _uses_serializable_reads(self) -> bool:
-        return self._allows_stale_reads and not must_read_leader()
+        return self._allows_stale_reads and not must_read_from_leader()
 
     def begin(self, *, pessimistic: bool = False) -> Transaction:
         return _Transaction(self._table, pessimistic=pessimistic)
@@ -185,7 +185,7 @@ class EtcdKeyValueApi(AutoCommitKeyValueApi):
         return list(found.values.items())
 
     async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
-        values = validate_and_sort_pairs(pairs)
+        values = validate_and_sort_key_values(pairs)
         lease = await self._lease_id_for(ttl)
         await self._write([self._table.build_put_or_delete(key, value, lease) for key, value in values.items()])
 
@@ -198,7 +198,7 @@ class EtcdKeyValueApi(AutoCommitKeyValueApi):
         if not self._atomic:
             raise unsupported_call_error("atomic")
         table = self._table
-        validate_and_sort_pairs({key: value})
+        validate_and_sort_key_values({key: value})
         condition = table.build_revision_condition(key, 0)
         if expected is not None:
             condition = Compare(key=table.prefix + key, target=Compare.VALUE, value=expected)

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.mongodb.connector import Document
     from ycsbpy.databases.mongodb.layout import CollectionLayout
-    from ycsbpy.drivers.capabilities import PlannedJob
+    from ycsbpy.drivers.capabilities import JobToValidate
 
 __all__ = [
     "MAX_COMMAND_BYTES",
@@ -64,7 +64,7 @@ def max_write_statement_bytes(key_bytes: int, fields: Collection[str], value_byt
     )
 
 
-def check_record_size(intent: PlannedJob) -> None:
+def check_record_size(intent: JobToValidate) -> None:
     config = intent.config
     numbered = len(config.text("keyprefix").encode(errors="replace")) + max(
         config.integer("zeropadding"), _MAX_KEY_DIGITS
@@ -88,7 +88,7 @@ def check_isolation(isolation: str) -> None:
         )
 
 
-def check_capped_size(intent: PlannedJob, layout: CollectionLayout) -> None:
+def check_capped_size(intent: JobToValidate, layout: CollectionLayout) -> None:
     """Raise ``UsageError`` if a capped collection is too small for the load.
 
     A full capped collection acknowledges each insert, and silently deletes its oldest records.
@@ -153,7 +153,7 @@ def check_write_concern(write_concern_w: object, response: Document) -> None:
         raise UsageError(f"mongodb.url has w={printable(str(write_concern_w))}, but {reason}; write w=majority")
 
 
-def check_privileges(intent: PlannedJob, database: str, privileges: Iterable[Document], hint: str) -> None:
+def check_privileges(intent: JobToValidate, database: str, privileges: Iterable[Document], hint: str) -> None:
     """Raise ``UsageError`` if the user lacks a privilege for the job. ``privileges`` come from ``connectionStatus``."""
     granted = granted_actions(privileges, database, intent.table)
     needed = _required_privileges(intent)
@@ -163,7 +163,7 @@ def check_privileges(intent: PlannedJob, database: str, privileges: Iterable[Doc
         raise UsageError(f"the user lacks the privilege to {', '.join(missing)} in {namespace}; {advice}")
 
 
-def _required_privileges(intent: PlannedJob) -> set[str]:
+def _required_privileges(intent: JobToValidate) -> set[str]:
     """Return the MongoDB privileges, such as ``find``, that a job needs on its table.
 
     A workload whose operations are not known in advance lists all operation types. Such a list is ignored, because

@@ -34,7 +34,7 @@ from ycsbpy.databases.common.settings import format_address, mark_as_supported_b
 from ycsbpy.databases.common.tls import tls_context
 from ycsbpy.databases.mongodb.cancel import MongoAbandonedCall
 from ycsbpy.databases.mongodb.safe_waits import patch_pymongo_cancel_deadlock
-from ycsbpy.drivers.connection_log import connection_log
+from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
@@ -218,7 +218,7 @@ class MongoConnector(Connector[AsyncClientSession]):
                     if server := self.client._topology.get_server_by_address(address):  # noqa: SLF001  no public way
                         await server.pool.reset_without_pause()  # sockets that are in use are closed after their calls
             except AttributeError:
-                connection_log().no_reconnect_reason = "this version of PyMongo keeps its old sockets"
+                current_connection_log().no_reconnect_reason = "this version of PyMongo keeps its old sockets"
 
     def disconnected_server_name(self, connection: AsyncClientSession) -> str:
         known = self.client.topology_description.server_descriptions()

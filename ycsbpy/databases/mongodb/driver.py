@@ -33,7 +33,7 @@ from ycsbpy.databases.mongodb.waits import create_activity_sampler
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.drivers.data_limits import DataLimits
-from ycsbpy.drivers.leader_reads import force_leader_reads, must_read_leader
+from ycsbpy.drivers.leader_reads import force_leader_reads, must_read_from_leader
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
 
@@ -45,7 +45,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.databases.mongodb.connector import Document
-    from ycsbpy.drivers.capabilities import PlannedJob
+    from ycsbpy.drivers.capabilities import JobToValidate
     from ycsbpy.ops import Operation, Row
 
 __all__ = ["MongoDriver"]
@@ -73,12 +73,12 @@ class MongoDriver(Driver):
         skips_noop_updates=True,
         data_limits=DataLimits(any_bytes=False, record_bytes=checks.MAX_COMMAND_BYTES),
         get_server_address=lambda driver: driver.connector.address,
-        check_job=lambda driver, intent: driver.check_job(intent),
-        check_server=lambda driver, intent: driver.check_server(intent),
+        validate_job_before_connect=lambda driver, intent: driver.check_job(intent),
+        check_server_can_run_job=lambda driver, intent: driver.check_server(intent),
         wait_for_cancellations=lambda driver: driver.connector.cancellations.wait_for_cancellations(),
         create_server_watcher=lambda driver: ServerStatsMonitor(driver.read_stats, driver.ping),
         create_engine_adapter=lambda driver: MongoAdapter(driver.config, driver.connector, driver.databases),
-        scenario_apis=frozenset({"command"}),
+        supported_query_apis=frozenset({"command"}),
         create_table_manager=lambda driver: MongoTableManager(
             driver.catalog(), driver.databases.database_of(driver.config.text("table"))
         ),
@@ -115,10 +115,10 @@ class MongoDriver(Driver):
         if self.databases.must_search_admin_db:
             await self._calls.run_admin_call(self._sessions, lambda _: self.databases.cache_admin_db_table_names())
 
-    def check_job(self, intent: PlannedJob) -> None:
+    def check_job(self, intent: JobToValidate) -> None:
         """Reject a job that MongoDB cannot run, such as one with oversized records."""
         checks.check_record_size(intent)
-        for transaction in intent.transaction_modes:
+        for transaction in intent.transaction_option_values:
             if isinstance(transaction, str):
                 checks.check_isolation(transaction)
         for warning in filter(
@@ -126,7 +126,7 @@ class MongoDriver(Driver):
         ):
             intent.warn(warning)
 
-    async def check_server(self, intent: PlannedJob) -> None:
+    async def check_server(self, intent: JobToValidate) -> None:
         """Check that the connected server can run the job."""
         self._table = table = intent.table
         database = self.databases.database_of(table).name
@@ -148,7 +148,7 @@ class MongoDriver(Driver):
         if intent.drops_table:
             self._catalog.mark_table_for_reload(table)
 
-    async def _check_writes_possible(self, intent: PlannedJob, database: str) -> None:
+    async def _check_writes_possible(self, intent: JobToValidate, database: str) -> None:
         run_command, copies = self._catalog.run_command_if_allowed, self._client.write_concern.document.get("w")
         # a scenario may use any type
         collections = [] if intent.is_scenario else await self._catalog.fetch_collection_info(intent.table)
@@ -382,7 +382,7 @@ class MongoDriver(Driver):
         """Return the database handle for reading a table. The handle uses the URL's read preference and read concern,
         unless the caller has forced reads from the primary."""
         home = self.databases.database_of(table)
-        return home.primary_handle if must_read_leader() else home.db_for_workload
+        return home.primary_handle if must_read_from_leader() else home.db_for_workload
 
     def _run_read_command(self, session: AsyncClientSession, table: str, command: Document) -> Awaitable[Document]:
         database = self._database_for_read(table)

@@ -25,8 +25,8 @@ from ycsbpy.databases.mongodb.connector import (
     short_error_message,
 )
 from ycsbpy.databases.mongodb.login import SCRAM_MECHANISMS, Credentials, handshake, log_in
-from ycsbpy.drivers.engine_adapter import RecordConstraints, UnsupportedByNativeEngineError
-from ycsbpy.drivers.leader_reads import must_read_leader
+from ycsbpy.drivers.engine_adapter import RecordEncodingLimits, UnsupportedByNativeEngineError
+from ycsbpy.drivers.leader_reads import must_read_from_leader
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.ops import Outcome, Result
 
@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.tls import TlsContext
     from ycsbpy.databases.mongodb.connector import Document, MongoConnector
     from ycsbpy.databases.mongodb.databases import TableToDatabaseMap
-    from ycsbpy.drivers.engine_adapter import EngineRequirements
+    from ycsbpy.drivers.engine_adapter import RequiredWorkloadFeatures
 
 __all__ = ["MongoAdapter", "is_unreserved_field_name"]
 
@@ -76,13 +76,13 @@ class MongoAdapter(NativeEngineServerAdapter):
         self.server_label, self.call_timeout_s = connector.server_label, config.number("mongodb.timeout")
         self._config, self._connector, self._client = config, connector, connector.client
         self._databases = databases
-        self._read_concern = LOCAL_READ_CONCERN if must_read_leader() else connector.client.read_concern
+        self._read_concern = LOCAL_READ_CONCERN if must_read_from_leader() else connector.client.read_concern
         self._client_options = {name.lower(): value for name, value in connector.options.items()}
         self._tls: TlsContext | None = None
         self._user: Credentials | None = None
         self._application = ""
 
-    def unsupported_reason(self, work: EngineRequirements) -> str:
+    def why_workload_is_unsupported(self, work: RequiredWorkloadFeatures) -> str:
         if not self._connector.can_read_pymongo_tls_context():
             return "this version of PyMongo does not reveal how it uses TLS"
         for option in filter(None, re.split("[&;]", self._config.text("mongodb.url").partition("?")[2])):
@@ -92,10 +92,12 @@ class MongoAdapter(NativeEngineServerAdapter):
                     return f"the engine does not support {printable(option)} of mongodb.url"
             elif not _SUPPORTED_URL_OPTION_PATTERN.fullmatch(name):
                 return f"the engine does not support the option {printable(name)} of mongodb.url"
-        return super().unsupported_reason(work)
+        return super().why_workload_is_unsupported(work)
 
-    def get_record_constraints(self) -> RecordConstraints:
-        return RecordConstraints(fields=field_names(self._config), is_supported_field_name=is_unreserved_field_name)
+    def get_record_encoding_limits(self) -> RecordEncodingLimits:
+        return RecordEncodingLimits(
+            configured_field_names=field_names(self._config), is_supported_field_name=is_unreserved_field_name
+        )
 
     async def prepare_to_connect(self) -> None:
         url = self._config.text("mongodb.url")

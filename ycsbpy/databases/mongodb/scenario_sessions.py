@@ -33,7 +33,7 @@ from ycsbpy.databases.mongodb.scenario_commands import (
     to_statement_error,
 )
 from ycsbpy.drivers.access import unsupported_call_error as access_refusal
-from ycsbpy.drivers.scenario_tables import CURRENT_SCHEMA_GUARD, ScriptRefusedError
+from ycsbpy.drivers.scenario_tables import ACTIVE_DESTRUCTIVE_SQL_GUARD, ScriptRefusedError
 from ycsbpy.drivers.sessions import (
     READ_ONLY_HOOK_MESSAGE,
     UNMEASURED_S,
@@ -101,7 +101,7 @@ class MongoSessionFactory(SessionFactory):
         other.statement_counters = StatementCountersByText()
         return other
 
-    def copy_for_setup_and_checks(self, *, only_reads: bool) -> Self:
+    def clone_with_long_timeout(self, *, only_reads: bool) -> Self:
         other = self.counted_as(0)
         other.calls, other.call_timeout_s = self.shared.unmeasured_calls, self.shared.unmeasured_calls.timeout_s
         other.database, other.only_reads = self._table_database.primary_handle, only_reads
@@ -463,7 +463,7 @@ def _reject_cross_database_rename(rename: Document, database: str) -> None:
     ycsbpy normally recognises the user's collections by UUID and keeps them, but a move between databases changes the
     UUID.
     """
-    guard = CURRENT_SCHEMA_GUARD.get()
+    guard = ACTIVE_DESTRUCTIVE_SQL_GUARD.get()
     if (
         guard is None
         or guard.permissions.may_remove_user_objects

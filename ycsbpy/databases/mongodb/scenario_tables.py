@@ -82,7 +82,7 @@ class MongoTableManager(ScenarioTableManager):
     async def database_name(self) -> str:
         return self._database.name
 
-    async def take_ownership(self, names: Sequence[str]) -> dict[str, str]:
+    async def mark_tables_as_created_by_ycsbpy(self, names: Sequence[str]) -> dict[str, str]:
         """Create any of the named collections that are missing, and return the UUID of each.
 
         MongoDB would create a collection at the first insert, but the caller must save the UUIDs before that. They
@@ -138,7 +138,7 @@ class MongoTableManager(ScenarioTableManager):
     async def is_sharded(self) -> bool:
         return is_mongos(await self._catalog.run_in_session(partial(self._database.command, {"hello": 1})))
 
-    async def make_statement_idempotency_test(self) -> Callable[[Any], bool]:
+    async def make_is_idempotent_predicate(self) -> Callable[[Any], bool]:
         listing = {
             "listCollections": 1,
             "filter": {"type": "timeseries"},

@@ -58,7 +58,7 @@ from ycsbpy.databases.tidb import errors as tidb_errors
 from ycsbpy.databases.tidb.cancel import GLOBAL_SESSION_ID_QUERY, TidbStatementToCancel
 from ycsbpy.databases.tidb.clustered_index import ClusteredIndexSetting
 from ycsbpy.databases.tidb.limits import parse_table_limits
-from ycsbpy.drivers.leader_reads import force_leader_reads, must_read_leader
+from ycsbpy.drivers.leader_reads import force_leader_reads, must_read_from_leader
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Outcome, Result
 
@@ -72,7 +72,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.watcher import ServerStatsSnapshot
     from ycsbpy.databases.sql.job_checks import SqlPreflightChecker
     from ycsbpy.databases.sql.layout import TableName
-    from ycsbpy.drivers.capabilities import PlannedJob
+    from ycsbpy.drivers.capabilities import JobToValidate
 
 __all__ = ["MysqlDriver"]
 
@@ -260,7 +260,7 @@ class _MysqlDialect(Dialect):
         return "; ".join(shown)
 
     def sql_to_set_session_variables(self) -> str:
-        is_client_of_run = self.is_benchmark_run_phase and not must_read_leader()
+        is_client_of_run = self.is_benchmark_run_phase and not must_read_from_leader()
         assignments = [
             each.assignment_sql for each in self.variables if is_client_of_run or not each.applies_only_to_run_phase
         ]
@@ -553,8 +553,8 @@ class MysqlDriver(SqlDriver):
         SqlDriver._ycsbpy_capabilities,
         create_engine_adapter=MysqlAdapter,
         skips_noop_updates=True,
-        may_be_tidb=True,
-        check_server=lambda driver, intent: driver.check_server(intent),
+        supports_tidb=True,
+        check_server_can_run_job=lambda driver, intent: driver.check_server(intent),
     )
     dialect: _MysqlDialect
     name: ClassVar[str] = "mysql"
@@ -609,7 +609,7 @@ class MysqlDriver(SqlDriver):
         """Whether the server is TiDB. Valid once the driver is open."""
         return self.dialect.is_tidb
 
-    def create_preflight_checker(self, intent: PlannedJob) -> SqlPreflightChecker:
+    def create_preflight_checker(self, intent: JobToValidate) -> SqlPreflightChecker:
         if intent.config.text("mysql.prepare") == "never":
             if intent.is_scenario:
                 self.dialect.prepares_statements = False
@@ -617,8 +617,8 @@ class MysqlDriver(SqlDriver):
                 intent.warn(no_effect_warning("mysql.prepare", "it is for scenarios, such as oltp"))
         return super().create_preflight_checker(intent)
 
-    async def check_server(self, intent: PlannedJob) -> None:
-        await self.create_preflight_checker(intent).check_server()
+    async def check_server_can_run_job(self, intent: JobToValidate) -> None:
+        await self.create_preflight_checker(intent).check_server_can_run_job()
         if self.dialect.is_benchmark_run_phase and (
             seconds := sum(each.stale_read_lag_s for each in self.dialect.variables)
         ):

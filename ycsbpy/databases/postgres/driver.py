@@ -42,7 +42,7 @@ from ycsbpy.databases.sql.native import SqlNativeEngineAdapter
 from ycsbpy.databases.sql.settings import KEY_COLUMN
 from ycsbpy.databases.sql.statements.parsing import POSTGRES_SYNTAX
 from ycsbpy.drivers.engine_adapter import UnsupportedByNativeEngineError
-from ycsbpy.drivers.leader_reads import force_leader_reads, must_read_leader
+from ycsbpy.drivers.leader_reads import force_leader_reads, must_read_from_leader
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
 
@@ -113,7 +113,7 @@ class _Connection(SqlConnection):
         self._statements: dict[str, Any] = {}
 
     async def fetch_rows(self, sql: str, parameters: Sequence[object]) -> Sequence[Sequence[Any]]:
-        if must_read_leader():
+        if must_read_from_leader():
             sql = _add_pgpool_routing_hint(sql)
         statement = self._statements.get(sql) or await self._prepare(sql)
         try:
@@ -214,7 +214,7 @@ class PostgresDialect(Dialect):
         Loads and metadata queries get these timeouts set to 0.
         """
         startup = self.settings.startup_parameters
-        if "options" not in startup or (self.is_benchmark_run_phase and not must_read_leader()):
+        if "options" not in startup or (self.is_benchmark_run_phase and not must_read_from_leader()):
             return self.settings
         return replace(self.settings, startup_parameters={**startup, "options": disable_timeouts(startup["options"])})
 
@@ -396,7 +396,7 @@ class PostgresAdapter(SqlNativeEngineAdapter):
 
     def __init__(self, driver: SqlDriver) -> None:
         super().__init__(driver)
-        self._must_read_leader = must_read_leader()  # the engine's threads and logins run in other contexts
+        self._must_read_leader = must_read_from_leader()  # the engine's threads and logins run in other contexts
 
     def provide_codec_config(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         """Return the configuration item that the C++ load generator asks for, such as the SQL for ``topic="read"``.

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.databases.postgres.login import ConnectAttempt, RejectedBeforeAuthError, ServerRoleMismatchError
 from ycsbpy.databases.sql.dialect import NoTlsError
-from ycsbpy.drivers.connection_log import connection_log
+from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.drivers.engine_adapter import UnsupportedByNativeEngineError
-from ycsbpy.drivers.leader_reads import must_read_leader
+from ycsbpy.drivers.leader_reads import must_read_from_leader
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -75,7 +75,7 @@ class HostSelector:
                 else:
                     self._wrong_role.discard(server)
                     for missing in down if settings.load_balance_hosts else ():
-                        connection_log().record_excluded_server(f"pg at {missing}", reasons[missing])
+                        current_connection_log().record_excluded_server(f"pg at {missing}", reasons[missing])
                     return connection
         raise ConnectionError("; ".join(f"{server}: {reason}" for server, reason in reasons.items()))
 
@@ -86,7 +86,7 @@ class HostSelector:
         The roles come from ``target_session_attrs``, with one exception. When load balancing over all hosts, a
         connection that must read up-to-date data prefers the primary.
         """
-        if self._settings.load_balance_hosts and self._roles == ("any",) and must_read_leader():
+        if self._settings.load_balance_hosts and self._roles == ("any",) and must_read_from_leader():
             return "primary", "any"
         return self._roles
 

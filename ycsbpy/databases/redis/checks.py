@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ycsbpy.databases.redis.router import Router
-    from ycsbpy.drivers.capabilities import PlannedJob
+    from ycsbpy.drivers.capabilities import JobToValidate
 
 __all__ = ["check_can_drop", "check_can_list_keys", "check_job_allowed"]
 
@@ -39,7 +39,7 @@ _JSON_FIELD_OVERHEAD_BYTES = 10
 """The JSON overhead of one field: quotes, colon, comma and base64 padding."""
 
 
-async def check_job_allowed(router: Router, intent: PlannedJob, info: Mapping[str, str]) -> None:
+async def check_job_allowed(router: Router, intent: JobToValidate, info: Mapping[str, str]) -> None:
     """Raise ``NotSupportedError`` if the job cannot work on this server, and warn about doubtful setups.
 
     ``info`` has the fields of the server's ``INFO``.
@@ -63,7 +63,7 @@ async def check_job_allowed(router: Router, intent: PlannedJob, info: Mapping[st
             )
 
 
-async def _check_server_allows_workload(router: Router, intent: PlannedJob) -> None:
+async def _check_server_allows_workload(router: Router, intent: JobToValidate) -> None:
     keyprefix = intent.config.text("keyprefix")
     await _check_value_size(router, intent)
     for command in _commands_used_by_job(intent):
@@ -104,7 +104,7 @@ async def check_can_list_keys(router: Router) -> None:
     )
 
 
-def _commands_used_by_job(intent: PlannedJob) -> list[str]:
+def _commands_used_by_job(intent: JobToValidate) -> list[str]:
     config, operations = intent.config, intent.operations
     is_hash = config.text("redis.datatype") == "hash"
     commands = []
@@ -140,7 +140,7 @@ async def _check_command_allowed(router: Router, command: str, table: str, keypr
         raise NotSupportedError(f"{address} is a replica, and accepts no writes; {advice}")
 
 
-async def _check_value_size(router: Router, intent: PlannedJob) -> None:
+async def _check_value_size(router: Router, intent: JobToValidate) -> None:
     """Raise ``NotSupportedError`` if values exceed the server's size limits, which would close the connection."""
     config, record = intent.config, intent.max_record_bytes
     count = config.integer("fieldcount")

@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.databases.redis.layouts import RecordWrite
-    from ycsbpy.drivers.capabilities import PlannedJob
+    from ycsbpy.drivers.capabilities import JobToValidate
     from ycsbpy.ops import Operation
 
 __all__ = ["RedisDriver"]
@@ -196,14 +196,14 @@ class RedisDriver(Driver):
     def _address(self) -> str:
         return ",".join(master.connector.address for master in self._router.masters())
 
-    def _check_job_is_supported(self, intent: PlannedJob) -> None:
+    def _check_job_is_supported(self, intent: JobToValidate) -> None:
         self._runs_scenario = intent.is_scenario
-        if intent.transaction_modes:
+        if intent.transaction_option_values:
             raise NotSupportedError(NO_TRANSACTIONS_MESSAGE)
         for warning in settings_without_effect(self._config):
             intent.warn(warning)
 
-    async def _check_server_allows_job(self, intent: PlannedJob) -> None:
+    async def _check_server_allows_job(self, intent: JobToValidate) -> None:
         await check_job_allowed(self._catalog_router, intent, self._info)
 
     def _create_server_stats_watcher(self) -> RedisWatcher:
@@ -222,10 +222,10 @@ class RedisDriver(Driver):
         data_limits=DataLimits(scans=False),
         get_server_address=_address,
         register_progress_callback=lambda driver, notify: driver.catalog().set_scan_progress_callback(notify),
-        check_job=_check_job_is_supported,
-        check_server=_check_server_allows_job,
-        scenario_apis=frozenset({"command"}),
-        validate_sql_or_command=lambda _, arguments: check_command_or_pipeline(arguments),
+        validate_job_before_connect=_check_job_is_supported,
+        check_server_can_run_job=_check_server_allows_job,
+        supported_query_apis=frozenset({"command"}),
+        validate_and_split_statements=lambda _, arguments: check_command_or_pipeline(arguments),
         create_table_manager=lambda driver: RedisTableManager(driver.catalog()),
         create_server_watcher=_create_server_stats_watcher,
         create_engine_adapter=_create_engine_adapter,

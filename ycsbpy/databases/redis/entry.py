@@ -24,7 +24,7 @@ REDIS = DatabaseRegistryEntry(
     name="redis",
     title="Redis",
     driver="ycsbpy.databases.redis.driver:RedisDriver",
-    libraries=("hiredis",),
+    required_client_libraries=("hiredis",),
     pip_requirements=("hiredis>=3.0",),
     url_syntax=UrlSyntax(schemes=("redis", "rediss"), example="redis://HOST:PORT", parse_url=_properties_from_url),
     names_in_other_tools=("valkey", "valkeys", "dragonfly", "keydb", "kvrocks", "garnet"),

@@ -14,7 +14,7 @@ from ycsbpy.databases.common.server_adapter import NativeEngineServerAdapter
 from ycsbpy.databases.redis.connection import RedisConnector, check_login_reply
 from ycsbpy.databases.redis.layouts import record_key
 from ycsbpy.databases.redis.router import classify_error, parse_node_address
-from ycsbpy.drivers.engine_adapter import RecordConstraints
+from ycsbpy.drivers.engine_adapter import RecordEncodingLimits
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import OpKind
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.server_adapter import CodecArgs
     from ycsbpy.databases.redis.properties import Address, RedisSettings
     from ycsbpy.databases.redis.router import Router
-    from ycsbpy.drivers.engine_adapter import EngineRequirements
+    from ycsbpy.drivers.engine_adapter import RequiredWorkloadFeatures
     from ycsbpy.ops import Operation, Result
 
 __all__ = ["RedisAdapter", "log_in"]
@@ -53,16 +53,16 @@ class RedisAdapter(NativeEngineServerAdapter):
         self._slot_ranges: list[int] = []
         self._update_slot_ranges()
 
-    def unsupported_reason(self, work: EngineRequirements) -> str:
+    def why_workload_is_unsupported(self, work: RequiredWorkloadFeatures) -> str:
         if self._settings.is_cluster and work.batch_size > 1:
             return "a batch is divided among the nodes of the cluster"
         if not self._is_hash and (reason := json_unsupported_reason(self._config)):
             return reason
-        return super().unsupported_reason(work)
+        return super().why_workload_is_unsupported(work)
 
-    def get_record_constraints(self) -> RecordConstraints:
-        return RecordConstraints(
-            fields=field_names(self._config),
+    def get_record_encoding_limits(self) -> RecordEncodingLimits:
+        return RecordEncodingLimits(
+            configured_field_names=field_names(self._config),
             is_supported_field_name=lambda name: self._is_hash or is_json_safe_name(name),
             unsupported_batch_reason=self._unsupported_batch_reason,
         )

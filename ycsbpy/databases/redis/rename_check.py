@@ -13,7 +13,7 @@ from ycsbpy.drivers.scenario_tables import ScriptRefusedError
 
 if TYPE_CHECKING:
     from ycsbpy.databases.redis.scenario_commands import CommandArgs, CommandInfo
-    from ycsbpy.drivers.scenario_tables import DdlSafetyContext
+    from ycsbpy.drivers.scenario_tables import ScriptDdlPermissions
 
 __all__ = ["KeyRenameValidator"]
 
@@ -27,7 +27,7 @@ class KeyRenameValidator:
     function needs its own validator.
     """
 
-    def __init__(self, rights: DdlSafetyContext) -> None:
+    def __init__(self, rights: ScriptDdlPermissions) -> None:
         self._prefixes = tuple(name.encode(errors="surrogateescape") for name in rights.declared_tables)
         self._written: set[bytes | None] = set()
 

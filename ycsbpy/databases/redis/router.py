@@ -14,7 +14,7 @@ from hiredis import ReplyError
 from ycsbpy.databases.common.calls import DatabaseCallRunner
 from ycsbpy.databases.common.connections import ConnectionSource, Pool, SharedConnection, one_line_message
 from ycsbpy.databases.redis.connection import Connection, RedisConnector, encode_command
-from ycsbpy.drivers.connection_log import connection_log
+from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
 
@@ -203,7 +203,7 @@ class Router:
         target = self._get_or_add_server(address)
         if redirect["kind"] == "MOVED" and self._slot_owners[slot] is not target:
             self._slot_owners[slot] = target
-            connection_log().notify_failover()
+            current_connection_log().notify_failover()
             self.schedule_slot_refresh()
         return Redirect(target, needs_asking=redirect["kind"] == "ASK")
 
@@ -253,7 +253,7 @@ class Router:
                 owners = list(self._slot_owners)
                 await self._load_slot_map()
                 if self._slot_owners != owners:
-                    connection_log().notify_failover()
+                    current_connection_log().notify_failover()
                 on_refreshed()
             await asyncio.sleep(_SLOT_REFRESH_PAUSE_S)
 

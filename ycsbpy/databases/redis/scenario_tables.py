@@ -40,7 +40,7 @@ class RedisTableManager(ScenarioTableManager):
     async def fetch_unique_table_ids(self, names: Sequence[str]) -> dict[str, str]:
         return {name: "" for name in names if not await self.are_empty([name])}
 
-    async def take_ownership(self, names: Sequence[str]) -> dict[str, str]:
+    async def mark_tables_as_created_by_ycsbpy(self, names: Sequence[str]) -> dict[str, str]:
         return dict.fromkeys(names, "")
 
     async def are_empty(self, names: Sequence[str]) -> bool:
@@ -73,7 +73,7 @@ class RedisTableManager(ScenarioTableManager):
     async def is_sharded(self) -> bool:
         return self._catalog.is_cluster
 
-    async def make_statement_idempotency_test(self) -> Callable[[Any], bool]:
+    async def make_is_idempotent_predicate(self) -> Callable[[Any], bool]:
         return partial(is_idempotent, await self._catalog.fetch_command_table())
 
     async def _scan_key_pages(self, name: str) -> AsyncGenerator[list[bytes]]:

@@ -29,7 +29,7 @@ from ycsbpy.databases.redis.scenario_commands import (
     check_multi_exec_pairs,
 )
 from ycsbpy.drivers.call_sites import MAX_CALL_SITE_SAMPLES
-from ycsbpy.drivers.scenario_tables import CURRENT_SCHEMA_GUARD
+from ycsbpy.drivers.scenario_tables import ACTIVE_DESTRUCTIVE_SQL_GUARD
 from ycsbpy.drivers.sessions import (
     READ_ONLY_HOOK_MESSAGE,
     UNMEASURED_S,
@@ -136,11 +136,11 @@ class RedisSessionFactory(SessionFactory):
         other.statement_counters, other.command_cache, other.multi_exec_cache = StatementCountersByText(), {}, {}
         return other
 
-    def copy_for_setup_and_checks(self, *, only_reads: bool) -> Self:
+    def clone_with_long_timeout(self, *, only_reads: bool) -> Self:
         other = self.counted_as(0)
         other.call_timeout_s, other.only_reads = max(self.call_timeout_s, UNMEASURED_S), only_reads
         other.connection_sets, other.idle_connection_sets = [self._unmeasured_connections], []
-        if (guard := CURRENT_SCHEMA_GUARD.get()) is not None and not guard.permissions.may_remove_user_objects:
+        if (guard := ACTIVE_DESTRUCTIVE_SQL_GUARD.get()) is not None and not guard.permissions.may_remove_user_objects:
             other.rename_check = KeyRenameValidator(guard.permissions)
         return other
 

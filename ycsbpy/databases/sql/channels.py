@@ -18,7 +18,7 @@ from ycsbpy.databases.common.login_socket import LoginSocket
 from ycsbpy.databases.sql.statements.parsing import SqlStatementCategory, calls_procedure
 from ycsbpy.databases.sql.statements.values import UNEXPECTED_LIST_ERROR_HINT
 from ycsbpy.drivers.access import WRITE_CONFLICT
-from ycsbpy.drivers.connection_log import connection_log
+from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.drivers.sessions import MAX_RESULT_BYTES, StatementError
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.ops import Outcome
@@ -133,7 +133,7 @@ class SqlChannelConnector(Connector[SqlChannel]):
             needed = math.ceil(statements * self._clients / _PREPARED_STMT_QUOTA_FRACTION / 1000) * 1000
             advice = f"run SET GLOBAL max_prepared_stmt_count = {needed}"
         prefix = "mysql" if self._dialect.syntax.is_mysql else "pg"
-        connection_log().cache_warning = make_problem(
+        current_connection_log().cache_warning = make_problem(
             ProblemKind.STATEMENTS_NOT_KEPT,
             f"each client has {statements:,} statements and can keep {size:,} prepared, so preparing is part of the "
             f"latency; {advice}, or add -p {prefix}.prepare=never",
@@ -213,7 +213,7 @@ class SqlChannelConnector(Connector[SqlChannel]):
         advice = "use fewer distinct statements: fewer tables, and $1 and $2 in place of any values"
         if self._dialect.max_prepared_statements is not None:
             advice = f"raise its max_prepared_stmt_count if the clients together need more, or {advice}"
-        connection_log().record_statement_evictions(server, count, advice)
+        current_connection_log().record_statement_evictions(server, count, advice)
 
     def make_connection_lost_error(self, error: str, detail: str, cannot_have_committed: bool, /) -> StatementError:
         """Build the exception for a statement whose connection was lost or closed."""

@@ -18,7 +18,7 @@ from ycsbpy.databases.common.connections import Connector, one_line_message
 from ycsbpy.databases.common.settings import format_address
 from ycsbpy.databases.common.tls import describe_tls_failure
 from ycsbpy.databases.sql.settings import KEY_COLUMN, MAX_KEY_LENGTH
-from ycsbpy.drivers.connection_log import connection_log
+from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.errors import ClusterError
 
 if TYPE_CHECKING:
@@ -239,7 +239,7 @@ class Dialect(Connector[SqlConnection]):
         except (Exception, asyncio.CancelledError) as error:
             if len(self.addresses) > 1:
                 reason = self.explain_connect_error(error) if isinstance(error, Exception) else "no response"
-                connection_log().record_excluded_server(self.server_label_at(host, port), reason)
+                current_connection_log().record_excluded_server(self.server_label_at(host, port), reason)
             raise
 
     async def _connect_with_tls_fallback(self, host: str, port: int) -> SqlConnection:

@@ -45,7 +45,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.record_statements import FieldNames
     from ycsbpy.databases.sql.schema.scenario_tables import SqlScenarioTableManager
     from ycsbpy.databases.sql.statements.postgres_types import ParameterTypes
-    from ycsbpy.drivers.capabilities import PlannedJob
+    from ycsbpy.drivers.capabilities import JobToValidate
     from ycsbpy.ops import Operation, Row
 
 __all__ = ["SqlDriver"]
@@ -68,13 +68,15 @@ class SqlDriver(Driver):
     _ycsbpy_capabilities = Capabilities(
         batches=True,
         has_server=True,
-        insert_overwrites=lambda driver, table: driver.statements.layout(table).can_upsert,
+        does_insert_overwrite=lambda driver, table: driver.statements.layout(table).can_upsert,
         data_limits=DataLimits(any_bytes=False, key_bytes=MAX_KEY_LENGTH),
         get_server_address=lambda driver: driver.dialect.address,
-        check_job=lambda driver, intent: driver.create_preflight_checker(intent).check_record_size_limits(),
-        check_server=lambda driver, intent: driver.create_preflight_checker(intent).check_server(),
-        validate_sql_or_command=lambda driver, arguments: driver.validate_and_split_sql(*arguments),
-        scenario_apis=frozenset({"keys", "sql"}),
+        validate_job_before_connect=lambda driver, intent: driver.create_preflight_checker(
+            intent
+        ).check_record_size_limits(),
+        check_server_can_run_job=lambda driver, intent: driver.create_preflight_checker(intent).check_server(),
+        validate_and_split_statements=lambda driver, arguments: driver.validate_and_split_sql(*arguments),
+        supported_query_apis=frozenset({"keys", "sql"}),
         create_table_manager=lambda driver: driver.create_table_manager(driver.catalog()),
         wait_for_cancellations=lambda driver: driver.dialect.cancellations.wait_for_cancellations(),
         create_server_watcher=lambda driver: ServerStatsMonitor(driver.read_stats_and_table_options, driver.ping),
@@ -205,7 +207,7 @@ class SqlDriver(Driver):
         tables: SqlScenarioTableManager = pkgutil.resolve_name(self.table_manager_class_path)(self.dialect, catalog)
         return tables
 
-    def create_preflight_checker(self, intent: PlannedJob) -> SqlPreflightChecker:
+    def create_preflight_checker(self, intent: JobToValidate) -> SqlPreflightChecker:
         self.dialect.is_benchmark_run_phase = intent.command == "run" and not intent.verifies_data
         self._scenario_table_names = intent.scenario_tables
         self._total_clients = max(1, intent.config.integer("threadcount"))

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.dialect import Dialect
     from ycsbpy.databases.sql.layout import TableLayout
     from ycsbpy.databases.sql.record_statements import YcsbSqlBuilder
-    from ycsbpy.drivers.capabilities import PlannedJob
+    from ycsbpy.drivers.capabilities import JobToValidate
 
 __all__ = ["SqlPreflightChecker"]
 
@@ -33,13 +33,13 @@ _SERVER_IS_READ_ONLY_ERRORS = ("option_prevents_statement", "mysql_1792", "mysql
 
 @dataclass(frozen=True, slots=True)
 class SqlPreflightChecker:
-    """Validates one job before it starts. ``check_record_size_limits`` works offline, and ``check_server`` queries the
+    """Validates one job before it starts. ``check_record_size_limits`` works offline, and ``check_server_can_run_job`` queries the
     server."""
 
     dialect: Dialect
     table_admin: SqlTableAdmin
     sql_builder: YcsbSqlBuilder
-    planned_job: PlannedJob
+    planned_job: JobToValidate
     is_connected: bool
     """Whether the driver has connected and fetched the server's limits."""
 
@@ -71,7 +71,7 @@ class SqlPreflightChecker:
         operations = set() if self.planned_job.operations >= _ALL_OPERATIONS else set(self.planned_job.operations)
         return operations | {"INSERT"} if self.planned_job.loads_records else operations
 
-    async def check_server(self) -> None:
+    async def check_server_can_run_job(self) -> None:
         if self.planned_job.is_scenario:
             return
         await self._check_table_and_privileges()

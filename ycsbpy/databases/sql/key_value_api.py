@@ -28,8 +28,8 @@ from ycsbpy.databases.sql.key_value_table import fits_one_statement
 from ycsbpy.drivers.access import AccessError, AutoCommitKeyValueApi, unsupported_call_error
 from ycsbpy.drivers.buffered_transaction import (
     BufferedTransaction,
+    validate_and_sort_key_values,
     validate_and_sort_keys,
-    validate_and_sort_pairs,
     write_conflict_error,
 )
 
@@ -80,7 +80,7 @@ class SqlKeyValueApi(AutoCommitKeyValueApi):
 
     async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
         _reject_ttl(ttl)
-        values = validate_and_sort_pairs(pairs)
+        values = validate_and_sort_key_values(pairs)
         if fits_one_statement(values):
             await self._retry_on_conflict(lambda: self._table.put(self._session, values))
         else:
@@ -99,8 +99,8 @@ class SqlKeyValueApi(AutoCommitKeyValueApi):
         _reject_ttl(ttl)
         if not self._atomic:
             raise unsupported_call_error("atomic")
-        validate_and_sort_pairs({key: value})
-        validate_and_sort_pairs({key: b"" if expected is None else expected})
+        validate_and_sort_key_values({key: value})
+        validate_and_sort_key_values({key: b"" if expected is None else expected})
 
         async def swap() -> tuple[bool, bytes | None]:
             if expected is None:

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.databases.common.server_adapter import NativeEngineServerAdapter
 from ycsbpy.databases.sql.dialect import NO_TABLE_ERROR, STATEMENT_CACHE_SIZE
-from ycsbpy.drivers.engine_adapter import RecordConstraints
+from ycsbpy.drivers.engine_adapter import RecordEncodingLimits
 from ycsbpy.measure.store_info import is_on_this_machine
 from ycsbpy.ops import Outcome
 
@@ -41,8 +41,8 @@ class SqlNativeEngineAdapter(NativeEngineServerAdapter):
         if "," not in self._dialect.address and is_on_this_machine(self._dialect.address):
             self.max_client_threads_per_core = _MAX_CLIENT_THREADS_PER_CORE[self.codec_name]
 
-    def get_record_constraints(self) -> RecordConstraints:
-        return RecordConstraints(fields=self._driver.statements.fields, needs_utf8_values=True)
+    def get_record_encoding_limits(self) -> RecordEncodingLimits:
+        return RecordEncodingLimits(configured_field_names=self._driver.statements.fields, needs_utf8_values=True)
 
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
         return {0: self._dialect.connection_count_for(clients)}

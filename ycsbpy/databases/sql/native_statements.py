@@ -12,7 +12,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.databases.common.server_adapter import NativeEngineServerAdapter
 from ycsbpy.databases.sql.statements.parsing import parse
 from ycsbpy.drivers.access import CONFLICT_ERRORS, MAX_BACKOFFS_MS
-from ycsbpy.drivers.engine_adapter import RecordConstraints
+from ycsbpy.drivers.engine_adapter import RecordEncodingLimits
 from ycsbpy.drivers.sessions import MAX_RESULT_BYTES
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
 from ycsbpy.measure.statement_names import statement_name
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.server_adapter import CodecArgs
     from ycsbpy.databases.sql.channels import SqlChannelConnector
     from ycsbpy.databases.sql.statements.parsing import Syntax
-    from ycsbpy.drivers.engine_adapter import NativeEngine, SingleStatementOperation
+    from ycsbpy.drivers.engine_adapter import NativeLoadGenerator, SingleStatementOperation
 
 __all__ = ["CustomSqlAdapter"]
 
@@ -73,8 +73,8 @@ class CustomSqlAdapter(NativeEngineServerAdapter):
         self._script_errors = {self._failure_without_rows.error}
         self._logged_evictions = 0
 
-    def get_record_constraints(self) -> RecordConstraints:
-        return RecordConstraints(fields=("unused",), operations_are_raw_sql=True)
+    def get_record_encoding_limits(self) -> RecordEncodingLimits:
+        return RecordEncodingLimits(configured_field_names=("unused",), operations_are_raw_sql=True)
 
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
         return self._record_adapter.pool_sizes(clients, threads)
@@ -94,11 +94,11 @@ class CustomSqlAdapter(NativeEngineServerAdapter):
         self._connected.add(connection_index)
         return *login, prepares_ahead
 
-    def create_phase_engine(
+    def create_load_generator(
         self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
-    ) -> NativeEngine:
+    ) -> NativeLoadGenerator:
         plan["recorded_as"] = [self._operation.operation_type_id for _ in plan["recorded_as"]]
-        return super().create_phase_engine(source, table, threads, **plan)
+        return super().create_load_generator(source, table, threads, **plan)
 
     def provide_codec_config(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         if topic == "settings":
@@ -122,10 +122,10 @@ class CustomSqlAdapter(NativeEngineServerAdapter):
         self._script_errors.add(error.result.error)
         return error.result._replace(detail=f"{self._operation.source_location}: {error.result.detail}")
 
-    def is_script_error(self, error: str) -> bool:
+    def is_bug_in_user_script(self, error: str) -> bool:
         return error in self._script_errors
 
-    def call_counts(self) -> Mapping[str, CallCounts]:
+    def sql_call_counts_by_operation(self) -> Mapping[str, CallCounts]:
         counted = self.connections.engine.statement_counts()
 
         def total(name: str) -> int:
@@ -147,7 +147,7 @@ class CustomSqlAdapter(NativeEngineServerAdapter):
             paused_ns=total("backoff_ns"),
             events={
                 name: each * without_rows
-                for name, each in self._operation.counter_increments_if_no_rows.items()
+                for name, each in self._operation.events_to_count_on_empty_result.items()
                 if without_rows
             },
             statements=added([self._to_stats_by_statement(counts) for counts in counted if counts["sent"]]),

@@ -24,7 +24,7 @@ from ycsbpy.databases.sql.statements.mysql_literals import (
 from ycsbpy.databases.sql.statements.parsing import SqlStatementCategory, max_cached_statements, parse
 from ycsbpy.databases.sql.statements.session_changes import modifies_session_state, restarts_transaction
 from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError, unsupported_call_error
-from ycsbpy.drivers.connection_log import connection_log
+from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.drivers.sessions import (
     NO_KEY_VALUE_API_MESSAGE,
     READ_ONLY_HOOK_MESSAGE,
@@ -131,7 +131,7 @@ class SqlSessionFactory(SessionFactory):
         other.first_session_change = ""
         return other
 
-    def copy_for_setup_and_checks(self, *, only_reads: bool) -> Self:
+    def clone_with_long_timeout(self, *, only_reads: bool) -> Self:
         other = self.counted_as(0)
         other.call_timeout_s, other.only_reads = max(self.call_timeout_s, UNMEASURED_S), only_reads
         other.takes_scripts = not only_reads
@@ -159,7 +159,7 @@ class SqlSessionFactory(SessionFactory):
 
     async def connect(self, clients: int) -> None:
         if self.dialect.has_pooler and self._channel_connector.on_connect is not None:
-            connection_log().pooler_with_settings = self.dialect.server_label
+            current_connection_log().pooler_with_settings = self.dialect.server_label
         if self._channel_connector.may_have_dirty_session_state:  # only some of the clients would get them
             self._channel_connector.may_have_dirty_session_state = False
             self.pool.close()
@@ -262,7 +262,7 @@ class SqlSession(SqlSender, Session):
         return self.session_factory.parse_and_cache_statement(text, report_label=report_label, is_key_value=True)
 
     def _key_value_api(self) -> KeyValueApi:
-        if self.session_factory.has_scenario_tables:
+        if self.session_factory.script_declares_own_tables:
             raise NotSupportedError(NO_KEY_VALUE_API_MESSAGE)
         self.has_used_key_value_api = True
         return self.session_factory.make_key_value_api(self)

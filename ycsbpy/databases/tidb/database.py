@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.mysql.driver import MysqlDriver
     from ycsbpy.drivers.base import Driver, SyncDriver
-    from ycsbpy.drivers.capabilities import PlannedJob, ServerStatsWatcher
+    from ycsbpy.drivers.capabilities import JobToValidate, ServerStatsWatcher
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
 
@@ -36,7 +36,7 @@ class TidbDatabase(DatabaseUnderTest):
 
     @asynccontextmanager
     async def enforce_safety_checks(
-        self, running: RunningJob, driver: Driver | SyncDriver, intent: PlannedJob
+        self, running: RunningJob, driver: Driver | SyncDriver, intent: JobToValidate
     ) -> AsyncIterator[None]:
         if running.job.should_pre_split_table:
             check_server_can_split_regions(_as_mysql_driver(driver))

@@ -17,7 +17,7 @@ from ycsbpy.databases.tikv.find_cluster import Cluster, find_or_start_cluster
 from ycsbpy.databases.tikv.guard import ClusterSafetyChecker
 from ycsbpy.databases.tikv.pre_split import check_pre_split_supported, pre_split
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
-from ycsbpy.drivers.registry import DriverChoice
+from ycsbpy.drivers.registry import SelectedDriver
 from ycsbpy.jobs.database import DatabaseUnderTest
 from ycsbpy.jobs.driver_context import open_driver
 from ycsbpy.measure.progress import ObserverGroup
@@ -31,14 +31,14 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
-    from ycsbpy.drivers.capabilities import PlannedJob
+    from ycsbpy.drivers.capabilities import JobToValidate
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.progress import ProgressObserver
 
 __all__ = ["TikvDatabase"]
 
-_PYTHON_DRIVER = DriverChoice("python", TikvPythonDriver)
+_PYTHON_DRIVER = SelectedDriver("python", TikvPythonDriver)
 _DEFAULT_MAX_RAFT_ENTRY_BYTES = 8 * 2**20
 """TiKV's default ``raftstore.raft-entry-max-size``."""
 
@@ -46,7 +46,7 @@ _DEFAULT_MAX_RAFT_ENTRY_BYTES = 8 * 2**20
 class TikvDatabase(DatabaseUnderTest):
     def __init__(
         self,
-        choice: DriverChoice,
+        choice: SelectedDriver,
         config: Config,
         given: Driver | SyncDriver | None = None,
         settings: TikvSettings | None = None,
@@ -130,7 +130,7 @@ class TikvDatabase(DatabaseUnderTest):
 
     @asynccontextmanager
     async def enforce_safety_checks(
-        self, running: RunningJob, driver: Driver | SyncDriver, intent: PlannedJob
+        self, running: RunningJob, driver: Driver | SyncDriver, intent: JobToValidate
     ) -> AsyncIterator[None]:
         job, guard = running.job, ClusterSafetyChecker(self._cluster(), running.report_problem, driver, running.notify)
         if job.may_write:

@@ -30,7 +30,7 @@ from ycsbpy.databases.tikv.errors import Failure, WriteOutcome, snake_case
 from ycsbpy.databases.tikv.keyspace import DEFAULT_KEYSPACE, KeyCodec
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
 from ycsbpy.databases.tikv.storage_api import check_api_version
-from ycsbpy.drivers.access import AccessError, KeyValueApi, KeyValueCalls
+from ycsbpy.drivers.access import AccessError, KeyValueApi, KeyValueReadWriteApi
 from ycsbpy.drivers.base import Driver, modified
 from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.drivers.rowcodec import RowCodec, field_names, record_key, table_prefix
@@ -88,7 +88,7 @@ _OPEN_ERROR_MESSAGES = {
     "timeout": "the cluster of PD {pd} did not respond in time",
 }
 
-KeyValueOperation = Callable[[KeyValueCalls], Awaitable[list[Result]]]
+KeyValueOperation = Callable[[KeyValueReadWriteApi], Awaitable[list[Result]]]
 
 
 def _get_insert_if_ttl_supported(driver: TikvDriver) -> Callable[..., Awaitable[Result]] | None:
@@ -299,7 +299,7 @@ class TikvDriver(Driver):
         return _OK_RESULT
 
     async def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
-        async def update(calls: KeyValueCalls) -> Result:
+        async def update(calls: KeyValueReadWriteApi) -> Result:
             old = await calls.get(key, for_update=True)
             return _NOT_FOUND_RESULT if old is None else await self._merge_and_put(calls, key, old, values)
 
@@ -314,7 +314,7 @@ class TikvDriver(Driver):
         if self.modifies_in_two_calls:
             return await super().read_modify_write(table, key, fields, values)
 
-        async def modify(calls: KeyValueCalls) -> Result:
+        async def modify(calls: KeyValueReadWriteApi) -> Result:
             old = await calls.get(key, for_update=True)
             read = self._decode_read(old, fields)
             if old is None or read.outcome is not _OK:
@@ -329,7 +329,7 @@ class TikvDriver(Driver):
         """Read several records, compute their new field values with the callback ``change``, and write the records
         back. This is atomic only with ``tikv.type=txn``."""
 
-        async def work(calls: KeyValueCalls) -> Result:
+        async def work(calls: KeyValueReadWriteApi) -> Result:
             stored = await calls.get_many(keys, for_update=True)
             if any(key not in stored for key in keys):
                 return _NOT_FOUND_RESULT
@@ -351,7 +351,7 @@ class TikvDriver(Driver):
         return [self._decode_read(stored.get(row.key), row.fields) for row in rows]
 
     async def batch_insert(self, table: str, rows: Sequence[Operation]) -> list[Result]:
-        async def insert(calls: KeyValueCalls) -> Result:
+        async def insert(calls: KeyValueReadWriteApi) -> Result:
             await calls.put_many({row.key: self._codec.encode(row.values or {}) for row in rows})
             return _OK_RESULT
 
@@ -360,7 +360,7 @@ class TikvDriver(Driver):
     async def batch_update(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         """Update several records. Changes to the same key are applied in order."""
 
-        async def update(calls: KeyValueCalls) -> list[Result]:
+        async def update(calls: KeyValueReadWriteApi) -> list[Result]:
             return await self._apply_updates_to_stored_rows(
                 calls, rows, await calls.get_many([row.key for row in rows], for_update=True)
             )
@@ -379,7 +379,7 @@ class TikvDriver(Driver):
         if self.modifies_in_two_calls:
             return await super().batch_read_modify_write(table, rows)
 
-        async def modify(calls: KeyValueCalls) -> list[Result]:
+        async def modify(calls: KeyValueReadWriteApi) -> list[Result]:
             stored = await calls.get_many([row.key for row in rows], for_update=True)
             reads = [self._decode_read(stored.get(row.key), row.fields) for row in rows]
             existing = [row for row, read in zip(rows, reads, strict=True) if read.outcome is _OK]
@@ -387,7 +387,9 @@ class TikvDriver(Driver):
 
         return await self._run_batch_operation(table, OpKind.BATCH_READ_MODIFY_WRITE, modify, len(rows))
 
-    async def _merge_and_put(self, calls: KeyValueCalls, key: bytes, old: bytes, values: Mapping[str, bytes]) -> Result:
+    async def _merge_and_put(
+        self, calls: KeyValueReadWriteApi, key: bytes, old: bytes, values: Mapping[str, bytes]
+    ) -> Result:
         try:
             new = self._codec.merge(old, values)
         except ValueError as error:
@@ -396,7 +398,7 @@ class TikvDriver(Driver):
         return _OK_RESULT
 
     async def _apply_updates_to_stored_rows(
-        self, calls: KeyValueCalls, rows: Sequence[Operation], stored: dict[bytes, bytes]
+        self, calls: KeyValueReadWriteApi, rows: Sequence[Operation], stored: dict[bytes, bytes]
     ) -> list[Result]:
         changed: dict[bytes, bytes] = {}
         results: list[Result] = []
@@ -421,7 +423,7 @@ class TikvDriver(Driver):
     # -- operations
 
     async def _run_operation(
-        self, table: str, kind: OpKind, work: Callable[[KeyValueCalls], Awaitable[Result]]
+        self, table: str, kind: OpKind, work: Callable[[KeyValueReadWriteApi], Awaitable[Result]]
     ) -> Result:
         if not self._is_txn:
             try:
@@ -429,7 +431,7 @@ class TikvDriver(Driver):
             except _OPERATION_ERRORS as error:
                 return _result_of_error(error)
 
-        async def work_with_list(calls: KeyValueCalls) -> list[Result]:
+        async def work_with_list(calls: KeyValueReadWriteApi) -> list[Result]:
             return [await work(calls)]
 
         return (await self._run_batch_operation(table, kind, work_with_list, 1))[0]
@@ -471,7 +473,7 @@ def _result_of_error(error: Exception) -> Result:
     return Result(Outcome.FAILED, error=snake_case(type(error).__name__), detail=str(error))
 
 
-def _put(key: bytes, value: bytes, ttl: int | None, calls: KeyValueCalls) -> Awaitable[Result]:
+def _put(key: bytes, value: bytes, ttl: int | None, calls: KeyValueReadWriteApi) -> Awaitable[Result]:
     return _result_of_write(calls.put(key, value, ttl=ttl))
 
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.databases.tikv.lock_dispatcher import LockRequestDispatcher
 from ycsbpy.databases.tikv.lookups import PdLookupThread
-from ycsbpy.drivers.engine_adapter import NativeEngine
+from ycsbpy.drivers.engine_adapter import NativeLoadGenerator
 from ycsbpy.drivers.rowcodec import table_range
 
 if TYPE_CHECKING:
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 __all__ = ["BackgroundNativeEngine", "TikvEngine"]
 
 
-class TikvEngine(NativeEngine):
+class TikvEngine(NativeLoadGenerator):
     def __init__(self, engine: TikvLoadGenerator, driver: TikvPythonDriver, table: str) -> None:
         is_txn = driver.codec.is_txn
         self.engine = engine
@@ -52,7 +52,7 @@ class TikvEngine(NativeEngine):
 class BackgroundNativeEngine:
     """Runs a native engine that serves key-value calls from Python, until ``close``."""
 
-    def __init__(self, native: NativeEngine, caller: TikvCallSender) -> None:
+    def __init__(self, native: NativeLoadGenerator, caller: TikvCallSender) -> None:
         self._native = native
         self._engine = native.engine
         self._caller = caller

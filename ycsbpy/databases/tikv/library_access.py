@@ -171,7 +171,7 @@ class TxnKeyValueApi(AutoCommitKeyValueApi):
     def begin(self, *, pessimistic: bool = False) -> Transaction:
         return _Transaction(self, is_pessimistic=pessimistic)
 
-    def _begin_read(self) -> Transaction:
+    def _begin_read_transaction(self) -> Transaction:
         return _Transaction(self, is_latest=not self._read_timestamps)
 
     async def begin_tikv_transaction(self, *, is_pessimistic: bool, is_latest: bool) -> TikvTransactionProtocol:

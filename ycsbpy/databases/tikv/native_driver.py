@@ -1,7 +1,7 @@
 """The native TiKV driver, which sends requests from C++ (``ext/tikv/worker``) without holding the GIL.
 
 Normally, the C++ engine runs a whole benchmark phase. Workloads that need each result in Python, such as scenarios,
-instead pass single calls to an engine thread (``create_engine_for_python_clients``).
+instead pass single calls to an engine thread (``create_native_transport``).
 
 Opening the cluster and resolving transaction locks are left to the base class, the pure Python driver.
 """
@@ -18,7 +18,12 @@ from ycsbpy.databases.tikv.engine import BackgroundNativeEngine, TikvEngine
 from ycsbpy.databases.tikv.pd_client import read_pem
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.drivers import access as contract
-from ycsbpy.drivers.engine_adapter import EngineRequirements, NativeEngine, NativeEngineAdapter, RecordConstraints
+from ycsbpy.drivers.engine_adapter import (
+    NativeEngineAdapter,
+    NativeLoadGenerator,
+    RecordEncodingLimits,
+    RequiredWorkloadFeatures,
+)
 from ycsbpy.drivers.rowcodec import table_range
 from ycsbpy.errors import DriverError
 from ycsbpy.processes.shared_limits import max_engine_threads
@@ -46,17 +51,17 @@ class _TikvEngineAdapter(NativeEngineAdapter):
     def __init__(self, driver: TikvNativeDriver) -> None:
         self._driver = driver
 
-    def unsupported_reason(self, work: EngineRequirements) -> str:
+    def why_workload_is_unsupported(self, work: RequiredWorkloadFeatures) -> str:
         if self._driver.settings.pessimistic:
             return "the engine leaves the steps of pessimistic transactions to Python"
         return ""
 
-    def get_record_constraints(self) -> RecordConstraints:
-        return RecordConstraints(fields=self._driver.field_names, stores_field_names=True)
+    def get_record_encoding_limits(self) -> RecordEncodingLimits:
+        return RecordEncodingLimits(configured_field_names=self._driver.field_names, stores_field_names=True)
 
-    def create_phase_engine(
+    def create_load_generator(
         self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
-    ) -> NativeEngine:
+    ) -> NativeLoadGenerator:
         driver = self._driver
         start, end = map(driver.codec.add_prefix, table_range(table, b""))
         engine = driver.new_engine(
@@ -69,13 +74,13 @@ class _TikvEngineAdapter(NativeEngineAdapter):
         )
         return TikvEngine(engine, driver, table)
 
-    def create_engine_for_python_clients(self, table: str, clients: int) -> NativeEngine:
+    def create_native_transport(self, table: str, clients: int) -> NativeLoadGenerator:
         return TikvEngine(self._driver.new_engine(self._driver.caller, clients=clients), self._driver, table)
 
-    async def route_calls_through(self, engine: NativeEngine) -> None:
+    async def route_driver_requests_through(self, engine: NativeLoadGenerator) -> None:
         await self._driver.serve_with(engine)
 
-    def total_response_queue_time_ns(self) -> int:
+    def total_response_pickup_delay_ns(self) -> int:
         return self._driver.caller.total_event_loop_lag_ns
 
 
@@ -161,7 +166,7 @@ class TikvNativeDriver(TikvPythonDriver):
             self._request_sender = TikvCallSender(asyncio.get_running_loop(), contract, timeout_ns)
         return self._request_sender
 
-    async def serve_with(self, engine: NativeEngine) -> None:
+    async def serve_with(self, engine: NativeLoadGenerator) -> None:
         """Route this driver's key-value calls, such as ``get`` and ``put``, through ``engine``. The engine that handled
         them before is closed."""
         before, self._background_engine = self._background_engine, BackgroundNativeEngine(engine, self.caller)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import database_may_evict_records
-from ycsbpy.drivers.capabilities import catalog_of
+from ycsbpy.drivers.capabilities import get_table_admin
 from ycsbpy.tables.metadata.load_parts import ShardLoadRange
 from ycsbpy.tables.metadata.manifest import DELETES_METADATA_KEY, DROP_IN_PROGRESS_KEY
 from ycsbpy.tables.progress.checkpoints import Checkpointer
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.capabilities import Capabilities, PlannedJob
+    from ycsbpy.drivers.capabilities import Capabilities, JobToValidate
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.scenario.load import ScenarioDataLoader
     from ycsbpy.tables.job_view import BroadcastToWorkersFunction, JobInterface
@@ -49,12 +49,12 @@ class DataLifecycle:
 
     # -- plan
 
-    def add_workload_requirements(self, intent: PlannedJob) -> PlannedJob:
+    def add_workload_requirements(self, intent: JobToValidate) -> JobToValidate:
         """Add workload-specific details, such as a scenario's table names, to the job description ``intent``, and
         return the result. Drivers use that description to check whether they support the job."""
         return intent
 
-    def check_supported_calls(self, capabilities: Capabilities, intent: PlannedJob) -> None:
+    def check_supported_calls(self, capabilities: Capabilities, intent: JobToValidate) -> None:
         """Raise ``NotSupportedError`` if the load would make a call that the database does not support."""
 
     def compatibility_warnings(self, database: str, capabilities: Capabilities) -> Iterable[str]:
@@ -76,7 +76,7 @@ class DataLifecycle:
     def open_table(self, driver: DriverBase, config: Config, name: str = "") -> Table | None:
         """Return a handle for the table ``name``, by default the configured table. Return ``None`` if the driver cannot
         manage tables."""
-        if (catalog := catalog_of(driver, config, lambda: _metadata_keys_to_fetch(config))) is None:
+        if (catalog := get_table_admin(driver, config, lambda: _metadata_keys_to_fetch(config))) is None:
             return None
         uses_metadata = not config.boolean("ignoremanifest")
         name = name or config.text("table")

@@ -50,7 +50,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.capabilities import Capabilities, PlannedJob
+    from ycsbpy.drivers.capabilities import Capabilities, JobToValidate
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.drivers.scenario_tables import DestructiveStatementGuard
     from ycsbpy.scenario.workload import ScenarioWorkload
@@ -79,13 +79,15 @@ class ScenarioLifecycle(DataLifecycle):
         if isinstance(workload, ScenarioDataLoader) and workload.config.has_sequential_steps:
             self.multi_step_loader = workload
 
-    def add_workload_requirements(self, intent: PlannedJob) -> PlannedJob:
+    def add_workload_requirements(self, intent: JobToValidate) -> JobToValidate:
         transactions = [step.transaction for step in self._scenario.steps if step.transaction]
-        return replace(intent, is_scenario=True, scenario_tables=self.declared_tables, transaction_modes=transactions)
+        return replace(
+            intent, is_scenario=True, scenario_tables=self.declared_tables, transaction_option_values=transactions
+        )
 
-    def check_supported_calls(self, capabilities: Capabilities, intent: PlannedJob) -> None:
+    def check_supported_calls(self, capabilities: Capabilities, intent: JobToValidate) -> None:
         may_lack_calls = capabilities.keeps_data and not capabilities.needs_tikv
-        if may_lack_calls and (intent.loads_records or "keys" not in capabilities.scenario_apis):
+        if may_lack_calls and (intent.loads_records or "keys" not in capabilities.supported_query_apis):
             self._workload.check_load_apis_supported()
 
     def compatibility_warnings(self, database: str, capabilities: Capabilities) -> Iterable[str]:
@@ -114,7 +116,7 @@ class ScenarioLifecycle(DataLifecycle):
         inventory = ScenarioObjectInventory(
             table.catalog, manager, table.name, self._workload, uses_metadata=uses_metadata
         )
-        has_keys = "keys" in capabilities.scenario_apis and not self.declared_tables
+        has_keys = "keys" in capabilities.supported_query_apis and not self.declared_tables
         kind = KeyValueScenarioCatalog if has_keys else ScenarioCatalog
         table.catalog = kind(inventory, ScenarioTableDropper(inventory, driver, has_keys=has_keys))
         if self._scenario.loads_in_blocks:
@@ -122,7 +124,9 @@ class ScenarioLifecycle(DataLifecycle):
         return table
 
     async def detect_table_properties(self, table: Table, config: Config) -> Config:
-        if (catalog := _scenario_catalog(table)) is None or "sql" not in capabilities_of(table.driver).scenario_apis:
+        if (catalog := _scenario_catalog(table)) is None or "sql" not in capabilities_of(
+            table.driver
+        ).supported_query_apis:
             return config
         await self._validate_configured_table_name(catalog, table)
         return await with_detected_table_size(self._config, table.driver)
@@ -136,7 +140,7 @@ class ScenarioLifecycle(DataLifecycle):
         if (
             is_usual
             or not self.declared_tables
-            or not catalog.table_manager.has_non_table_objects
+            or not catalog.table_manager.supports_non_table_objects
             or CREATED_OBJECTS_KEY in table.metadata
         ):
             return
@@ -391,7 +395,7 @@ class ScenarioLifecycle(DataLifecycle):
         return (
             created.is_schema_ready
             and (bool(created.objects) or created.is_legacy_tables_only_format)
-            and catalog.table_manager.has_non_table_objects
+            and catalog.table_manager.supports_non_table_objects
         )
 
     async def drop_prompt(self, table: Table) -> str:

@@ -46,7 +46,7 @@ class CreatedObjects:
     views, indexes or other objects."""
     load_wrote_no_rows: bool = False
     """Whether the last load wrote no rows, so that empty tables do not indicate data loss."""
-    sent_ddl_checksums: frozenset[str] | None = frozenset()
+    executed_statement_hashes: frozenset[str] | None = frozenset()
     """Checksums of the DDL statements, such as ``CREATE INDEX``, that were sent after loading the data. A resumed load
     uses them to recognise statements that have already run.
 
@@ -86,7 +86,7 @@ class CreatedObjects:
                 load_wrote_no_rows=bool(stored.get("empty")),
                 colliding_user_tables=frozenset(map(str, stored.get("mistaken", ()))),
                 ddl_source_checksums=None if stored.get("checksums") is None else dict(stored["checksums"]),
-                sent_ddl_checksums=None if stored.get("sent") is None else frozenset(map(str, stored["sent"])),
+                executed_statement_hashes=None if stored.get("sent") is None else frozenset(map(str, stored["sent"])),
                 tables_to_create=tuple(map(str, stored.get("planned_tables", ()))),
                 properties_for_resume={name: str(text) for name, text in stored.get("planned_properties", {}).items()},
             )
@@ -102,7 +102,7 @@ class CreatedObjects:
             "unfinished": self.schema_state is SchemaCreationState.IN_PROGRESS,
             "whole": not self.is_legacy_tables_only_format,
             "empty": self.load_wrote_no_rows,
-            "sent": None if self.sent_ddl_checksums is None else sorted(self.sent_ddl_checksums),
+            "sent": None if self.executed_statement_hashes is None else sorted(self.executed_statement_hashes),
             "mistaken": sorted(self.colliding_user_tables),
             "checksums": self.ddl_source_checksums,
             "planned_tables": self.tables_to_create if self.schema_state is SchemaCreationState.IN_PROGRESS else (),

@@ -195,13 +195,13 @@ class ScenarioTableDropper:
         if self._should_call_cleanup_hook(ownership):
             rights = inventory.make_ddl_safety_context(DdlHookKind.BEFORE_DROP, ownership, kept, notify)
             rights.may_remove_user_objects = not self._can_validate_drop_hook(ownership)
-            with use_schema_guard(manager.create_schema_guard(rights)):
+            with use_schema_guard(manager.create_destructive_sql_guard(rights)):
                 drop_proven = partial(self._drop_remaining_scenario_objects, ownership, notify)
                 await drop_with_hooks(inventory.scenario, inventory.workload.config, self._driver, drop_proven, notify)
         else:
             await manager.drop(ownership.owned_tables, ownership.created_objects.objects, notify, all_or_nothing=True)
         await manager.clear_committed_batch_log(inventory.table)
-        existing = {each.reference for each in await manager.objects_named_like(list(kept))}
+        existing = {each.reference for each in await manager.find_objects_with_same_names(list(kept))}
         kept = {each: reason for each, reason in kept.items() if each.reference in existing}
         await inventory.kept_object_store.write(kept)
         tables = {
@@ -228,7 +228,7 @@ class ScenarioTableDropper:
         """Return whether ycsbpy can stop a benchmark script's cleanup code from dropping the user's objects. It can if
         it has recorded every object that the script created."""
         return (
-            self._table_manager.has_non_table_objects
+            self._table_manager.supports_non_table_objects
             and self._inventory.workload.needs_load
             and not ownership.created_objects.is_legacy_tables_only_format
         )

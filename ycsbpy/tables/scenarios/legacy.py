@@ -37,7 +37,7 @@ def infer_created_objects(manifest: str, scenario: Scenario) -> CreatedObjects:
     is_old = str(stored.get("version")).startswith(_LEGACY_VERSION_PREFIXES)
     if is_old and stored["workload"] == f"scenario {scenario.name}":
         return CreatedObjects(
-            schema_state=SchemaCreationState.READY, is_legacy_tables_only_format=True, sent_ddl_checksums=None
+            schema_state=SchemaCreationState.READY, is_legacy_tables_only_format=True, executed_statement_hashes=None
         )
     return CreatedObjects(schema_state=SchemaCreationState.READY)
 

@@ -14,7 +14,12 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.scenario_tables import CURRENT_SCHEMA_GUARD, DdlHookKind, DdlSafetyContext, ScriptRefusedError
+from ycsbpy.drivers.scenario_tables import (
+    ACTIVE_DESTRUCTIVE_SQL_GUARD,
+    DdlHookKind,
+    ScriptDdlPermissions,
+    ScriptRefusedError,
+)
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.tables.metadata.created_objects import CreatedObjects, SchemaCreationState
 from ycsbpy.tables.metadata.kept_objects import KeepOnDropReason, PreservedDbObjectRegistry
@@ -88,7 +93,7 @@ class ScenarioObjectInventory:
         self.table_names, self.scenario = workload.tables, workload.scenario
         self.uses_metadata = uses_metadata
         self.kept_object_store = PreservedDbObjectRegistry(
-            catalog, table, self.scenario.name, may_write=uses_metadata and manager.has_non_table_objects
+            catalog, table, self.scenario.name, may_write=uses_metadata and manager.supports_non_table_objects
         )
         self.absent_tables: set[str] = set()
         """The declared tables that did not exist when the run began. Tracked only for a scenario without a load, whose
@@ -174,7 +179,7 @@ class ScenarioObjectInventory:
         - the objects that a drop must leave in place, such as an index that someone has since replaced.
         """
         manager = self.table_manager
-        if not manager.has_non_table_objects:
+        if not manager.supports_non_table_objects:
             return state.created_objects, {}
         proven = await manager.objects_that_still_exist(state.created_objects.objects)
         owned = {each.reference for each in proven}
@@ -186,23 +191,23 @@ class ScenarioObjectInventory:
         for reason in KeepOnDropReason:
             objects = [each for each in entries if entries[each] is reason]
             has_identity = reason not in (KeepOnDropReason.REPLACED, KeepOnDropReason.INTERRUPTED)
-            find = manager.objects_that_still_exist if has_identity else manager.objects_named_like
+            find = manager.objects_that_still_exist if has_identity else manager.find_objects_with_same_names
             kept |= {each: reason for each in await find(objects) if each not in kept and each not in proven}
         return replace(state.created_objects, objects=tuple(proven)), kept
 
     def make_ddl_safety_context(
         self, hook: DdlHookKind, state: TableOwnership, kept: ObjectsKeptOnDrop, notify: Callable[[str], None]
-    ) -> DdlSafetyContext:
+    ) -> ScriptDdlPermissions:
         replaceable = [each for each, reason in kept.items() if reason.allows_hook_to_replace_object(hook)]
         created = state.created_objects
-        rights = DdlSafetyContext(
+        rights = ScriptDdlPermissions(
             hook,
             self.table_names,
             state.owned_tables,
             created.objects,
             replaceable,
             notify,
-            is_schema_created=created.is_schema_ready,
+            has_table_creation_finished=created.is_schema_ready,
         )
         if hook is not DdlHookKind.SCHEMA:
             rights.user_tables_with_name_clash = set(created.colliding_user_tables)
@@ -245,7 +250,7 @@ class ScenarioObjectInventory:
         """Add the tables that this run has created to the saved list of benchmark tables, so that ``ycsbpy drop`` may
         delete them."""
         names = list(await self.table_manager.fetch_unique_table_ids(sorted(self.absent_tables)))
-        if appeared := await self.table_manager.take_ownership(
+        if appeared := await self.table_manager.mark_tables_as_created_by_ycsbpy(
             await self.exclude_user_owned_tables(names, self._table_ids_before_run)
         ):
             created = (await self.read_ownership()).created_objects
@@ -324,7 +329,7 @@ def format_object_names(kind: str, names: Sequence[str]) -> str:
 def use_schema_guard(guard: DestructiveStatementGuard) -> Iterator[None]:
     """Within the context, validate the benchmark script's SQL with ``guard``. A statement that would destroy the user's
     data raises ``UsageError``."""
-    token = CURRENT_SCHEMA_GUARD.set(guard)
+    token = ACTIVE_DESTRUCTIVE_SQL_GUARD.set(guard)
     try:
         yield
     except RunError as error:
@@ -332,4 +337,4 @@ def use_schema_guard(guard: DestructiveStatementGuard) -> Iterator[None]:
             raise UsageError(str(error)) from None
         raise
     finally:
-        CURRENT_SCHEMA_GUARD.reset(token)
+        ACTIVE_DESTRUCTIVE_SQL_GUARD.reset(token)

@@ -12,7 +12,7 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.drivers.transient_errors import NOT_IDEMPOTENT_ERROR, READ_MODIFY_WRITE_ERROR
+from ycsbpy.drivers.transient_errors import NOT_IDEMPOTENT_ERROR_NAME, READ_MODIFY_WRITE_ERROR_NAME
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.runner.stop import REFUSED_CALL
@@ -120,7 +120,7 @@ async def _resume_from_batch_log(
     if missing := log.unloaded_ranges(range(this_part.first, min(start, steps[-1].record_numbers.stop))):
         start = missing[0].start
     reason = ""
-    if log.has_partial_batch:
+    if log.has_partly_committed_batch:
         reason = "a statement of the load has committed a part of a batch"
     elif _has_incomplete_earlier_load_step(log, steps):
         reason = "the database has lost records of a step, and a later step has run without them"
@@ -178,7 +178,7 @@ class IdempotencyGuard(NullObserver):
     def raise_if_violated(self, summary: Summary) -> None:
         """Raise ``UsageError`` if the resumed load attempted a call that is not idempotent."""
         if (rejection := _find_not_idempotent_error(summary.errors)) is not None:
-            advice = reload_advice(self._table, has_only_keys=rejection.error == READ_MODIFY_WRITE_ERROR)
+            advice = reload_advice(self._table, has_only_keys=rejection.error == READ_MODIFY_WRITE_ERROR_NAME)
             raise UsageError(
                 "--resume would repeat records that may be there: "
                 f"{rejection.example}; {advice} (--force continues, if "
@@ -187,4 +187,4 @@ class IdempotencyGuard(NullObserver):
 
 
 def _find_not_idempotent_error(errors: Iterable[ErrorCount]) -> ErrorCount | None:
-    return next((one for one in errors if one.error in (NOT_IDEMPOTENT_ERROR, READ_MODIFY_WRITE_ERROR)), None)
+    return next((one for one in errors if one.error in (NOT_IDEMPOTENT_ERROR_NAME, READ_MODIFY_WRITE_ERROR_NAME)), None)

@@ -171,10 +171,10 @@ async def check_no_user_rows_deleted(inventory: ScenarioObjectInventory, notify:
     """
     state, workload = await inventory.read_ownership(), inventory.workload
     operations = [step for name, step in inventory.scenario.operations.items() if workload.weights[name]]
-    guard = inventory.table_manager.create_schema_guard(
+    guard = inventory.table_manager.create_destructive_sql_guard(
         inventory.make_ddl_safety_context(DdlHookKind.BEFORE_RUN, state, {}, notify)
     )
-    if reason := await guard.find_write_to_user_table(collect_literals(operations), only_removals=True):
+    if reason := await guard.find_write_to_preexisting_table(collect_literals(operations), only_removals=True):
         raise UsageError(printable(f"nothing was run, because an operation {reason}{_IGNORE_MANIFEST_ADVICE}", 600))
 
 
@@ -227,15 +227,15 @@ class _SchemaChangeSupervisor:
             )
             rights.hint_for_rejected_sql = _IGNORE_MANIFEST_ADVICE
         else:
-            rights.save_planned_objects = self._persist_names_before_create
+            rights.persist_names_before_create = self._persist_names_before_create
             rights.hint_for_rejected_sql = _DROPDATA_ADVICE if created_objects.is_legacy_tables_only_format else ""
         if hook is DdlHookKind.AFTER_LOAD:
-            rights.save_ddl_checksums = lambda: inventory.write_created_objects(
+            rights.save_ddl_progress_for_resume = lambda: inventory.write_created_objects(
                 self._with_sent_ddl_checksums(self._created_objects)
             )
             if is_retry or inventory.workload.config.is_resumed_load():
-                rights.earlier_ddl_checksums = created_objects.sent_ddl_checksums
-        self._guard = self._table_manager.create_schema_guard(rights)
+                rights.ddl_hashes_of_interrupted_load = created_objects.executed_statement_hashes
+        self._guard = self._table_manager.create_destructive_sql_guard(rights)
 
     @asynccontextmanager
     async def validate_and_track_ddl(self) -> AsyncIterator[DestructiveStatementGuard]:
@@ -243,7 +243,7 @@ class _SchemaChangeSupervisor:
 
         On exit, even after a failure, save the list of newly created objects in the database.
         """
-        self._permissions.unowned_table_ids = await self._inventory.unowned_table_ids(self._ownership_before)
+        self._permissions.preexisting_table_ids = await self._inventory.unowned_table_ids(self._ownership_before)
         await self._save_table_ids_before_ddl()
         try:
             with use_schema_guard(self._guard):
@@ -267,7 +267,7 @@ class _SchemaChangeSupervisor:
             and not self._created_objects.is_legacy_tables_only_format
         ):
             texts = collect_literals(self._inventory.scenario.load_steps)
-            if reason := await self._guard.find_write_to_user_table(texts):
+            if reason := await self._guard.find_write_to_preexisting_table(texts):
                 raise UsageError(printable(f"no records were loaded, because a load step {reason}", 600))
 
     async def _save_table_ids_before_ddl(self) -> None:
@@ -287,7 +287,7 @@ class _SchemaChangeSupervisor:
             objects=tuple(each._replace(identity=lasting(each.identity)) for each in before.created_objects.objects),
         )
         if (
-            self._permissions.hook is not DdlHookKind.SCHEMA
+            self._permissions.hook_running_the_ddl is not DdlHookKind.SCHEMA
             and before.has_ownership_metadata
             and self._created_objects != before.objects_in_metadata
         ):
@@ -304,7 +304,7 @@ class _SchemaChangeSupervisor:
         for a few seconds.
         """
         deadline_s = time.monotonic()
-        if isinstance(error, ClusterError) and self._permissions.hook is DdlHookKind.SCHEMA:
+        if isinstance(error, ClusterError) and self._permissions.hook_running_the_ddl is DdlHookKind.SCHEMA:
             deadline_s += _SERVER_RESTART_TIMEOUT_S
         while True:
             with suppress(ClusterError):  # the function's own error is more useful
@@ -315,17 +315,19 @@ class _SchemaChangeSupervisor:
             await asyncio.sleep(_POLL_INTERVAL_S)
 
     async def _record_created_objects(self, *, has_failed: bool) -> None:
-        inventory, hook = self._inventory, self._permissions.hook
+        inventory, hook = self._inventory, self._permissions.hook_running_the_ddl
         owned_objects = await self._guard.list_objects_created_by_script(has_failed=has_failed)
-        claimable = await inventory.exclude_user_owned_tables(owned_objects.tables, self._permissions.unowned_table_ids)
+        claimable = await inventory.exclude_user_owned_tables(
+            owned_objects.tables, self._permissions.preexisting_table_ids
+        )
         created_objects = self._with_sent_ddl_checksums(
-            replace(self._created_objects, objects=tuple(owned_objects.objects))
+            replace(self._created_objects, objects=tuple(owned_objects.other_schema_objects))
         )
         if hook is DdlHookKind.SCHEMA:
             created_objects = await self._with_created_tables(created_objects, claimable, has_failed=has_failed)
         else:
             created_objects = await self._with_altered_tables(created_objects, claimable)
-        if hook.runs_during_load and not has_failed:
+        if hook.is_called_during_data_load and not has_failed:
             ran = {
                 name: text
                 for name, text in _compute_ddl_source_checksums(inventory.workload.config).items()
@@ -334,14 +336,14 @@ class _SchemaChangeSupervisor:
             created_objects = replace(
                 created_objects, ddl_source_checksums={**(created_objects.ddl_source_checksums or {}), **ran}
             )
-        if hook.runs_during_load or created_objects != self._created_objects:
+        if hook.is_called_during_data_load or created_objects != self._created_objects:
             await inventory.write_created_objects(created_objects)
         await inventory.kept_object_store.write(self._objects_to_keep_on_drop(owned_objects))
 
     async def _with_created_tables(
         self, created_objects: CreatedObjects, names: Sequence[str], *, has_failed: bool
     ) -> CreatedObjects:
-        created = await self._table_manager.take_ownership(names)
+        created = await self._table_manager.mark_tables_as_created_by_ycsbpy(names)
         self.missing_tables = [name for name in self._inventory.table_names if name not in created]
         created_objects = replace(
             created_objects,
@@ -350,7 +352,7 @@ class _SchemaChangeSupervisor:
         )
         if not has_failed and not self.missing_tables:
             return replace(created_objects, schema_state=SchemaCreationState.READY, ddl_source_checksums={})
-        if has_failed and self.missing_tables and self._guard.statement_may_be_running:
+        if has_failed and self.missing_tables and self._guard.may_have_unfinished_statements:
             return replace(created_objects, schema_state=SchemaCreationState.IN_PROGRESS)
         return created_objects
 
@@ -362,7 +364,7 @@ class _SchemaChangeSupervisor:
         owned = created_objects.table_ids_by_name.keys() - before.unowned_tables
         present = await manager.fetch_unique_table_ids([name for name in names if name in owned])
         same = await manager.tables_with_unchanged_id(created_objects.table_ids_by_name, present)
-        present |= await manager.take_ownership([name for name in present if name not in same])
+        present |= await manager.mark_tables_as_created_by_ycsbpy([name for name in present if name not in same])
         # A name that has lost its table gets its exact identity back, which a copy of that table does not match.
         return replace(
             created_objects,
@@ -378,22 +380,24 @@ class _SchemaChangeSupervisor:
         kept = {
             each: reason
             for each, reason in self._kept_objects.items()
-            if each not in self._permissions.replaceable_objects
+            if each not in self._permissions.objects_script_may_recreate
         }
         kept |= {
-            each: reasons.get(each.reference, KeepOnDropReason.DOUBTFUL) for each in owned_objects.replaceable_objects
+            each: reasons.get(each.reference, KeepOnDropReason.DOUBTFUL)
+            for each in owned_objects.objects_script_may_recreate
         }
-        kept |= dict.fromkeys(owned_objects.objects_created_by_run_setup, KeepOnDropReason.BEFORE_RUN)
-        if self._guard.statement_may_be_running:
+        kept |= dict.fromkeys(owned_objects.created_by_before_run_hook, KeepOnDropReason.BEFORE_RUN)
+        if self._guard.may_have_unfinished_statements:
             kept |= self._planned_objects
         return kept
 
     def _with_sent_ddl_checksums(self, created_objects: CreatedObjects) -> CreatedObjects:
         return (
             created_objects
-            if created_objects.sent_ddl_checksums is None
+            if created_objects.executed_statement_hashes is None
             else replace(
                 created_objects,
-                sent_ddl_checksums=created_objects.sent_ddl_checksums | self._permissions.sent_ddl_checksums,
+                executed_statement_hashes=created_objects.executed_statement_hashes
+                | self._permissions.executed_statement_hashes,
             )
         )

@@ -210,7 +210,7 @@ def test_a_restart_between_two_calls_is_counted(server, table):
             async with asyncio.timeout(60):
                 while (await driver.read(table, b"key", None)).outcome is not Outcome.NOT_FOUND:  # noqa: ASYNC110
                     await asyncio.sleep(0.1)
-        return [problem.title for problem in log.problems()]
+        return [problem.title for problem in log.warnings_for_report()]
 
     with session_on(server, table) as session:
         assert session.finish(read_around_restart(session.driver)) == ["Connections lost"]

@@ -11,7 +11,7 @@ from servers import Redis
 from shared_servers import FIVE_DATABASES, TIKV, on
 
 import ycsbpy
-from ycsbpy.drivers.connection_log import connection_log
+from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.errors import ClusterError
 from ycsbpy.tables.checks import after_load
 from ycsbpy.tables.progress.checkpoints import Checkpointer
@@ -38,7 +38,7 @@ def losing(server, table, monkeypatch):
     async def end_with_loss(keeper, summary):
         with monkeypatch.context() as patched:
             patched.setattr(keeper.failover_watch, "_first_unfinished_record", lambda: 210)
-            connection_log().record_lost_connection("the server")
+            current_connection_log().record_lost_connection("the server")
         await asyncio.to_thread(lose, server, table, HOLE)
         monkeypatch.setattr(Checkpointer, "store_final_checkpoint", end)
         await end(keeper, summary)

@@ -8,7 +8,7 @@ from servers import Etcd, MariaDB, MongoDB, PostgreSQL, Redis, RedisCluster
 from shared_servers import TIKV, on
 
 import ycsbpy
-from ycsbpy.drivers.connection_log import connection_log
+from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.errors import RunError, UsageError
 
 RECORDS = 12
@@ -60,7 +60,7 @@ def has_failed(summary):
 
 
 def lose_connection():
-    connection_log().record_lost_connection("the server")
+    current_connection_log().record_lost_connection("the server")
 
 
 def fail():

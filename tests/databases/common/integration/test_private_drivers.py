@@ -95,5 +95,5 @@ def test_pymongo_without_its_topology(server, monkeypatch):
     with use_connection_log(ConnectionLog()) as log:
         log.record_failover_reconnect("mongodb", "not primary")
         asyncio.run(connect_after_failover())
-    [problem] = log.problems()
+    [problem] = log.warnings_for_report()
     assert "keeps its old sockets" in problem.text

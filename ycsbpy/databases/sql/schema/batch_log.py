@@ -52,7 +52,7 @@ class SqlLoadProgressLog(NamedTuple):
         update = f"UPDATE {self.log_table_name} SET note = $3 WHERE about = $1 AND name = $2"
         return CommittedBatchLog(
             _merge_ranges(entries),
-            has_partial_batch=not all(entries),
+            has_partly_committed_batch=not all(entries),
             sql_to_mark_batch_started=lambda first: (insert, (self.key_of_log_rows, str(first), str(first))),
             sql_to_mark_batch_done=lambda batch: (update, (self.key_of_log_rows, str(batch.start), str(batch.stop))),
             reload=self.read,

@@ -30,9 +30,9 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.scenario_tables import (
         CommittedBatchLog,
         DatabaseObject,
-        DdlSafetyContext,
         DestructiveStatementGuard,
         ObjectsNamedInDdl,
+        ScriptDdlPermissions,
     )
     from ycsbpy.drivers.sessions import SessionFactory
 
@@ -50,7 +50,7 @@ also runs on a table without a unique key, and would insert duplicates there.
 
 
 class SqlScenarioTableManager(ScenarioTableManager):
-    has_non_table_objects = True
+    supports_non_table_objects = True
     _schema_objects_class: ClassVar[type[SchemaObjectManager]]
 
     def __init__(self, dialect: Dialect, catalog: SqlTableAdmin) -> None:
@@ -76,17 +76,17 @@ class SqlScenarioTableManager(ScenarioTableManager):
     async def database_name(self) -> str:
         return (await self._objects.session_state()).database
 
-    async def take_ownership(self, names: Sequence[str]) -> dict[str, str]:
+    async def mark_tables_as_created_by_ycsbpy(self, names: Sequence[str]) -> dict[str, str]:
         await self._objects.add_ownership_markers((await self._objects.fetch_tables(names)).values())
         return await self.fetch_unique_table_ids(names)
 
-    def create_schema_guard(self, permissions: DdlSafetyContext) -> DestructiveStatementGuard:
+    def create_destructive_sql_guard(self, permissions: ScriptDdlPermissions) -> DestructiveStatementGuard:
         return DestructiveSqlGuard(permissions, self._objects)
 
     async def objects_that_still_exist(self, recorded: Sequence[DatabaseObject]) -> list[DatabaseObject]:
         return await self._objects.objects_that_still_exist(recorded)
 
-    async def objects_named_like(self, objects: Sequence[DatabaseObject]) -> list[DatabaseObject]:
+    async def find_objects_with_same_names(self, objects: Sequence[DatabaseObject]) -> list[DatabaseObject]:
         if not objects:
             return []
         names = [
@@ -184,7 +184,7 @@ class SqlScenarioTableManager(ScenarioTableManager):
     async def read_committed_batch_log(self, table: str) -> CommittedBatchLog:
         return await (await SqlLoadProgressLog.open_for_table(self._dialect, self._catalog, table)).read()
 
-    async def make_statement_idempotency_test(self) -> Callable[[Any], bool]:
+    async def make_is_idempotent_predicate(self) -> Callable[[Any], bool]:
         return lambda text: isinstance(text, str) and _INSERT_IF_ABSENT_PATTERN.fullmatch(text) is not None
 
     async def clear_committed_batch_log(self, table: str) -> None:

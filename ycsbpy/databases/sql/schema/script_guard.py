@@ -25,7 +25,7 @@ from ycsbpy.databases.sql.schema.script_analyzer import CREATING_ACTIONS, DESTRU
 from ycsbpy.databases.sql.schema.source_analysis import parse_string_literals_as_sql
 from ycsbpy.databases.sql.statements.scripts import tokenize_sql
 from ycsbpy.drivers.scenario_tables import (
-    INTERPOLATED_VALUE_PLACEHOLDER,
+    FSTRING_FIELD_PLACEHOLDER,
     DdlHookKind,
     DestructiveStatementGuard,
     ScenarioOwnedObjects,
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.schema.objects import SchemaObjectManager, SqlSessionSettings
     from ycsbpy.databases.sql.schema.script_analyzer import AnalyzedStatement
     from ycsbpy.databases.sql.statements.scripts import ScriptStatement
-    from ycsbpy.drivers.scenario_tables import DatabaseObject, DdlSafetyContext
+    from ycsbpy.drivers.scenario_tables import DatabaseObject, ScriptDdlPermissions
     from ycsbpy.drivers.sessions import SessionFactory
 
 __all__ = ["DestructiveSqlGuard"]
@@ -56,12 +56,12 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
     """Rejects SQL statements in a benchmark's setup or cleanup code that would destroy the user's tables or other
     objects."""
 
-    statement_may_be_running = False
+    may_have_unfinished_statements = False
     are_statements_retryable = True
     _session_state: SqlSessionSettings
     _ownership_tracker: SchemaObjectCreatorTracker
 
-    def __init__(self, permissions: DdlSafetyContext, objects: SchemaObjectManager) -> None:
+    def __init__(self, permissions: ScriptDdlPermissions, objects: SchemaObjectManager) -> None:
         super().__init__(permissions)
         self.send_locks: defaultdict[SessionFactory, asyncio.Lock] = defaultdict(asyncio.Lock)
         """One lock per session factory. It keeps a later ``db.sql`` call from overtaking one that is still being
@@ -94,7 +94,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
     async def _validate_statements_under_lock(
         self, script_statements: Sequence[ScriptStatement], *, is_script: bool
     ) -> list[AnalyzedStatement]:
-        syntax, hook = self._objects.dialect.syntax, self.permissions.hook
+        syntax, hook = self._objects.dialect.syntax, self.permissions.hook_running_the_ddl
         if self._single_statement_parser is None:
             await self._fetch_object_owners()
             self._single_statement_parser = ScriptAnalyzer(syntax, self._session_state, self._routines)
@@ -135,14 +135,14 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         await self._persist_names_before_create(object_refs)
         return [each for each in statements if may_remove_any or not self._skip_if_it_alters_replication(each)]
 
-    async def find_write_to_user_table(self, texts: Sequence[str], *, only_removals: bool = False) -> str:
+    async def find_write_to_preexisting_table(self, texts: Sequence[str], *, only_removals: bool = False) -> str:
         if self._single_statement_parser is None:
             await self._fetch_object_owners()
         statements = parse_string_literals_as_sql(texts, self._objects.dialect.syntax, self._session_state)
         writes = [reference for each in statements for reference in self._written_tables(each)]
         if only_removals:
             writes = [each for each in writes if each.action.action_kind in DESTRUCTIVE_ACTIONS]
-        if any(each.action.name == INTERPOLATED_VALUE_PLACEHOLDER for each in writes):
+        if any(each.action.name == FSTRING_FIELD_PLACEHOLDER for each in writes):
             writes += [
                 ObjectReference(SqlEffectOnObject(SqlEffectKind.WRITES, "table", text), self._session_state.search_path)
                 for text in texts
@@ -153,13 +153,16 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
     async def _fetch_object_owners(self) -> None:
         permissions, objects = self.permissions, self._objects
         self._session_state = await objects.session_state()
-        tables = await objects.fetch_tables(permissions.owned_tables)
-        self._owned_before = [*await objects.objects_that_still_exist(permissions.owned_objects), *tables.values()]
+        tables = await objects.fetch_tables(permissions.tables_created_by_script)
+        self._owned_before = [
+            *await objects.objects_that_still_exist(permissions.objects_created_by_script),
+            *tables.values(),
+        ]
         self._ownership_tracker = SchemaObjectCreatorTracker(
-            objects, self._session_state.database, permissions.unowned_table_ids
+            objects, self._session_state.database, permissions.preexisting_table_ids
         )
         self._ownership_tracker.set_creator(
-            await objects.objects_that_still_exist(permissions.replaceable_objects),
+            await objects.objects_that_still_exist(permissions.objects_script_may_recreate),
             ObjectOwnership.SCENARIO_MAY_RECREATE,
         )
         self._ownership_tracker.set_creator(self._owned_before, ObjectOwnership.SCENARIO)
@@ -176,7 +179,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
             return False
         if is_script or action.action_kind is not SqlEffectKind.CREATES:
             return True
-        if action.object_type == "table" and self.permissions.hook is DdlHookKind.AFTER_LOAD:
+        if action.object_type == "table" and self.permissions.hook_running_the_ddl is DdlHookKind.AFTER_LOAD:
             return True
         return action.object_type == "function" or not action.name or not reference.to_database_object().schema
 
@@ -191,7 +194,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
             return False
         if setting not in self._skipped_settings:
             self._skipped_settings.add(setting)
-            self.permissions.notify(f"skipped the setting {setting.upper()}, which would disturb replication")
+            self.permissions.show_message(f"skipped the setting {setting.upper()}, which would disturb replication")
         return True
 
     async def _find_unsafe_partition_move(self, statement: AnalyzedStatement) -> str:
@@ -226,12 +229,12 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         dropped during cleanup. Servers that expose internal table ids need no check, because the id reveals a rename.
         """
         permissions, objects = self.permissions, self._objects
-        may_claim = permissions.hook.runs_during_load or not set(permissions.declared_tables) <= set(
-            permissions.owned_tables
-        )
+        may_claim = permissions.hook_running_the_ddl.is_called_during_data_load or not set(
+            permissions.declared_tables
+        ) <= set(permissions.tables_created_by_script)
         if (
             statement.first_keyword != "call"
-            or permissions.unowned_table_ids
+            or permissions.preexisting_table_ids
             or permissions.may_remove_user_objects
             or not may_claim
         ):
@@ -270,7 +273,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
                     and table.reference not in self.permissions.user_tables_with_name_clash
                 ):
                     self.permissions.user_tables_with_name_clash.add(table.reference)
-                    self.permissions.notify(
+                    self.permissions.show_message(
                         f"warning: {printable(str(table))} exists already, and is not this scenario's"
                     )
 
@@ -317,8 +320,8 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
             if (each.action.table or each.action.name) not in self.permissions.declared_tables
             if not self._ownership_tracker.refers_to_preexisting_object(each)
         ]
-        if planned and self.permissions.save_planned_objects is not None:
-            await self.permissions.save_planned_objects(planned)
+        if planned and self.permissions.persist_names_before_create is not None:
+            await self.permissions.persist_names_before_create(planned)
 
     def _find_access_outside_database(self, statement: AnalyzedStatement, *, is_strict: bool) -> str:
         """Return an error message if a statement drops the current database or switches to another; otherwise an empty
@@ -447,18 +450,18 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         ):
             return False
         mistaken_write = await self._find_write_to_user_table(self._written_tables(statement))
-        if permissions.is_schema_created:  # the hook may undo the schema's changes to a user's table
+        if permissions.has_table_creation_finished:  # the hook may undo the schema's changes to a user's table
             statement = statement._replace(
                 actions=[each for each in statement.actions if each.action_kind in _DROP_REPLACE_TRUNCATE_ACTIONS]
             )
             statement = statement._replace(has_destructive_dynamic_sql=False)
         if (
             reason := await self._why_statement_is_destructive(
-                statement, found, is_strict=not permissions.is_schema_created
+                statement, found, is_strict=not permissions.has_table_creation_finished
             )
             or mistaken_write
         ):
-            permissions.notify(f"skipped in before_drop: a statement that {printable(reason, 300)}")
+            permissions.show_message(f"skipped in before_drop: a statement that {printable(reason, 300)}")
         return not reason
 
     def _will_be_dropped_by_cleanup(self, found: DatabaseObject) -> bool:
@@ -475,15 +478,15 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         "already exists" error from this statement is harmless.
         """
         self._has_run_code |= statement.runs_procedural_code
-        if self.permissions.save_ddl_checksums is None or statement.first_keyword not in ("create", "alter"):
+        if self.permissions.save_ddl_progress_for_resume is None or statement.first_keyword not in ("create", "alter"):
             return
         tables = [each for each in object_references(statement, CREATING_ACTIONS) if each.action.object_type == "table"]
         if not any(
             map(self._ownership_tracker.refers_to_preexisting_object, tables)
         ):  # or a resumed load would claim the table
-            self.permissions.sent_ddl_checksums.add(_checksum(statement))
+            self.permissions.executed_statement_hashes.add(_checksum(statement))
             async with self._lock:
-                await self.permissions.save_ddl_checksums()
+                await self.permissions.save_ddl_progress_for_resume()
 
     def record_success(self, statement: AnalyzedStatement) -> None:
         self._ownership_tracker.record_effects_of_ddl(
@@ -497,7 +500,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         (``is_certain=False``) may have succeeded.
         """
         if is_certain and not statement.runs_procedural_code:
-            self.permissions.sent_ddl_checksums.discard(_checksum(statement))
+            self.permissions.executed_statement_hashes.discard(_checksum(statement))
             self._failed_creates += object_references(statement, CREATING_ACTIONS)
         else:
             looked_up = [
@@ -505,13 +508,13 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
             ]
             self._ownership_tracker.record_effects_of_ddl(looked_up, is_certain=False)
             self._has_run_code = True
-        self.statement_may_be_running |= not is_certain
+        self.may_have_unfinished_statements |= not is_certain
 
     def may_have_run_in_interrupted_load(self, statement: AnalyzedStatement) -> bool:
         """Return whether an earlier, interrupted data load may already have executed this DDL statement."""
         return (
-            self.permissions.earlier_ddl_checksums is None
-            or _checksum(statement) in self.permissions.earlier_ddl_checksums
+            self.permissions.ddl_hashes_of_interrupted_load is None
+            or _checksum(statement) in self.permissions.ddl_hashes_of_interrupted_load
         )
 
     async def was_created_by_interrupted_load(self, statement: AnalyzedStatement) -> bool:
@@ -520,7 +523,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         ownership, creations = self._ownership_tracker, object_references(statement, CREATING_ACTIONS)
         found = await ownership.fetch_referenced_objects(creations)
         if (
-            self.permissions.earlier_ddl_checksums is None
+            self.permissions.ddl_hashes_of_interrupted_load is None
         ):  # then at least an index must be on the table that the statement names
             return all(
                 ownership.matching_objects(each, found) for each in creations if each.action.object_type == "index"
@@ -557,8 +560,8 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
             by_owner[ObjectOwnership.SCENARIO_MAY_RECREATE],
             by_owner[ObjectOwnership.JUST_CREATED_BY_SCENARIO],
         )
-        if not self.permissions.hook.runs_during_load:
-            return ScenarioOwnedObjects(list(tables), owned, kept, objects_created_by_run_setup=new)
+        if not self.permissions.hook_running_the_ddl.is_called_during_data_load:
+            return ScenarioOwnedObjects(list(tables), owned, kept, created_by_before_run_hook=new)
         if await self._objects.add_ownership_markers(new):
             new = list((await self._objects.refetch(new)).values())
         return ScenarioOwnedObjects(list(tables), [*owned, *new], kept)

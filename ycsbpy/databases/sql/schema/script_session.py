@@ -15,7 +15,7 @@ from ycsbpy.databases.sql.sessions import SqlSession, SqlTransaction
 from ycsbpy.databases.sql.statements.parsing import SqlStatementCategory, reject_unsupported_sql
 from ycsbpy.databases.sql.statements.scripts import ScriptStatement, split_script
 from ycsbpy.databases.sql.statements.session_changes import modifies_session_state
-from ycsbpy.drivers.scenario_tables import CURRENT_SCHEMA_GUARD
+from ycsbpy.drivers.scenario_tables import ACTIVE_DESTRUCTIVE_SQL_GUARD
 from ycsbpy.drivers.sessions import StatementError
 from ycsbpy.errors import UsageError
 from ycsbpy.ops import Outcome
@@ -135,7 +135,7 @@ class ScriptSession(SqlSession):
 
 
 def _current_destructive_sql_guard() -> DestructiveSqlGuard:
-    guard = CURRENT_SCHEMA_GUARD.get()
+    guard = ACTIVE_DESTRUCTIVE_SQL_GUARD.get()
     assert guard is not None, "a function that may change the schema runs only under a guard"
     return cast("DestructiveSqlGuard", guard)
 
@@ -200,7 +200,7 @@ async def _send_and_record_outcome(
     When an interrupted data load is resumed, its DDL runs a second time. The resulting "already exists" errors are
     ignored. Inside a transaction they are still raised, because PostgreSQL has already aborted the transaction.
     """
-    text, notify = statement.source.text, guard.permissions.notify
+    text, notify = statement.source.text, guard.permissions.show_message
     may_be_repeated = guard.may_have_run_in_interrupted_load(statement)
     await guard.record_statement_before_sending(statement)
     guard.are_statements_retryable &= _is_idempotent(statement)

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.databases.sql.schema.actions import SqlEffectKind, normalize_object_type
 from ycsbpy.databases.sql.schema.script_analyzer import CREATING_ACTIONS, ScriptAnalyzer
 from ycsbpy.databases.sql.statements.scripts import ScriptStatement, split_script
-from ycsbpy.drivers.scenario_tables import INTERPOLATED_VALUE_PLACEHOLDER, ObjectsNamedInDdl
+from ycsbpy.drivers.scenario_tables import FSTRING_FIELD_PLACEHOLDER, ObjectsNamedInDdl
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
@@ -33,7 +33,7 @@ def parse_string_literals_as_sql(
     """Parse the string literals of a scenario's source code as SQL, to find the objects that they affect. A string that
     is not SQL affects none."""
     for template in texts:
-        text = _FORMAT_FIELD_PATTERN.sub(INTERPOLATED_VALUE_PLACEHOLDER, template)
+        text = _FORMAT_FIELD_PATTERN.sub(FSTRING_FIELD_PLACEHOLDER, template)
         with suppress(UsageError):  # such as a quote without an end
             yield from map(
                 ScriptAnalyzer(syntax, state, {}).analyze, split_script(text, syntax) or [ScriptStatement(text, 1)]
@@ -56,8 +56,8 @@ async def find_objects_named_in_ddl(texts: Sequence[str], objects: SchemaObjectM
         return ObjectsNamedInDdl()
 
     def is_named(found: DatabaseObject, action: SqlEffectOnObject) -> bool:
-        is_all_computed = INTERPOLATED_VALUE_PLACEHOLDER in action.name and not action.name.replace(
-            INTERPOLATED_VALUE_PLACEHOLDER, ""
+        is_all_computed = FSTRING_FIELD_PLACEHOLDER in action.name and not action.name.replace(
+            FSTRING_FIELD_PLACEHOLDER, ""
         )
         if is_all_computed and action.action_kind is not SqlEffectKind.ASSIGNS_NEW_NAME and found.name not in texts:
             return False
@@ -91,7 +91,7 @@ def _find_renames_of_user_objects(actions: Sequence[SqlEffectOnObject]) -> list[
     for action, following in pairwise(actions):
         if (
             action.action_kind in (SqlEffectKind.CREATES, SqlEffectKind.ASSIGNS_NEW_NAME)
-            and INTERPOLATED_VALUE_PLACEHOLDER not in action.name
+            and FSTRING_FIELD_PLACEHOLDER not in action.name
         ):
             created.add((action.schema, action.name))
         if following.action_kind is SqlEffectKind.ASSIGNS_NEW_NAME and (action.schema, action.name) not in created:
@@ -102,6 +102,5 @@ def _find_renames_of_user_objects(actions: Sequence[SqlEffectOnObject]) -> list[
 def _matches_name_template(written: str, name: str) -> bool:
     return (
         not written
-        or re.fullmatch(re.escape(written).replace(INTERPOLATED_VALUE_PLACEHOLDER, ".*"), name, re.IGNORECASE)
-        is not None
+        or re.fullmatch(re.escape(written).replace(FSTRING_FIELD_PLACEHOLDER, ".*"), name, re.IGNORECASE) is not None
     )
