@@ -61,7 +61,7 @@ def _describe_changed_properties(document: Document, checksum: str, case: SweepC
     for name in doubtful:
         with suppress(UsageError):
             earlier = replace(case, config=case.config.with_value(name, before.get(name, ""), "its report"))
-            if plan.checksum_of_case(earlier) == checksum:
+            if plan.hash_case_settings(earlier) == checksum:
                 certain = [name]
     if certain:
         texts = [
@@ -71,7 +71,7 @@ def _describe_changed_properties(document: Document, checksum: str, case: SweepC
         if rest := certain[_MAX_VALUES_SHOWN:]:
             texts.append(f"also {printable(', '.join(rest))}")
         return "; ".join(texts)
-    if case.secret_fingerprints:  # reports do not record secrets or these flags
+    if case.hashes_of_secret_settings:  # reports do not record secrets or these flags
         doubtful.append("a varied secret")
     if plan.options.capacity:
         doubtful += ["--minutes", "--max-rate"]

@@ -20,10 +20,10 @@ if TYPE_CHECKING:
     from ycsbpy.experiment.plan import SweepCase
     from ycsbpy.jobs.job import Notify
 
-__all__ = ["SweepClusters"]
+__all__ = ["SweepClusterManager"]
 
 
-class SweepClusters:
+class SweepClusterManager:
     """Finds or starts the database clusters for a series of benchmark runs.
 
     TiKV's raw and transactional APIs get separate test clusters. Clusters started here are stopped by the
@@ -41,13 +41,15 @@ class SweepClusters:
         Raises ``UsageError`` if a configuration is unsafe for its cluster, such as raw writes to a transactional TiKV
         cluster. Raises ``ClusterError`` if no cluster responds, unless ``may_be_down`` is set.
         """
-        self._has_tikv = any(not case.server_identity for case in cases)
-        case_by_cluster, errors = {_cluster_key(case): case for case in cases}, []
+        self._has_tikv = any(not case.driver_name_and_settings for case in cases)
+        case_by_cluster, errors = {_settings_that_identify_cluster(case): case for case in cases}, []
         for key, case in case_by_cluster.items():
             database = make_database(case.database, case.config)
             try:
                 await self._stack.enter_async_context(database.find_or_start_cluster(self._notify))
-                if case.server_identity and case.can_manage_tables:  # only checks that the server responds
+                if (
+                    case.driver_name_and_settings and case.can_load_and_drop_tables
+                ):  # only checks that the server responds
                     await asyncio.to_thread(is_table_empty, case.database, case.config)
             except ClusterError as error:
                 if not database.has_address:
@@ -65,19 +67,25 @@ class SweepClusters:
         for reason in errors:
             self._notify(f"warning: {reason}")
 
-    def config_with_address(self, case: SweepCase) -> Config:
+    def config_with_cluster_address(self, case: SweepCase) -> Config:
         """Return the configuration of ``case``, with the database cluster's address filled in."""
-        database = self._databases.get(_cluster_key(case))
+        database = self._databases.get(_settings_that_identify_cluster(case))
         config = case.config if database is None else database.with_discovered_address(case.config)
-        if case.server_identity and self._has_tikv and config.rank("tikv.pd") > Rank.FILE:
+        if case.driver_name_and_settings and self._has_tikv and config.rank("tikv.pd") > Rank.FILE:
             as_in_file = replace(config.settings["tikv.pd"], rank=Rank.FILE)  # avoids a warning: TiKV variants use it
             return replace(config, settings={**config.settings, "tikv.pd": as_in_file})
         return config
 
     def is_started_by_sweep(self, case: SweepCase) -> bool:
         """Return whether ycsbpy started the cluster for ``case`` itself, rather than finding one already running."""
-        return _cluster_key(case) in self._databases and self._databases[_cluster_key(case)].is_fresh
+        return (
+            _settings_that_identify_cluster(case) in self._databases
+            and self._databases[_settings_that_identify_cluster(case)].is_fresh
+        )
 
 
-def _cluster_key(case: SweepCase) -> tuple[object, ...]:
-    return (*case.server_identity, *map(case.config.value, ("tikv.pd", "tikv.type", "tikv.apiversion", "tikv.cf")))
+def _settings_that_identify_cluster(case: SweepCase) -> tuple[object, ...]:
+    return (
+        *case.driver_name_and_settings,
+        *map(case.config.value, ("tikv.pd", "tikv.type", "tikv.apiversion", "tikv.cf")),
+    )

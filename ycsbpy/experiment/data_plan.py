@@ -18,8 +18,8 @@ from ycsbpy.config.properties import PROPERTY_TABLE
 from ycsbpy.config.property_class import Section
 from ycsbpy.errors import ClusterError, UsageError, YcsbpyError
 from ycsbpy.experiment.existing_data import PreloadedTableInfo, check_table_names_unused, find_existing_data
-from ycsbpy.experiment.legacy import LegacyManifestRepr
-from ycsbpy.experiment.plan import checksum
+from ycsbpy.experiment.legacy import LegacyTableSettingsHashInput
+from ycsbpy.experiment.plan import short_hash
 from ycsbpy.jobs.job import Job
 from ycsbpy.ops import Phase
 from ycsbpy.report.named_document import differing_settings
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 __all__ = ["SweepDatasetPlanner", "config_for_load", "config_with_writes_enabled"]
 
 _TIKV_LOCATION_PROPERTIES = ("tikv.pd", "tikv.type", "tikv.apiversion", "tikv.keyspace", "tikv.cf")
-_LOAD_PROPERTY_PREFIXES = ("presplit", "giveupafter", "core_workload_insertion")
+_LOAD_PHASE_PROPERTY_PREFIXES = ("presplit", "giveupafter", "core_workload_insertion")
 _LOAD_THREAD_COUNT = "64"
 _MYSQL_READ_ONLY_PROPERTIES = {"mysql.session.tx_read_only", "mysql.session.transaction_read_only"}
 _PG_READ_ONLY_PATTERN = re.compile(r"(?<=default.transaction.read.only=)\S+", re.IGNORECASE)
@@ -56,11 +56,11 @@ class SweepDatasetPlanner:
         self._plan, self._reload, self._state = plan, plan.options.reload, state
         records = {case: _dataset_settings(case.config) for case in plan.cases}
         self._all_need_same_records = all(each == records[plan.cases[0]] for each in records.values())
-        self.table_key = {case: _stored_table_key(case) for case in plan.cases}
+        self.table_key = {case: _hash_table_settings(case) for case in plan.cases}
         """For each variant, a hash of its record settings and table location. Variants with equal hashes share a
         table."""
         self.dataset_key = {
-            case: checksum(records[case], records[case][0].explicit_properties, case.config.text("table"))
+            case: short_hash(records[case], records[case][0].explicit_properties, case.config.text("table"))
             for case in records
         }
         first: dict[object, SweepCase] = {}
@@ -80,19 +80,19 @@ class SweepDatasetPlanner:
 
         Raises ``UsageError`` if those tables would make the comparison unfair, for example because their sizes differ.
         """
-        servers = [case for case in dict.fromkeys(self._representative_case.values()) if case.can_manage_tables]
+        servers = [case for case in dict.fromkeys(self._representative_case.values()) if case.can_load_and_drop_tables]
         has_before = bool(self._plan.options.before)
         for case in servers:
             if case.uses_user_managed_tables:
-                self._check_rows_kept_for_later_runs(case)
+                self._reject_deletes_before_last_run(case)
             with suppress(YcsbpyError if has_before else ClusterError):  # retried before each run
-                self._find_existing_data(case, config_of(case))
+                self._refresh_preloaded_table_info(case, config_of(case))
         if has_before:  # the --before command may replace the data
             self._existing.clear()
         for case in (case for found in self._existing.values() for case in found):
-            self._check_equal_table_sizes(case)
-            self._check_all_or_no_servers_reload(case)
-            self._check_can_load(case, self.inherit_table_properties(case, config_of(case)))
+            self._check_servers_have_same_data_size(case)
+            self._check_table_reloads_are_fair(case)
+            self._check_can_load(case, self.fill_config_from_existing_tables(case, config_of(case)))
 
     def discover_existing_tables(self, case: SweepCase, config: Config) -> None:
         """Look for tables that the user has already loaded on the server that ``case`` runs against. Raises
@@ -102,16 +102,16 @@ class SweepDatasetPlanner:
         between runs, every call queries again.
         """
         if self._plan.options.before or self._representative_case[case] not in self._existing[self.dataset_key[case]]:
-            self._find_existing_data(case, config)
-            self._check_all_or_no_servers_reload(case)
+            self._refresh_preloaded_table_info(case, config)
+            self._check_table_reloads_are_fair(case)
 
-    def inherit_table_properties(self, case: SweepCase, config: Config) -> Config:
+    def fill_config_from_existing_tables(self, case: SweepCase, config: Config) -> Config:
         """Fill in unset properties of ``config``, such as ``recordcount``, from tables that are already loaded.
 
         When several servers are benchmarked, an empty server takes its data size from a loaded one, to keep the
         comparison fair.
         """
-        values = self._existing_data(case).dataset_properties
+        values = self._preloaded_table_info(case).dataset_properties
         for name, text in (self._size_properties.get(self.dataset_key[case], {}) if values is None else values).items():
             config = config.with_value(name, text, Origin.TABLES_LOADED_BY_USER)
         return config
@@ -127,7 +127,7 @@ class SweepDatasetPlanner:
 
         A benchmark with hard-coded table names always reuses them.
         """
-        found = self._existing_data(case)
+        found = self._preloaded_table_info(case)
         if case.uses_user_managed_tables or (found.has_needed_records and found.has_hardcoded_table_names):
             return True
         all_fit = found.has_needed_records and all(
@@ -138,26 +138,28 @@ class SweepDatasetPlanner:
     def describe_planned_data_loads(self, runs: Sequence[SweepRun]) -> Iterator[str]:
         """Yield lines of text that describe the loads these runs need."""
         cases = [
-            run.case for run in runs if run.case.can_manage_tables and run.case.job.workload.operation_names(Phase.LOAD)
+            run.case
+            for run in runs
+            if run.case.can_load_and_drop_tables and run.case.job.workload.operation_names(Phase.LOAD)
         ]
         cases = [case for case in cases if not self.uses_existing_tables(case)]
-        if not (loads := self._count_loads(cases, self._reload)):
+        if not (loads := self._count_table_loads_needed(cases, self._reload)):
             return
         sizes: Counter[int] = Counter()
         for case, count in loads.items():
-            sizes[_count_load_records(self.inherit_table_properties(case, case.config))] += count
+            sizes[_count_load_records(self.fill_config_from_existing_tables(case, case.config))] += count
         texts = (
             f"{format_count(count, 'load')} of {size:,} records" if size else format_count(count, "load")
             for size, count in sizes.items()
         )
         text = ", ".join(texts)
-        if (fewer := self._count_loads(cases, "never").total()) < loads.total():
+        if (fewer := self._count_table_loads_needed(cases, "never").total()) < loads.total():
             text += f"; --reload never needs only {fewer}"
         yield text
         if not any(self._existing.values()):
             yield "  tables that you have loaded may replace these loads, or set their size"
 
-    def _count_loads(self, cases: Sequence[SweepCase], reload: str) -> Counter[SweepCase]:
+    def _count_table_loads_needed(self, cases: Sequence[SweepCase], reload: str) -> Counter[SweepCase]:
         """Count the table loads that each benchmark configuration needs, if the configurations run in the order of
         ``cases``."""
         loads: Counter[SweepCase] = Counter()
@@ -169,14 +171,17 @@ class SweepDatasetPlanner:
                 ready = {
                     key: other
                     for key, other in ready.items()
-                    if not (case.may_share_table_names(other) and other.database_address == case.database_address)
+                    if not (
+                        case.may_share_table_names(other)
+                        and other.database_address_parts == case.database_address_parts
+                    )
                 }
                 ready[self.table_key[case]] = case
             if case.must_reload_table_after_run(reload):
                 del ready[self.table_key[case]]
         return loads
 
-    def _find_existing_data(self, case: SweepCase, config: Config) -> None:
+    def _refresh_preloaded_table_info(self, case: SweepCase, config: Config) -> None:
         found = find_existing_data(case, config, self._state)
         self._existing[self.dataset_key[case]][self._representative_case[case]] = found._replace(
             has_needed_records=found.has_needed_records and self._all_need_same_records
@@ -184,27 +189,27 @@ class SweepDatasetPlanner:
         if found.dataset_properties is not None:
             self._size_properties.setdefault(self.dataset_key[case], found.dataset_properties)
 
-    def _existing_data(self, case: SweepCase) -> PreloadedTableInfo:
+    def _preloaded_table_info(self, case: SweepCase) -> PreloadedTableInfo:
         return self._existing[self.dataset_key[case]].get(self._representative_case[case], PreloadedTableInfo())
 
-    def _check_equal_table_sizes(self, case: SweepCase) -> None:
+    def _check_servers_have_same_data_size(self, case: SweepCase) -> None:
         """Raise ``UsageError`` if the servers being compared were preloaded with different amounts of data."""
         found = self._existing[self.dataset_key[case]]
         pair = next(each for each in (*found, case) if found[each].dataset_properties is not None or each is case), case
-        settings = [self.inherit_table_properties(each, each.config).everything() for each in pair]
+        settings = [self.fill_config_from_existing_tables(each, each.config).everything() for each in pair]
         taken = {name for each in pair for name in found[each].dataset_properties or ()}
         taken -= PROPERTY_TABLE.keys() - DATA_SIZE_PROPERTIES
         if isinstance(case.config, ScenarioConfig):  # for loads by earlier releases, the result has a warning instead
             taken -= case.config.legacy_table_properties().keys()
         if names := [name for name in differing_settings(settings) if name in taken]:
             sizes = [variant_name({name: values[name] for name in names}) for values in settings]
-            first, second = _name_variants_by_differences(*pair)
+            first, second = _make_distinguishing_labels(*pair)
             remedy = "load them alike, or run ycsbpy drop on one of them"
             if case.uses_user_managed_tables or not found[case].has_hardcoded_table_names:
                 remedy = f"load them alike, or set {' and '.join(names)} with -p"
             raise UsageError(f"your tables have {sizes[0]} on {first}, but {sizes[1]} on {second}; {remedy}")
 
-    def _check_all_or_no_servers_reload(self, case: SweepCase) -> None:
+    def _check_table_reloads_are_fair(self, case: SweepCase) -> None:
         """Raise ``UsageError`` if one server would get fresh data for each run, while another keeps the changes of
         earlier runs.
 
@@ -216,7 +221,7 @@ class SweepDatasetPlanner:
         fresh = [server for server in found if server not in kept]
         group = (each for each in self.dataset_key if self.dataset_key[each] == self.dataset_key[case])
         if kept and fresh and (self._reload == "always" or any(each.may_change_row_count for each in group)):
-            first, second = _name_variants_by_differences(kept[0], fresh[0])
+            first, second = _make_distinguishing_labels(kept[0], fresh[0])
             raise UsageError(
                 f"your tables on {first} would keep the changes of all runs, but {second} would get fresh ones; run "
                 "ycsbpy drop with this scenario on the former, or load all servers anew"
@@ -230,23 +235,23 @@ class SweepDatasetPlanner:
         - new tables must be loaded, but their names are taken or the record count is unknown;
         - existing tables must be reused, but one run would delete rows that later runs need.
         """
-        if self._existing_data(case).has_needed_records or case.uses_user_managed_tables:
-            if self._existing_data(case).has_hardcoded_table_names:
-                self._check_rows_kept_for_later_runs(case)
+        if self._preloaded_table_info(case).has_needed_records or case.uses_user_managed_tables:
+            if self._preloaded_table_info(case).has_hardcoded_table_names:
+                self._reject_deletes_before_last_run(case)
             return
         if not self._state.tables:
             check_table_names_unused(case, config)
         if not config.integer("recordcount") and case.job.workload.operation_names(Phase.LOAD):
             Job.from_config("load", case.database, config_for_load(config))
 
-    def _check_rows_kept_for_later_runs(self, case: SweepCase) -> None:
+    def _reject_deletes_before_last_run(self, case: SweepCase) -> None:
         """Raise ``UsageError`` if a run deletes rows from the user's tables and other runs follow it.
 
         The missing rows would make the later runs faster.
         """
-        cases = [run.case for run in self._plan.runs if run.case.database_address == case.database_address]
+        cases = [run.case for run in self._plan.runs if run.case.database_address_parts == case.database_address_parts]
         earlier = [each for each in cases if case.may_share_table_names(each)][:-1]
-        names = [name for each in earlier for name in each.row_deleting_operations]
+        names = [name for each in earlier for name in each.operations_that_delete_rows]
         if names and self._reload != "never" and not self._plan.options.before:
             raise UsageError(
                 f"the test {names[0]} would remove rows that later runs need, and a sweep does not reload your tables; "
@@ -276,21 +281,21 @@ def config_for_load(config: Config) -> Config:
         name for name, entry in config.properties.items() if entry.section in (Section.RUN, Section.MEASUREMENT)
     )
     config = config_with_writes_enabled(config).without(
-        *(name for name in run_properties if not name.startswith(_LOAD_PROPERTY_PREFIXES))
+        *(name for name in run_properties if not name.startswith(_LOAD_PHASE_PROPERTY_PREFIXES))
     )
     return config.with_value("threadcount", _LOAD_THREAD_COUNT, "the sweep").with_value(
         "diagnosis", "false", "the sweep"
     )
 
 
-def _name_variants_by_differences(*cases: SweepCase) -> list[str]:
+def _make_distinguishing_labels(*cases: SweepCase) -> list[str]:
     """Label each benchmark configuration with the settings that distinguish it from the others, such as
     ``database=mysql``."""
-    names = differing_settings([case.masked_settings for case in cases])
-    return [variant_name({name: case.masked_settings[name] for name in names}) for case in cases]
+    names = differing_settings([case.redacted_settings for case in cases])
+    return [variant_name({name: case.redacted_settings[name] for name in names}) for case in cases]
 
 
-def _stored_table_key(case: SweepCase) -> str:
+def _hash_table_settings(case: SweepCase) -> str:
     """Hash the settings that determine a table's contents and location.
 
     The hash identifies the table in the progress file, ``sweep.json``. Keep it stable between releases, or a resumed
@@ -298,7 +303,7 @@ def _stored_table_key(case: SweepCase) -> str:
     """
     manifest, *other_settings = _dataset_settings(case.config)
     location = [*map(case.config.value, (*_TIKV_LOCATION_PROPERTIES, "table")), *case.settings_that_identify_table]
-    return checksum((LegacyManifestRepr(manifest), *other_settings), location)
+    return short_hash((LegacyTableSettingsHashInput(manifest), *other_settings), location)
 
 
 def _dataset_settings(config: Config) -> tuple[Manifest, object, object]:

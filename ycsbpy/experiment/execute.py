@@ -16,7 +16,7 @@ from ycsbpy.config.masking import mask_command_line
 from ycsbpy.config.property_class import Section
 from ycsbpy.errors import ClusterError, RunError, UsageError, YcsbpyError
 from ycsbpy.experiment.before_hook import execute_pre_run_command
-from ycsbpy.experiment.clusters import SweepClusters
+from ycsbpy.experiment.clusters import SweepClusterManager
 from ycsbpy.experiment.folder import SweepFolder, lock_folder
 from ycsbpy.experiment.tables import SweepTableManager
 from ycsbpy.fleet.launcher import check_dask_workers_usable, make_worker_executor
@@ -90,9 +90,9 @@ class _SweepRunner:
     ) -> None:
         self._plan, self._options, self._folder = plan, plan.options, folder
         self._stop, self._notify, self._observer = stop, notify, observer
-        self._clusters = SweepClusters(stack, notify)
+        self._clusters = SweepClusterManager(stack, notify)
         self._tables = SweepTableManager(plan, folder, self._run_load_locally, self._notify_indented)
-        self._groups_without_script_error = {_key_for_grouping_script_errors(case) for case in plan.cases}
+        self._groups_without_script_error = {_settings_that_affect_scenario(case) for case in plan.cases}
         """The groups of variants whose scenario has had no script error so far."""
         self._has_report = len(folder.remaining_runs) < len(plan.runs)
 
@@ -102,7 +102,7 @@ class _SweepRunner:
         After an interruption, the loaded tables are kept so that the work can be resumed. Set ``is_temporary`` to drop
         them instead.
         """
-        await self._stop.unless_requested(self._check_servers_and_data())
+        await self._stop.unless_requested(self._run_preflight_checks())
         left, total, began = self._folder.remaining_runs, len(self._plan.runs), time.monotonic()
         last_use, key = {run.case: index for index, run in enumerate(left)}, self._tables.table_key
         for done, run in enumerate(left):
@@ -122,14 +122,16 @@ class _SweepRunner:
             if is_temporary or not self._stop.reason or self._clusters.is_started_by_sweep(case):
                 await self._drop_table(case)
 
-    async def _check_servers_and_data(self) -> None:
+    async def _run_preflight_checks(self) -> None:
         await check_dask_workers_usable(self._options.workers)
         await self._clusters.find_and_validate_clusters(self._plan.cases, may_be_down=bool(self._options.before))
-        await asyncio.to_thread(self._tables.data_plan.find_and_check_existing_data, self._clusters.config_with_address)
+        await asyncio.to_thread(
+            self._tables.data_plan.find_and_check_existing_data, self._clusters.config_with_cluster_address
+        )
         for line in self._tables.data_plan.describe_planned_data_loads(self._folder.remaining_runs):
             self._notify(line)
         with suppress(ClusterError):  # remaining tables are listed at the end of the sweep
-            await self._tables.drop_legacy_tables(self._clusters.config_with_address)
+            await self._tables.drop_tables_of_legacy_release(self._clusters.config_with_cluster_address)
         self._folder.save()
 
     async def _run_and_save_report(self, run: SweepRun) -> None:
@@ -162,24 +164,24 @@ class _SweepRunner:
             failure = make_problem(
                 ProblemKind.FAILED, error.problems[0].text, exit_code, cause=ProblemCause.SCRIPT_ERROR
             )
-            self._groups_without_script_error.discard(_key_for_grouping_script_errors(run.case))
+            self._groups_without_script_error.discard(_settings_that_affect_scenario(run.case))
         self._folder.state.failures[run.report_file_name] = failure
         self._folder.save()
         if self._groups_without_script_error or self._has_report:  # otherwise the sweep ends with this failure
             self._notify_indented(f"✗ {failure}")
 
     async def _prepare_and_run(self, run: SweepRun) -> Document | None:
-        options, case, config = self._options, run.case, self._clusters.config_with_address(run.case)
+        options, case, config = self._options, run.case, self._clusters.config_with_cluster_address(run.case)
         if options.before:
             pd = ",".join(config.items("tikv.pd"))
             await self._stop.unless_requested(execute_pre_run_command(options.before, run, pd, options.before_timeout))
-        if not self._stop.reason and case.can_manage_tables:
+        if not self._stop.reason and case.can_load_and_drop_tables:
             config = await self._tables.prepare_table(case, config)
         elif not make_database(case.database, config).capabilities.keeps_data:  # each run loads its own data
-            config = self._tables.data_plan.inherit_table_properties(case, config)
+            config = self._tables.data_plan.fill_config_from_existing_tables(case, config)
         if self._stop.reason:
             return None
-        if case.masked_settings and not config.was_set("label"):
+        if case.redacted_settings and not config.was_set("label"):
             config = config.with_value("label", case.name, "the sweep")
         executor = make_worker_executor(options.workers)
         executor = (
@@ -204,7 +206,7 @@ class _SweepRunner:
         if self._clusters.is_started_by_sweep(case):
             self._tables.untrack_table(case)
         try:
-            await self._tables.drop(case, self._clusters.config_with_address(case))
+            await self._tables.drop(case, self._clusters.config_with_cluster_address(case))
         except YcsbpyError as error:
             self._notify(f"warning: {error}")
 
@@ -212,7 +214,7 @@ class _SweepRunner:
         self._notify(f"  {line}")
 
 
-def _key_for_grouping_script_errors(case: SweepCase) -> tuple[str, ...]:
+def _settings_that_affect_scenario(case: SweepCase) -> tuple[str, ...]:
     """Return a key for grouping the runs that would all hit the same bug in a benchmark script.
 
     The key ignores settings such as the client count, rate and duration.

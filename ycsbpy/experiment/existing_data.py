@@ -51,7 +51,7 @@ def find_existing_data(case: SweepCase, config: Config, state: SweepState) -> Pr
         )
     stored, properties = fetch_manifest(database, config), None
     if stored is not None and stored.matches_workload(config):
-        completed, fits = _apply_manifest(stored, config)
+        completed, fits = _fill_config_and_check_data_match(stored, config)
         properties, fits = _changed_properties(config, completed), fits and not is_table_empty(database, completed)
     else:
         fits = (
@@ -62,13 +62,13 @@ def find_existing_data(case: SweepCase, config: Config, state: SweepState) -> Pr
         if fits and case.hardcoded_table_names:
             properties = _changed_properties(config, fetch_table_config(database, config))
     return PreloadedTableInfo(
-        properties, fits, bool(case.hardcoded_table_names) or _has_undeclared_tables(case, config)
+        properties, fits, bool(case.hardcoded_table_names) or _has_tables_not_listed_in_script(case, config)
     )
 
 
 def check_table_names_unused(case: SweepCase, config: Config) -> None:
     """Raise ``UsageError`` if the table names that a benchmark script hard-codes are already taken in the database."""
-    existing = "the tables" if _has_undeclared_tables(case, config) else ""
+    existing = "the tables" if _has_tables_not_listed_in_script(case, config) else ""
     if case.hardcoded_table_names:
         existing = query_table(
             case.database, config, None, lambda _, table: lifecycle_for(config).format_loaded_table_names(table), ""
@@ -80,7 +80,7 @@ def check_table_names_unused(case: SweepCase, config: Config) -> None:
         )
 
 
-def _apply_manifest(stored: Manifest, config: Config) -> tuple[Config, bool]:
+def _fill_config_and_check_data_match(stored: Manifest, config: Config) -> tuple[Config, bool]:
     """Use the settings that an existing table was loaded with (``stored``) as defaults for ``config``.
 
     Return the completed configuration, and whether the table has the records that this configuration needs.
@@ -128,7 +128,7 @@ def has_table_metadata(case: SweepCase, config: Config, name: str) -> bool:
     return bool(query_table(case.database, config, None, lambda _, table: table.catalog.notes(name), None))
 
 
-def _has_undeclared_tables(case: SweepCase, config: Config) -> bool:
+def _has_tables_not_listed_in_script(case: SweepCase, config: Config) -> bool:
     if not case.may_create_undeclared_tables:
         return False
     return query_table(

@@ -42,7 +42,7 @@ class SweepFolder:
         with _translate_os_errors(path):
             files = {file.name for file in path.iterdir()} if path.exists() else set()
         self.state = state = SweepState.read(path) if STATE_FILE in files else SweepState(secrets.randbits(32))
-        case_checksums = {case: plan.checksum_of_case(case) for case in plan.cases}
+        case_checksums = {case: plan.hash_case_settings(case) for case in plan.cases}
         checksums = {run.report_file_name: case_checksums[run.case] for run in plan.runs}
         legacy = {case: legacy_settings_checksums(plan, case) for case in plan.cases}
         for run in plan.runs:
@@ -50,10 +50,10 @@ class SweepFolder:
                 state.checksums[run.report_file_name] = checksums[run.report_file_name]
         self.has_same_variants = state.checksums.items() <= checksums.items()
         """Whether the current plan includes every run that was ever planned in this folder."""
-        advice = _restart_advice(state, plan)
+        advice = _how_to_restart_sweep(state, plan)
         if found := sorted(files.intersection(state.checksums)):
             before, now = (
-                ", ".join(each) or "nothing" for each in (state.variants[0].values, plan.cases[0].masked_settings)
+                ", ".join(each) or "nothing" for each in (state.variants[0].values, plan.cases[0].redacted_settings)
             )
             if before != now:
                 raise _settings_changed_error(
@@ -73,7 +73,7 @@ class SweepFolder:
             raise _settings_changed_error(path / found[0], f"the folder has no {STATE_FILE}", advice)
         numbers = range(1, plan.options.repeat + 1)
         state.variants = tuple(
-            PlannedVariant(case.masked_settings, tuple(SweepRun(case, n).report_file_name for n in numbers))
+            PlannedVariant(case.redacted_settings, tuple(SweepRun(case, n).report_file_name for n in numbers))
             for case in plan.cases
         )
         state.checksums |= checksums
@@ -85,7 +85,7 @@ class SweepFolder:
         self.state.write(self.path)
 
 
-def _restart_advice(state: SweepState, plan: SweepPlan) -> str:
+def _how_to_restart_sweep(state: SweepState, plan: SweepPlan) -> str:
     """Return advice on how to restart a parameter sweep from scratch.
 
     If the workload hard-codes its table names, the advice includes dropping the leftover tables first.

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.masking import mask_secrets_by_legacy_rules
-from ycsbpy.experiment.plan import checksum
+from ycsbpy.experiment.plan import short_hash
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.script import ScenarioSourceFile
 from ycsbpy.tables.metadata.manifest import Manifest, is_set_by_user
@@ -15,12 +15,12 @@ from ycsbpy.tables.metadata.manifest import Manifest, is_set_by_user
 if TYPE_CHECKING:
     from ycsbpy.experiment.plan import SweepCase, SweepPlan
 
-__all__ = ["LegacyManifestRepr", "default_output_folder", "legacy_settings_checksums"]
+__all__ = ["LegacyTableSettingsHashInput", "default_output_folder", "legacy_settings_checksums"]
 
 _LEGACY_BATCH_SIZE_BY_WORKLOAD = {"scenario tpcb": "10000"}
 
 
-class LegacyManifestRepr:
+class LegacyTableSettingsHashInput:
     """Gives a manifest the ``repr`` that it had in earlier releases. Sweep folders store a checksum of that text."""
 
     def __init__(self, manifest: Manifest) -> None:
@@ -53,16 +53,18 @@ def default_output_folder(plan: SweepPlan) -> Path:
     """
     current = Path(plan.folder_name)
     by_release = zip(*(legacy_settings_checksums(plan, case) for case in plan.cases), strict=True)
-    released = (Path(f"sweep-{checksum(*checksums)}") for checksums in by_release)
+    released = (Path(f"sweep-{short_hash(*checksums)}") for checksums in by_release)
     return current if current.exists() else next((folder for folder in released if folder.is_dir()), current)
 
 
 def _settings_checksum_v0_6(plan: SweepPlan, case: SweepCase) -> str:
     """Hash a run's settings and benchmark script as ycsbpy 0.6 did, so that results saved by that version are
     recognised."""
-    if case.scenario_identity is None or not case.scenario_identity.legacy_checksum_v0_6:
-        return plan.checksum_of_case(case)
-    return plan.checksum_from_settings(case, case.non_default_settings, case.scenario_identity.legacy_checksum_v0_6)
+    if case.builtin_scenario_version is None or not case.builtin_scenario_version.legacy_checksum_v0_6:
+        return plan.hash_case_settings(case)
+    return plan.hash_settings_and_script(
+        case, case.non_default_settings, case.builtin_scenario_version.legacy_checksum_v0_6
+    )
 
 
 def _settings_checksum_v0_5(plan: SweepPlan, case: SweepCase) -> str:
@@ -71,18 +73,20 @@ def _settings_checksum_v0_5(plan: SweepPlan, case: SweepCase) -> str:
     That version also hashed the default ``batch.size`` of a built-in benchmark.
     """
     config, size = case.config, _LEGACY_BATCH_SIZE_BY_WORKLOAD.get(case.config.text("workload"))
-    if case.scenario_identity is None or size is None or is_set_by_user(config, "batch.size"):
-        return plan.checksum_of_case(case)
+    if case.builtin_scenario_version is None or size is None or is_set_by_user(config, "batch.size"):
+        return plan.hash_case_settings(case)
     settings = config.with_value("batch.size", size, "version 0.5.0").non_default()
-    return plan.checksum_from_settings(case, settings, case.scenario_identity.checksum)
+    return plan.hash_settings_and_script(case, settings, case.builtin_scenario_version.checksum)
 
 
 def _settings_checksum_v0_4(plan: SweepPlan, case: SweepCase) -> str:
     """Hash a run's settings and benchmark script as ycsbpy 0.4 did, so that results saved by that version are
     recognised."""
-    if case.scenario_identity is None or not case.scenario_identity.legacy_checksum_v0_4:
-        return plan.checksum_of_case(case)
-    return plan.checksum_from_settings(case, case.non_default_settings, case.scenario_identity.legacy_checksum_v0_4)
+    if case.builtin_scenario_version is None or not case.builtin_scenario_version.legacy_checksum_v0_4:
+        return plan.hash_case_settings(case)
+    return plan.hash_settings_and_script(
+        case, case.non_default_settings, case.builtin_scenario_version.legacy_checksum_v0_4
+    )
 
 
 def _settings_checksum_before_v0_4(plan: SweepPlan, case: SweepCase) -> str:
@@ -91,9 +95,9 @@ def _settings_checksum_before_v0_4(plan: SweepPlan, case: SweepCase) -> str:
     Those versions (see commit b6362a7) masked more settings as secrets, and ignored a benchmark script's imports.
     """
     config, scenario_checksum = case.config, None
-    if case.scenario_identity is not None:
-        scenario_checksum = case.scenario_identity.checksum
+    if case.builtin_scenario_version is not None:
+        scenario_checksum = case.builtin_scenario_version.checksum
     elif isinstance(config, ScenarioConfig) and isinstance(config.source, ScenarioSourceFile):
         scenario_checksum = replace(config.source, modules_checksum="").checksum
     settings = {name: mask_secrets_by_legacy_rules(name, text) for name, text in case.non_default_settings.items()}
-    return plan.checksum_from_settings(replace(case, secret_fingerprints=()), settings, scenario_checksum)
+    return plan.hash_settings_and_script(replace(case, hashes_of_secret_settings=()), settings, scenario_checksum)

@@ -50,8 +50,8 @@ __all__ = [
     "SweepOptions",
     "SweepPlan",
     "SweepRun",
-    "checksum",
     "parse_vary_option",
+    "short_hash",
 ]
 
 PreRunHook = str | Callable[[dict[str, str]], object]
@@ -59,7 +59,7 @@ ConfigFactory = Callable[[str, Sequence[Any], Mapping[str, str]], Config]
 """A function that builds a configuration from a database name, workload files and overriding values."""
 
 RELOAD_MODES = ("changed", "always", "never")
-_SUITE_WORKLOADS = ("a", "b", "c", "f", "d", "e")
+_YCSB_WORKLOADS_IN_RUN_ORDER = ("a", "b", "c", "f", "d", "e")
 """The order in which ``--suite`` runs the YCSB workloads. D and E come last, because their inserts force a reload of
 the table."""
 _DATABASE_SETTING_NAME, _FILE_SETTING_NAME, _ENV_PREFIX = "database", "file", "env."
@@ -86,14 +86,14 @@ _TABLE_STORAGE_SETTING_PATTERN = re.compile(
 )
 """Matches the driver settings that can affect how tables are stored, such as the storage engine or tablespace."""
 _ROW_COUNT_PRESERVING_OPERATIONS = {"READ", "UPDATE", "SCAN", "READ_MODIFY_WRITE", "BATCH_READ", "BATCH_UPDATE"}
-_VARIED_SETTING_ALIASES = {
+_SETTING_NAME_ALIASES = {
     "db": _DATABASE_SETTING_NAME,
     "threads": "threadcount",
     "pd": "tikv.pd",
     "cluster": "tikv.pd",
     "duration": "maxexecutiontime",
 }
-_MAX_VARIANTS, _MAX_RUNS = 1000, 10_000
+_MAX_SETTING_COMBINATIONS, _MAX_RUNS = 1000, 10_000
 
 
 @dataclass(frozen=True, slots=True)
@@ -140,28 +140,28 @@ class SweepCase:
     """One variant of a sweep: a combination of varied settings, such as ``workload=a threadcount=8``.
 
     - ``varied_settings``: the varied settings.
-    - ``masked_settings``: the same settings with secrets hidden, for display.
+    - ``redacted_settings``: the same settings with secrets hidden, for display.
     - ``job``: the validated benchmark job. Its table is chosen later, before each run.
     """
 
     varied_settings: dict[str, str]
-    masked_settings: dict[str, str]
+    redacted_settings: dict[str, str]
     config: Config
     job: Job
-    secret_fingerprints: tuple[str, ...] = ()
+    hashes_of_secret_settings: tuple[str, ...] = ()
     """Hashes that distinguish configurations which differ only in a secret, such as a password. The secret itself is
     shown as ``***``."""
 
     @property
     def name(self) -> str:
-        return variant_name(self.masked_settings)
+        return variant_name(self.redacted_settings)
 
     @property
     def database(self) -> str:
         return self.job.database
 
     @property
-    def scenario_identity(self) -> BuiltinScenarioVersion | None:
+    def builtin_scenario_version(self) -> BuiltinScenarioVersion | None:
         """Version information about the built-in benchmark script in use, such as its source checksum; ``None`` for
         other workloads."""
         return builtin_scenario_version(self.config.source) if isinstance(self.config, ScenarioConfig) else None
@@ -173,11 +173,11 @@ class SweepCase:
         A ``batch.size`` that a built-in benchmark sets itself is excluded, because it affects only data loading, not
         the measured run.
         """
-        is_tuned = self.scenario_identity is not None and self.config.is_example("batch.size")
+        is_tuned = self.builtin_scenario_version is not None and self.config.is_example("batch.size")
         return (self.config.without("batch.size") if is_tuned else self.config).non_default()
 
     @cached_property
-    def server_identity(self) -> tuple[str, ...]:
+    def driver_name_and_settings(self) -> tuple[str, ...]:
         """A key that identifies the database server: the driver's name and settings, without secrets.
 
         Every driver setting is included, because any of them may select another server or change how tables are stored.
@@ -198,7 +198,7 @@ class SweepCase:
         return (self.database, *(values.get(name, "") for name in names), *variables)
 
     @cached_property
-    def database_address(self) -> list[str]:
+    def database_address_parts(self) -> list[str]:
         """The settings that locate the database, such as host, port and database name, without connection options."""
         properties = make_database(self.database, self.job.config).choice.driver_class.properties
         values = self.config.everything()
@@ -212,7 +212,7 @@ class SweepCase:
     def settings_that_identify_table(self) -> list[str]:
         """The driver settings that may change which table is used or how it is stored, such as the host or the storage
         engine."""
-        if not self.server_identity:
+        if not self.driver_name_and_settings:
             return []
         names = tuple(entry.name.rstrip("*") for entry in driver_properties(self.database))
         settings = [f"{name}={value}" for name, value in self.non_default_settings.items() if name.startswith(names)]
@@ -236,7 +236,7 @@ class SweepCase:
         return [text for name, text in self.varied_settings.items() if name.startswith(_ENV_PREFIX)]
 
     @cached_property
-    def can_manage_tables(self) -> bool:
+    def can_load_and_drop_tables(self) -> bool:
         """Whether ycsbpy can load and drop tables in this database."""
         return make_database(self.database, self.job.config).capabilities.can_manage_tables
 
@@ -265,7 +265,7 @@ class SweepCase:
         )
 
     @property
-    def row_deleting_operations(self) -> list[str]:
+    def operations_that_delete_rows(self) -> list[str]:
         """The names of the workload's operations that delete loaded rows, which later runs would then miss."""
         if not isinstance(self.config, ScenarioConfig):
             return []
@@ -279,7 +279,7 @@ class SweepCase:
         if not isinstance(self.config, ScenarioConfig):
             return not operations <= _ROW_COUNT_PRESERVING_OPERATIONS
         growing = self.config.scenario._traits.operations_that_insert_rows  # noqa: SLF001  hidden from users
-        return growing is None or bool(operations.intersection(growing) or self.row_deleting_operations)
+        return growing is None or bool(operations.intersection(growing) or self.operations_that_delete_rows)
 
     def must_reload_table_after_run(self, reload_mode: str) -> bool:
         """Return whether the table must be reloaded after running this configuration.
@@ -308,9 +308,9 @@ class SweepRun(NamedTuple):
     @property
     def report_file_name(self) -> str:
         """The file name of the run's report. A checksum keeps it unique if unsafe characters had to be replaced."""
-        name = ",".join(f"{name}={value}" for name, value in self.case.masked_settings.items()) or "run"
+        name = ",".join(f"{name}={value}" for name, value in self.case.redacted_settings.items()) or "run"
         safe = re.sub(r"[^a-z0-9=,._-]+", "_", name.lower())[:120]
-        return f"{safe}{f'-{checksum(name)}' * (safe != name)}.{self.repetition}.json"
+        return f"{safe}{f'-{short_hash(name)}' * (safe != name)}.{self.repetition}.json"
 
 
 @dataclass(frozen=True, slots=True)
@@ -332,7 +332,9 @@ class SweepPlan:
     ) -> SweepPlan:
         """Plan a benchmark for every combination of the settings in ``vary``. Raises ``UsageError`` for an invalid
         combination."""
-        variables = _validate_varied_settings([*[(WORKLOAD_SETTING_NAME, _SUITE_WORKLOADS)] * suite, *vary], options)
+        variables = _validate_varied_settings(
+            [*[(WORKLOAD_SETTING_NAME, _YCSB_WORKLOADS_IN_RUN_ORDER)] * suite, *vary], options
+        )
         if WORKLOAD_SETTING_NAME in variables and (own := [file for file in files if find_builtin_workload(str(file))]):
             raise UsageError(f"-P {own[0]} would override each of the varied workloads; leave it out")
         combinations = (dict(zip(variables, values, strict=True)) for values in product(*variables.values()))
@@ -341,14 +343,14 @@ class SweepPlan:
             for value in variables.get(_DATABASE_SETTING_NAME, ())
         ]
         driver_property_names = {entry.name for name in databases for entry in driver_properties(name)}
-        cases = _disambiguate_masked_secrets(
+        cases = _make_redacted_labels_unique(
             [_build_sweep_case(values, files, configure, options, driver_property_names) for values in combinations]
         )
         by_settings: dict[str, SweepCase] = {}
         for case in cases:
             if (same := by_settings.setdefault(_serialize_settings_with_secrets(case), case)) is not case:
                 raise UsageError(f"{same.name} and {case.name} would have the same settings in their reports")
-        if len({_secrets_affecting_loaded_data(case.config) for case in cases} - {()}) > 1:
+        if len({_secret_data_generation_params(case.config) for case in cases} - {()}) > 1:
             # Tables do not store their secrets, so they would all look alike.
             options = replace(options, reload="always")
         return cls(tuple(cases), options)
@@ -362,29 +364,29 @@ class SweepPlan:
         """
         rivals: dict[str, list[SweepCase]] = {}
         for case in self.cases:
-            rivals.setdefault(variant_name({**case.masked_settings, _DATABASE_SETTING_NAME: ""}), []).append(case)
+            rivals.setdefault(variant_name({**case.redacted_settings, _DATABASE_SETTING_NAME: ""}), []).append(case)
         cases = [case for group in rivals.values() for case in group]
         return [SweepRun(case, number) for number in range(1, self.options.repeat + 1) for case in cases]
 
     @property
     def folder_name(self) -> str:
         """The default name of the output folder. The same command always gives the same name."""
-        return f"sweep-{checksum(*map(self.checksum_of_case, self.cases))}"
+        return f"sweep-{short_hash(*map(self.hash_case_settings, self.cases))}"
 
-    def checksum_of_case(self, case: SweepCase) -> str:
+    def hash_case_settings(self, case: SweepCase) -> str:
         """Hash the settings of ``case``, to detect whether a saved result was produced with the same settings."""
-        return self.checksum_from_settings(
+        return self.hash_settings_and_script(
             case, case.non_default_settings, case.config.everything().get(CHECKSUM_PROPERTY)
         )
 
-    def checksum_from_settings(
+    def hash_settings_and_script(
         self, case: SweepCase, settings: Mapping[str, str], scenario_checksum: str | None
     ) -> str:
         """Hash a run's settings together with its benchmark script's checksum. A saved result is reused only if this
         hash matches."""
         search = (float(self.options.minutes), float(self.options.max_rate or 0)) if self.options.capacity else ()
-        return checksum(
-            settings, scenario_checksum, case.masked_settings, case.database, search, *case.secret_fingerprints
+        return short_hash(
+            settings, scenario_checksum, case.redacted_settings, case.database, search, *case.hashes_of_secret_settings
         )
 
     def describe(self, remaining: Sequence[SweepRun]) -> Iterator[str]:
@@ -394,8 +396,8 @@ class SweepPlan:
             f"{format_count(len(self.cases), 'variant')}, "
             f"{format_count(self.options.repeat, 'run')}{kind} for each, in turns"
         )
-        for name in self.cases[0].masked_settings:
-            yield f"  {name}: {', '.join(dict.fromkeys(case.masked_settings[name] for case in self.cases))}"
+        for name in self.cases[0].redacted_settings:
+            yield f"  {name}: {', '.join(dict.fromkeys(case.redacted_settings[name] for case in self.cases))}"
         writers = Counter(file for case in self.cases for file in measurement_output_files(case.job))
         if shared := dict.fromkeys(
             file.error_message_label for file, count in writers.items() if count * self.options.repeat > 1
@@ -432,7 +434,7 @@ def parse_vary_option(text: str) -> tuple[str, list[str]]:
     return name.strip(), items
 
 
-def checksum(*parts: object) -> str:
+def short_hash(*parts: object) -> str:
     """Return an eight-digit hexadecimal hash of the arguments."""
     return hashlib.sha256(ascii(parts).encode()).hexdigest()[:8]
 
@@ -445,7 +447,7 @@ def _validate_varied_settings(
         name = (
             WORKLOAD_SETTING_NAME
             if written == "script"
-            else _VARIED_SETTING_ALIASES.get(written.lower(), written.lower())
+            else _SETTING_NAME_ALIASES.get(written.lower(), written.lower())
         )
         if name in variables or not values:
             raise UsageError(f"--vary {printable(name)}: {'is varied twice' if values else 'has no values'}")
@@ -457,8 +459,8 @@ def _validate_varied_settings(
     count = math.prod(map(len, variables.values()))
     if not variables and options.repeat == 1:
         raise UsageError("a sweep needs --vary NAME=VALUE,VALUE, --suite or --repeat N")
-    if count > _MAX_VARIANTS or count * options.repeat > _MAX_RUNS:
-        limits = f"{_MAX_VARIANTS:,} variants and {_MAX_RUNS:,} runs"
+    if count > _MAX_SETTING_COMBINATIONS or count * options.repeat > _MAX_RUNS:
+        limits = f"{_MAX_SETTING_COMBINATIONS:,} variants and {_MAX_RUNS:,} runs"
         raise UsageError(f"a sweep has at most {limits}, not {count:,} and {count * options.repeat:,}")
     return variables
 
@@ -481,10 +483,7 @@ def _build_sweep_case(
         for name, text in texts.items()
         if name not in (_DATABASE_SETTING_NAME, _FILE_SETTING_NAME) and not name.startswith(_ENV_PREFIX)
     }
-    if (
-        WORKLOAD_SETTING_NAME in values
-        and (file := _to_workload_file_argument(values[WORKLOAD_SETTING_NAME])) is not None
-    ):
+    if WORKLOAD_SETTING_NAME in values and (file := _resolve_workload_name(values[WORKLOAD_SETTING_NAME])) is not None:
         files = [file, *files]
         del flags[WORKLOAD_SETTING_NAME]
     database, in_url = parse_database_name_or_url(texts.get(_DATABASE_SETTING_NAME, options.database))
@@ -509,22 +508,22 @@ def _build_sweep_case(
         raise UsageError(f"{variant_name(shown)}: {error}") from error
 
 
-def _disambiguate_masked_secrets(cases: Sequence[SweepCase]) -> list[SweepCase]:
+def _make_redacted_labels_unique(cases: Sequence[SweepCase]) -> list[SweepCase]:
     """Number the masked secrets of configurations that would otherwise look the same. For example, two different
     passwords become ``*** (1)`` and ``*** (2)``."""
     alike: dict[tuple[str, str], dict[str, int]] = {}
     for case in cases:
         for name, text in case.varied_settings.items():
-            numbers = alike.setdefault((name, case.masked_settings[name]), {})
+            numbers = alike.setdefault((name, case.redacted_settings[name]), {})
             numbers.setdefault(text, len(numbers) + 1)
     numbered = []
     for case in cases:
-        shown, hidden = dict(case.masked_settings), []
+        shown, hidden = dict(case.redacted_settings), []
         for name, text in case.varied_settings.items():
             if len(numbers := alike[name, shown[name]]) > 1:
                 shown[name] += f" ({numbers[text]})"
                 hidden.append(secret_fingerprint(text))
-        numbered.append(replace(case, masked_settings=shown, secret_fingerprints=tuple(hidden)))
+        numbered.append(replace(case, redacted_settings=shown, hashes_of_secret_settings=tuple(hidden)))
     return numbered
 
 
@@ -536,7 +535,7 @@ def _serialize_settings_with_secrets(case: SweepCase) -> str:
     return ascii((case.database, values, case.varied_env_var_values))
 
 
-def _secrets_affecting_loaded_data(config: Config) -> tuple[object, ...]:
+def _secret_data_generation_params(config: Config) -> tuple[object, ...]:
     """Return the values of the secret parameters, such as an encryption key, that a benchmark script uses to generate
     its data."""
     if not isinstance(config, ScenarioConfig):
@@ -564,7 +563,7 @@ def _build_validated_job(database: str, config: Config, options: SweepOptions) -
     return job
 
 
-def _to_workload_file_argument(value: object) -> Scenario | str | None:
+def _resolve_workload_name(value: object) -> Scenario | str | None:
     """Convert a value of ``--vary workload=…`` to the workload file or scenario that it names.
 
     Return ``None`` if the value names a workload class instead: ``core`` or ``module:Class``.
@@ -575,7 +574,7 @@ def _to_workload_file_argument(value: object) -> Scenario | str | None:
     if not os.path.isfile(text):  # noqa: PTH113  it raises nothing
         if text == "core" or ":" in text:
             return None
-        text = f"workload{text.lower()}" if text.lower() in _SUITE_WORKLOADS else text
+        text = f"workload{text.lower()}" if text.lower() in _YCSB_WORKLOADS_IN_RUN_ORDER else text
     return Placed(text, "--vary workload")
 
 

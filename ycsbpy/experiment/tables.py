@@ -56,7 +56,7 @@ class SweepTableManager:
         """For each table key, one variant that uses the table."""
         self._announced_tables: set[str] = set()
 
-    async def drop_legacy_tables(self, config_of: Callable[[SweepCase], Config]) -> None:
+    async def drop_tables_of_legacy_release(self, config_of: Callable[[SweepCase], Config]) -> None:
         """Drop the leftover tables when resuming a parameter sweep that an older ycsbpy release started.
 
         Tables are matched to runs by a hash of their settings. The hash differs between releases, so these tables
@@ -68,7 +68,7 @@ class SweepTableManager:
             for case in self.case_by_table.values():
                 config = self._config_with_table(config_of(case), self._state.tables[key])
                 if (
-                    case.can_manage_tables
+                    case.can_load_and_drop_tables
                     and await asyncio.to_thread(fetch_manifest, case.database, config) is not None
                 ):
                     await self._drop_table_on_server(case, config)
@@ -77,7 +77,7 @@ class SweepTableManager:
     async def prepare_table(self, case: SweepCase, config: Config) -> Config:
         """Load a run's table if necessary, and return the configuration that selects it. Raises ``YcsbpyError``."""
         await asyncio.to_thread(self.data_plan.discover_existing_tables, case, config)
-        config = self.data_plan.inherit_table_properties(case, config)
+        config = self.data_plan.fill_config_from_existing_tables(case, config)
         if self.data_plan.uses_existing_tables(case):
             self._announce_existing_tables(case, config)
             if (
@@ -85,8 +85,8 @@ class SweepTableManager:
             ):  # the user may have replaced the sweep's tables
                 self.untrack_table(case)
             return config
-        if self._has_fixed_table_name(config):
-            await self._load_table_with_fixed_name(case, config)
+        if self._has_hardcoded_table_name(config):
+            await self._load_table_with_hardcoded_name(case, config)
             return config
         if (
             case.hardcoded_table_names or case.may_create_undeclared_tables
@@ -163,7 +163,7 @@ class SweepTableManager:
             self.untrack_table(case)
 
     async def _drop_table_on_server(self, case: SweepCase, config: Config) -> None:
-        if self._has_fixed_table_name(config):  # an earlier release recorded a table that it never created
+        if self._has_hardcoded_table_name(config):  # an earlier release recorded a table that it never created
             return
         table = make_workload(config, 0).table  # a class may add a suffix to the name
         config = with_default_table(config_with_writes_enabled(config), table, _SWEEP_NAME_IN_MESSAGES)
@@ -180,7 +180,7 @@ class SweepTableManager:
         if self._state.tables.pop(self.table_key[case], None):
             self._folder.save()
 
-    def _has_fixed_table_name(self, config: Config) -> bool:
+    def _has_hardcoded_table_name(self, config: Config) -> bool:
         """Whether the workload class hard-codes its table name, ignoring the name that the sweep sets.
 
         The sweep treats such a table as the user's, and never drops it.
@@ -188,7 +188,7 @@ class SweepTableManager:
         named = self._config_with_table(config, SweepOwnedTable(0, "loading"))
         return named.text("table") not in make_workload(named, 0).table
 
-    async def _load_table_with_fixed_name(self, case: SweepCase, config: Config) -> None:
+    async def _load_table_with_hardcoded_name(self, case: SweepCase, config: Config) -> None:
         """Load the table of a workload class that hard-codes its table name.
 
         The table is never dropped, because it may also hold other rows. Instead, the benchmark's records are rewritten
@@ -200,7 +200,7 @@ class SweepTableManager:
             self._announced_tables.add(name)
             self._notify(f"{name}, which the sweep does not drop")
         if workload.operation_names(Phase.LOAD):
-            await self._run_load(case, Job.from_config("load", case.database, config_for_load(config)))
+            await self._populate_table(case, Job.from_config("load", case.database, config_for_load(config)))
 
     async def _start_or_resume_load(self, case: SweepCase, config: Config) -> None:
         database, key = case.database, self.table_key[case]
@@ -216,15 +216,15 @@ class SweepTableManager:
         if can_resume:
             try:
                 with suppress(LoadAlreadyComplete):
-                    await self._run_load(case, await asyncio.to_thread(build_resume_job, database, config))
+                    await self._populate_table(case, await asyncio.to_thread(build_resume_job, database, config))
             except UsageError as error:  # the sweep owns the table, so it may drop it
                 self._notify(f"its load cannot be continued, so it begins again ({error})")
                 await self._drop_table_on_server(case, config)
             else:
                 return
-        await self._run_load(case, Job.from_config("load", database, config))
+        await self._populate_table(case, Job.from_config("load", database, config))
 
-    async def _run_load(self, case: SweepCase, job: Job) -> None:
+    async def _populate_table(self, case: SweepCase, job: Job) -> None:
         records = phase_plans(job, load_first=False)[-1].max_operations or 0
         self._notify(f"loading {records:,} records into the {_describe_tables(case, job.workload.table)}")
         document = await self._run_job(job)

@@ -10,7 +10,7 @@ from releases import give_tpcb_new_parameters, unpacked
 import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.config.builtin_workloads import builtin_scenario_paths
-from ycsbpy.experiment.plan import checksum
+from ycsbpy.experiment.plan import short_hash
 
 pytest.importorskip("asyncpg")
 
@@ -40,7 +40,7 @@ def test_a_sweep_is_continued_also_in_its_default_folder(release, model, tmp_pat
     folder = sweep_folder(release, model, tmp_path)
     assert "1 of 2 runs" in dry_sweep(folder, model, f"--out {folder}")
     checksums = json.loads((folder / "sweep.json").read_text())["checksums"]
-    assert "1 of 2 runs" in dry_sweep(folder.rename(f"sweep-{checksum(*checksums.values())}"), model)
+    assert "1 of 2 runs" in dry_sweep(folder.rename(f"sweep-{short_hash(*checksums.values())}"), model)
 
 
 @pytest.mark.parametrize("release", ARCHIVES)

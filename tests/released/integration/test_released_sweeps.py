@@ -7,7 +7,7 @@ from click.testing import CliRunner
 from releases import unpacked
 
 from ycsbpy.cli.app import app
-from ycsbpy.experiment.plan import checksum
+from ycsbpy.experiment.plan import short_hash
 
 LINE = "sweep -P scenario.py -p operationcount=50 --vary threadcount=1,2"
 
@@ -32,7 +32,7 @@ def test_it_is_continued_and_then_notices_another_module(folder):
 
 def test_its_default_folder_is_found(folder):
     checksums = json.loads((folder / "sweep.json").read_text())["checksums"]
-    folder.rename(f"sweep-{checksum(*checksums.values())}")
+    folder.rename(f"sweep-{short_hash(*checksums.values())}")
     assert "1 of 2 runs" in CliRunner().invoke(app, f"{LINE} --dry-run").output
 
 
