@@ -35,7 +35,7 @@ cdef inline int require_bytes(data, str what) except -1:
     return 0
 
 
-cdef dict validate_keys(keys):
+cdef dict validate_and_deduplicate_keys(keys):
     """Validate the keys, and return a dict that maps each distinct key to None."""
     cdef dict distinct = {}
     for key in keys:
@@ -293,7 +293,7 @@ cdef class NativeTableAccess:
         return self.send(self.build_get_call(CallKind.get, key))
 
     def get_many(self, keys, *, for_update=False):
-        return self.send(self.build_multi_get_call(CallKind.get, validate_keys(keys), {}))
+        return self.send(self.build_multi_get_call(CallKind.get, validate_and_deduplicate_keys(keys), {}))
 
     def scan(self, start, end, count, *, bint reverse=False, bint keys_only=False):
         return self.send(self.build_scan_call(start, end, count, reverse, keys_only))
@@ -308,7 +308,7 @@ cdef class NativeTableAccess:
         return self.delete_many((key,))
 
     def delete_many(self, keys):
-        return self.send(self.build_multi_write_call(validate_keys(keys), 0))
+        return self.send(self.build_multi_write_call(validate_and_deduplicate_keys(keys), 0))
 
     def compare_and_swap(self, key, expected, value, *, ttl=None):
         if self.is_txn or not self.is_atomic:
@@ -449,7 +449,7 @@ cdef class Transaction:
     def get_many(self, keys, *, bint for_update=False):
         self.check_open()
         local_values, others = {}, []
-        for key in validate_keys(keys):
+        for key in validate_and_deduplicate_keys(keys):
             if not self.is_key_written_or_locked(key):
                 others.append(key)
             elif (value := self.locally_cached_value(key)) is not None:
@@ -492,7 +492,7 @@ cdef class Transaction:
 
     def delete_many(self, keys):
         self.check_open()
-        self.write(validate_keys(keys))
+        self.write(validate_and_deduplicate_keys(keys))
         return COMPLETED_CALL
 
     def commit(self):
@@ -549,13 +549,13 @@ cdef class Transaction:
         if call.kind == CallKind.roll_back:
             if not self.locked:
                 return caller.complete_without_sending(pending, None)
-            self.add_written_and_locked_keys(call, {})
+            self.add_txn_keys_to_request(call, {})
         elif self.has_failed():
             if call.kind == CallKind.write:
                 self.release_locks()
             return caller.complete_without_sending(pending, self.failure)
         elif call.kind == CallKind.write:
-            self.add_written_and_locked_keys(call, self.writes)
+            self.add_txn_keys_to_request(call, self.writes)
             if call.count == 0:
                 return caller.complete_without_sending(pending, None)
         elif (call.kind == CallKind.lock or self.state.start_ts == 0) and caller.problem is None:
@@ -572,7 +572,7 @@ cdef class Transaction:
             )
         return self.failure is not None
 
-    cdef add_written_and_locked_keys(self, KeyValueCall* call, dict writes):
+    cdef add_txn_keys_to_request(self, KeyValueCall* call, dict writes):
         for key, value in writes.items():
             self.access.add_write(call, key, value).is_locked = key in self.locked
         for key in self.locked:

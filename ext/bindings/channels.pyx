@@ -12,7 +12,7 @@ from libc.stdint cimport int64_t, uint64_t
 from libcpp.string cimport string
 from libcpp.string_view cimport string_view
 
-from cxx_channels cimport ByteStream, Output, now_ns
+from cxx_channels cimport ByteStream, SendBuffer, now_ns
 
 include "future.pxi"
 
@@ -79,7 +79,7 @@ cdef class DatabaseChannel:
 
     # -- what a subclass provides
 
-    cdef Output* output(self) except NULL:
+    cdef SendBuffer* output(self) except NULL:
         raise NotImplementedError
 
     cdef Py_ssize_t parse_received_bytes(self, string_view arrived) except -1:
@@ -117,7 +117,7 @@ cdef class DatabaseChannel:
 
     @cython.final
     cdef send_output(self):
-        cdef Output* out = self.output()
+        cdef SendBuffer* out = self.output()
         if not self.is_open:
             return
         cdef Py_ssize_t taken = self.stream.write_from(string_view(out.at(0), min(out.size(), <size_t> WRITE_SIZE)))

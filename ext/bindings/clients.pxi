@@ -90,7 +90,7 @@ cdef inline object operation_type_of(operation):
     return operation.kind
 
 
-cdef inline object result_outcome(result):
+cdef inline object status_code_of_result(result):
     return <object> PyTuple_GET_ITEM(result, 0)
 
 
@@ -158,16 +158,16 @@ cdef class ClientLoop:
                 start = now_ns()
             operations_begun, kind = dispenser.operations_begun, operation_type_of(operation)
             try:
-                result = await awaiter.make_awaitable(self._methods[kind](operation))
+                result = await awaiter.wrap_if_python_coroutine(self._methods[kind](operation))
                 if type(result) is not result_type:
                     result = self._validate_result(result)
             except (CancelledError, Exception) as error:  # an error in a driver must not end the run
                 result = self._result_of_error(kind, error)
                 is_cancelled = isinstance(error, CancelledError)
             end = self.ended_ns = now_ns()
-            if checks or result_outcome(result):
+            if checks or status_code_of_result(result):
                 result = self._check(workload, operation, result)
-            record(operation_type_of(operation), result_outcome(result), intended, start, end)
+            record(operation_type_of(operation), status_code_of_result(result), intended, start, end)
             self.notify_completed(phase, operation, result)
             if dispenser.operations_begun != operations_begun:  # another client has run, so this one has waited
                 self._yielded_ns = end

@@ -12,7 +12,7 @@ cdef extern from "network/loop/clock.hpp" namespace "ycsbpy::loop" nogil:
 
 
 cdef extern from "servers/worker/bytes.hpp" namespace "ycsbpy::servers" nogil:
-    cdef cppclass Output:
+    cdef cppclass SendBuffer:
         size_t size()
         char* at(size_t)
         void drop_front(size_t)
@@ -73,7 +73,7 @@ cdef extern from "servers/sql/scenario_statements.hpp" namespace "ycsbpy::sql" n
 
     cdef cppclass StatementCodec:
         vector[Parameter] parameters
-        Output out
+        SendBuffer out
         Reply reply
         bool only_prepares
         bool is_uncached
@@ -93,7 +93,7 @@ cdef extern from "servers/mysql/scenario_statements.hpp" nogil:
     cdef cppclass MysqlStatements "ycsbpy::mysql::ScenarioStatementCodec"(StatementCodec):
         MysqlStatements(size_t) except +
 
-    bool write_with_literals "ycsbpy::mysql::write_with_literals"(Output&, string_view, vector[Parameter]&) except +
+    bool write_with_literals "ycsbpy::mysql::write_with_literals"(SendBuffer&, string_view, vector[Parameter]&) except +
 
 
 cdef extern from "servers/redis/scenario_replies.hpp" namespace "ycsbpy::redis" nogil:
@@ -115,5 +115,5 @@ cdef extern from "servers/redis/scenario_replies.hpp" namespace "ycsbpy::redis" 
         bool is_reply_complete()
         bool try_parse_next(string_view&) except +
 
-    void write_length_header(Output&, char, size_t) except +
-    void write_bulk_string(Output&, string_view) except +
+    void write_length_header(SendBuffer&, char, size_t) except +
+    void write_bulk_string(SendBuffer&, string_view) except +

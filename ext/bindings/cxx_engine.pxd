@@ -137,7 +137,7 @@ cdef extern from "tikv/worker/messages.hpp" namespace "ycsbpy::engine" nogil:
         uint64_t commit_ts
         string problem
 
-    cdef cppclass ErrorRow:
+    cdef cppclass ErrorReportEntry:
         int kind
         int outcome
         string name
@@ -197,7 +197,7 @@ cdef extern from "tikv/worker/engine.hpp" namespace "ycsbpy::engine" nogil:
         void join()
         PhaseTotals totals() except +
         vector[ThreadCpuUsage] thread_cpu_times() except +
-        vector[ErrorRow] errors() except +
+        vector[ErrorReportEntry] errors() except +
         cppmap[string, uint64_t] attempts() except +
         void merge_into(CxxLatencyRecorder&) except +
         void merge_rmw_latencies_into(CxxLatencyRecorder&) except +

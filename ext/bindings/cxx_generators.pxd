@@ -179,9 +179,9 @@ cdef extern from "common/generators/operation_source.hpp" namespace "ycsbpy" nog
         CxxOperationSource(const WorkloadSpec&) except +
         CxxOperationSource(const CxxOperationSource&) except +
         void generate(PhaseKind, uint64_t, CxxOperation&) except +
-        void generate_with_kind(OpKind, PhaseKind, uint64_t, CxxOperation&) except +
+        void generate_operation_with_type(OpKind, PhaseKind, uint64_t, CxxOperation&) except +
         size_t key_buffer_size()
-        size_t write_key(uint64_t, char*)
+        size_t format_key_into(uint64_t, char*)
         char* write_value(const CxxOperation&, const FieldValueSpec&, string_view, char*)
         void set_value_seed(uint64_t)
         ExistingRecords& existing_records()

@@ -23,7 +23,7 @@ cdef extern from "common/phase/operation_queue.hpp" namespace "ycsbpy" nogil:
 
 
 cdef extern from "common/phase/operation_queue.hpp" namespace "ycsbpy::engine" nogil:
-    cdef cppclass OperationHeader:
+    cdef cppclass QueuedOperationInfo:
         uint64_t number
         int64_t due_ns
         int64_t gap_ns
@@ -34,8 +34,8 @@ cdef extern from "common/phase/operation_queue.hpp" namespace "ycsbpy::engine" n
         void add_field_to_read(uint32_t) except +
         void add_value(uint32_t, string_view) except +
         void add_named_value(string_view, string_view) except +
-        void sort_last_row_by_field()
-        void end_operation(const OperationHeader&) except +
+        void sort_columns_of_last_row()
+        void finish_adding_operation(const QueuedOperationInfo&) except +
         size_t size()
 
     cdef cppclass QueueSettings:

@@ -63,7 +63,7 @@ cdef extern from "common/recording/samples.hpp" namespace "ycsbpy" nogil:
     cdef cppclass CxxSampleQueue "ycsbpy::SampleQueue":
         CxxSampleQueue() except +
         bool is_full()
-        void wait_for_space() except +
+        void wait_while_queue_is_full() except +
         vector[vector[Sample]] take(int64_t) except +
         void close()
         bool is_closed()

@@ -27,7 +27,7 @@ cdef extern from "servers/worker/server_engine.hpp" namespace "ycsbpy::servers" 
     cdef cppclass QueryCallback:
         pass
 
-    cdef cppclass DatabaseClientPlan(PhasePlan):
+    cdef cppclass DatabaseBenchmarkSettings(PhasePlan):
         string codec
         uint64_t max_message_bytes
 
@@ -44,21 +44,21 @@ cdef extern from "servers/worker/server_engine.hpp" namespace "ycsbpy::servers" 
         bool has_unsent()
         string peer_certificate() except +
 
-    cdef struct StatementCounts:
+    cdef struct SqlStatementMetrics:
         string text
         uint64_t calls, sent, succeeded
         int64_t sum_ns, max_ns, backoff_ns
         uint64_t rows, empty_queries, empty_writes, bytes_read, bytes_written, evictions, retries
 
     cdef cppclass CxxDatabaseLoadGenerator "ycsbpy::servers::DatabaseLoadGenerator"(CxxLoadGeneratorBase):
-        CxxDatabaseLoadGenerator(const DatabaseClientPlan&, const CxxOperationSource&, QueryCallback) except +
+        CxxDatabaseLoadGenerator(const DatabaseBenchmarkSettings&, const CxxOperationSource&, QueryCallback) except +
         void add(uint32_t, uint32_t, uint64_t, CxxNonBlockingSocket&, const vector[string]&) except +
         int lost_connection_event_fd()
         vector[uint64_t] take_lost_connections() except +
         vector[pair[uint64_t, int]] take_interrupted_connections() except +
         void set_connect_error(uint32_t, const string&) except +
         void send_update_to_all_threads(const vector[string]&) except +
-        vector[StatementCounts] statement_counts() except +
+        vector[SqlStatementMetrics] statement_counts() except +
         void disconnect() except +
 
 

@@ -78,7 +78,7 @@ cdef class CallCounters:
         self.db_call_stats.repeated_transactions += 1
         self.db_call_stats.paused_ns += backoff_ns
 
-    cdef _KeyCallCounts counters_for_method(self, str name):
+    cdef _KeyCallCounts counters_for_kv_method(self, str name):
         counts = self.stats_by_kv_method.get(name)
         if counts is None:
             counts = self.stats_by_kv_method[name] = _KeyCallCounts()
@@ -159,7 +159,7 @@ cdef class DbHandleBase:
 
     def sql(self, text, /, *values):
         if self._try_merge is not None and (size := self._try_merge(text, values)) is not None:
-            return self.track_buffered_insert(size)
+            return self.make_buffered_insert_awaitable(size)
         try:
             request = self._session.sql(text, values)
         except AttributeError:
@@ -182,7 +182,7 @@ cdef class DbHandleBase:
     def _run_transaction(self, work, tuple arguments not None, dict mode not None):
         return make_transaction(self, work, arguments, mode)
 
-    cdef _BufferedInsertAwaitable track_buffered_insert(self, size_t size):
+    cdef _BufferedInsertAwaitable make_buffered_insert_awaitable(self, size_t size):
         cdef _BufferedInsertAwaitable call = _BufferedInsertAwaitable.__new__(_BufferedInsertAwaitable)
         call.db = self
         self._pending_calls += 1
@@ -192,7 +192,7 @@ cdef class DbHandleBase:
 
     cdef _MeasuredDbCall track_key_value_call(self, str name, awaitable, CallCategory category, subject, int writes):
         cdef _MeasuredDbCall call = self.track_call(awaitable, category, subject, writes)
-        call.counts = self.call_counters().counters_for_method(name)
+        call.counts = self.call_counters().counters_for_kv_method(name)
         if call.counts.needs_locations:
             call.counts.needs_locations = self._save_caller_location(call.counts.places, call.counts.count)
         return call
@@ -207,7 +207,7 @@ cdef class DbHandleBase:
         self._pending_calls += 1
         return call
 
-    cdef int count_keys_and_bytes(self, CallCategory category, subject, response) except -1:
+    cdef int add_response_to_call_stats(self, CallCategory category, subject, response) except -1:
         cdef CallSums* db_call_stats = &self._call_counters.db_call_stats
         if category == VALUE and response is None:
             db_call_stats.keys_absent += 1
@@ -293,7 +293,7 @@ cdef class _MeasuredDbCall(_DelegatingCoroutine):
     cdef _KeyCallCounts counts  # None for statements and commands, which their sessions count
     cdef int64_t began_ns
 
-    cdef object start_execution(self):
+    cdef object start_coroutine(self):
         cdef CallCounters call_counters = self.db.call_counters()
         self.db._writes_possibly_applied += self.writes
         if self.category != COMPOSITE:
@@ -305,7 +305,7 @@ cdef class _MeasuredDbCall(_DelegatingCoroutine):
         return awaitable
 
     cdef object on_result(self, response):
-        self.db.count_keys_and_bytes(self.category, self.subject, response)
+        self.db.add_response_to_call_stats(self.category, self.subject, response)
         if self.category == SWAP:
             response = response[0]
         self.record_call_end(False)
@@ -383,7 +383,7 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
     cdef int64_t failed_ns
     cdef int64_t commit_began_ns
 
-    cdef object start_execution(self):
+    cdef object start_coroutine(self):
         cdef CallCounters call_counters = self.outer.call_counters()
         call_counters.db_call_stats.transactions += 1
         self.began_ns = monotonic_ns()
@@ -415,9 +415,9 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
             return self.delegate_to(self.db._session.commit())
         self.outer.resume_python_code_timer()
         if self.state == COMMITTING:
-            self.outer._call_counters.counters_for_method("commit").record_call(self.commit_began_ns, False)
+            self.outer._call_counters.counters_for_kv_method("commit").record_call(self.commit_began_ns, False)
             db_call_stats.bytes_written += self.db._written
-            self.add_counters_to_totals()
+            self.record_event_and_error_counts()
             return self.response
         self.conflicts += 1
         db_call_stats.repeated_transactions += 1
@@ -430,26 +430,26 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
             raise error
         if self.state == BACKING_OFF:
             self.outer.resume_python_code_timer()
-            self.add_counters_to_totals()
+            self.record_event_and_error_counts()
             raise error
         if self.state == WORKING:
             self.db.pause_python_code_timer()
         else:
-            self.outer._call_counters.counters_for_method("commit").record_call(self.commit_began_ns, True)
+            self.outer._call_counters.counters_for_kv_method("commit").record_call(self.commit_began_ns, True)
         self.state = BACKING_OFF
         self.failed_ns = monotonic_ns()
         seconds = (self.failed_ns - self.began_ns) / 1e9
         return self.delegate_to(self.db._roll_back_and_back_off(error, self.conflicts, seconds))
 
-    cdef int add_counters_to_totals(self) except -1:
+    cdef int record_event_and_error_counts(self) except -1:
         if self.db._txn_event_counts is not None:
-            add_counts(self.outer._call_counters.custom_event_counts, self.db._txn_event_counts)
+            merge_counter_dicts(self.outer._call_counters.custom_event_counts, self.db._txn_event_counts)
         if self.db._txn_expected_error_counts is not None:
-            add_counts(self.outer._call_counters.expected_error_counts, self.db._txn_expected_error_counts)
+            merge_counter_dicts(self.outer._call_counters.expected_error_counts, self.db._txn_expected_error_counts)
         return 0
 
 
-cdef int add_counts(dict db_call_stats, dict counts) except -1:
+cdef int merge_counter_dicts(dict db_call_stats, dict counts) except -1:
     for name, amount in counts.items():
         db_call_stats[name] = db_call_stats.get(name, 0) + amount
     return 0

@@ -17,7 +17,7 @@ cdef class _DelegatingCoroutine:
 
     A subclass implements three methods:
 
-    - `start_execution` returns the first thing to await.
+    - `start_coroutine` returns the first thing to await.
     - `on_result` receives the awaited result.
     - `on_error` receives any exception, including one from the other two methods.
 
@@ -29,7 +29,7 @@ cdef class _DelegatingCoroutine:
     cdef bint is_awaited
     cdef bint has_begun
 
-    cdef object start_execution(self):
+    cdef object start_coroutine(self):
         raise NotImplementedError
 
     cdef object on_result(self, response):
@@ -56,7 +56,7 @@ cdef class _DelegatingCoroutine:
             try:
                 if not self.has_begun:
                     self.has_begun = True
-                    self.delegate_to(self.start_execution())
+                    self.delegate_to(self.start_coroutine())
                 if thrown is None:
                     status = PyIter_Send(self.iterator, value, &result_out)
                     value = <object> result_out
@@ -126,7 +126,7 @@ cdef class _CoroutineAwaiter:
 
     cdef object coroutine
 
-    cdef object make_awaitable(self, awaitable):
+    cdef object wrap_if_python_coroutine(self, awaitable):
         if type(awaitable) is not CoroutineType:
             return awaitable
         self.coroutine = awaitable

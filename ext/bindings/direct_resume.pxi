@@ -46,27 +46,27 @@ cdef class FastCoroutineWrapper:
 
     def send(self, value):
         if not self.has_stepped:
-            return self.intercept_native_future(self.coroutine.send(value))
+            return self.choose_future_to_yield(self.coroutine.send(value))
         yielded, raised = self.yielded, self.raised
         self.has_stepped, self.yielded, self.raised = False, None, None
         if raised is not None:
             raise raised
-        return self.intercept_native_future(yielded)
+        return self.choose_future_to_yield(yielded)
 
     def throw(self, *error):
-        return self.intercept_native_future(self.coroutine.throw(*error))
+        return self.choose_future_to_yield(self.coroutine.throw(*error))
 
     def close(self):
         self.coroutine.close()
 
-    cdef object intercept_native_future(self, yielded):
-        if not self.is_native_call(yielded):
+    cdef object choose_future_to_yield(self, yielded):
+        if not self.is_database_future(yielded):
             return yielded
         self.call = yielded
         self._asyncio_future_blocking = True
         return self
 
-    cdef bint is_native_call(self, yielded) except -1:
+    cdef bint is_database_future(self, yielded) except -1:
         if type(yielded) is not self.call_type:
             if not hasattr(yielded, "_set_native_done_callback"):
                 return False
@@ -104,7 +104,7 @@ cdef class FastCoroutineWrapper:
             finally:
                 self.leave_task(self._loop, self.task)
         if self.call is None:
-            self.hand_control_to_task()
+            self.wake_asyncio_task()
 
     cdef advance_coroutine(self):
         cdef PyObject* result_out = NULL
@@ -115,7 +115,7 @@ cdef class FastCoroutineWrapper:
             Py_DECREF(value)
             if status == PYGEN_RETURN:
                 raise StopIteration(value)
-            if self.cancellation is None and self.is_native_call(value):
+            if self.cancellation is None and self.is_database_future(value):
                 value._set_native_done_callback(self.on_result, self.context)
                 self.call = value
             else:
@@ -123,7 +123,7 @@ cdef class FastCoroutineWrapper:
         except BaseException as error:
             self.has_stepped, self.raised = True, error
 
-    cdef hand_control_to_task(self):
+    cdef wake_asyncio_task(self):
         task, wake_task, cancellation = self.task, self.wake_task, self.cancellation
         self.task = self.wake_task = self.on_result = self.cancellation = None
         self.task_must_throw = False

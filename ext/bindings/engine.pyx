@@ -25,7 +25,7 @@ from cxx_engine cimport (
     CxxSampleQueue,
     CxxIntegrityChecker,
     PhaseKind,
-    ErrorRow,
+    ErrorReportEntry,
     RegionScanSummary,
     LockResolution,
     LockResolveRequest,
@@ -47,9 +47,9 @@ from cxx_engine cimport (
     kNoCount,
 )
 from cxx_pacing cimport CatchUp, Schedule as CxxSchedule
-from cxx_queue cimport CxxOperationQueue, OperationBlock, OperationHeader, OpKind, QueueSettings, now_ns
+from cxx_queue cimport CxxOperationQueue, OperationBlock, QueuedOperationInfo, OpKind, QueueSettings, now_ns
 from cxx_servers cimport (
-    QueryCallback, ByteStream, CxxDatabaseLoadGenerator, CxxNonBlockingSocket, DatabaseClientPlan, TlsCheck, TlsContext, TlsOptions, make_tls,
+    QueryCallback, ByteStream, CxxDatabaseLoadGenerator, CxxNonBlockingSocket, DatabaseBenchmarkSettings, TlsCheck, TlsContext, TlsOptions, make_tls,
 )
 
 

@@ -79,14 +79,14 @@ cdef class OperationQueue:
         return PyCapsule_New(<void*> &dereference(self._queue).source(), "ycsbpy.OperationSource", NULL)
 
     def generate_operations(self, draw, phase, numbers, bint are_batches):
-        cdef OperationHeader head
+        cdef QueuedOperationInfo head
         cdef int64_t until_ns = now_ns() + MAX_BLOCK_FILL_NS
         for number in numbers:
             drawn = draw(phase, number)
             if self._are_statements:
-                self.add_statement(drawn)
+                self.add_sql_statement(drawn)
             elif (
-                (unsupported_reason := self.add_batch(drawn) if are_batches else self.add_or_get_rejection_reason(drawn, None)) is not None
+                (unsupported_reason := self.try_add_batch(drawn) if are_batches else self.try_add_operation(drawn, None)) is not None
             ):
                 self.unsupported_reason, self.unsupported_operation = unsupported_reason, drawn
                 return
@@ -95,12 +95,12 @@ cdef class OperationQueue:
             if self._due_ns is not None:
                 head.due_ns = self._due_ns(number)
                 head.gap_ns, self._last_due_ns = head.due_ns - self._last_due_ns, head.due_ns
-            self._block.end_operation(head)
+            self._block.finish_adding_operation(head)
             self.operations_added += 1
             if self._block.size() >= MAX_BLOCK_BYTES or now_ns() >= until_ns:
                 return
 
-    cdef add_statement(self, tuple call):
+    cdef add_sql_statement(self, tuple call):
         """Buffer an SQL statement for the native engine. `call` is (text, *parameters).
 
         `ext/servers/sql/single_statements.hpp` decodes it.
@@ -115,16 +115,16 @@ cdef class OperationQueue:
             else:
                 self._block.add_value(<uint32_t> ParameterType.text, as_utf8_view(call[position]))
 
-    cdef str add_batch(self, list rows):
+    cdef str try_add_batch(self, list rows):
         kind = rows[0].kind
         if kind == <int> OpKind.scan:
             return "is a batch of scans"
         for row in rows:
-            if (unsupported_reason := self.add_or_get_rejection_reason(row, kind)) is not None:
+            if (unsupported_reason := self.try_add_operation(row, kind)) is not None:
                 return unsupported_reason
         return self._unsupported_batch_reason(rows) or None
 
-    cdef str add_or_get_rejection_reason(self, op, kind_of_batch):
+    cdef str try_add_operation(self, op, kind_of_batch):
         """Buffer one operation, or one row of a batch, for the native engine.
 
         Return None on success, or the reason why the engine cannot run the operation.
@@ -147,14 +147,14 @@ cdef class OperationQueue:
         if kind == OpKind.read or kind == OpKind.scan or kind == OpKind.read_modify_write:
             if (
                 (fields := op.fields) is not None
-                and (unsupported_reason := self.add_fields_to_read(fields)) is not None
+                and (unsupported_reason := self.try_add_fields_to_read(fields)) is not None
             ):
                 return unsupported_reason
         if kind == OpKind.insert or kind == OpKind.update or kind == OpKind.read_modify_write:
-            return self.add_values_to_write(op.values)
+            return self.try_add_values_to_write(op.values)
         return None
 
-    cdef str add_fields_to_read(self, fields):
+    cdef str try_add_fields_to_read(self, fields):
         if not isinstance(fields, (tuple, list)) or not fields:
             return "names no list of fields to read"
         if self._names_in_values:  # the whole row is read in any case
@@ -166,7 +166,7 @@ cdef class OperationQueue:
             self._block.add_field_to_read(field)
         return "reads a field twice" if len(fields) > 1 and len(set(fields)) != len(fields) else None
 
-    cdef str add_values_to_write(self, values):
+    cdef str try_add_values_to_write(self, values):
         if type(values) is not dict:
             values = dict(values) if isinstance(values, _Mapping) else {}
         if not values:
@@ -188,7 +188,7 @@ cdef class OperationQueue:
             else:
                 return self.unsupported_field_reason(name)
         if self._names_in_values:
-            self._block.sort_last_row_by_field()
+            self._block.sort_columns_of_last_row()
         return None
 
     cdef bint is_valid_field_name(self, name) except -1:

@@ -104,7 +104,7 @@ cdef class LoadGeneratorBase:
 
     def errors(self):
         cdef CxxLoadGeneratorBase* engine = self.require_engine()
-        cdef vector[ErrorRow] rows
+        cdef vector[ErrorReportEntry] rows
         with nogil:
             rows = engine.errors()
         return [

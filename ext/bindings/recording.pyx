@@ -61,7 +61,7 @@ cdef uint64_t require_non_negative(int64_t value_ns) except? 0xFFFFFFFFFFFFFFFF:
     return <uint64_t> value_ns
 
 
-cdef int get_uint64_buffer(object numbers, Py_buffer* buffer) except -1:
+cdef int acquire_uint64_buffer_view(object numbers, Py_buffer* buffer) except -1:
     """Get a buffer view of an array of ``uint64_t``. The caller must release ``buffer``.
 
     This replaces Cython's typed memoryviews, which take many seconds to compile.
@@ -160,7 +160,7 @@ cdef class LatencyCounts:
         cdef Py_ssize_t i
         cdef Py_buffer buffer
         cdef HdrCounts* counts = self._counts.get()
-        get_uint64_buffer(values_ns, &buffer)
+        acquire_uint64_buffer_view(values_ns, &buffer)
         for i in range(buffer.len // buffer.itemsize):
             counts.record((<const uint64_t*> buffer.buf)[i])
         PyBuffer_Release(&buffer)
@@ -183,7 +183,7 @@ cdef class LatencyCounts:
             raise ValueError("sum_ns: not in 128 bits")
         wide.low = sum_ns & 0xFFFFFFFFFFFFFFFF
         wide.high = sum_ns >> 64
-        get_uint64_buffer(counts, &buffer)
+        acquire_uint64_buffer_view(counts, &buffer)
         try:
             if buffer.len != <Py_ssize_t> (kBucketCount * sizeof(uint64_t)):
                 raise ValueError(f"counts: {buffer.len // buffer.itemsize} numbers, not {kBucketCount}")
@@ -366,21 +366,21 @@ cdef class LatencyRecorder:
             raise ValueError(f"ended at {end_ns} ns, before its start ({start_ns} ns, meant to be {intended_ns} ns)")
         dereference(self._recorder).record(kind, outcome, intended_ns, start_ns, end_ns)
         if self._samples is not None and dereference(self._samples._queue).is_full():
-            self.wait_for_space()
+            self.wait_while_queue_is_full()
 
     def record_unsent_operation(self, int kind, int64_t intended_ns, int64_t now_ns):
         if kind < 0 or kind >= self._kinds or not self._response:
             raise ValueError(f"there are no response times of a kind {kind}")
         dereference(self._recorder).record_unsent_operation(kind, intended_ns, now_ns)
 
-    cdef wait_for_space(self):
+    cdef wait_while_queue_is_full(self):
         """Wait for the CSV writer to free space in the sample queue.
 
         The wait is brief, so that the event loop can still be stopped. It releases the GIL, which the writer needs.
         """
         cdef CxxSampleQueue* queue = self._samples._queue.get()
         with nogil:
-            queue.wait_for_space()
+            queue.wait_while_queue_is_full()
 
     def flush_samples(self):
         dereference(self._recorder).flush_samples()

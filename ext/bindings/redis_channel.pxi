@@ -9,7 +9,7 @@ from collections import deque as _deque
 cdef enum:
     MAX_RETAINED_BYTES = 1 << 20
 
-cdef Output encode_buffer  # scratch buffer; only used while the GIL is held
+cdef SendBuffer encode_buffer  # scratch buffer; only used while the GIL is held
 
 
 cpdef bytes encode_argument(word):
@@ -62,7 +62,7 @@ set_send_slot(<PyTypeObject*> RedisRequest, poll_future)
 
 @cython.final
 cdef class RedisChannel(DatabaseChannel):
-    cdef Output out
+    cdef SendBuffer out
     cdef ScenarioReplyParser parser
     cdef object errors
     cdef int64_t call_timeout_ns
@@ -117,7 +117,7 @@ cdef class RedisChannel(DatabaseChannel):
         self.unsent.clear()
         self.send_output()
 
-    cdef Output* output(self) except NULL:
+    cdef SendBuffer* output(self) except NULL:
         return &self.out
 
     cdef Py_ssize_t parse_received_bytes(self, string_view arrived) except -1:

@@ -1,6 +1,6 @@
 # The engine for database servers (`ext/servers/worker`). `engine.pyx` includes this.
 
-from cxx_servers cimport StatementCounts
+from cxx_servers cimport SqlStatementMetrics
 
 
 cdef extern from *:
@@ -23,7 +23,7 @@ cdef extern from *:
     ) except +
 
 
-cdef list encode_arguments(args):
+cdef list encode_items_as_bytes(args):
     result = []
     for word in args:
         if isinstance(word, int):
@@ -38,7 +38,7 @@ cdef cbool call_python_handler(void* function, const vector[string]& query, vect
     cdef cbool has_succeeded = True
     try:
         query_args = query
-        reply = encode_arguments((<object> function)(query_args))
+        reply = encode_items_as_bytes((<object> function)(query_args))
     except BaseException as error:
         reply = [repr(error).encode(errors="replace")]
         has_succeeded = False
@@ -104,7 +104,7 @@ cdef class NativeSocket:
 @cython.no_gc_clear
 cdef class DatabaseLoadGenerator(LoadGeneratorBase):
     def __init__(self, source, str codec not None, reply, *, uint64_t max_message_bytes, **general):
-        cdef DatabaseClientPlan plan
+        cdef DatabaseBenchmarkSettings plan
         self.fill_phase_settings(&plan, source, general)
         plan.codec = codec.encode()
         plan.max_message_bytes = max_message_bytes
@@ -122,7 +122,7 @@ cdef class DatabaseLoadGenerator(LoadGeneratorBase):
         return <CxxDatabaseLoadGenerator*> self.require_engine()
 
     def add_connection(self, uint32_t thread, uint32_t pool, uint64_t slot_id, NativeSocket wire not None, login):
-        self.require_native().add(thread, pool, slot_id, dereference(wire.require_native()), encode_arguments(login))
+        self.require_native().add(thread, pool, slot_id, dereference(wire.require_native()), encode_items_as_bytes(login))
         wire.close()
 
     def lost_connection_event_fd(self):
@@ -138,11 +138,11 @@ cdef class DatabaseLoadGenerator(LoadGeneratorBase):
         self.require_native().set_connect_error(pool, problem.encode(errors="replace"))
 
     def send_update_to_all_threads(self, update):
-        self.require_native().send_update_to_all_threads(encode_arguments(update))
+        self.require_native().send_update_to_all_threads(encode_items_as_bytes(update))
 
     def statement_counts(self):
         cdef CxxDatabaseLoadGenerator* engine = self.require_native()
-        cdef vector[StatementCounts] counts
+        cdef vector[SqlStatementMetrics] counts
         with nogil:
             counts = engine.statement_counts()
         return counts

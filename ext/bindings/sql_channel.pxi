@@ -196,7 +196,7 @@ cdef class SqlChannel(DatabaseChannel):
         self.type_queries = self.current.make_type_lookup_queries(self.was_in_transaction)
         self.continue_parameter_type_lookup(None)
 
-    cdef end_type_lookup(self):
+    cdef finish_parameter_type_lookup(self):
         if self.lookup is not None:
             self.lookup.set_result(None)
             self.lookup = self.current.statement.parameter_types.lookup = None
@@ -231,12 +231,12 @@ cdef class SqlChannel(DatabaseChannel):
             text, types = self.type_queries.send(response)
         except StopIteration:
             self.type_queries = None
-            self.end_type_lookup()
+            self.finish_parameter_type_lookup()
             self.current.assign_parameter_types()
             return self.send_current_statement()
         # only the release of its savepoint is left
         if self.lookup is not None and self.current.assign_parameter_types():
-            self.end_type_lookup()
+            self.finish_parameter_type_lookup()
         if types is None:
             codec.send(0, as_string_view(text))
         else:
@@ -261,7 +261,7 @@ cdef class SqlChannel(DatabaseChannel):
     def _complete_without_round_trip(self):
         self.complete_answered_requests()
 
-    cdef Output* output(self) except NULL:
+    cdef SendBuffer* output(self) except NULL:
         return &self.codec.get().out
 
     cdef Py_ssize_t parse_received_bytes(self, string_view arrived) except -1:
@@ -327,7 +327,7 @@ cdef class SqlChannel(DatabaseChannel):
 
     cdef finish_current_statement(self, SqlRequest request, error):
         """Record the latency and the outcome of the current statement, and make the connection idle."""
-        self.end_type_lookup()
+        self.finish_parameter_type_lookup()
         self.current = self.type_queries = None
         self.deadline_ns = 0
         request.statement.counts.record_call(now_ns() - self.sent_ns, error is not None)

@@ -38,7 +38,7 @@ cdef inline bint is_naive_datetime(value) except -1:
     return type(value) is datetime and value.tzinfo is None
 
 
-cdef bint any_value_needs_conversion(tuple values) except -1:
+cdef bint has_non_primitive_values(tuple values) except -1:
     for value in values:
         kind = type(value)
         if kind is int or kind is str or value is None or kind is float or kind is bytes or kind is Decimal:
@@ -99,7 +99,7 @@ cdef class SqlStatement:
             )
         cdef SqlRequest request
         if (
-            self.rewriter is not None and any_value_needs_conversion(values)
+            self.rewriter is not None and has_non_primitive_values(values)
             and (shaped := self.rewriter.rewrite_for_values(values)) is not None
         ):
             request = (<SqlStatement?> shaped[0]).request(shaped[1], timeout_ns, txn_error_state)
@@ -169,15 +169,15 @@ cdef class SqlRequest(_Future):
             digits = str(value)  # several times as fast as format
             if "E" in digits or "e" in digits:
                 digits = format(value, "f")
-            self.set_text_parameter(parameter, self.retain_reference(digits))
+            self.set_text_parameter(parameter, self.keep_parameter_value_alive(digits))
             parameter.type = Type.decimal
             is_integer = len(digits) <= MAX_INT64_DIGITS and "." not in digits and digits.lstrip("-").isdigit()
             parameter.kind = KIND_INTEGER_VALUED_DECIMAL if is_integer else KIND_DECIMAL
         elif is_naive_datetime(value):
-            self.set_text_parameter(parameter, self.retain_reference(value.isoformat(" ")))
+            self.set_text_parameter(parameter, self.keep_parameter_value_alive(value.isoformat(" ")))
             parameter.kind = KIND_DATETIME
         elif value is not None:
-            self.set_custom_type_parameter(parameter, self.retain_reference(self.statement.plain_value(value)))
+            self.set_custom_type_parameter(parameter, self.keep_parameter_value_alive(self.statement.plain_value(value)))
         return 0
 
     cdef int set_custom_type_parameter(self, Parameter* parameter, plain) except -1:
@@ -210,7 +210,7 @@ cdef class SqlRequest(_Future):
             if (
                 parameter.kind >= KIND_LIST and (text := statement.parameter_types.text_of_list(self.values[position], chosen))
             ):
-                self.set_text_parameter(parameter, self.retain_reference(text))
+                self.set_text_parameter(parameter, self.keep_parameter_value_alive(text))
         return is_complete
 
     cdef bint try_adapt_sql_to_column_types(self) except -1:
@@ -237,7 +237,7 @@ cdef class SqlRequest(_Future):
         ]
         return statement.parameter_types.resolve_and_cache_types(kinds, is_in_transaction)
 
-    cdef object retain_reference(self, value):
+    cdef object keep_parameter_value_alive(self, value):
         if self.converted is None:
             self.converted = []
         self.converted.append(value)

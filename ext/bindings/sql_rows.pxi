@@ -60,7 +60,7 @@ cdef class InsertBuffer:
 
     @property
     def unbatched_rows(self):
-        self.move_last_row_to_pending_list()
+        self.append_last_row_to_unbatched()
         return self.pending_rows
 
     @property
@@ -88,7 +88,7 @@ cdef class InsertBuffer:
         return size
 
     cpdef add(self, BufferedInsert insert_statement, tuple values, Py_ssize_t size):
-        self.move_last_row_to_pending_list()
+        self.append_last_row_to_unbatched()
         self.last_insert, self.last_values = insert_statement, values
         self.size += size + insert_statement.row_bytes
 
@@ -102,7 +102,7 @@ cdef class InsertBuffer:
             self.add_to_batch(self.last_insert, self.last_values)
             self.last_insert = self.last_values = None
 
-    cdef move_last_row_to_pending_list(self):
+    cdef append_last_row_to_unbatched(self):
         if self.last_insert is not None:
             self.pending_rows.append((self.last_insert, self.last_values))
             self.last_insert = self.last_values = None
@@ -160,7 +160,7 @@ cdef class InsertBuffer:
 def build_multirow_insert(
     InsertBatch batch not None, Py_ssize_t first, SqlStatement single not None, bytes head, size_t max_bytes
 ):
-    cdef Output text
+    cdef SendBuffer text
     cdef SqlRequest request
     cdef Py_ssize_t row = first, placeholder_count = batch.insert_statement.placeholder_count
     cdef size_t end = 0

@@ -71,7 +71,7 @@ cdef class _OperationExecution(_DelegatingCoroutine):
     cdef DbHandleBase db
     cdef ClientContext client
 
-    cdef object start_execution(self):
+    cdef object start_coroutine(self):
         cdef ScenarioFunctionCaller step = self.step
         cdef _RetryingTransaction transaction
         self.db._call_counters = step.call_counters
@@ -124,7 +124,7 @@ cdef class RecordRangeLoader(_DelegatingCoroutine):
         db._try_merge, db._merged_result = db._session.try_merge, db._session.result_for_buffered_insert()
         self.first, self.size = records.start, len(records)
 
-    cdef object start_execution(self):
+    cdef object start_coroutine(self):
         return self.function(self.db, Draw.__new__(Draw, self.source, self.first + self.count))
 
     cdef object on_result(self, response):
@@ -133,7 +133,7 @@ cdef class RecordRangeLoader(_DelegatingCoroutine):
         self.count += 1
         if self.count == self.size or self.count >= <uint64_t> self.size_limits.max_transaction_records:
             return self.count
-        return self.delegate_to(self.start_execution())
+        return self.delegate_to(self.start_coroutine())
 
     cdef object on_error(self, error):
         raise error

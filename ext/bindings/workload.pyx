@@ -242,7 +242,7 @@ cdef class OperationSource:
     def generate_of_type(self, int kind, int phase_kind, uint64_t operation_number):
         if kind < 0 or kind >= <int> kOpKinds or kind == <int> OpKind.scan:
             raise ValueError(f"no row of a batch is of kind {kind}")
-        self.require_native().generate_with_kind(<OpKind> <unsigned char> kind, to_phase_enum(phase_kind), operation_number, self._generated)
+        self.require_native().generate_operation_with_type(<OpKind> <unsigned char> kind, to_phase_enum(phase_kind), operation_number, self._generated)
         return self._build_operation(operation_number)
 
     cdef Operation _build_operation(self, uint64_t number):
@@ -257,7 +257,7 @@ cdef class OperationSource:
                 self._all_fields if self._generated.read_field < 0 else self._one_field[self._generated.read_field]
             )
         if self._generated.values.size() != 0:
-            op.values = self._build_values(op.key)
+            op.values = self._build_field_values(op.key)
         return op
 
     def key(self, uint64_t record):
@@ -271,10 +271,10 @@ cdef class OperationSource:
         if self._key_buffer_size > sizeof(buffer_space):
             more.resize(self._key_buffer_size)
             out = more.data()
-        cdef size_t size = dereference(self._source).write_key(record, out)
+        cdef size_t size = dereference(self._source).format_key_into(record, out)
         return PyBytes_FromStringAndSize(out, size)
 
-    cdef dict _build_values(self, bytes key):
+    cdef dict _build_field_values(self, bytes key):
         cdef size_t count = self._generated.values.size()
         cdef dict values = PyDict_Copy(self._row) if count > 1 else {}
         cdef bytes value

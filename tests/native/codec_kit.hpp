@@ -35,7 +35,7 @@ inline WorkloadSpec workload() {
 }
 
 struct Setup {
-    std::function<std::unique_ptr<servers::Codec>(servers::CodecContext&)> codec;
+    std::function<std::unique_ptr<servers::Codec>(servers::WorkloadAndDriverAccess&)> codec;
     servers::QueryCallback response;  ///< for all topics but errors, which are failures that are named by their code
     CodecArgs login = {};
     WorkloadSpec spec = workload();
@@ -60,13 +60,13 @@ class Rig {
 
     /// Begin the next operation, as a batch if it has several rows. It must not be a read-modify-write.
     void begin(OpKind kind, std::size_t rows = 1) {
-        CHECK(_session->accepts_call() && !_is_waiting);
+        CHECK(_session->can_start_operation() && !_is_waiting);
         _client.batch = std::make_shared<engine::Batch>();
         _client.batch->begin(rows);
         std::string room(_source.key_buffer_size(), '\0');
         for (engine::BatchRow& row : _client.batch->rows) {
-            _source.generate_with_kind(kind, PhaseKind::run, _drawn++, row.op);
-            row.key.assign(room.data(), _source.write_key(row.op.record, room.data()));
+            _source.generate_operation_with_type(kind, PhaseKind::run, _drawn++, row.op);
+            row.key.assign(room.data(), _source.format_key_into(row.op.record, room.data()));
         }
         _client.op = _client.batch->rows[0].op;
         _client.start_operation(_context);
@@ -142,7 +142,7 @@ class Rig {
 
     OperationSource _source;
     engine::DataIntegrityViolations _violations;
-    servers::CodecContext _context;
+    servers::WorkloadAndDriverAccess _context;
     std::unique_ptr<servers::Codec> _codec;
     std::unique_ptr<servers::Session> _session;
     servers::Client _client;
@@ -186,7 +186,7 @@ inline void fuzz_codec(Setup setup, const std::uint8_t* data, std::size_t size, 
     setup.spec.readallfields = (choice & 32) == 0;
     Rig rig(setup);
     while (!input.empty() && !rig.is_closed()) {
-        if (!rig.is_waiting() && rig.session().accepts_call()) {
+        if (!rig.is_waiting() && rig.session().can_start_operation()) {
             rig.begin(kind, rows);
         }
         rig.feed(http2::as_text(input.bytes(step)));

@@ -184,7 +184,7 @@ class Peer {
             const grpc::Status& status = call->status();
             log("status", json(id), json(static_cast<std::uint32_t>(status.code)), hex(status.message),
                 json(static_cast<std::uint32_t>(status.origin)), json(status.unprocessed));
-            connection.reset(id, call->reset_code());
+            connection.reset(id, call->rst_stream_error_code());
         }
     }
 

@@ -75,7 +75,7 @@ struct Ran {
     std::uint64_t errors = 0;
     std::int64_t worst_lag_ns = 0;
     std::int64_t ended_ns = 0;  ///< when the worker ended
-    std::vector<ErrorRow> error_rows;
+    std::vector<ErrorReportEntry> error_rows;
     std::map<std::string, std::uint64_t> attempts;
     std::vector<LostStore> unresponsive_stores;
 };
@@ -197,7 +197,7 @@ void check_run(const Ran& ran, const TikvPhasePlan& plan, std::vector<Sample> wa
     CHECK(ran.response.total_count() == (plan.paced ? wanted.size() + ran.dropped : 0));
     CHECK(ran.errors == late);
     CHECK(ran.worst_lag_ns == worst_lag_ns);
-    for (const ErrorRow& row : ran.error_rows) {
+    for (const ErrorReportEntry& row : ran.error_rows) {
         CHECK(row.name == "timeout");
     }
 }
@@ -344,7 +344,7 @@ void a_timeout_is_at_its_time() {
     CHECK(ran.errors == 16 * 6);  // each client six times, and the seventh is answered after the stall
     CHECK(ran.service.max() == static_cast<std::uint64_t>(plan.timeout_ns));
     std::uint64_t unknown = 0;
-    for (const ErrorRow& row : ran.error_rows) {
+    for (const ErrorReportEntry& row : ran.error_rows) {
         unknown += row.outcome == static_cast<int>(Outcome::unknown) ? row.count : 0;
     }
     CHECK(unknown > 0 && unknown < ran.errors);
@@ -547,7 +547,7 @@ void a_store_that_answers_only_pings_is_left(std::uint64_t clients) {
         });
     CHECK(ran.samples.size() == 1000 && ran.ended_ns >= moved_ns && ran.ended_ns < moved_ns + 3 * kSecond);
     CHECK(ran.errors <= 2 * clients);
-    for (const ErrorRow& row : ran.error_rows) {  // writes that had been sent
+    for (const ErrorReportEntry& row : ran.error_rows) {  // writes that had been sent
         CHECK(row.name == "store_silent" && row.outcome == static_cast<int>(Outcome::unknown));
     }
 }
@@ -680,7 +680,7 @@ void nothing_is_sent_after_its_time() {
         }
     });
     CHECK(ran.samples.size() == 1000 && ran.errors >= 16 && ran.errors < 200);
-    for (const ErrorRow& row : ran.error_rows) {
+    for (const ErrorReportEntry& row : ran.error_rows) {
         CHECK(row.outcome == static_cast<int>(Outcome::failed));
     }
     CHECK(world.sent_request_count() == 1000 - ran.errors);

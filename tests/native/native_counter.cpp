@@ -22,7 +22,7 @@ namespace {
 /// Inserts end in random order. Some fail, and a few take long. The count must be correct after each of them.
 template <std::size_t kWords>
 void follows_the_model(std::uint64_t seed, std::size_t inserts, std::size_t in_flight, bool with_stragglers) {
-    BasicAcknowledgedCounter<kWords> counter;
+    BasicInsertCompletionTracker<kWords> counter;
     std::mt19937_64 random(seed);
     std::vector<char> ended;  // 0 outstanding, 1 acknowledged, 2 failed
     std::vector<std::uint64_t> outstanding;
@@ -63,7 +63,7 @@ void follows_the_model(std::uint64_t seed, std::size_t inserts, std::size_t in_f
 }
 
 void nonsense_changes_nothing() {
-    BasicAcknowledgedCounter<1> counter;
+    BasicInsertCompletionTracker<1> counter;
     counter.mark_completed(0, true);  // never issued
     counter.mark_completed(~std::uint64_t{0}, false);
     CHECK(counter.completed_prefix_length() == 0 && !counter.any_failed());
@@ -78,7 +78,7 @@ void nonsense_changes_nothing() {
 /// that has not ended. Failed inserts below it are marked. At the end all inserts are counted.
 template <std::size_t kWords>
 void threads_lose_nothing(std::size_t writers, std::uint64_t inserts, std::size_t hold) {
-    BasicAcknowledgedCounter<kWords> counter;
+    BasicInsertCompletionTracker<kWords> counter;
     const auto ended = std::make_unique<std::atomic<char>[]>(inserts);
     std::atomic<std::size_t> writing{writers};
     const auto write = [&](std::uint64_t seed) {
@@ -134,7 +134,7 @@ void threads_lose_nothing(std::size_t writers, std::uint64_t inserts, std::size_
 /// run, the next insert would hide an error.)
 template <std::size_t kWords>
 void neighbours_lose_nothing(std::uint64_t rounds, std::uint64_t distance) {
-    BasicAcknowledgedCounter<kWords> counter;
+    BasicInsertCompletionTracker<kWords> counter;
     const std::uint64_t in_round = distance + 1;
     std::atomic<std::uint64_t> arrived{0};
     const auto meet = [&arrived](std::uint64_t meetings) {
@@ -198,8 +198,8 @@ void threads_agree_on_the_inserts_of_a_shard() {
     spec.shard = 1;
     spec.shards = 3;
     constexpr std::uint64_t kInserts = 20'000;
-    ShardInsertNumbering shared(spec);
-    ShardInsertNumbering alone(spec);
+    InsertKeyPartitioner shared(spec);
+    InsertKeyPartitioner alone(spec);
     std::vector<std::uint64_t> expected;
     for (std::uint64_t local = 0; local < kInserts; ++local) {
         expected.push_back(alone.to_global_insert_number(local));

@@ -144,7 +144,7 @@ void given_operations_are_done_once(std::uint64_t rows) {
                 block.add_value(1, "configured");
                 block.add_named_value("other", std::string(number % 50, 'x'));
             }
-            block.end_operation({.number = number, .rows = rows});
+            block.finish_adding_operation({.number = number, .rows = rows});
             if (number % 10 == 9) {
                 queue.put(block);
                 std::this_thread::yield();

@@ -16,7 +16,7 @@ using std::string;
 
 string big_endian(std::size_t value, std::size_t size) {
     string bytes(size, '\0');
-    servers::Output::set_big_endian(bytes.data(), value, size);
+    servers::SendBuffer::set_big_endian(bytes.data(), value, size);
     return bytes;
 }
 
@@ -195,20 +195,20 @@ void a_session_ends_after_its_calls() {
     start(rig, OpKind::insert);
     CHECK(!rig.sent().empty());
     rig.feed(goaway(1));
-    CHECK(!rig.is_closed() && !rig.session().accepts_call());
+    CHECK(!rig.is_closed() && !rig.session().can_start_operation());
     rig.feed(answer(1, ""));
     CHECK(rig.is_closed() && rig.result() == "ok");
 }
 
 void a_server_must_greet() {
     Rig rig(kit::etcd_setup());
-    CHECK(!rig.session().accepts_call());
+    CHECK(!rig.session().can_start_operation());
     rig.session().on_periodic_timer(5'000'000'000);
     rig.session().on_periodic_timer(7'000'000'000);
     CHECK_THROWS(servers::ConnectionLost, rig.session().on_periodic_timer(7'250'000'000));
     rig.feed(kGreeting);
     rig.session().on_periodic_timer(99'000'000'000);
-    CHECK(rig.session().accepts_call());
+    CHECK(rig.session().can_start_operation());
 }
 
 }  // namespace

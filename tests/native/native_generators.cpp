@@ -215,7 +215,7 @@ void operations_are_well_formed() {
                 CHECK((op.scan_length != 0) == (op.kind == OpKind::scan) && op.scan_length <= 1000);
                 CHECK(op.reads || op.read_field == kAllFields || op.kind != OpKind::read);
                 std::vector<char> key(source.key_buffer_size());
-                const std::size_t key_size = source.write_key(op.record, key.data());
+                const std::size_t key_size = source.format_key_into(op.record, key.data());
                 std::vector<char> row(OperationSource::row_size(op));
                 CHECK(source.write_row(op, {key.data(), key_size}, row.data()) == row.data() + row.size());
                 row::Reader reader({reinterpret_cast<const unsigned char*>(row.data()), row.size()});
@@ -242,7 +242,7 @@ void drawing_does_not_allocate_once_warm() {
     const std::size_t before = allocations;
     for (std::uint64_t i = 0; i < 20'000; ++i) {
         source.generate(PhaseKind::run, i, op);
-        const std::size_t size = source.write_key(op.record, buffer.data());
+        const std::size_t size = source.format_key_into(op.record, buffer.data());
         source.write_row(op, {buffer.data(), size}, buffer.data() + size);
         if (op.kind == OpKind::insert) {
             source.existing_records().acknowledge(op.record, true);

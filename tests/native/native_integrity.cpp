@@ -62,7 +62,7 @@ void keeps_the_possible_last_writes(std::uint64_t seed, std::uint64_t records, i
         log.add(one.record, one.number, one.began, one.ended, one.is_acknowledged);
     }
     log.save(kFile, 7, 1, 2);
-    ExpectedWrites expected;
+    MergedWriteLogs expected;
     expected.add(SavedWriteLog(kFile));
     for (std::uint64_t record = 100; record != 100 + records; ++record) {
         std::set<std::uint64_t> kept;
@@ -107,7 +107,7 @@ void threads_lose_nothing() {
 
 /// Logs of runs one after the other, and at the same time.
 void later_runs_replace_earlier_ones() {
-    ExpectedWrites expected;
+    MergedWriteLogs expected;
     const auto add = [&](std::uint64_t writer, std::int64_t began, std::int64_t ended, bool is_acknowledged) {
         WriteLog log(0, 0);
         log.add(5, 9, 0, kUnit, is_acknowledged);

@@ -80,7 +80,7 @@ class Trial {
 
   private:
     struct Client : ClientStateBase {
-        OperationHeader head;
+        QueuedOperationInfo head;
     };
 
     void fill() {
@@ -91,7 +91,7 @@ class Trial {
             const std::int64_t field = _queue.add_field("field of " + std::to_string(number));
             CHECK(field > 0);
             block.add_value(static_cast<std::uint32_t>(field), planned.value);
-            block.end_operation({.number = number, .rows = 1});
+            block.finish_adding_operation({.number = number, .rows = 1});
             if (_random() % 8 == 0) {
                 while (_queue.is_full()) {
                     sleep_until_readable(_queue.not_full_event_fd());

@@ -133,7 +133,7 @@ void samples_come_out_once() {
             for (std::int64_t i = 0; i < kEach; ++i) {
                 recorder.record(kind, 0, 0, i, i + 1);
                 while (queue.is_full()) {
-                    queue.wait_for_space();
+                    queue.wait_while_queue_is_full();
                 }
             }
             recorder.flush_samples();

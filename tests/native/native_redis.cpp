@@ -169,9 +169,10 @@ void a_batch_keeps_its_own_changes() {
 }
 
 void redirections() {
-    CHECK(redis::Slots::slot_of_key("123456789") == 0x31C3 && redis::Slots::slot_of_key("a{123456789}b") == 0x31C3);
-    CHECK(redis::Slots::slot_of_key("a{}b{c}") != redis::Slots::slot_of_key("c") &&
-          redis::Slots::slot_of_key("{{x}}") == redis::Slots::slot_of_key("{x"));
+    CHECK(redis::HashSlotRoutingTable::slot_of_key("123456789") == 0x31C3 &&
+          redis::HashSlotRoutingTable::slot_of_key("a{123456789}b") == 0x31C3);
+    CHECK(redis::HashSlotRoutingTable::slot_of_key("a{}b{c}") != redis::HashSlotRoutingTable::slot_of_key("c") &&
+          redis::HashSlotRoutingTable::slot_of_key("{{x}}") == redis::HashSlotRoutingTable::slot_of_key("{x"));
     CHECK(result(redis_setup(true), OpKind::update, "-MOVED 1 known:1\r\n") == "failed: MOVED");
 
     const Setup setup = redis_setup(true, true);

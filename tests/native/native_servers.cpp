@@ -14,7 +14,7 @@
 
 using namespace kit;
 using servers::Call;
-using servers::DatabaseClientPlan;
+using servers::DatabaseBenchmarkSettings;
 using servers::DatabaseLoadGenerator;
 
 namespace {
@@ -23,7 +23,7 @@ class ByteSession final : public servers::Session {
   public:
     explicit ByteSession(std::string kind) : _kind(std::move(kind)) {}
 
-    [[nodiscard]] bool accepts_call() const noexcept override {
+    [[nodiscard]] bool can_start_operation() const noexcept override {
         return _kind == "shared" || (_kind == "own" && _calls.empty());
     }
     void begin_call(Call& call) override {
@@ -90,9 +90,9 @@ struct Phase {
                  [](const CodecArgs&) { return CodecArgs{"refused", "", "2", "0"}; }) {}
     ~Phase() { engine.disconnect(); }
 
-    static DatabaseClientPlan plan_of(std::uint32_t threads, std::uint64_t clients, std::uint64_t count,
-                                      std::int64_t timeout_ms) {
-        DatabaseClientPlan plan;
+    static DatabaseBenchmarkSettings plan_of(std::uint32_t threads, std::uint64_t clients, std::uint64_t count,
+                                             std::int64_t timeout_ms) {
+        DatabaseBenchmarkSettings plan;
         plan.threads = threads;
         plan.clients = clients;
         plan.count = count;
@@ -121,7 +121,7 @@ struct Phase {
         engine.join();
         CHECK(engine.thread_error().empty() && engine.totals().recorded == engine.totals().begun);
         std::string text;
-        for (const engine::ErrorRow& row : engine.errors()) {
+        for (const engine::ErrorReportEntry& row : engine.errors()) {
             text += text.empty() ? "" : ", ";
             text += std::to_string(row.count) + (row.outcome == 3 ? " unknown " : " failed ") + row.name;
         }
@@ -215,7 +215,7 @@ void a_timeout_and_a_forced_stop_end_a_blocking_read() {
 
 }  // namespace
 
-std::unique_ptr<servers::Codec> servers::make_codec(std::string_view, CodecContext&) {
+std::unique_ptr<servers::Codec> servers::make_codec(std::string_view, WorkloadAndDriverAccess&) {
     return std::make_unique<ByteCodec>();
 }
 

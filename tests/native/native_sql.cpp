@@ -52,7 +52,7 @@ void mysql_reads() {
     const Setup setup = checked(sql_setup<mysql::Session>(false, 64));
     const auto read = [&](const std::string& replies) {
         const auto begin = [](Rig& rig) {
-            CHECK(!rig.session().accepts_call() && rig.sent().ends_with("SELECT 1 field0 field1"));
+            CHECK(!rig.session().can_start_operation() && rig.sent().ends_with("SELECT 1 field0 field1"));
             rig.feed(my::prepared(2, 1));
             rig.begin(OpKind::read);
             CHECK(rig.sent() ==

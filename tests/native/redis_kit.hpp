@@ -17,7 +17,9 @@ inline Setup redis_setup(bool is_hash, bool is_cluster = false) {
         }
         return query.at(2) == "known:1" ? CodecArgs{"7"} : CodecArgs{};
     };
-    return {[](servers::CodecContext& context) { return std::make_unique<redis::Codec>(context); }, response, {"0"}};
+    return {[](servers::WorkloadAndDriverAccess& context) { return std::make_unique<redis::Codec>(context); },
+            response,
+            {"0"}};
 }
 
 }  // namespace kit

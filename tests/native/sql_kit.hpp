@@ -28,13 +28,15 @@ Setup sql_setup(bool is_batch, std::size_t max_prepared) {
         }
         return CodecArgs{text};
     };
-    const auto codec = [](servers::CodecContext& context) { return std::make_unique<sql::SqlCodec<Session>>(context); };
+    const auto codec = [](servers::WorkloadAndDriverAccess& context) {
+        return std::make_unique<sql::SqlCodec<Session>>(context);
+    };
     return {codec, response, {"s_"}};
 }
 
 inline std::string little(std::uint64_t value, std::size_t size) {
     std::string bytes(size, '\0');
-    servers::Output::set_little_endian(bytes.data(), value, size);
+    servers::SendBuffer::set_little_endian(bytes.data(), value, size);
     return bytes;
 }
 

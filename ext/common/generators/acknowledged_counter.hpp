@@ -34,14 +34,14 @@ namespace ycsbpy {
 /// Tracks which concurrent inserts have completed, so that reads request only existing records. Each insert gets a
 /// sequence number from 0, and reads stay below the first unfinished number. All methods are thread-safe.
 template <std::size_t kWords>
-class BasicAcknowledgedCounter {
+class BasicInsertCompletionTracker {
     static_assert(std::has_single_bit(kWords));
 
   public:
     /// Create a tracker of completed inserts. The first `issued_insert_count` inserts count as already started.
-    explicit BasicAcknowledgedCounter(std::uint64_t issued_insert_count = 0) : _issued(issued_insert_count) {}
-    BasicAcknowledgedCounter(const BasicAcknowledgedCounter&) = delete;
-    BasicAcknowledgedCounter& operator=(const BasicAcknowledgedCounter&) = delete;
+    explicit BasicInsertCompletionTracker(std::uint64_t issued_insert_count = 0) : _issued(issued_insert_count) {}
+    BasicInsertCompletionTracker(const BasicInsertCompletionTracker&) = delete;
+    BasicInsertCompletionTracker& operator=(const BasicInsertCompletionTracker&) = delete;
 
     /// Allocate the sequence number of the next insert. The first number is 0.
     std::uint64_t next_insert_number() noexcept { return _issued.fetch_add(1, std::memory_order_relaxed); }
@@ -63,12 +63,12 @@ class BasicAcknowledgedCounter {
             record_failed_insert(offset);  // before the bit, so that readers see the failure when the prefix passes it
         }
         const std::uint64_t word = offset / 64;
-        if (fits_in_completion_bitmap(word)) {
+        if (is_within_bitmap_window(word)) {
             set_completion_bits(word, completion_bit_mask(offset));
         } else {
-            defer_completion(offset);
+            mark_completed_in_overflow_map(offset);
         }
-        advance_completed_prefix();
+        advance_past_completed_inserts();
     }
 
     [[nodiscard]] bool any_failed() const noexcept { return _failures.load(std::memory_order_acquire) != 0; }
@@ -96,19 +96,19 @@ class BasicAcknowledgedCounter {
     [[nodiscard]] static constexpr std::uint64_t completion_bit_mask(std::uint64_t offset) noexcept {
         return std::uint64_t{1} << (offset % 64);
     }
-    [[nodiscard]] static constexpr bool completed_bit_value(std::uint64_t word) noexcept {
+    [[nodiscard]] static constexpr bool set_bit_means_completed(std::uint64_t word) noexcept {
         return (word / kWords) % 2 == 0;
     }
 
     /// Whether the ring buffer of completed inserts currently covers the 64 inserts starting at number `word * 64`. It
     /// does not if they are too far ahead of the oldest unfinished insert.
-    [[nodiscard]] bool fits_in_completion_bitmap(std::uint64_t word) const noexcept {
+    [[nodiscard]] bool is_within_bitmap_window(std::uint64_t word) const noexcept {
         return word < _prefix.load() / 64 + kWords;
     }
 
     void set_completion_bits(std::uint64_t word, std::uint64_t bits) noexcept {
         std::atomic<std::uint64_t>& slot = _ring[word % kWords];
-        if (completed_bit_value(word)) {
+        if (set_bit_means_completed(word)) {
             slot.fetch_or(bits);
         } else {
             slot.fetch_and(~bits);
@@ -120,15 +120,15 @@ class BasicAcknowledgedCounter {
     [[nodiscard]] std::uint64_t count_consecutive_completions(std::uint64_t completed_prefix_length) const noexcept {
         const std::uint64_t word = completed_prefix_length / 64;
         const std::uint64_t bits = _ring[word % kWords].load();
-        const std::uint64_t ended = completed_bit_value(word) ? bits : ~bits;
+        const std::uint64_t ended = set_bit_means_completed(word) ? bits : ~bits;
         return static_cast<std::uint64_t>(
             std::countr_one(ended >> (completed_prefix_length % 64)));  // the shift fills with zeros
     }
 
-    void advance_completed_prefix() {
+    void advance_past_completed_inserts() {
         for (;;) {
             if (_spilled_words.load() != 0) {
-                apply_deferred_completions();
+                move_overflow_into_bitmap();
             }
             std::uint64_t completed_prefix_length = _prefix.load();
             const std::uint64_t ended = count_consecutive_completions(completed_prefix_length);
@@ -140,10 +140,10 @@ class BasicAcknowledgedCounter {
         }
     }
 
-    void defer_completion(std::uint64_t offset) {
+    void mark_completed_in_overflow_map(std::uint64_t offset) {
         const std::lock_guard lock(_spill_mutex);
         const std::uint64_t word = offset / 64;
-        if (fits_in_completion_bitmap(word)) {
+        if (is_within_bitmap_window(word)) {
             set_completion_bits(word, completion_bit_mask(offset));
             return;
         }
@@ -154,9 +154,9 @@ class BasicAcknowledgedCounter {
         }
     }
 
-    void apply_deferred_completions() {
+    void move_overflow_into_bitmap() {
         const std::lock_guard lock(_spill_mutex);
-        while (!_spill.empty() && fits_in_completion_bitmap(_spill.begin()->first)) {
+        while (!_spill.empty() && is_within_bitmap_window(_spill.begin()->first)) {
             set_completion_bits(_spill.begin()->first, _spill.begin()->second);
             _spill.erase(_spill.begin());
             _spilled_words.fetch_sub(1);
@@ -182,6 +182,6 @@ class BasicAcknowledgedCounter {
 };
 
 /// Tracks which concurrent inserts have completed. Sized to need no mutex for up to 65,536 inserts in flight.
-using AcknowledgedCounter = BasicAcknowledgedCounter<1024>;
+using InsertCompletionTracker = BasicInsertCompletionTracker<1024>;
 
 }  // namespace ycsbpy

@@ -73,7 +73,7 @@ class OperationHasher {
             bytes::store64(out, word);
             out += 8;
         }
-        const std::string_view key(out, _source.write_key(op.record, out));
+        const std::string_view key(out, _source.format_key_into(op.record, out));
         out += key.size();
         if constexpr (kRow) {
             out = _source.write_row(op, key, out);

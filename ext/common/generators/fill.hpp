@@ -82,7 +82,7 @@ YCSBPY_AVX512 inline char* fill_avx512(std::uint64_t state, std::uint64_t gamma,
 
 #endif
 
-[[nodiscard]] inline Fill select_fill_function() noexcept {
+[[nodiscard]] inline Fill select_random_bytes_generator() noexcept {
 #if YCSBPY_HAS_AVX512_FILL
     if (has_avx512()) {
         return fill_avx512;

@@ -28,7 +28,7 @@ class KeyChooser {
           _hot_count(hot_record_count(spec)),
           _hot_op_fraction(spec.hotspotopnfraction),
           _exact_zipf(spec.zipfian_exponent),
-          _permutation(key_permutation_size()),
+          _permutation(shuffled_key_count()),
           _exponential(make_exponential(spec)) {}
 
     /// Choose the record that operation `number` accesses, and return the record's index in insertion order.
@@ -120,7 +120,7 @@ class KeyChooser {
         resize_key_space(live);
         return sample_existing_record(live, [&] {
             const std::uint64_t rank = _exact_zipf.sample_rank(rng, _slots.key_count()) - 1;
-            return rank < key_permutation_size() ? _permutation.permute(rank) : rank;
+            return rank < shuffled_key_count() ? _permutation.permute(rank) : rank;
         });
     }
 
@@ -128,7 +128,7 @@ class KeyChooser {
     ///
     /// With YCSB's default skew, this includes records that will be inserted later. With a custom skew, it includes
     /// only preloaded records. A high skew sends most requests to one record, so that record must exist from the start.
-    [[nodiscard]] std::uint64_t key_permutation_size() const noexcept {
+    [[nodiscard]] std::uint64_t shuffled_key_count() const noexcept {
         return _exact_zipf.exponent() == kYcsbZipfExponent ? _slots.key_count()
                                                            : std::max<std::uint64_t>(1, _loaded_count);
     }
@@ -136,7 +136,7 @@ class KeyChooser {
     void resize_key_space(ExistingRecords::Range live) noexcept {
         if (_slots.resize_for_records(live.size())) [[unlikely]] {
             _slot_modulo = FastModulo(_slots.key_count());
-            _permutation = Permutation(key_permutation_size());
+            _permutation = Permutation(shuffled_key_count());
         }
     }
 

@@ -50,7 +50,7 @@ namespace decimal {
 inline constexpr std::size_t kBufferBytes = 24;  ///< bytes that `write` may overwrite
 
 /// The eight digits of n < 10^8, one per byte, with the first digit in the lowest byte.
-[[nodiscard]] constexpr std::uint64_t pack_eight_digits(std::uint32_t n) noexcept {
+[[nodiscard]] constexpr std::uint64_t to_one_decimal_digit_per_byte(std::uint32_t n) noexcept {
     const std::uint64_t fours = (n / 10000) | (static_cast<std::uint64_t>(n % 10000) << 32);
     const std::uint64_t upper = ((fours * 5243) >> 19) & 0x0000'007F'0000'007F;  // each / 100
     const std::uint64_t twos = upper | ((fours - upper * 100) << 16);
@@ -64,9 +64,9 @@ class DecimalDigits {
     explicit constexpr DecimalDigits(std::uint64_t number) noexcept {
         constexpr std::uint64_t kEight = 100'000'000;
         const std::uint64_t upper = number / kEight;
-        _low = pack_eight_digits(static_cast<std::uint32_t>(number % kEight));
-        _middle = pack_eight_digits(static_cast<std::uint32_t>(upper % kEight));
-        _high = pack_eight_digits(static_cast<std::uint32_t>(upper / kEight));
+        _low = to_one_decimal_digit_per_byte(static_cast<std::uint32_t>(number % kEight));
+        _middle = to_one_decimal_digit_per_byte(static_cast<std::uint32_t>(upper % kEight));
+        _high = to_one_decimal_digit_per_byte(static_cast<std::uint32_t>(upper / kEight));
         const auto zeros = [](std::uint64_t digits) { return static_cast<std::size_t>(std::countr_zero(digits)) / 8; };
         if (_high != 0) {
             _count = 24 - zeros(_high);
@@ -139,7 +139,7 @@ class KeyFormatter {
             std::memcpy(out, _prefix.data(), _prefix.size());
         }
         out += _prefix.size();
-        const decimal::DecimalDigits digits(hash_unless_ordered(record));
+        const decimal::DecimalDigits digits(hash_record_number_if_enabled(record));
         if (digits.count() < _padding) [[unlikely]] {
             std::memset(out, '0', _padding - digits.count());
             out += _padding - digits.count();
@@ -148,7 +148,7 @@ class KeyFormatter {
     }
 
   private:
-    [[nodiscard]] std::uint64_t hash_unless_ordered(std::uint64_t record) const noexcept {
+    [[nodiscard]] std::uint64_t hash_record_number_if_enabled(std::uint64_t record) const noexcept {
         if (_order == KeyOrder::ordered) {
             return record;
         }

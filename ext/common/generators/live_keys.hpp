@@ -121,7 +121,7 @@ class ExistingRecords {
         IntegerRanges records;
         while (start < stop) {
             const std::uint64_t record = _firstinsert + _insert_numbers.to_global_insert_number(start);
-            const std::uint64_t count = std::min(stop - start, _insert_numbers.count_consecutive_inserts(start));
+            const std::uint64_t count = std::min(stop - start, _insert_numbers.keys_left_in_assigned_range(start));
             append_range(records, record, record + count);
             start += count;
         }
@@ -153,8 +153,8 @@ class ExistingRecords {
     std::vector<FirstRecordAfterGap> _after_gaps;
     alignas(64) std::atomic<std::uint64_t> _front{0};
     std::atomic<std::uint64_t> _missing_record_access_count{0};
-    AcknowledgedCounter _inserts;
-    ShardInsertNumbering _insert_numbers;
+    InsertCompletionTracker _inserts;
+    InsertKeyPartitioner _insert_numbers;
 };
 
 }  // namespace ycsbpy

@@ -49,7 +49,7 @@ class LoadProgressTracker {
     const std::uint64_t _shard;
     const std::uint64_t _shards;
     const std::uint64_t _batch;
-    AcknowledgedCounter _written{~std::uint64_t{0}};
+    InsertCompletionTracker _written{~std::uint64_t{0}};
     std::atomic<std::uint64_t> _first_failed{~std::uint64_t{0}};
 };
 

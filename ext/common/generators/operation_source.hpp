@@ -1,6 +1,6 @@
 // Generates operations and writes their keys and values. Definition: drawing.md.
 //
-// `generate` determines an operation. It allocates no memory if the `Operation` object is reused. `write_key` and
+// `generate` determines an operation. It allocates no memory if the `Operation` object is reused. `format_key_into` and
 // `write_row` (or `write_value` for single values) then generate the bytes in the caller's memory. This works because a
 // SplitMix64 generator can skip the random numbers for a value's bytes.
 //
@@ -34,7 +34,7 @@ namespace ycsbpy {
 
 /// Describes a workload written in Python: its field names, and a sample of its first operations. The sample shows the
 /// engine which types of request to expect.
-struct PythonWorkloadInfo {
+struct PythonWorkloadSchema {
     std::vector<std::string> field_names;  ///< the configured ones come first
     std::vector<Operation> examples;       ///< one early operation for each kind and set of fields
 };
@@ -61,19 +61,19 @@ class OperationSource {
     /// operations.
     [[nodiscard]] static OperationSource for_python_workload(
         std::vector<std::string> fields, bool blind_updates,
-        std::shared_ptr<const PythonWorkloadInfo> python_workload_info) {
+        std::shared_ptr<const PythonWorkloadSchema> python_workload_schema) {
         WorkloadSpec spec;
         spec.recordcount = spec.insertcount = spec.firstinsert = 1;
         spec.proportions[0] = 1;
         spec.fieldnames = std::move(fields);
         spec.blindupdates = blind_updates;
         OperationSource source(spec);
-        source._external_info = std::move(python_workload_info);
+        source._external_info = std::move(python_workload_schema);
         return source;
     }
 
     /// The field names and example operations of a workload written in Python; null for the built-in YCSB workload.
-    [[nodiscard]] const PythonWorkloadInfo* python_workload_info() const noexcept { return _external_info.get(); }
+    [[nodiscard]] const PythonWorkloadSchema* python_workload_schema() const noexcept { return _external_info.get(); }
 
     /// The names of a record's fields, indexed by field number. Includes any extra fields that a custom workload uses.
     [[nodiscard]] const std::vector<std::string>& field_names() const noexcept {
@@ -99,7 +99,7 @@ class OperationSource {
 
     /// Generate operation `number` with a fixed type, such as read or update, instead of a random one. A batch needs
     /// this, because all its rows must have the same type.
-    void generate_with_kind(OpKind kind, PhaseKind phase_kind, std::uint64_t number, Operation& op) {
+    void generate_operation_with_type(OpKind kind, PhaseKind phase_kind, std::uint64_t number, Operation& op) {
         if (phase_kind == PhaseKind::load) {
             generate(phase_kind, number, op);
             return;
@@ -117,7 +117,7 @@ class OperationSource {
 
     /// Write a record's key and return its length. `out` must have `key_buffer_size()` bytes; all of them may be
     /// overwritten.
-    [[nodiscard]] std::size_t write_key(std::uint64_t record, char* out) const noexcept {
+    [[nodiscard]] std::size_t format_key_into(std::uint64_t record, char* out) const noexcept {
         const std::size_t size = _names.write(record & ~kAbsentKeyFlag, out);
         return _suffixes.needs_suffix(record) ? _suffixes.append(record, out, size) : size;
     }
@@ -125,7 +125,7 @@ class OperationSource {
     /// Return the key of an operation. It may be written to `buffer_space`, which must have `key_buffer_size()` bytes.
     [[nodiscard]] std::string_view key_of(const Operation& op, char* buffer_space) const noexcept {
         return op.is_external ? op.python_supplied_key()
-                              : std::string_view(buffer_space, write_key(op.record, buffer_space));
+                              : std::string_view(buffer_space, format_key_into(op.record, buffer_space));
     }
 
     /// Write a field's value (`plan.length` bytes) to `out`, and return a pointer past it. With `dataintegrity`, the
@@ -272,7 +272,7 @@ class OperationSource {
     KeyFormatter _names;
     KeyPadder _suffixes;
     std::uint64_t _value_offset = 0;
-    std::shared_ptr<const PythonWorkloadInfo> _external_info;
+    std::shared_ptr<const PythonWorkloadSchema> _external_info;
 };
 
 }  // namespace ycsbpy

@@ -18,7 +18,7 @@ class ZipfianKeySpace {
   public:
     explicit ZipfianKeySpace(const WorkloadSpec& spec) noexcept
         : _initial_count(std::max<std::uint64_t>(
-              1, spec.insertcount + key_count_reserved_for_inserts(spec) + extra_keys_to_match_ycsb(spec))),
+              1, spec.insertcount + key_count_reserved_for_inserts(spec) + ycsb_off_by_one_adjustment(spec))),
           _count(_initial_count) {}
 
     [[nodiscard]] std::uint64_t key_count() const noexcept { return _count; }
@@ -56,7 +56,7 @@ class ZipfianKeySpace {
     ///
     /// YCSB's Zipfian range is one larger than its record count. The range's size determines which records are hot, so
     /// ycsbpy must use the same size.
-    [[nodiscard]] static std::uint64_t extra_keys_to_match_ycsb(const WorkloadSpec& spec) noexcept {
+    [[nodiscard]] static std::uint64_t ycsb_off_by_one_adjustment(const WorkloadSpec& spec) noexcept {
         return spec.requestdistribution == RequestDistribution::zipfian ? 1 : 0;
     }
 

@@ -24,11 +24,11 @@ namespace ycsbpy {
 /// Numbers the inserts of a run that is split over several processes (shards), so that no two insert the same record.
 /// It converts between a "local" number, which counts one shard's inserts, and a "global" number, which counts those of
 /// all shards. Both start at 0. All methods are thread-safe.
-class ShardInsertNumbering {
+class InsertKeyPartitioner {
   public:
     static constexpr std::uint64_t kOtherShard = ~std::uint64_t{0};
 
-    explicit ShardInsertNumbering(const WorkloadSpec& spec)
+    explicit InsertKeyPartitioner(const WorkloadSpec& spec)
         : _shards(spec.proportions[static_cast<std::size_t>(OpKind::insert)] > 0 ? spec.shards : 1),
           _shard(spec.shard),
           _batch(spec.batchsize),
@@ -42,10 +42,10 @@ class ShardInsertNumbering {
             return local;
         }
         if (local >= _counted.load(std::memory_order_acquire)) {
-            assign_insert_numbers_up_to(local);
+            assign_key_ranges_up_to(local);
         }
-        const MappingEntry& block =
-            mapping_entry_at(find_last_entry_where([local](const MappingEntry& each) { return each.local <= local; }));
+        const AssignedKeyRange& block = assigned_key_range_at(
+            find_last_key_range_where([local](const AssignedKeyRange& each) { return each.local <= local; }));
         return block.global_number + (local - block.local);
     }
 
@@ -53,14 +53,14 @@ class ShardInsertNumbering {
     /// `local`. For example, the result is 2 for the records 7, 8, 12.
     ///
     /// That insert must already have been assigned a record.
-    [[nodiscard]] std::uint64_t count_consecutive_inserts(std::uint64_t local) {
+    [[nodiscard]] std::uint64_t keys_left_in_assigned_range(std::uint64_t local) {
         if (_shards == 1) {
             return ~std::uint64_t{0};
         }
         const std::lock_guard lock(_mutex);
         const std::size_t next =
-            find_last_entry_where([local](const MappingEntry& each) { return each.local <= local; }) + 1;
-        return (next == _blocks.load() ? _counted.load() : mapping_entry_at(next).local) - local;
+            find_last_key_range_where([local](const AssignedKeyRange& each) { return each.local <= local; }) + 1;
+        return (next == _blocks.load() ? _counted.load() : assigned_key_range_at(next).local) - local;
     }
 
     /// Convert an index among the inserts of all processes to an index among this process's inserts. Returns
@@ -70,21 +70,21 @@ class ShardInsertNumbering {
             return global_number;
         }
         const std::uint64_t counted = _counted.load(std::memory_order_acquire);
-        if (counted == 0 || global_number < mapping_entry_at(0).global_number) {
+        if (counted == 0 || global_number < assigned_key_range_at(0).global_number) {
             return kOtherShard;
         }
-        const std::size_t index = find_last_entry_where(
-            [global_number](const MappingEntry& each) { return each.global_number <= global_number; });
+        const std::size_t index = find_last_key_range_where(
+            [global_number](const AssignedKeyRange& each) { return each.global_number <= global_number; });
         const std::uint64_t local =
-            mapping_entry_at(index).local + (global_number - mapping_entry_at(index).global_number);
+            assigned_key_range_at(index).local + (global_number - assigned_key_range_at(index).global_number);
         const bool is_last = index + 1 == _blocks.load(std::memory_order_acquire);
-        return local < (is_last ? counted : mapping_entry_at(index + 1).local) ? local : kOtherShard;
+        return local < (is_last ? counted : assigned_key_range_at(index + 1).local) ? local : kOtherShard;
     }
 
   private:
     /// An entry of the table that maps this process's inserts to their positions among the inserts of all processes.
     /// For example, {10, 40} means that its 10th insert is the 40th overall, its 11th the 41st, and so on.
-    struct MappingEntry {
+    struct AssignedKeyRange {
         std::uint64_t local;
         std::uint64_t global_number;
     };
@@ -95,14 +95,14 @@ class ShardInsertNumbering {
     static constexpr std::size_t kFirstChunkEntries = 64;
 
     /// Assign records to this process's first `local + 1` inserts. No two processes get the same record.
-    void assign_insert_numbers_up_to(std::uint64_t local) {
+    void assign_key_ranges_up_to(std::uint64_t local) {
         const std::lock_guard lock(_mutex);
         while (_counted.load(std::memory_order_relaxed) <= local) {
-            assign_next_insert_numbers();
+            assign_next_key_range();
         }
     }
 
-    void assign_next_insert_numbers() {
+    void assign_next_key_range() {
         std::uint64_t end = _next + kBlockOperationsPerShard * _shards;
         const std::uint64_t operations = _rows / _batch + (_rows % _batch != 0 ? 1 : 0);
         if (_next < operations) {
@@ -141,13 +141,13 @@ class ShardInsertNumbering {
 
     // The blocks are in chunks that never move, so that other threads can read them while blocks are added.
 
-    void append(MappingEntry block) {
+    void append(AssignedKeyRange block) {
         const std::size_t index = _blocks.load(std::memory_order_relaxed);
         const std::size_t chunk = memory_chunk_containing(index);
         if (_chunks[chunk] == nullptr) {
-            _chunks[chunk] = std::make_unique<MappingEntry[]>(kFirstChunkEntries << chunk);
+            _chunks[chunk] = std::make_unique<AssignedKeyRange[]>(kFirstChunkEntries << chunk);
         }
-        _chunks[chunk][index - memory_chunk_start_index(chunk)] = block;
+        _chunks[chunk][index - total_capacity_before_chunk(chunk)] = block;
         _blocks.store(index + 1, std::memory_order_release);
     }
 
@@ -156,28 +156,28 @@ class ShardInsertNumbering {
     ///
     /// The search starts at the end, because most lookups are for recent inserts.
     template <class IsBefore>
-    [[nodiscard]] std::size_t find_last_entry_where(IsBefore&& is_before) const noexcept {
+    [[nodiscard]] std::size_t find_last_key_range_where(IsBefore&& is_before) const noexcept {
         std::size_t high = _blocks.load(std::memory_order_acquire);
         std::size_t low = high - 1;
-        for (std::size_t step = 1; !is_before(mapping_entry_at(low)); step *= 2) {
+        for (std::size_t step = 1; !is_before(assigned_key_range_at(low)); step *= 2) {
             high = low;
             low -= std::min(low, step);
         }
         while (high - low > 1) {
             const std::size_t middle = low + (high - low) / 2;
-            (is_before(mapping_entry_at(middle)) ? low : high) = middle;
+            (is_before(assigned_key_range_at(middle)) ? low : high) = middle;
         }
         return low;
     }
 
-    [[nodiscard]] const MappingEntry& mapping_entry_at(std::size_t index) const noexcept {
+    [[nodiscard]] const AssignedKeyRange& assigned_key_range_at(std::size_t index) const noexcept {
         const std::size_t chunk = memory_chunk_containing(index);
-        return _chunks[chunk][index - memory_chunk_start_index(chunk)];
+        return _chunks[chunk][index - total_capacity_before_chunk(chunk)];
     }
     [[nodiscard]] static constexpr std::size_t memory_chunk_containing(std::size_t index) noexcept {
         return static_cast<std::size_t>(std::bit_width(index / kFirstChunkEntries + 1)) - 1;
     }
-    [[nodiscard]] static constexpr std::size_t memory_chunk_start_index(std::size_t chunk) noexcept {
+    [[nodiscard]] static constexpr std::size_t total_capacity_before_chunk(std::size_t chunk) noexcept {
         return kFirstChunkEntries * ((std::size_t{1} << chunk) - 1);
     }
 
@@ -187,7 +187,7 @@ class ShardInsertNumbering {
     const std::uint64_t _rows;  ///< rows of the whole run; 0: it has no planned end
     const OperationMix::Interval _inserts;
     const RngFactory _run;
-    std::array<std::unique_ptr<MappingEntry[]>, 56> _chunks;
+    std::array<std::unique_ptr<AssignedKeyRange[]>, 56> _chunks;
     std::atomic<std::size_t> _blocks{0};
     std::atomic<std::uint64_t> _counted{0};  ///< inserts of this shard in the blocks
     std::mutex _mutex;                       ///< for counting further blocks

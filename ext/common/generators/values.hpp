@@ -24,7 +24,7 @@ namespace ycsbpy::values {
 
 /// Write exactly `length` random bytes from `rng` to `out`, and return a pointer past them.
 [[gnu::always_inline]] inline char* fill_random(SplitMix64 rng, char* out, std::size_t length) noexcept {
-    static const auto best = select_fill_function();
+    static const auto best = select_random_bytes_generator();
     return best(rng.state(), rng.state_increment(), out, length);
 }
 

@@ -145,7 +145,7 @@ inline void check_request_distribution(const WorkloadSpec& s) {
     }
 }
 
-inline void check_length_settings(const WorkloadSpec& s) {
+inline void check_key_field_and_scan_lengths(const WorkloadSpec& s) {
     require(s.minscanlength >= 1 && s.minscanlength <= s.maxscanlength && s.maxscanlength <= kMaxRecords,
             "minscanlength: must be from 1 to maxscanlength");
     require(s.minkeylength <= s.maxkeylength && s.maxkeylength <= kMaxKeyLength,
@@ -186,7 +186,7 @@ inline void validate(const WorkloadSpec& spec) {
     spec_checks::check_operation_proportions(spec);
     spec_checks::check_shard(spec);
     spec_checks::check_request_distribution(spec);
-    spec_checks::check_length_settings(spec);
+    spec_checks::check_key_field_and_scan_lengths(spec);
     spec_checks::require(spec.zeropadding <= kMaxZeroPadding, "zeropadding: above 4096");
 }
 

@@ -41,14 +41,15 @@ class SavedWriteLog {
         }
         const std::uint64_t rest = size - sizeof _header;
         const std::uint64_t entries = _header.records * sizeof(LastWrite);
-        if (_header.records > rest / sizeof(LastWrite) || _header.candidates > rest / sizeof(PossibleLastWrite) ||
-            entries + _header.candidates * sizeof(PossibleLastWrite) != rest) {
+        if (_header.records > rest / sizeof(LastWrite) ||
+            _header.candidates > rest / sizeof(ConcurrentOrUnackedWrite) ||
+            entries + _header.candidates * sizeof(ConcurrentOrUnackedWrite) != rest) {
             throw std::runtime_error("it is not complete");
         }
         _records.resize(_header.records);
         _candidates.resize(_header.candidates);
         if (!read(file, _records.data(), entries) ||
-            !read(file, _candidates.data(), _candidates.size() * sizeof(PossibleLastWrite))) {
+            !read(file, _candidates.data(), _candidates.size() * sizeof(ConcurrentOrUnackedWrite))) {
             throw std::runtime_error("it cannot be read");
         }
     }
@@ -61,8 +62,8 @@ class SavedWriteLog {
         const std::uint64_t index = record - _header.first;  // too large if the record is before the first one
         return index < _records.size() ? _records[index] : LastWrite();
     }
-    [[nodiscard]] std::span<const PossibleLastWrite> find_possible_last_writes(std::uint64_t record) const {
-        const auto range = std::ranges::equal_range(_candidates, record, {}, &PossibleLastWrite::record);
+    [[nodiscard]] std::span<const ConcurrentOrUnackedWrite> find_possible_last_writes(std::uint64_t record) const {
+        const auto range = std::ranges::equal_range(_candidates, record, {}, &ConcurrentOrUnackedWrite::record);
         return {range.begin(), range.end()};
     }
 
@@ -73,10 +74,10 @@ class SavedWriteLog {
 
     LogHeader _header;
     std::vector<LastWrite> _records;
-    std::vector<PossibleLastWrite> _candidates;
+    std::vector<ConcurrentOrUnackedWrite> _candidates;
 };
 
-class ExpectedWrites {
+class MergedWriteLogs {
   public:
     void add(SavedWriteLog log) {
         _logs.push_back(std::move(log));
@@ -114,7 +115,7 @@ class ExpectedWrites {
             if (last.write_id() != 0 && !is_replaced) {
                 all.writes.push_back({run.writer, record, last.write_id()});
             }
-            for (const PossibleLastWrite& other : log.find_possible_last_writes(record)) {
+            for (const ConcurrentOrUnackedWrite& other : log.find_possible_last_writes(record)) {
                 const bool is_last =
                     other.write_id == last.write_id() && !is_replaced;  // sent again, then acknowledged
                 if (!is_last && (other.end == kNeverEnds || !is_replaced)) {

@@ -78,7 +78,7 @@ class IntegrityChecker {
         if (_expected.empty()) {
             return value != nullptr ? RowCheckResult() : RowCheckResult{"a record", "no record", {}, false};
         }
-        const ExpectedWrites::PossibleLastWrites possible_last_writes = _expected.possible_last_writes(record);
+        const MergedWriteLogs::PossibleLastWrites possible_last_writes = _expected.possible_last_writes(record);
         const bool is_allowed =
             read ? std::ranges::any_of(possible_last_writes.writes,
                                        [&](const IntegrityHeader& one) { return one == *read; }) ||
@@ -119,7 +119,7 @@ class IntegrityChecker {
     }
 
     [[nodiscard]] std::string describe_expected_writes(std::uint64_t record) const {
-        const ExpectedWrites::PossibleLastWrites possible_last_writes = _expected.possible_last_writes(record);
+        const MergedWriteLogs::PossibleLastWrites possible_last_writes = _expected.possible_last_writes(record);
         std::string text;
         for (const IntegrityHeader& one : possible_last_writes.writes) {
             text += (text.empty() ? "" : " or ") + describe_write(one);
@@ -132,7 +132,7 @@ class IntegrityChecker {
 
     std::uint64_t _writer;
     WriteLog _log;
-    ExpectedWrites _expected;
+    MergedWriteLogs _expected;
     std::uint64_t _loaded_end = 0;
     std::mutex _findings_mutex;
     std::vector<IntegrityFinding> _findings;

@@ -45,7 +45,7 @@ class LastWrite {
 static_assert(sizeof(LastWrite) == 16);
 
 /// A write that may be a record's final value, because it overlapped the last write or has an unknown outcome.
-struct PossibleLastWrite {
+struct ConcurrentOrUnackedWrite {
     std::uint64_t record = 0;
     std::uint64_t write_id = 0;
     std::uint64_t end = 0;  ///< `kNeverEnds` if the outcome is unknown
@@ -87,23 +87,23 @@ class WriteLog {
             stripe.records.resize(index / kStripes + 1);
         }
         if (!is_acknowledged) {
-            add_possible_last_write(stripe, {record, write_id, kNeverEnds});
+            add_concurrent_or_unacked_write(stripe, {record, write_id, kNeverEnds});
             return;
         }
         LastWrite& last = stripe.records[index / kStripes];
         if (last.write_id() == 0 || start_time >= last.start_time()) {
             if (last.write_id() != 0 && last.end_time() >= start_time) {
-                add_possible_last_write(stripe, {record, last.write_id(), last.end_time()});
+                add_concurrent_or_unacked_write(stripe, {record, last.write_id(), last.end_time()});
             }
             last = {write_id, start_time, end};
         } else if (end >= last.start_time()) {
-            add_possible_last_write(stripe, {record, write_id, end});
+            add_concurrent_or_unacked_write(stripe, {record, write_id, end});
         }
     }
 
     /// Save the log to a file. Other threads must not modify the log meanwhile. Throws std::runtime_error on failure.
     void save(const std::string& path, std::uint64_t writer, std::int64_t began_ns, std::int64_t ended_ns) {
-        std::vector<PossibleLastWrite> candidates;
+        std::vector<ConcurrentOrUnackedWrite> candidates;
         std::uint64_t records = 0;
         for (std::size_t i = 0; i != kStripes; ++i) {
             LockStripe& stripe = _stripes[i];
@@ -113,7 +113,7 @@ class WriteLog {
                 records = std::max<std::uint64_t>(records, (stripe.records.size() - 1) * kStripes + i + 1);
             }
         }
-        std::ranges::stable_sort(candidates, {}, &PossibleLastWrite::record);
+        std::ranges::stable_sort(candidates, {}, &ConcurrentOrUnackedWrite::record);
         errno = 0;
         std::ofstream file(path, std::ios::binary | std::ios::trunc);
         const LogHeader header{LogHeader::kMagic, writer, began_ns, ended_ns, _first, records, candidates.size()};
@@ -124,7 +124,7 @@ class WriteLog {
             file.write(reinterpret_cast<const char*>(&write), sizeof write);
         }
         file.write(reinterpret_cast<const char*>(candidates.data()),
-                   static_cast<std::streamsize>(candidates.size() * sizeof(PossibleLastWrite)));
+                   static_cast<std::streamsize>(candidates.size() * sizeof(ConcurrentOrUnackedWrite)));
         file.close();
         if (!file) {
             throw std::runtime_error(errno != 0 ? std::strerror(errno) : "it cannot be written");
@@ -138,7 +138,7 @@ class WriteLog {
     struct alignas(64) LockStripe {
         std::mutex mutex;
         std::vector<LastWrite> records;
-        std::vector<PossibleLastWrite> candidates;
+        std::vector<ConcurrentOrUnackedWrite> candidates;
         std::size_t prune_threshold = kMinPruneThreshold;
     };
 
@@ -147,7 +147,7 @@ class WriteLog {
                         kMaxLogTime);
     }
 
-    void add_possible_last_write(LockStripe& stripe, const PossibleLastWrite& write) {
+    void add_concurrent_or_unacked_write(LockStripe& stripe, const ConcurrentOrUnackedWrite& write) {
         if (stripe.candidates.size() >= stripe.prune_threshold) {
             prune_superseded_writes(stripe);
             stripe.prune_threshold = std::max(kMinPruneThreshold, 2 * stripe.candidates.size());
@@ -157,7 +157,7 @@ class WriteLog {
 
     /// Remove the writes that a later acknowledged write has superseded.
     void prune_superseded_writes(LockStripe& stripe) {
-        std::erase_if(stripe.candidates, [&](const PossibleLastWrite& other) {
+        std::erase_if(stripe.candidates, [&](const ConcurrentOrUnackedWrite& other) {
             return other.end < stripe.records[(other.record - _first) / kStripes].start_time();
         });
     }

@@ -224,7 +224,7 @@ class Schedule {
     };
 
     [[nodiscard]] std::int64_t poisson_due_ns(std::uint64_t operation_number) {
-        if (operation_number - _first >= _due.size() && !cache_nearby_start_times(operation_number)) {
+        if (operation_number - _first >= _due.size() && !fill_poisson_arrival_cache(operation_number)) {
             return kNever;
         }
         return _due[operation_number - _first];
@@ -232,7 +232,7 @@ class Schedule {
 
     /// Cache the Poisson arrival times of an operation and its neighbours. Returns false if the operation is beyond the
     /// end of the schedule.
-    [[nodiscard]] bool cache_nearby_start_times(std::uint64_t operation_number) {
+    [[nodiscard]] bool fill_poisson_arrival_cache(std::uint64_t operation_number) {
         if (operation_number < _first || operation_number >= _second_end) {
             while (_before_second.back() <= operation_number) {
                 if (!try_extend_by_one_second()) {
@@ -240,7 +240,7 @@ class Schedule {
                 }
             }
             const auto behind = std::upper_bound(_before_second.begin(), _before_second.end(), operation_number);
-            set_current_second(behind - _before_second.begin() - 1);
+            seek_to_elapsed_second(behind - _before_second.begin() - 1);
             _later_slices.assign(1, arrivals_in_current_second());
         }
         while (_later_slices.back().first + _later_slices.back().count <= operation_number) {
@@ -271,7 +271,7 @@ class Schedule {
             return _before_second.back();
         }
         Schedule other(*this);  // keeps the current part of this one
-        other.set_current_second(second);
+        other.seek_to_elapsed_second(second);
         ArrivalSlice part = other.arrivals_in_current_second();
         while (part.count > kMaxUnsplitOperations) {
             const auto [left, right] = other.halve_time_slice(part);
@@ -295,7 +295,7 @@ class Schedule {
         return true;
     }
 
-    void set_current_second(std::int64_t second) {
+    void seek_to_elapsed_second(std::int64_t second) {
         _second = second;
         _second_begin = planned_operation_count_at(static_cast<double>(second));
         _second_size = planned_operation_count_at(static_cast<double>(second) + 1) - _second_begin;

@@ -94,7 +94,7 @@ class ClientLoop : public LoopThread {
     [[nodiscard]] std::span<const loop::Event> wait_for_events(std::int64_t until) { return _reactor.wait(until); }
     [[nodiscard]] bool has_work() const noexcept { return _running != 0; }
     /// Called after the rows of a batch are generated, before the batch is timed.
-    static void on_batch_generated(Batch&) {}
+    static void on_row_batch_generated(Batch&) {}
     /// Called once when the phase stops starting new operations.
     void on_phase_stop() {}
     /// Called when a timer that the worker set with `set_timer` expires.
@@ -103,7 +103,7 @@ class ClientLoop : public LoopThread {
     // ---- the loop
 
     void run_one_iteration() {
-        wait_for_sample_writer();
+        wait_if_latency_log_full();
         const auto events = self().wait_for_events(next_wakeup_ns());
         const std::lock_guard lock(_counts_mutex);
         self().process_events_and_timers(events);
@@ -215,9 +215,9 @@ class ClientLoop : public LoopThread {
 
     /// Apply backpressure: block while too many latency samples are waiting to be written out. Returns early if the
     /// benchmark is stopping.
-    void wait_for_sample_writer() const {
+    void wait_if_latency_log_full() const {
         while (_plan.samples != nullptr && _plan.samples->is_full() && !is_stopped(loop::now_ns())) {
-            _plan.samples->wait_for_space();
+            _plan.samples->wait_while_queue_is_full();
         }
     }
 
@@ -271,15 +271,15 @@ class ClientLoop : public LoopThread {
         for (std::size_t i = 0; i < batch.count; ++i) {
             BatchRow& row = batch.rows[i];
             if (i != 0) {
-                _source.generate_with_kind(client.op.kind, _plan.phase_kind, first + i, row.op);
+                _source.generate_operation_with_type(client.op.kind, _plan.phase_kind, first + i, row.op);
             }
-            row.key.assign(_key_buffer.data(), _source.write_key(row.op.record, _key_buffer.data()));
+            row.key.assign(_key_buffer.data(), _source.format_key_into(row.op.record, _key_buffer.data()));
         }
-        self().on_batch_generated(batch);
+        self().on_row_batch_generated(batch);
     }
 
     /// Claim and generate the next operation. If none is left, end the client and return false.
-    [[nodiscard]] bool generate_next_operation(Client& client, OperationHeader& head) {
+    [[nodiscard]] bool generate_next_operation(Client& client, QueuedOperationInfo& head) {
         head.number = _is_stopping ? kNoCount : _shared.claim_operation_number();
         if (head.number == kNoCount) {
             end_client(client);
@@ -291,7 +291,8 @@ class ClientLoop : public LoopThread {
 
     /// Give the client the next operation that Python has generated. Returns false if the queue has none; the client is
     /// then suspended until more arrive, or ended if the phase is over.
-    [[nodiscard, gnu::noinline]] bool take_from_queue(Client& client, std::uint32_t index, OperationHeader& head) {
+    [[nodiscard, gnu::noinline]] bool dequeue_next_operation(Client& client, std::uint32_t index,
+                                                             QueuedOperationInfo& head) {
         using TakeResult = OperationQueue::TakeResult;
         const bool has_stopped = _is_stopping || _shared.stop.load(std::memory_order_relaxed) != 0;
         const TakeResult taken = has_stopped ? TakeResult::none_left : _queue->take(client, index, head);
@@ -301,7 +302,7 @@ class ClientLoop : public LoopThread {
             suspend_client(client);
             _idle.push_back(index);
         } else if (client.batch != nullptr) {
-            self().on_batch_generated(*client.batch);
+            self().on_row_batch_generated(*client.batch);
         }
         return taken == TakeResult::one;
     }
@@ -344,18 +345,19 @@ class ClientLoop : public LoopThread {
         return _queue != nullptr && _plan.queue->has_due_times();
     }
 
-    [[nodiscard]] std::int64_t operation_start_ns(const OperationHeader& head, std::int64_t due, std::int64_t now) {
+    [[nodiscard]] std::int64_t operation_start_ns(const QueuedOperationInfo& head, std::int64_t due, std::int64_t now) {
         if (uses_trace_timestamps()) {
-            return _pacer.apply_late_start_policy([&head] { return head.gap_ns; }, due, now);
+            return _pacer.adjusted_start_time_ns([&head] { return head.gap_ns; }, due, now);
         }
         return _pacer.operation_start_ns(head.number, due, now);
     }
 
     void schedule_next_operation(std::uint32_t index) {
         Client& client = _clients[index];
-        OperationHeader head;
+        QueuedOperationInfo head;
         for (std::uint64_t dropped = 0;; ++dropped) {
-            if (!(_queue == nullptr ? generate_next_operation(client, head) : take_from_queue(client, index, head))) {
+            if (!(_queue == nullptr ? generate_next_operation(client, head)
+                                    : dequeue_next_operation(client, index, head))) {
                 return;
             }
             const std::int64_t now = loop::now_ns();
@@ -383,7 +385,7 @@ class ClientLoop : public LoopThread {
 
     void drop_late_operation(const Client& client, std::int64_t now) {
         acknowledge_inserts(client, Outcome::failed);
-        _recorder.record_unsent_operation(_plan.recorder_index_for(client.op), client.intended_ns, now);
+        _recorder.record_unsent_operation(_plan.latency_histogram_index(client.op), client.intended_ns, now);
         if (client.op.kind == OpKind::read_modify_write && client.batch == nullptr) {
             _inner.record_unsent_operation(static_cast<std::size_t>(OpKind::read), client.intended_ns, now);
             _inner.record_unsent_operation(static_cast<std::size_t>(OpKind::update), client.intended_ns, now);
@@ -466,7 +468,7 @@ class ClientLoop : public LoopThread {
             outcome = outcome == Outcome::failed ? client.failed_attempts->outcome : outcome;
             client.failed_attempts.reset();
         }
-        const std::uint8_t kind = _plan.recorder_index_for(client.op);
+        const std::uint8_t kind = _plan.latency_histogram_index(client.op);
         _recorder.record(kind, static_cast<std::size_t>(outcome), client.intended_ns, client.start_ns, now);
         if (client.op.kind == OpKind::read_modify_write && client.batch == nullptr) {
             record_read_and_update_latencies(client, static_cast<std::size_t>(outcome), now);

@@ -42,8 +42,8 @@ class ErrorCounts {
         _total += other._total;
     }
 
-    [[nodiscard]] std::vector<ErrorRow> rows() const {
-        std::vector<ErrorRow> rows;
+    [[nodiscard]] std::vector<ErrorReportEntry> rows() const {
+        std::vector<ErrorReportEntry> rows;
         for (const auto& [key, entry] : _entries) {
             rows.push_back({std::get<0>(key), std::get<1>(key), std::get<2>(key), entry.count, entry.example});
         }
@@ -57,7 +57,7 @@ class ErrorCounts {
 };
 
 /// Counts failed attempts by the name of their error.
-class AttemptCounts {
+class FailedAttemptsByError {
   public:
     void add(std::string_view name) { ++_counts[std::string(name)]; }
     [[nodiscard]] const std::map<std::string, std::uint64_t>& counts() const noexcept { return _counts; }

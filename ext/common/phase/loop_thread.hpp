@@ -23,10 +23,10 @@ class LoopThread {
     /// Run the phase. Returns when all clients have ended.
     virtual void run() = 0;
 
-    // ---- results; other threads may call these only inside `with_counts_locked`
+    // ---- results; other threads may call these only inside `with_stats_locked`
 
     template <class Function>
-    void with_counts_locked(Function&& function) {
+    void with_stats_locked(Function&& function) {
         const std::lock_guard lock(_counts_mutex);
         function();
     }
@@ -35,7 +35,7 @@ class LoopThread {
     /// Recorder for the reads and updates inside read-modify-writes.
     [[nodiscard]] LatencyRecorder& rmw_step_latency_recorder() noexcept { return _inner; }
     [[nodiscard]] const ErrorCounts& errors() const noexcept { return _errors; }
-    [[nodiscard]] const AttemptCounts& attempts() const noexcept { return _attempts; }
+    [[nodiscard]] const FailedAttemptsByError& attempts() const noexcept { return _attempts; }
     /// The number of database requests that this thread has issued. One operation may need several requests.
     [[nodiscard]] std::uint64_t sent_request_count() const noexcept { return _requests; }
     [[nodiscard]] std::uint64_t started_operation_count() const noexcept { return _begun; }
@@ -57,7 +57,7 @@ class LoopThread {
     LatencyRecorder _recorder;
     LatencyRecorder _inner;
     ErrorCounts _errors;
-    AttemptCounts _attempts;
+    FailedAttemptsByError _attempts;
     DataIntegrityViolations _violations;
     std::uint64_t _requests = 0;
     std::uint64_t _begun = 0;

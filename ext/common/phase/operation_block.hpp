@@ -15,7 +15,7 @@
 namespace ycsbpy::engine {
 
 /// An operation's sequence number, scheduled time and row count. Only batch operations have more than one row.
-struct OperationHeader {
+struct QueuedOperationInfo {
     std::uint64_t number = 0;
     std::int64_t due_ns = 0;  ///< traces only: the due time since the start of the phase
     std::int64_t gap_ns = 0;  ///< traces only: the time since the previous operation was due
@@ -24,7 +24,7 @@ struct OperationHeader {
 
 class OperationBlock {
   public:
-    // ---- writing: each row and then its fields and values, and at last `end_operation`
+    // ---- writing: each row and then its fields and values, and at last `finish_adding_operation`
 
     void add_operation_on_key(OpKind kind, std::string_view key, std::uint64_t scan_length, std::uint64_t ttl) {
         _rows.push_back({.scan_length = scan_length, .ttl = ttl, .key_size = key.size(), .kind = kind});
@@ -52,24 +52,24 @@ class OperationBlock {
     }
 
     /// Sort the column values of the most recently added row by column index.
-    void sort_last_row_by_field() {
+    void sort_columns_of_last_row() {
         std::ranges::sort(_values.end() - _rows.back().values, _values.end(), {}, &FieldValueSpec::field);
     }
 
-    void end_operation(const OperationHeader& head) { _heads.push_back(head); }
+    void finish_adding_operation(const QueuedOperationInfo& head) { _heads.push_back(head); }
 
     [[nodiscard]] std::size_t operation_count() const noexcept { return _heads.size(); }
 
     /// The approximate memory usage in bytes.
     [[nodiscard]] std::size_t size() const noexcept {
-        return _heads.size() * sizeof(OperationHeader) + _rows.size() * sizeof(Row) +
+        return _heads.size() * sizeof(QueuedOperationInfo) + _rows.size() * sizeof(Row) +
                _values.size() * sizeof(FieldValueSpec) + _fields.size() * sizeof(std::uint32_t) + _bytes.size();
     }
 
     // ---- reading: `next_header`, and then `next_row` for each of its rows
 
     [[nodiscard]] bool is_fully_consumed() const noexcept { return _read.heads == _heads.size(); }
-    [[nodiscard]] const OperationHeader& next_header() noexcept { return _heads[_read.heads++]; }
+    [[nodiscard]] const QueuedOperationInfo& next_header() noexcept { return _heads[_read.heads++]; }
 
     void next_row(Operation& op) {
         const Row& row = _rows[_read.rows++];
@@ -116,7 +116,7 @@ class OperationBlock {
         read += count;
     }
 
-    std::vector<OperationHeader> _heads;
+    std::vector<QueuedOperationInfo> _heads;
     std::vector<Row> _rows;
     std::vector<FieldValueSpec> _values;
     std::vector<std::uint32_t> _fields;

@@ -44,7 +44,7 @@ class OperationQueue {
     explicit OperationQueue(QueueSettings settings)
         : _settings(std::move(settings)),
           _field_count(_settings.fields.size()),
-          _workload_info(std::make_shared<PythonWorkloadInfo>()),
+          _workload_info(std::make_shared<PythonWorkloadSchema>()),
           _source(OperationSource::for_python_workload(_settings.fields, _settings.blind_updates, _workload_info)) {
         _workload_info->field_names = _settings.fields;
         _workload_info->field_names.resize(_field_count + kMaxExtraFields);
@@ -75,7 +75,7 @@ class OperationQueue {
         }
         const std::lock_guard lock(_mutex);
         if (_readers.empty() && _bytes < kMaxBytesScannedForExamples) {
-            collect_example_operations(block);
+            collect_distinct_query_shapes(block);
         }
         _bytes += block.size();
         _blocks.push_back(std::exchange(block, {}));
@@ -139,7 +139,7 @@ class OperationQueue {
         ///
         /// This also marks the client's previous operation as finished, which wakes any clients that are waiting to
         /// access the same key.
-        [[nodiscard]] TakeResult take(ClientStateBase& client, std::uint32_t index, OperationHeader& head) {
+        [[nodiscard]] TakeResult take(ClientStateBase& client, std::uint32_t index, QueuedOperationInfo& head) {
             const std::lock_guard lock(_queue._mutex);
             ClientPosition& position = _positions[index];
             _queue._order.remove_operation(position.in_order, [this](const Waiter& waiter) {
@@ -217,7 +217,7 @@ class OperationQueue {
     static constexpr std::size_t kMaxBytesScannedForExamples = 1 << 18;
     static constexpr std::size_t kMaxExamples = 32;
 
-    void collect_example_operations(OperationBlock block) {
+    void collect_distinct_query_shapes(OperationBlock block) {
         Operation op;
         const auto is_alike = [&op](const Operation& other) {
             return other.kind == op.kind && other.external_read_fields == op.external_read_fields &&
@@ -255,9 +255,9 @@ class OperationQueue {
         return TakeResult::none_yet;
     }
 
-    [[nodiscard]] OperationHeader read_next_operation(ClientStateBase& client) {
+    [[nodiscard]] QueuedOperationInfo read_next_operation(ClientStateBase& client) {
         OperationBlock& block = _blocks.front();
-        const OperationHeader head = block.next_header();
+        const QueuedOperationInfo head = block.next_header();
         if (client.batch == nullptr) {
             block.next_row(client.op);
         } else {
@@ -287,7 +287,7 @@ class OperationQueue {
 
     const QueueSettings _settings;
     std::size_t _field_count;
-    const std::shared_ptr<PythonWorkloadInfo> _workload_info;
+    const std::shared_ptr<PythonWorkloadSchema> _workload_info;
     const OperationSource _source;
     loop::Waker _space_waker;
 

@@ -19,7 +19,7 @@ class Pacer {
     /// Return the start time of an operation that is due at `due`, or `pacing::kNever` if it must be dropped as too
     /// late.
     [[nodiscard]] std::int64_t operation_start_ns(std::uint64_t number, std::int64_t due, std::int64_t now) {
-        return apply_late_start_policy(
+        return adjusted_start_time_ns(
             [&] { return _schedule.interarrival_ns(number) * static_cast<std::int64_t>(_plan.shards); }, due, now);
     }
 
@@ -29,7 +29,7 @@ class Pacer {
     /// Rescheduled operations start `gap() / 2` apart, where `gap()` is this process's normal interval between
     /// operations.
     template <class Gap>
-    [[nodiscard]] std::int64_t apply_late_start_policy(Gap&& gap, std::int64_t due, std::int64_t now) {
+    [[nodiscard]] std::int64_t adjusted_start_time_ns(Gap&& gap, std::int64_t due, std::int64_t now) {
         if (now - due <= pacing::kLateThresholdNs || _plan.catch_up == pacing::CatchUp::burst) [[likely]] {
             return due;
         }

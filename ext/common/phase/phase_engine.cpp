@@ -12,7 +12,7 @@
 namespace ycsbpy::engine {
 
 struct LoadGeneratorBase::Threads {
-    void ensure_workers(LoadGeneratorBase& engine) {
+    void create_workers_if_needed(LoadGeneratorBase& engine) {
         if (workers.empty()) {
             workers = engine.make_workers();
         }
@@ -34,7 +34,7 @@ struct LoadGeneratorBase::Threads {
     template <class Use>
     void for_each_worker_locked(Use&& use) {
         for (LoopThread* const worker : workers) {
-            worker->with_counts_locked([&] { use(*worker); });
+            worker->with_stats_locked([&] { use(*worker); });
         }
     }
 
@@ -46,7 +46,7 @@ struct LoadGeneratorBase::Threads {
         }
         for (LoopThread* const worker : workers) {
             LatencyRecorder taken(operation_kind_count, kOutcomeCount, paced);
-            worker->with_counts_locked([&] {
+            worker->with_stats_locked([&] {
                 recorder_of(*worker).swap(taken);
                 recorder_of(*worker).flush_samples();
             });
@@ -73,7 +73,7 @@ LoadGeneratorBase::LoadGeneratorBase(const PhasePlan& plan, const OperationSourc
 LoadGeneratorBase::~LoadGeneratorBase() = default;
 
 void LoadGeneratorBase::connect(std::int64_t until) {
-    _threads->ensure_workers(*this);
+    _threads->create_workers_if_needed(*this);
     for (LoopThread* const worker : _threads->workers) {
         _threads->threads.emplace_back([this, worker, until] {
             _threads->run_and_abort_phase_on_error(shared(), [&] { worker->connect(until); });
@@ -84,7 +84,7 @@ void LoadGeneratorBase::connect(std::int64_t until) {
 }
 
 void LoadGeneratorBase::start(std::int64_t origin_ns, std::int64_t deadline_ns) {
-    _threads->ensure_workers(*this);
+    _threads->create_workers_if_needed(*this);
     plan().origin_ns = origin_ns;
     plan().deadline_ns = deadline_ns;
     shared().running.store(static_cast<std::uint32_t>(_threads->workers.size()));
@@ -140,7 +140,7 @@ std::vector<ThreadCpuUsage> LoadGeneratorBase::thread_cpu_times() {
     return all;
 }
 
-std::vector<ErrorRow> LoadGeneratorBase::errors() {
+std::vector<ErrorReportEntry> LoadGeneratorBase::errors() {
     ErrorCounts all;
     _threads->for_each_worker_locked([&](const LoopThread& one) { all.add(one.errors()); });
     return all.rows();

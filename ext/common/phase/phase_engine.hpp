@@ -46,7 +46,7 @@ class LoadGeneratorBase {
     /// CPU use of each thread; zeros for threads that are still running.
     [[nodiscard]] std::vector<ThreadCpuUsage> thread_cpu_times();
 
-    [[nodiscard]] std::vector<ErrorRow> errors();
+    [[nodiscard]] std::vector<ErrorReportEntry> errors();
 
     /// Number of failed attempts by the name of their error.
     [[nodiscard]] std::map<std::string, std::uint64_t> attempts();

@@ -63,7 +63,7 @@ struct PhasePlan {
     [[nodiscard]] std::size_t operation_kind_count() const noexcept {
         return std::max<std::size_t>(kOpKinds, std::max(absent_as, std::ranges::max(recorded_as)) + std::size_t{1});
     }
-    [[nodiscard]] std::uint8_t recorder_index_for(const Operation& op) const noexcept {
+    [[nodiscard]] std::uint8_t latency_histogram_index(const Operation& op) const noexcept {
         return targets_nonexistent_key(op.record) && batch_size == 1 ? absent_as
                                                                      : recorded_as[static_cast<std::size_t>(op.kind)];
     }

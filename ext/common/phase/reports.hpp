@@ -27,7 +27,7 @@ struct ThreadCpuUsage {
 };
 
 /// One row of the error report.
-struct ErrorRow {
+struct ErrorReportEntry {
     int kind = 0;
     int outcome = 0;
     std::string name;

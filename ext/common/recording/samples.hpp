@@ -58,7 +58,7 @@ class SampleQueue {
     [[nodiscard]] bool is_full() const noexcept { return _full.load(std::memory_order_relaxed); }
 
     /// Wait until the queue has free space, but at most `kMaxWait`.
-    void wait_for_space() {
+    void wait_while_queue_is_full() {
         const auto before = std::chrono::steady_clock::now();
         std::unique_lock lock(_mutex);
         _not_full.wait_for(lock, kMaxWait, [&] { return _blocks.size() < kMaxBlocks || _closed; });

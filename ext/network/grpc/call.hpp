@@ -2,8 +2,8 @@
 //
 // The owner passes all events of the call's stream from `http2::Connection` to the call. The call always ends with a
 // status, whether the server sends trailers, no body, something other than gRPC or a reset, or the connection is lost.
-// When `Progress` is `finished`, the owner must call `connection.reset(id, call.reset_code())`. This closes the stream
-// if it is still open, for example if the trailers arrived before the request had ended.
+// When `Progress` is `finished`, the owner must call `connection.reset(id, call.rst_stream_error_code())`. This closes
+// the stream if it is still open, for example if the trailers arrived before the request had ended.
 //
 // Reuse calls with `start`: a call keeps its buffer, so only the first use allocates memory.
 #pragma once
@@ -56,7 +56,7 @@ class Call {
         _progress = Progress::open;
         _http_status = 0;
         _messages = 0;
-        _reader.restart();
+        _reader.reset_for_new_stream();
         _status.code = StatusCode::ok;
         _status.origin = Origin::server;
         _status.unprocessed = false;
@@ -69,7 +69,7 @@ class Call {
     [[nodiscard]] const Status& status() const noexcept { return _status; }
 
     /// The error code for the RST_STREAM frame that closes the HTTP/2 stream if it is still open after the call ends.
-    [[nodiscard]] http2::ErrorCode reset_code() const noexcept {
+    [[nodiscard]] http2::ErrorCode rst_stream_error_code() const noexcept {
         return _status.origin == Origin::client ? http2::ErrorCode::cancel : http2::ErrorCode::no_error;
     }
 

@@ -33,7 +33,7 @@ class MessageReader {
     explicit MessageReader(std::uint32_t limit = kDefaultMessageLimit) noexcept : _limit(limit) {}
 
     /// Reset the parser for a new HTTP/2 stream, keeping its allocated buffer.
-    void restart() noexcept {
+    void reset_for_new_stream() noexcept {
         _prefix_bytes = 0;
         _message_size = 0;
         _in_body = false;

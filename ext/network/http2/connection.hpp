@@ -100,11 +100,11 @@ concept Handler = requires(H& handler, StreamRef stream, Fields fields, Bytes by
 };
 
 template <class H>
-class Connection : public ConnectionCore {
+class Connection : public Http2ConnectionBase {
   public:
     /// Create a connection that reports its events to `handler`. Throws std::invalid_argument if a value in `config` is
     /// out of range.
-    Connection(Role role, const Config& config, H& handler) : ConnectionCore(role, config), _handler(handler) {
+    Connection(Role role, const Config& config, H& handler) : Http2ConnectionBase(role, config), _handler(handler) {
         static_assert(Handler<H>);
     }
 
@@ -148,7 +148,7 @@ class Connection : public ConnectionCore {
             if (const Stream& stream = _streams.at(slot); stream.id != 0) {
                 const StreamRef ref = stream.ref();
                 const bool unsent = is_request_unsent(stream);
-                remove_reset_stream(slot);
+                remove_stream_after_reset(slot);
                 notify_closed(ref, StreamCloseReason{ClosedBy::connection, code, reason, unsent});
             }
         }
@@ -194,7 +194,7 @@ class Connection : public ConnectionCore {
 
     /// Handle a frame that is not allowed for a closed or idle stream.
     bool on_state_violation(std::uint32_t id, StreamState state) {
-        const Violation found = unexpected_frame_error(state);
+        const StreamStateError found = unexpected_frame_error(state);
         if (found.is_connection_error) {
             return fail(found.failure);
         }
@@ -217,7 +217,7 @@ class Connection : public ConnectionCore {
         }
         _delivering = true;
         for (std::size_t i = 0; i < released_buffers.size(); ++i) {
-            const ReleasedBuffer one = released_buffers[i];
+            const SendCompletion one = released_buffers[i];
             _handler.on_send_buffer_released(one.tag, one.sent);
         }
         released_buffers.clear();
@@ -569,7 +569,7 @@ class Connection : public ConnectionCore {
         _decoder.on_settings_ack();
         if (_config.stream_window < kDefaultWindow) {
             for (std::uint32_t slot = 0; slot < _streams.slot_count(); ++slot) {
-                _streams.at(slot).receive_window.narrow(kDefaultWindow - _config.stream_window);
+                _streams.at(slot).receive_window.shrink_after_settings_ack(kDefaultWindow - _config.stream_window);
             }
         }
         return true;
@@ -643,7 +643,7 @@ class Connection : public ConnectionCore {
             const Stream& stream = _streams.at(slot);
             if (stream.id > last && _streams.is_locally_initiated(stream.id)) {
                 const StreamRef ref = stream.ref();
-                remove_reset_stream(slot);
+                remove_stream_after_reset(slot);
                 notify_closed(ref, StreamCloseReason{ClosedBy::goaway, code, "", true});
             }
         }

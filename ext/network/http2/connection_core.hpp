@@ -25,9 +25,9 @@ namespace ycsbpy::http2 {
 
 inline constexpr std::string_view kPreface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
-class ConnectionCore {
+class Http2ConnectionBase {
   public:
-    ConnectionCore(Role role, const Config& config)
+    Http2ConnectionBase(Role role, const Config& config)
         : _role(role),
           _config(validate_config(config)),
           _phase(role == Role::client ? Phase::settings : Phase::preface),
@@ -38,8 +38,8 @@ class ConnectionCore {
           _flood(config.flood_burst, config.flood_per_second) {
         write_connection_preface();
     }
-    ConnectionCore(const ConnectionCore&) = delete;
-    ConnectionCore& operator=(const ConnectionCore&) = delete;
+    Http2ConnectionBase(const Http2ConnectionBase&) = delete;
+    Http2ConnectionBase& operator=(const Http2ConnectionBase&) = delete;
 
     /// Why the connection has failed. Converts to false if it has not.
     [[nodiscard]] const Failure& failure() const noexcept { return _failure; }
@@ -179,7 +179,7 @@ class ConnectionCore {
 
     void write_header_frames(Stream& stream, const hpack::Block& block, bool end_stream) {
         stream.head_sent = true;
-        stream.headers_offset = _sender.control_bytes_total();
+        stream.headers_offset = _sender.total_control_frame_bytes();
         std::span<const std::byte> bytes = block.bytes();
         const std::size_t prefix = _sent_table_size_update ? 0 : 1;
         std::size_t size = std::min<std::size_t>(bytes.size(), _peer.max_frame_size - prefix);
@@ -227,11 +227,11 @@ class ConnectionCore {
     /// Write RST_STREAM and remove the stream. Does not notify the handler.
     void reset_stream(std::uint32_t slot, ErrorCode code) {
         write_reset(_streams.at(slot).id, code);
-        remove_reset_stream(slot);
+        remove_stream_after_reset(slot);
     }
 
     /// Remove a stream and remember that it was reset, because the peer may still send frames on it.
-    void remove_reset_stream(std::uint32_t slot) {
+    void remove_stream_after_reset(std::uint32_t slot) {
         _streams.remember_reset_by_us(_streams.at(slot).id);
         _late_frames += kMaxFramesAfterReset;
         _sender.discard_unsent_data(slot);

@@ -19,7 +19,7 @@ class FloodGuard {
 
     /// Take one token from the rate limiter's bucket for a received frame. Returns false if the peer has used them up.
     [[nodiscard]] bool check_frame_rate_limit(std::uint64_t now_ns) noexcept {
-        refill(now_ns);
+        refill_token_bucket(now_ns);
         if (_tokens == 0) {
             return false;
         }
@@ -30,7 +30,7 @@ class FloodGuard {
   private:
     static constexpr std::uint64_t kNsPerSecond = 1'000'000'000;
 
-    void refill(std::uint64_t now_ns) noexcept {
+    void refill_token_bucket(std::uint64_t now_ns) noexcept {
         if (_per_second == 0 || now_ns <= _last_refill_ns) {
             return;
         }

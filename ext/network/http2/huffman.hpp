@@ -41,10 +41,10 @@ inline constexpr std::array<std::uint8_t, kSymbolCount> kCodeLengths{
 };
 
 /// The range of all Huffman codes with the same bit length.
-struct CodeLengthGroup {
+struct CodesOfSameLength {
     std::uint64_t end;    ///< the first value after these codes, left-aligned in 32 bits
     std::uint32_t first;  ///< the lowest code
-    std::uint32_t index;  ///< index in `Tables::in_order` of the symbol with the lowest code
+    std::uint32_t index;  ///< index in `HuffmanTables::in_order` of the symbol with the lowest code
 };
 
 struct ShortCodeEntry {
@@ -52,15 +52,15 @@ struct ShortCodeEntry {
     std::uint8_t length;  ///< 0 if the code is longer than `kLookupTableBits`
 };
 
-struct Tables {
+struct HuffmanTables {
     std::array<std::uint32_t, kSymbolCount> codes{};
     std::array<std::uint16_t, kSymbolCount> in_order{};
-    std::array<CodeLengthGroup, kMaxCodeBits + 1> levels{};
+    std::array<CodesOfSameLength, kMaxCodeBits + 1> levels{};
     std::array<ShortCodeEntry, (1U << kLookupTableBits)> fast{};
 };
 
-[[nodiscard]] constexpr Tables make_tables() {
-    Tables tables;
+[[nodiscard]] constexpr HuffmanTables make_huffman_tables() {
+    HuffmanTables tables;
     std::uint32_t code = 0;
     std::uint32_t index = 0;
     for (unsigned length = 1; length <= kMaxCodeBits; ++length) {
@@ -86,7 +86,7 @@ struct Tables {
     return tables;
 }
 
-inline constexpr Tables kTables = make_tables();
+inline constexpr HuffmanTables kTables = make_huffman_tables();
 static_assert(kTables.codes['0'] == 0 && kTables.codes[kEndOfString] == 0x3fffffff, "appendix B");
 static_assert(kTables.levels[kMaxCodeBits].end == std::uint64_t{1} << 32, "the code is complete");
 
@@ -105,7 +105,7 @@ struct DecodedSymbol {
     while (bits >= kTables.levels[length].end) {
         ++length;
     }
-    const CodeLengthGroup& level = kTables.levels[length];
+    const CodesOfSameLength& level = kTables.levels[length];
     return {kTables.in_order[level.index + (bits >> (32 - length)) - level.first], length};
 }
 

@@ -33,7 +33,7 @@ enum class SliceKind : std::uint8_t { data, trailers };
 /// cannot have processed the message. Otherwise, only a response shows whether it has.
 enum class Sent : std::uint8_t { nothing, part, all };
 
-struct ReleasedBuffer {
+struct SendCompletion {
     std::uint64_t tag;
     Sent sent;
 };
@@ -55,11 +55,12 @@ class Sender {
 
     /// The message buffers that the caller may now reuse, because they were sent or dropped. Each entry has the ID
     /// (`tag`) that the caller gave the buffer. The caller clears this list after processing it.
-    [[nodiscard]] std::vector<ReleasedBuffer>& released_buffers() noexcept { return _released; }
+    [[nodiscard]] std::vector<SendCompletion>& released_buffers() noexcept { return _released; }
 
-    /// The number of control frame bytes written to the socket so far. `control_bytes_total` adds those still queued.
+    /// The number of control frame bytes written to the socket so far. `total_control_frame_bytes` adds those still
+    /// queued.
     [[nodiscard]] std::uint64_t control_bytes_written() const noexcept { return _control_written; }
-    [[nodiscard]] std::uint64_t control_bytes_total() const noexcept {
+    [[nodiscard]] std::uint64_t total_control_frame_bytes() const noexcept {
         return _control_written + _control.size() - _control_sent;
     }
 
@@ -117,7 +118,7 @@ class Sender {
         put(_control.data() + _control_sent, _control.size() - _control_sent);
         if (!_stopped && _next_ring_slot != kNone) {
             _plan.reserve((out.size() - used) / 2);
-            plan_frames((out.size() - used) / 2, max_frame);
+            choose_frames_to_send((out.size() - used) / 2, max_frame);
             for (const PlannedFrame& frame : _plan) {
                 put(frame.header.data(), kFrameHeaderSize);
                 put(frame.payload, frame.size);
@@ -140,7 +141,7 @@ class Sender {
             _control_sent = 0;
         }
         for (std::size_t i = 0; i < _plan.size() && count != 0; ++i) {
-            const bool finished = account_written_frame(_plan[i]);
+            const bool finished = charge_flow_control(_plan[i]);
             const std::size_t size = kFrameHeaderSize + _plan[i].size;
             if (count >= size) {
                 count -= size;
@@ -259,7 +260,7 @@ class Sender {
 
     // ---- dividing data into frames
 
-    void plan_frames(std::size_t frames, std::uint32_t max_frame) {
+    void choose_frames_to_send(std::size_t frames, std::uint32_t max_frame) {
         std::uint64_t window = _window.available();
         const std::size_t quantum = _ring_size == 1 ? std::numeric_limits<std::size_t>::max() : kRoundRobinBytes;
         std::uint32_t slot = _next_ring_slot;
@@ -341,7 +342,7 @@ class Sender {
     }
 
     /// Charge a written frame to the flow control windows. Returns true if it was the last frame of its queued message.
-    [[nodiscard]] bool account_written_frame(const PlannedFrame& frame) {
+    [[nodiscard]] bool charge_flow_control(const PlannedFrame& frame) {
         Stream& stream = _streams.at(frame.slot);
         Slice& slice = _slices[frame.slice];
         if (slice.kind == SliceKind::data) {
@@ -381,7 +382,7 @@ class Sender {
     std::vector<PlannedFrame> _plan;
     std::vector<Slice> _slices;
     std::vector<std::uint32_t> _free_slices;
-    std::vector<ReleasedBuffer> _released;
+    std::vector<SendCompletion> _released;
     std::uint32_t _next_ring_slot = kNone;
     std::size_t _ring_size = 0;
 };

@@ -173,12 +173,12 @@ inline constexpr auto kStateTransitionTable = make_state_transition_table();
 }
 
 /// The error for a frame that is not allowed in the state of its stream.
-struct Violation {
+struct StreamStateError {
     Failure failure;
     bool is_connection_error;  ///< true: close the connection; false: reset only the stream
 };
 
-[[nodiscard]] constexpr Violation unexpected_frame_error(StreamState state) noexcept {
+[[nodiscard]] constexpr StreamStateError unexpected_frame_error(StreamState state) noexcept {
     switch (state) {
         case StreamState::idle:
             return {{ErrorCode::protocol_error, "a frame came on a stream that nobody has opened"}, true};

@@ -54,7 +54,7 @@ struct Stream {
 };
 
 /// The ids of the last 256 streams that one endpoint has reset, kept to recognise frames that arrive after a reset.
-class RecentResets {
+class RecentlyResetStreams {
   public:
     void add(std::uint32_t id) noexcept {
         _max_evicted_id = std::max(_max_evicted_id, _ids[_next]);
@@ -204,8 +204,8 @@ class StreamTable {
     std::vector<Stream> _slots;
     std::vector<std::uint32_t> _free;
     std::vector<Bucket> _buckets;
-    RecentResets _resets_by_us;
-    RecentResets _resets_by_peer;
+    RecentlyResetStreams _resets_by_us;
+    RecentlyResetStreams _resets_by_peer;
 };
 
 }  // namespace ycsbpy::http2

@@ -66,7 +66,7 @@ class ReceiveWindow {
     }
 
     /// Reduce the window after the peer has acknowledged a smaller initial window.
-    constexpr void narrow(std::uint32_t bytes) noexcept { _size -= bytes; }
+    constexpr void shrink_after_settings_ack(std::uint32_t bytes) noexcept { _size -= bytes; }
 
   private:
     std::int64_t _size;

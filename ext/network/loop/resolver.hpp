@@ -16,7 +16,7 @@
 namespace ycsbpy::loop {
 
 /// An asynchronous DNS lookup of one host. Several connections may wait for the same lookup.
-class Lookup {
+class DnsLookup {
   public:
     /// Register a waker to be notified when the DNS lookup finishes. Returns false if the lookup has already finished.
     [[nodiscard]] bool add_waiter(const std::shared_ptr<const Waker>& waiting) {
@@ -57,14 +57,14 @@ class Lookup {
 class Resolver {
   public:
     /// Start to look up HOST:PORT, or join a running lookup of it. `waiting` is signalled when it has finished.
-    [[nodiscard]] std::shared_ptr<Lookup> look_up(const std::string& address,
-                                                  const std::shared_ptr<const Waker>& waiting) {
+    [[nodiscard]] std::shared_ptr<DnsLookup> look_up(const std::string& address,
+                                                     const std::shared_ptr<const Waker>& waiting) {
         const std::lock_guard lock(_mutex);
-        std::weak_ptr<Lookup>& pending = _pending[address];
+        std::weak_ptr<DnsLookup>& pending = _pending[address];
         if (auto lookup = pending.lock(); lookup != nullptr && lookup->add_waiter(waiting)) {
             return lookup;
         }
-        const auto lookup = std::make_shared<Lookup>();
+        const auto lookup = std::make_shared<DnsLookup>();
         static_cast<void>(lookup->add_waiter(waiting));
         pending = lookup;
         try {
@@ -77,7 +77,7 @@ class Resolver {
 
   private:
     std::mutex _mutex;
-    std::unordered_map<std::string, std::weak_ptr<Lookup>> _pending;
+    std::unordered_map<std::string, std::weak_ptr<DnsLookup>> _pending;
 };
 
 }  // namespace ycsbpy::loop

@@ -41,11 +41,11 @@ inline char* write_tag(char* out, std::uint32_t field, WireType type) noexcept {
 }
 
 /// Encoded size of an integer field. The value 0 is not written and has size 0.
-[[nodiscard]] constexpr std::size_t number_field_size(std::uint32_t field, std::uint64_t value) noexcept {
+[[nodiscard]] constexpr std::size_t integer_field_size(std::uint32_t field, std::uint64_t value) noexcept {
     return value == 0 ? 0 : varint_size(tag(field, WireType::varint)) + varint_size(value);
 }
 
-inline char* write_number_field(char* out, std::uint32_t field, std::uint64_t value) noexcept {
+inline char* write_integer_field(char* out, std::uint32_t field, std::uint64_t value) noexcept {
     return value == 0 ? out : write_varint(write_tag(out, field, WireType::varint), value);
 }
 

@@ -31,7 +31,7 @@ class Session final : public servers::Session {
     /// - the auth token, which may be empty;
     /// - how many milliseconds to wait for the server's HTTP/2 SETTINGS frame;
     /// - the error messages that indicate an expired token.
-    Session(SharedTableState& table, const servers::CodecArgs& login)
+    Session(TableSettingsAndBuffers& table, const servers::CodecArgs& login)
         : _table(table),
           _settings_timeout_ns(static_cast<std::int64_t>(servers::parse_uint(login.at(3))) * 1'000'000),
           _expired_token_errors(login.begin() + 4, login.end()) {
@@ -45,7 +45,7 @@ class Session final : public servers::Session {
         }
     }
 
-    [[nodiscard]] bool accepts_call() const noexcept override {
+    [[nodiscard]] bool can_start_operation() const noexcept override {
         return _close_reason == nullptr && _http.has_peer_settings() && _http.can_open_stream();
     }
 
@@ -100,18 +100,18 @@ class Session final : public servers::Session {
     // ---- the handler of the HTTP/2 connection
 
     void on_headers(http2::StreamRef stream, http2::Fields fields, bool end) {
-        queue_stream_if_finished(stream, _streams[stream.context].rpc.on_headers(fields, end));
+        close_stream_if_finished(stream, _streams[stream.context].rpc.on_headers(fields, end));
     }
     void on_data(http2::StreamRef stream, http2::Bytes data, bool end) {
         Stream& own = _streams[stream.context];
-        queue_stream_if_finished(
+        close_stream_if_finished(
             stream, own.rpc.on_data(data, end, [&](grpc::Bytes message) { own.response.append(message); }));
     }
     void on_trailers(http2::StreamRef stream, http2::Fields fields) {
-        queue_stream_if_finished(stream, _streams[stream.context].rpc.on_trailers(fields));
+        close_stream_if_finished(stream, _streams[stream.context].rpc.on_trailers(fields));
     }
     void on_closed(http2::StreamRef stream, const http2::StreamCloseReason& closed) {
-        queue_stream_if_finished(stream, _streams[stream.context].rpc.on_closed(closed));
+        close_stream_if_finished(stream, _streams[stream.context].rpc.on_closed(closed));
     }
     void on_goaway(std::uint32_t, http2::ErrorCode, std::string_view) { _close_reason = "the server is leaving"; }
     void on_settings(const http2::PeerSettings&) {}
@@ -121,9 +121,9 @@ class Session final : public servers::Session {
   private:
     /// A driver call in progress, and the HTTP/2 stream of its current gRPC request.
     struct Stream {
-        explicit Stream(SharedTableState& table) : exchange(table) {}
+        explicit Stream(TableSettingsAndBuffers& table) : exchange(table) {}
 
-        OperationRequests exchange;
+        EtcdRequestSequence exchange;
         grpc::Call rpc;
         std::uint32_t id = 0;  ///< 0 after the stream has finished
         std::string request;
@@ -136,7 +136,7 @@ class Session final : public servers::Session {
     /// Send a call's next gRPC request, or finish the call if no request is left.
     void send_next_request(std::size_t index) {
         Stream& stream = _streams[index];
-        if (!stream.exchange.select_next_requests()) {
+        if (!stream.exchange.try_select_next_batch()) {
             return finish_call(index);
         }
         stream.id = _http.open(_heads[static_cast<std::size_t>(stream.exchange.method()) - 1], index);
@@ -153,16 +153,16 @@ class Session final : public servers::Session {
         _http.send(stream.id, http2::as_bytes(stream.request), index, true);
     }
 
-    void queue_stream_if_finished(http2::StreamRef ref, grpc::Progress progress) {
+    void close_stream_if_finished(http2::StreamRef ref, grpc::Progress progress) {
         Stream& stream = _streams[ref.context];
         if (progress == grpc::Progress::finished && stream.id != 0) {
             _finished.push_back(ref.context);
-            _http.reset(std::exchange(stream.id, 0), stream.rpc.reset_code());
+            _http.reset(std::exchange(stream.id, 0), stream.rpc.rst_stream_error_code());
         }
     }
 
     void complete_stream(std::size_t index) {
-        OperationRequests& exchange = _streams[index].exchange;
+        EtcdRequestSequence& exchange = _streams[index].exchange;
         const grpc::Status& status = _streams[index].rpc.status();
         if (status.origin == grpc::Origin::client) {
             throw servers::BadReply(status.message);
@@ -173,7 +173,7 @@ class Session final : public servers::Session {
         }
         if (status.origin != grpc::Origin::server) {
             _close_reason = "the server has ended a call without a response";
-            exchange.call().fail_unfinished_rows("connection_lost", status.message);
+            exchange.call().fail_rows_without_response("connection_lost", status.message);
             return finish_call(index);
         }
         if (status.code == grpc::StatusCode::ok) {
@@ -199,7 +199,7 @@ class Session final : public servers::Session {
     void retry_call(std::size_t index) {
         Call& call = _streams[index].exchange.call();
         if (call.redirects++ >= kMaxRestarts) {
-            call.fail_unfinished_rows("unavailable", "the server takes no calls");
+            call.fail_rows_without_response("unavailable", "the server takes no calls");
             return finish_call(index);
         }
         retry_in_pool(call, 0);
@@ -207,13 +207,13 @@ class Session final : public servers::Session {
     }
 
     void close_if_drained() const {
-        if (_unused.size() == _streams.size() && _http.has_peer_settings() && !accepts_call()) {
+        if (_unused.size() == _streams.size() && _http.has_peer_settings() && !can_start_operation()) {
             throw servers::ConnectionLost(_close_reason != nullptr ? _close_reason
                                                                    : "the connection has no stream left");
         }
     }
 
-    SharedTableState& _table;
+    TableSettingsAndBuffers& _table;
     const std::int64_t _settings_timeout_ns;
     const servers::CodecArgs _expired_token_errors;
     std::vector<http2::hpack::Block> _heads;  ///< request headers for each method
@@ -227,14 +227,14 @@ class Session final : public servers::Session {
 
 class Codec final : public servers::Codec {
   public:
-    explicit Codec(servers::CodecContext& context) : _table(context) {}
+    explicit Codec(servers::WorkloadAndDriverAccess& context) : _table(context) {}
 
     [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::CodecArgs& login) override {
         return std::make_unique<Session>(_table, login);
     }
 
   private:
-    SharedTableState _table;
+    TableSettingsAndBuffers _table;
 };
 
 }  // namespace ycsbpy::etcd

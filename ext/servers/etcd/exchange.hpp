@@ -26,8 +26,8 @@ using servers::Rows;
 using servers::Verb;
 
 /// The benchmark table's key range, etcd's request limits, and scratch buffers. Each engine thread has one instance.
-struct SharedTableState {
-    explicit SharedTableState(servers::CodecContext& context) : json(context.source().field_names()) {
+struct TableSettingsAndBuffers {
+    explicit TableSettingsAndBuffers(servers::WorkloadAndDriverAccess& context) : json(context.source().field_names()) {
         const servers::CodecArgs settings = context.call_python_driver({"settings"});
         prefix = settings.at(0);
         end = settings.at(1);
@@ -51,9 +51,9 @@ struct SharedTableState {
     std::string copy;
 };
 
-class OperationRequests {
+class EtcdRequestSequence {
   public:
-    explicit OperationRequests(SharedTableState& table) : _table(table) {}
+    explicit EtcdRequestSequence(TableSettingsAndBuffers& table) : _table(table) {}
 
     [[nodiscard]] Call& call() const noexcept { return *_call; }
 
@@ -65,14 +65,14 @@ class OperationRequests {
         _requests.restart(initial_rpc_method());
         _writes.restart(call.rows.size() == 1 ? Method::put : Method::txn);
         for (std::uint32_t row_index = 0; row_index < call.rows.size(); ++row_index) {
-            if (!call.rows[row_index].is_finished && rows_in_same_request(row_index).front() == row_index) {
+            if (!call.rows[row_index].is_finished && rows_merged_with_row(row_index).front() == row_index) {
                 add_request(row_index);
             }
         }
     }
 
     /// Select the next requests to send together, within etcd's transaction limits. Returns false if none are left.
-    [[nodiscard]] bool select_next_requests() {
+    [[nodiscard]] bool try_select_next_batch() {
         _first = _end;
         if (_first == _requests.size()) {
             std::swap(_requests, _writes);
@@ -93,7 +93,7 @@ class OperationRequests {
 
     /// Append the next gRPC message to `out`: a single etcd request, or a transaction of several.
     ///
-    /// Call `select_next_requests` first, to choose how many requests fit. The message's writes count as "outcome
+    /// Call `try_select_next_batch` first, to choose how many requests fit. The message's writes count as "outcome
     /// unknown" until etcd responds.
     void encode_grpc_message(std::string& out) {
         if (_requests.method != Method::range) {
@@ -134,7 +134,7 @@ class OperationRequests {
     }
 
     void mark_writes_not_applied() {
-        for_each_selected_row([](Row& row) { Call::mark_not_written({&row, 1}); });
+        for_each_selected_row([](Row& row) { Call::mark_not_applied_by_server({&row, 1}); });
     }
 
   private:
@@ -176,7 +176,7 @@ class OperationRequests {
     /// Inserts or updates of the same key share one request, because an etcd transaction may put a key only once.
     ///
     /// The result may point to `row_index`, so do not pass a temporary.
-    [[nodiscard]] std::span<const std::uint32_t> rows_in_same_request(const std::uint32_t& row_index) const {
+    [[nodiscard]] std::span<const std::uint32_t> rows_merged_with_row(const std::uint32_t& row_index) const {
         if (_call->rows.size() > 1 && (_call->verb == Verb::insert || _call->verb == Verb::update)) {
             return _call->rows_with_key(_call->rows[row_index].key);
         }
@@ -185,7 +185,7 @@ class OperationRequests {
 
     template <class Use>
     void for_each_row_of_request(std::uint32_t row_index, Use&& use) {
-        for (const std::uint32_t each : rows_in_same_request(row_index)) {
+        for (const std::uint32_t each : rows_merged_with_row(row_index)) {
             use(_call->rows[each]);
         }
     }
@@ -199,7 +199,7 @@ class OperationRequests {
     }
 
     void add_request(std::uint32_t row_index) {
-        Row& row = _call->rows[rows_in_same_request(row_index).back()];
+        Row& row = _call->rows[rows_merged_with_row(row_index).back()];
         const std::string_view key = _table.prefixed_key(row);
         std::string& out = _requests.bodies;
         switch (_call->verb) {
@@ -231,20 +231,20 @@ class OperationRequests {
                 return _call->verb == Verb::scan ? on_scan_response(_call->rows[row_index], response)
                                                  : on_read_response(row_index, response);
             case Method::put:
-                return set_row_outcomes(row_index, true);
+                return mark_succeeded_or_not_found(row_index, true);
             case Method::delete_range:
-                return set_row_outcomes(row_index, has_deleted_keys(response));
+                return mark_succeeded_or_not_found(row_index, has_deleted_keys(response));
             case Method::txn: {
                 const bool is_missing = has_succeeded(response);
                 std::size_t puts = 0;
                 for_each_txn_response(response, Method::put, [&](std::string_view) { ++puts; });
                 expect(puts == (is_missing ? 0 : 1), "a transaction lacks the response to its put");
-                return set_row_outcomes(row_index, !is_missing);
+                return mark_succeeded_or_not_found(row_index, !is_missing);
             }
         }
     }
 
-    void set_row_outcomes(std::uint32_t row_index, bool record_exists) {
+    void mark_succeeded_or_not_found(std::uint32_t row_index, bool record_exists) {
         for_each_row_of_request(
             row_index, [&](Row& row) { record_exists ? _call->mark_succeeded(row) : _call->mark_not_found(row); });
     }
@@ -272,11 +272,11 @@ class OperationRequests {
             stored = value;
         });
         if (!is_found) {
-            set_row_outcomes(row_index, false);
+            mark_succeeded_or_not_found(row_index, false);
         } else if (!_table.json.parse(stored)) {
             for_each_row_of_request(row_index, [&](Row& row) { _call->fail_undecodable(row); });
         } else if (_call->verb == Verb::update) {
-            queue_update_put(row_index, key);
+            queue_put_of_updated_record(row_index, key);
         } else {
             _call->mark_record_found(_call->rows[row_index],
                                      [&](std::size_t field) { return _table.json.value(field); });
@@ -286,7 +286,7 @@ class OperationRequests {
     /// Queue the etcd put that writes back an updated record.
     ///
     /// If a batch updates the same key several times, all those changes are merged into this one put.
-    void queue_update_put(std::uint32_t row_index, std::string_view key) {
+    void queue_put_of_updated_record(std::uint32_t row_index, std::string_view key) {
         std::string_view value;
         for_each_row_of_request(row_index, [&](const Row& row) {
             if (!value.empty()) {
@@ -302,7 +302,7 @@ class OperationRequests {
         _writes.register_request(row_index);
     }
 
-    SharedTableState& _table;
+    TableSettingsAndBuffers& _table;
     Call* _call = nullptr;
     Requests _requests;
     Requests _writes;        ///< the puts that an update collects while it reads

@@ -28,7 +28,7 @@ inline void append_bytes_field(std::string& out, std::uint32_t field, std::strin
 
 inline void append_varint_field(std::string& out, std::uint32_t field, std::uint64_t value) {
     char number[16];
-    out.append(number, kvproto::write_number_field(number, field, value));
+    out.append(number, kvproto::write_integer_field(number, field, value));
 }
 
 /// Append a `RangeRequest`. Without `end`, it reads a single key.

@@ -138,7 +138,7 @@ class ElementReader {
 /// Encodes BSON elements. Starting a document returns an offset, which the caller passes back to end the document.
 class Writer {
   public:
-    explicit Writer(servers::Output& out) noexcept : _out(out) {}
+    explicit Writer(servers::SendBuffer& out) noexcept : _out(out) {}
 
     /// Start a document or message by reserving its 4-byte length. Returns the offset at which to fill the length in
     /// later.
@@ -147,7 +147,7 @@ class Writer {
         return _out.size() - 4;
     }
     void patch_length_prefix(std::size_t position) {
-        servers::Output::set_little_endian(_out.at(position), _out.size() - position, 4);
+        servers::SendBuffer::set_little_endian(_out.at(position), _out.size() - position, 4);
     }
 
     [[nodiscard]] std::size_t begin_document(std::string_view name, Type type = Type::document) {
@@ -190,7 +190,7 @@ class Writer {
         _out.append_c_string(name);
     }
 
-    servers::Output& _out;
+    servers::SendBuffer& _out;
 };
 
 }  // namespace ycsbpy::mongodb

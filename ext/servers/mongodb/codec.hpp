@@ -20,10 +20,10 @@ namespace ycsbpy::mongodb {
 
 class Session final : public servers::Session {
   public:
-    Session(servers::CodecContext& context, const servers::CodecArgs& login)
+    Session(servers::WorkloadAndDriverAccess& context, const servers::CodecArgs& login)
         : _fields(context.fields()), _commands(context.source().field_names(), login, out) {}
 
-    [[nodiscard]] bool accepts_call() const noexcept override { return _call == nullptr; }
+    [[nodiscard]] bool can_start_operation() const noexcept override { return _call == nullptr; }
 
     void begin_call(Call& call) override {
         _call = &call;
@@ -279,14 +279,14 @@ class Session final : public servers::Session {
 
 class Codec final : public servers::Codec {
   public:
-    explicit Codec(servers::CodecContext& context) noexcept : _context(context) {}
+    explicit Codec(servers::WorkloadAndDriverAccess& context) noexcept : _context(context) {}
 
     [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::CodecArgs& login) override {
         return std::make_unique<Session>(_context, login);
     }
 
   private:
-    servers::CodecContext& _context;
+    servers::WorkloadAndDriverAccess& _context;
 };
 
 }  // namespace ycsbpy::mongodb

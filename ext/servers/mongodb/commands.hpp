@@ -45,7 +45,7 @@ struct CommandOptions {
 
 class CommandEncoder {
   public:
-    CommandEncoder(const std::vector<std::string>& fields, const servers::CodecArgs& login, servers::Output& out)
+    CommandEncoder(const std::vector<std::string>& fields, const servers::CodecArgs& login, servers::SendBuffer& out)
         : _fields(fields), _target(login), _out(out), _bson(out) {}
 
     /// The request ID of the last command, which the reply must echo.
@@ -92,17 +92,17 @@ class CommandEncoder {
 
     /// Encode a write command for as many records as fit, at least one. Returns their number.
     [[nodiscard]] std::size_t write(WriteKind kind, Call& call, RowIndexes records) {
-        begin_command(command_names(kind).command);
+        begin_command(command_and_array_name(kind).command);
         _bson.boolean("ordered", false);
         end_command(_target.write_options);
         _out.append_byte(1);  // a sequence of documents
         const std::size_t sequence = _bson.reserve_length_prefix();
-        _out.append_c_string(command_names(kind).statements);
+        _out.append_c_string(command_and_array_name(kind).statements);
         std::size_t count = 0, size = 0;
         for (; count < std::min(records.size(), kMaxStatements); ++count) {
             const std::string_view key = call.rows[records[count]].key;
-            merge_values_for_key(kind, call, key);
-            size += statement_bytes(key);
+            merge_writes_to_same_key(kind, call, key);
+            size += estimate_record_bson_bytes(key);
             if (count > 0 && size > kMaxCommandBytes) {
                 break;
             }
@@ -126,7 +126,7 @@ class CommandEncoder {
         const FieldValueSpec* plan;
     };
 
-    [[nodiscard]] static CommandNames command_names(WriteKind kind) noexcept {
+    [[nodiscard]] static CommandNames command_and_array_name(WriteKind kind) noexcept {
         if (kind == WriteKind::insert) {
             return {"insert", "documents"};
         }
@@ -211,7 +211,7 @@ class CommandEncoder {
 
     /// Collect the field values that a batch writes to one key. MongoDB may apply a batch in any order, so repeated
     /// writes to the key are combined here: the last insert wins, and updates are merged.
-    void merge_values_for_key(WriteKind kind, Call& call, std::string_view key) {
+    void merge_writes_to_same_key(WriteKind kind, Call& call, std::string_view key) {
         _values.clear();
         for (const std::uint32_t position : call.rows_with_key(key)) {
             if (kind != WriteKind::update) {
@@ -233,7 +233,7 @@ class CommandEncoder {
         }
     }
 
-    [[nodiscard]] std::size_t statement_bytes(std::string_view key) const noexcept {
+    [[nodiscard]] std::size_t estimate_record_bson_bytes(std::string_view key) const noexcept {
         std::size_t size = kStatementOverheadBytes + key.size();
         for (const Value& value : _values) {
             size += kFieldOverheadBytes + _fields[value.plan->field].size() + value.plan->length;
@@ -247,7 +247,7 @@ class CommandEncoder {
         }
     }
 
-    void write_values_document(std::string_view name, const Call& call) {
+    void write_fields_as_subdocument(std::string_view name, const Call& call) {
         const std::size_t position = _bson.begin_document(name);
         write_field_values(call);
         _bson.end_document(position);
@@ -262,13 +262,13 @@ class CommandEncoder {
                 break;
             case WriteKind::replace:
                 write_id_filter("q", key);
-                write_values_document("u", call);
+                write_fields_as_subdocument("u", call);
                 _bson.boolean("upsert", true);
                 break;
             case WriteKind::update: {
                 write_id_filter("q", key);
                 const std::size_t change = _bson.begin_document("u");
-                write_values_document("$set", call);
+                write_fields_as_subdocument("$set", call);
                 _bson.end_document(change);
                 break;
             }
@@ -282,7 +282,7 @@ class CommandEncoder {
 
     const std::vector<std::string>& _fields;
     CommandOptions _target;
-    servers::Output& _out;
+    servers::SendBuffer& _out;
     Writer _bson;
     std::uint32_t _request_id = 0;
     std::size_t _message = 0;

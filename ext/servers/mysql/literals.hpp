@@ -17,7 +17,7 @@ namespace ycsbpy::mysql {
 /// Stands for a parameter in the text of a statement. Unlike `?`, it cannot be part of a string or a comment.
 inline constexpr char kPlaceholder = '\0';
 
-inline void write_quoted(servers::Output& out, std::string_view text) {
+inline void write_quoted(servers::SendBuffer& out, std::string_view text) {
     out.append_byte('\'');
     for (std::size_t quote; (quote = text.find('\'')) != text.npos; text.remove_prefix(quote + 1)) {
         out.append_bytes(text.substr(0, quote));
@@ -36,7 +36,7 @@ inline void write_quoted(servers::Output& out, std::string_view text) {
 ///
 /// LEFT('\\',1) is one backslash in every mode. An empty piece is written as SPACE(0), because the mode
 /// EMPTY_STRING_IS_NULL turns '' into NULL. A hex literal would be simpler, but has a different collation.
-inline void write_string(servers::Output& out, std::string_view text) {
+inline void write_string(servers::SendBuffer& out, std::string_view text) {
     if (text.find('\\') == text.npos) {
         return write_quoted(out, text);
     }
@@ -54,7 +54,7 @@ inline void write_string(servers::Output& out, std::string_view text) {
 ///
 /// A hex literal would be wrong in an integer column, where TiDB reads it as a number, even after _binary. For example,
 /// the text "7" is X'37', which would be stored as 55 (0x37).
-inline void write_binary(servers::Output& out, std::string_view data) {
+inline void write_binary(servers::SendBuffer& out, std::string_view data) {
     static constexpr char kDigits[] = "0123456789ABCDEF";
     out.append_bytes("UNHEX('");
     char* digit = out.append_uninitialized(2 * data.size());
@@ -66,7 +66,7 @@ inline void write_binary(servers::Output& out, std::string_view data) {
 }
 
 /// Write a parameter as an SQL literal. Returns false for NaN and infinity, which have no literal.
-[[nodiscard]] inline bool write_literal(servers::Output& out, const sql::Parameter& value) {
+[[nodiscard]] inline bool write_literal(servers::SendBuffer& out, const sql::Parameter& value) {
     char digits[32];
     switch (value.type) {
         case sql::Type::null:
@@ -97,7 +97,7 @@ inline void write_binary(servers::Output& out, std::string_view data) {
 
 /// Append SQL text with each placeholder replaced by its value as a literal. Returns false if a value has no literal
 /// (NaN, infinity) or no placeholder. The output is then incomplete and must not be sent.
-[[nodiscard]] inline bool write_with_literals(servers::Output& out, std::string_view text,
+[[nodiscard]] inline bool write_with_literals(servers::SendBuffer& out, std::string_view text,
                                               const std::vector<sql::Parameter>& values) {
     for (const sql::Parameter& value : values) {
         const std::size_t placeholder = text.find(kPlaceholder);

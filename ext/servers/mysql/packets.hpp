@@ -14,8 +14,8 @@
 namespace ycsbpy::mysql {
 
 using servers::expect;
-using servers::Output;
 using servers::Reader;
+using servers::SendBuffer;
 
 inline constexpr std::uint8_t kQuit = 0x01, kQuery = 0x03, kPrepare = 0x16, kExecute = 0x17, kClose = 0x19;
 inline constexpr std::uint8_t kOk = 0x00, kEof = 0xFE, kError = 0xFF;
@@ -24,7 +24,7 @@ inline constexpr std::uint64_t kInTransaction = 1, kMoreResults = 8;
 /// Splits requests into packets, and reassembles replies from packets.
 class PacketFramer {
   public:
-    [[nodiscard]] static std::size_t begin_request(Output& out, std::uint8_t command) {
+    [[nodiscard]] static std::size_t begin_request(SendBuffer& out, std::uint8_t command) {
         const std::size_t start = out.size();
         out.append_little_endian(0, kHeaderBytes);
         out.append_byte(command);
@@ -33,7 +33,7 @@ class PacketFramer {
 
     /// Finish the request that begins at offset `start` by writing its packet header. A request of 16 MiB or more is
     /// split into several packets in place, last packet first, so that no data is overwritten.
-    void end_request(Output& out, std::size_t start) {
+    void end_request(SendBuffer& out, std::size_t start) {
         const std::size_t size = out.size() - start - kHeaderBytes;
         const std::size_t last = size / kMaxPayloadBytes;
         static_cast<void>(out.append_uninitialized(last * kHeaderBytes));
@@ -43,20 +43,20 @@ class PacketFramer {
             if (number != 0) {
                 std::memmove(header + kHeaderBytes, out.at(start + kHeaderBytes + number * kMaxPayloadBytes), part);
             }
-            Output::set_little_endian(header, number << 24 | part, kHeaderBytes);
+            SendBuffer::set_little_endian(header, number << 24 | part, kHeaderBytes);
         }
         _sequence = static_cast<std::uint8_t>(last + 1);
     }
 
     /// Write a request that consists of a command byte and a text.
-    void write_request(Output& out, std::uint8_t command, std::string_view text = {}) {
+    void write_request(SendBuffer& out, std::uint8_t command, std::string_view text = {}) {
         const std::size_t start = begin_request(out, command);
         out.append_bytes(text);
         end_request(out, start);
     }
 
     /// Write COM_STMT_CLOSE, which has no reply.
-    void close_statement(Output& out, std::uint32_t handle) {
+    void close_statement(SendBuffer& out, std::uint32_t handle) {
         const std::size_t start = begin_request(out, kClose);
         out.append_little_endian(handle, 4);
         end_request(out, start);
@@ -104,7 +104,7 @@ class PacketFramer {
     std::string _partial_message;  ///< the first packets of a long message
 };
 
-inline void write_lenenc_int(Output& out, std::uint64_t size) {
+inline void write_lenenc_int(SendBuffer& out, std::uint64_t size) {
     if (size < 0xFB) {
         out.append_byte(size);
     } else if (size <= 0xFFFF) {

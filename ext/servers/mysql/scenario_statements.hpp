@@ -40,7 +40,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
             return only_prepares ? complete_reply() : send_as_text();
         }
         _key.assign(reinterpret_cast<const char*>(&id), sizeof id);
-        const auto* const prepared = find_prepared_by_types();
+        const auto* const prepared = find_prepared_statement();
         if (only_prepares && (prepared != nullptr || !_prepared.has_capacity(text.size()))) {
             return complete_reply();
         }
@@ -80,7 +80,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     ///
     /// The same SQL text is prepared separately for each combination of types. This is needed because once a
     /// placeholder has received a number, MySQL converts all later values for that placeholder to numbers.
-    [[nodiscard]] const sql::PreparedStatements::Entry* find_prepared_by_types() {
+    [[nodiscard]] const sql::PreparedStatements::Entry* find_prepared_statement() {
         static constexpr char kNull = static_cast<char>(sql::Type::null);
         sql::PreparedStatements::Entry* const first = _prepared.find(_key);
         _preparing.types.assign(parameters.size(), kNull);

@@ -12,8 +12,8 @@
 namespace ycsbpy::postgres {
 
 using servers::expect;
-using servers::Output;
 using servers::Reader;
+using servers::SendBuffer;
 
 inline constexpr std::uint64_t kNullSize = 0xFFFFFFFF;
 
@@ -40,22 +40,22 @@ template <class Use>
     return bytes.size() - messages.rest().size();
 }
 
-[[nodiscard]] inline std::size_t begin_message(Output& out, char type) {
+[[nodiscard]] inline std::size_t begin_message(SendBuffer& out, char type) {
     out.append_byte(static_cast<std::uint8_t>(type));
     out.append_big_endian(0, 4);
     return out.size() - 4;
 }
 
-inline void end_message(Output& out, std::size_t start) {
-    Output::set_big_endian(out.at(start), out.size() - start, 4);
+inline void end_message(SendBuffer& out, std::size_t start) {
+    SendBuffer::set_big_endian(out.at(start), out.size() - start, 4);
 }
 
-inline void write_empty_message(Output& out, char type) {
+inline void write_empty_message(SendBuffer& out, char type) {
     end_message(out, begin_message(out, type));
 }
 
 /// Write the name of a prepared statement. An empty prefix selects the unnamed statement.
-inline void write_statement_name(Output& out, std::string_view prefix, std::uint32_t handle) {
+inline void write_statement_name(SendBuffer& out, std::string_view prefix, std::uint32_t handle) {
     if (!prefix.empty()) {
         char digits[16];
         out.append_bytes(prefix);
@@ -64,7 +64,7 @@ inline void write_statement_name(Output& out, std::string_view prefix, std::uint
     out.append_byte(0);
 }
 
-inline void close_statement(Output& out, std::string_view prefix, std::uint32_t handle) {
+inline void close_statement(SendBuffer& out, std::string_view prefix, std::uint32_t handle) {
     const std::size_t start = begin_message(out, 'C');
     out.append_byte('S');
     write_statement_name(out, prefix, handle);
@@ -73,7 +73,7 @@ inline void close_statement(Output& out, std::string_view prefix, std::uint32_t 
 
 /// Write the Execute and Sync messages. The server then runs the bound statement to completion, and commits unless a
 /// transaction is open.
-inline void execute_and_sync(Output& out) {
+inline void execute_and_sync(SendBuffer& out) {
     const std::size_t start = begin_message(out, 'E');
     out.append_c_string("");
     out.append_big_endian(0, 4);  // all rows
@@ -87,7 +87,7 @@ struct Error {
     bool is_fatal = false;  ///< whether the server ends the connection
 };
 
-[[nodiscard]] inline Error read_error(Reader reader) {
+[[nodiscard]] inline Error parse_error_response(Reader reader) {
     Error error;
     for (std::uint8_t field = reader.read_byte(); field != 0; field = reader.read_byte()) {
         const std::string_view value = reader.read_c_string();

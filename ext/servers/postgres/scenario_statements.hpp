@@ -267,7 +267,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         }
         switch (type) {
             case 'E':
-                return on_error_message(read_error(reader));
+                return on_error_message(parse_error_response(reader));
             case '3':  // CloseComplete
                 return check_message_order(ExpectedMessage::parsed, ExpectedMessage::parsed);
             case '1':

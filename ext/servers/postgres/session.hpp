@@ -91,7 +91,7 @@ class Session final : public sql::SqlSession {
     void on_message(std::uint8_t type, Reader reader) {
         switch (type) {
             case 'E':
-                return on_error_message(read_error(reader));
+                return on_error_message(parse_error_response(reader));
             case '3':  // CloseComplete
                 return check_message_order(ExpectedMessage::parsed, ExpectedMessage::parsed);
             case '1':

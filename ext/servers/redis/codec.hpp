@@ -11,7 +11,7 @@ namespace ycsbpy::redis {
 
 class Codec final : public servers::Codec {
   public:
-    explicit Codec(servers::CodecContext& context)
+    explicit Codec(servers::WorkloadAndDriverAccess& context)
         : _common(context, context.call_python_driver({"settings"})), _json(context.source().field_names()) {}
 
     /// Create the protocol handler for a new Redis connection, for records stored as hashes or as JSON strings.
@@ -34,7 +34,7 @@ class Codec final : public servers::Codec {
 
   private:
     SharedSessionState _common;
-    RecordExistencePrediction _table;
+    KeyExistenceHeuristics _table;
     servers::JsonRecord _json;
 };
 

@@ -22,7 +22,7 @@ namespace ycsbpy::redis {
 /// - If inserts have been overwriting records, the next insert also lists the record's fields (HKEYS), so that leftover
 ///   fields can be deleted.
 /// - If updates have been hitting missing records, the next update first checks that its record exists (HLEN).
-struct RecordExistencePrediction {
+struct KeyExistenceHeuristics {
     bool expects_existing = true;
     bool has_partial_records = false;
     std::uint64_t checked_updates_left = 0;
@@ -36,14 +36,14 @@ class HashRecordSession final : public Session {
     static constexpr std::uint8_t kMaxUndos = 3;
     static constexpr std::size_t kMaxRecheckRecords = 10'000;
 
-    HashRecordSession(SharedSessionState& common, std::uint32_t pool, RecordExistencePrediction& table)
+    HashRecordSession(SharedSessionState& common, std::uint32_t pool, KeyExistenceHeuristics& table)
         : Session(common, pool),
           _table(table),
           _names(common.context.source().field_names()),
           _field_count(common.context.fields().size()) {}
 
   private:
-    [[nodiscard]] RecordCommand first_command_for(Call& call, const Row&) override {
+    [[nodiscard]] RecordCommand choose_initial_redis_command(Call& call, const Row&) override {
         if (call.verb == Verb::update && _table.checked_updates_left != 0) {
             --_table.checked_updates_left;
             return RecordCommand::check;
@@ -104,7 +104,7 @@ class HashRecordSession final : public Session {
         }
     }
 
-    void send_follow_up(PendingCommand command, RecordCommand step) {
+    void send_next_command_for_record(PendingCommand command, RecordCommand step) {
         command.step = step;
         send(command);
     }
@@ -127,8 +127,8 @@ class HashRecordSession final : public Session {
                 return on_update_reply(command, reply.as_bounded_integer(values) == values, now_ns);
             case RecordCommand::undo:
                 static_cast<void>(reply.as_bounded_integer(values));
-                Call::mark_not_written({command.row, 1});
-                return send_follow_up(command, RecordCommand::check);
+                Call::mark_not_applied_by_server({command.row, 1});
+                return send_next_command_for_record(command, RecordCommand::check);
             case RecordCommand::check:
                 return on_hlen_reply(command, reply.as_bounded_integer(kAnyCount), now_ns);
             case RecordCommand::exists:
@@ -153,7 +153,7 @@ class HashRecordSession final : public Session {
             expect(reply.kind == Reply::Kind::array && reply.items.size() == fields.size(),
                    "HMGET did not return one value for each field");
             if (std::ranges::all_of(reply.items, Reply::is_nil)) {
-                return send_follow_up(command, RecordCommand::exists);
+                return send_next_command_for_record(command, RecordCommand::exists);
             }
             return command.call->mark_record_found(*command.row,
                                                    [&](std::size_t) { return std::optional(reply.items[0]); });
@@ -179,7 +179,7 @@ class HashRecordSession final : public Session {
         if (command.has_hkeys) {
             _record_existed = record_existed;
         } else if (record_existed) {
-            send_follow_up(command, RecordCommand::names);
+            send_next_command_for_record(command, RecordCommand::names);
         } else {
             command.call->mark_succeeded(*command.row);
         }
@@ -229,7 +229,7 @@ class HashRecordSession final : public Session {
         _table.recheck_until[command.row->op->record] = now_ns + kMaxUndoWaitNs;
         ++command.undos;
         command.since_ns = 0;
-        send_follow_up(command, RecordCommand::undo);
+        send_next_command_for_record(command, RecordCommand::undo);
     }
 
     /// Whether this batch has an earlier, unfinished update of the same key and field.
@@ -254,20 +254,20 @@ class HashRecordSession final : public Session {
         if (length < _field_count && !_table.has_partial_records) {
             command.since_ns = command.since_ns == 0 ? now_ns : command.since_ns;
             _table.has_partial_records = now_ns - command.since_ns > kMaxUndoWaitNs;
-            return send_follow_up(command, RecordCommand::check);
+            return send_next_command_for_record(command, RecordCommand::check);
         }
         const auto doubted = _table.recheck_until.find(command.row->op->record);
         if (doubted != _table.recheck_until.end() && now_ns < doubted->second && !_table.has_partial_records) {
-            return send_follow_up(command, RecordCommand::check);
+            return send_next_command_for_record(command, RecordCommand::check);
         }
-        send_follow_up(command, RecordCommand::update);
+        send_next_command_for_record(command, RecordCommand::update);
     }
 
     // ---- errors
 
-    [[nodiscard]] RecordCommand command_after_redirect(const PendingCommand& command) override {
+    [[nodiscard]] RecordCommand command_to_resend_on_redirect(const PendingCommand& command) override {
         if (!is_partly_written(command)) {
-            Call::mark_not_written({command.row, 1});
+            Call::mark_not_applied_by_server({command.row, 1});
         }
         return command.step == RecordCommand::delete_others ? RecordCommand::names : command.step;
     }
@@ -291,7 +291,7 @@ class HashRecordSession final : public Session {
 
     static constexpr std::size_t kAnyCount = std::numeric_limits<std::size_t>::max();
 
-    RecordExistencePrediction& _table;
+    KeyExistenceHeuristics& _table;
     const std::vector<std::string>& _names;  ///< field names by index
     std::size_t _field_count;                ///< how many fields a whole record has
     bool _record_existed = false;            ///< whether the HSET before the next HKEYS found existing fields

@@ -13,10 +13,10 @@
 namespace ycsbpy::redis {
 
 using servers::expect;
-using servers::Output;
+using servers::SendBuffer;
 
 /// Write an array header (`*` and a count) or a bulk string header (`$` and a length).
-inline void write_length_header(Output& out, char sign, std::size_t number) {
+inline void write_length_header(SendBuffer& out, char sign, std::size_t number) {
     char head[24] = {sign};
     char* const end = std::to_chars(head + 1, head + 21, number).ptr;
     std::memcpy(end, "\r\n", 2);
@@ -24,14 +24,14 @@ inline void write_length_header(Output& out, char sign, std::size_t number) {
 }
 
 /// Append a bulk string, and return the buffer that the caller must fill.
-[[nodiscard]] inline char* reserve_bulk_string(Output& out, std::size_t size) {
+[[nodiscard]] inline char* reserve_bulk_string(SendBuffer& out, std::size_t size) {
     write_length_header(out, '$', size);
     char* const room = out.append_uninitialized(size + 2);
     std::memcpy(room + size, "\r\n", 2);
     return room;
 }
 
-inline void write_bulk_string(Output& out, std::string_view word) {
+inline void write_bulk_string(SendBuffer& out, std::string_view word) {
     word.copy(reserve_bulk_string(out, word.size()), word.size());
 }
 

@@ -24,7 +24,7 @@ using servers::Verb;
 /// The settings and the cluster slot map that all Redis connections of one thread share. The constructor receives the
 /// settings as a list, built by `ycsbpy/databases/redis/native.py`.
 struct SharedSessionState {
-    SharedSessionState(servers::CodecContext& given, const servers::CodecArgs& settings)
+    SharedSessionState(servers::WorkloadAndDriverAccess& given, const servers::CodecArgs& settings)
         : context(given),
           prefix(settings.at(0)),
           is_hash(servers::parse_uint(settings.at(1)) != 0),
@@ -37,13 +37,13 @@ struct SharedSessionState {
     /// Return the row's key with the table prefix. The view is valid until the next call.
     [[nodiscard]] std::string_view prefixed_key(const Row& row) { return _key.assign(prefix).append(row.key); }
 
-    servers::CodecContext& context;
+    servers::WorkloadAndDriverAccess& context;
     const std::string prefix;
     const bool is_hash;
     const bool is_shared;
     const bool is_cluster;
     const std::uint64_t max_redirects;
-    Slots slots;
+    HashSlotRoutingTable slots;
     Reply reply;
 
   private:
@@ -78,7 +78,7 @@ class Session : public servers::Session {
   public:
     Session(SharedSessionState& common, std::uint32_t pool) : _common(common), _pool(pool) {}
 
-    [[nodiscard]] bool accepts_call() const noexcept final { return _common.is_shared || _sent.empty(); }
+    [[nodiscard]] bool can_start_operation() const noexcept final { return _common.is_shared || _sent.empty(); }
 
     void begin_call(Call& call) final {
         if (call.step != 0) {
@@ -87,7 +87,8 @@ class Session : public servers::Session {
         for (Row& row : call.rows) {
             if (call.verb == Verb::scan) {
                 call.fail(row, Outcome::failed, "no_scans", "Redis cannot read records in key order");
-            } else if (const RecordCommand step = first_command_for(call, row); step != RecordCommand::none) {
+            } else if (const RecordCommand step = choose_initial_redis_command(call, row);
+                       step != RecordCommand::none) {
                 send({&call, &row, step});
             }
         }
@@ -112,7 +113,7 @@ class Session : public servers::Session {
     ///
     /// Returns `none` if nothing needs to be sent yet. For example, two updates of one key in a batch share a single
     /// GET.
-    [[nodiscard]] virtual RecordCommand first_command_for(Call& call, const Row& row) = 0;
+    [[nodiscard]] virtual RecordCommand choose_initial_redis_command(Call& call, const Row& row) = 0;
     /// Encode one Redis command, such as HSET, into the output buffer. An operation can need several commands in
     /// sequence.
     virtual void send(PendingCommand command) = 0;
@@ -120,7 +121,7 @@ class Session : public servers::Session {
     /// after an update's GET.
     virtual void on_reply(PendingCommand command, const Reply& reply, std::int64_t now_ns) = 0;
     /// Choose the command with which an operation resumes on another node after a MOVED or ASK redirection.
-    [[nodiscard]] virtual RecordCommand command_after_redirect(const PendingCommand& command) = 0;
+    [[nodiscard]] virtual RecordCommand command_to_resend_on_redirect(const PendingCommand& command) = 0;
     virtual void on_error_reply(const PendingCommand& command, std::string_view code, std::string_view message) = 0;
 
     /// Write the name and key of a Redis command. `extra_arg_count` is the number of arguments that the caller will
@@ -186,7 +187,7 @@ class Session : public servers::Session {
                 _common.slots.redirect(_common.context, reply.text, _common.prefixed_key(*command.row), _pool);
             if (pool != servers::kNoPool) {
                 ++call.redirects;
-                call.step = static_cast<std::uint32_t>(command_after_redirect(command)) |
+                call.step = static_cast<std::uint32_t>(command_to_resend_on_redirect(command)) |
                             (reply.text.starts_with("ASK") ? kAsking : 0);
                 return retry_in_pool(call, pool);
             }

@@ -13,7 +13,7 @@
 
 namespace ycsbpy::redis {
 
-class Slots {
+class HashSlotRoutingTable {
   public:
     static constexpr std::size_t kCount = 16384;
 
@@ -47,8 +47,8 @@ class Slots {
 
     /// Handle a Redis Cluster redirection such as `MOVED 3999 10.0.1.5:6379`. Return the index of the connection pool
     /// for the node that it names, or `kNoPool` if `error` is not a redirection.
-    [[nodiscard]] std::uint32_t redirect(servers::CodecContext& context, std::string_view error, std::string_view key,
-                                         std::uint32_t from) {
+    [[nodiscard]] std::uint32_t redirect(servers::WorkloadAndDriverAccess& context, std::string_view error,
+                                         std::string_view key, std::uint32_t from) {
         const bool has_moved = error.starts_with("MOVED ");
         if (!has_moved && !error.starts_with("ASK ")) {
             return servers::kNoPool;

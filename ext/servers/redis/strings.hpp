@@ -20,7 +20,7 @@ class JsonRecordSession final : public Session {
         : Session(common, pool), _json(json) {}
 
   private:
-    [[nodiscard]] RecordCommand first_command_for(Call& call, const Row& row) override {
+    [[nodiscard]] RecordCommand choose_initial_redis_command(Call& call, const Row& row) override {
         if (call.verb != Verb::update || writes_all_fields(row)) {
             return command_for_operation(call.verb);
         }
@@ -94,9 +94,9 @@ class JsonRecordSession final : public Session {
         }
     }
 
-    [[nodiscard]] RecordCommand command_after_redirect(const PendingCommand& command) override {
-        Call::mark_not_written({command.row, 1});
-        return first_command_for(*command.call, *command.row);
+    [[nodiscard]] RecordCommand command_to_resend_on_redirect(const PendingCommand& command) override {
+        Call::mark_not_applied_by_server({command.row, 1});
+        return choose_initial_redis_command(*command.call, *command.row);
     }
 
     void on_error_reply(const PendingCommand& command, std::string_view code, std::string_view message) override {

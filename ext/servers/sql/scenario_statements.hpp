@@ -228,7 +228,7 @@ class StatementCodec {
     virtual void write_disconnect_message() = 0;
 
     std::vector<Parameter> parameters;
-    servers::Output out;
+    servers::SendBuffer out;
     Reply reply;
     /// If true, `send` only prepares its statement and does not execute it. No request is sent if the statement is
     /// already prepared or the statement cache is full; `reply` is then marked complete at once.

@@ -31,7 +31,7 @@ class SingleStatementCodec final : public servers::Codec {
     using MakeProtocol =
         std::function<std::unique_ptr<StatementCodec>(const servers::CodecArgs& login, std::size_t max_prepared)>;
 
-    SingleStatementCodec(servers::CodecContext& context, MakeProtocol make_protocol)
+    SingleStatementCodec(servers::WorkloadAndDriverAccess& context, MakeProtocol make_protocol)
         : _context(context),
           _make_protocol(std::move(make_protocol)),
           _settings(context.call_python_driver({"settings"})),
@@ -52,7 +52,7 @@ class SingleStatementCodec final : public servers::Codec {
     }
 
     void on_call_ended(const servers::Call& call, std::int64_t elapsed_ns) override {
-        servers::StatementCounts& counts = find(call.rows.front().key).counts;
+        servers::SqlStatementMetrics& counts = find(call.rows.front().key).counts;
         ++counts.calls;
         if (call.step == kSent) {
             ++counts.sent;
@@ -69,13 +69,13 @@ class SingleStatementCodec final : public servers::Codec {
         }
         const auto max_ns = servers::parse_uint(_max_backoffs_ns.at(std::min(retries, _max_backoffs_ns.size() - 1)));
         const auto backoff_ns = static_cast<std::int64_t>(_jitter() % max_ns);
-        servers::StatementCounts& counts = find(call.rows.front().key).counts;
+        servers::SqlStatementMetrics& counts = find(call.rows.front().key).counts;
         ++counts.retries;
         counts.backoff_ns += backoff_ns;
         return backoff_ns;
     }
 
-    void add_statement_counts(std::vector<servers::StatementCounts>& all) const override {
+    void add_statement_counts(std::vector<servers::SqlStatementMetrics>& all) const override {
         for (const CachedStatement& statement : _statements) {
             all.push_back(statement.counts);
         }
@@ -84,8 +84,8 @@ class SingleStatementCodec final : public servers::Codec {
   private:
     static constexpr std::uint32_t kSent = 1;  ///< `Call::step` once the statement is sent
 
-    struct Settings {
-        explicit Settings(const servers::CodecArgs& args)
+    struct SqlExecutionSettings {
+        explicit SqlExecutionSettings(const servers::CodecArgs& args)
             : max_prepared(servers::parse_uint(args.at(0))),
               max_result_bytes(servers::parse_uint(args.at(1))),
               error_without_rows(args.at(2)),
@@ -104,7 +104,7 @@ class SingleStatementCodec final : public servers::Codec {
     struct CachedStatement {
         std::uint64_t id;
         std::string server_text;  ///< with the server's own placeholders
-        servers::StatementCounts counts;
+        servers::SqlStatementMetrics counts;
     };
 
     class Session final : public servers::Session {
@@ -117,7 +117,7 @@ class SingleStatementCodec final : public servers::Codec {
             }
         }
 
-        [[nodiscard]] bool accepts_call() const noexcept override { return _statement == nullptr; }
+        [[nodiscard]] bool can_start_operation() const noexcept override { return _statement == nullptr; }
 
         [[nodiscard]] bool is_preparing_statement() const noexcept override {
             return _statement != nullptr && _call == nullptr;
@@ -147,7 +147,7 @@ class SingleStatementCodec final : public servers::Codec {
         }
 
         void flush_to_output_buffer() override {
-            if (servers::Output& requests = _protocol->out; !requests.empty()) {
+            if (servers::SendBuffer& requests = _protocol->out; !requests.empty()) {
                 std::memcpy(out.append_uninitialized(requests.size()), requests.data(), requests.size());
                 requests.drop_front(requests.size());
             }
@@ -161,7 +161,7 @@ class SingleStatementCodec final : public servers::Codec {
         /// PostgreSQL needs the parameter types for this. The workload's statements differ only in their table, so the
         /// types of one example operation are used for all of them.
         void prepare_next_statement() {
-            const std::vector<Operation>& examples = _codec._context.source().python_workload_info()->examples;
+            const std::vector<Operation>& examples = _codec._context.source().python_workload_schema()->examples;
             if (_prepared == _codec._to_prepare.size() || examples.empty()) {
                 return;
             }
@@ -212,7 +212,7 @@ class SingleStatementCodec final : public servers::Codec {
         }
 
         void count_success(CachedStatement& statement, const Reply& reply) const {
-            servers::StatementCounts& counts = statement.counts;
+            servers::SqlStatementMetrics& counts = statement.counts;
             ++counts.succeeded;
             counts.rows += reply.rows;
             counts.bytes_read += reply.value_bytes();
@@ -227,7 +227,7 @@ class SingleStatementCodec final : public servers::Codec {
         }
 
         void set_final_outcome(const Reply& reply) {
-            const Settings& settings = _codec._settings;
+            const SqlExecutionSettings& settings = _codec._settings;
             servers::Row& row = _call->rows.front();
             if (reply.is_in_transaction) [[unlikely]] {
                 fail_on_open_transaction(_call);
@@ -258,9 +258,9 @@ class SingleStatementCodec final : public servers::Codec {
         return added;
     }
 
-    servers::CodecContext& _context;
+    servers::WorkloadAndDriverAccess& _context;
     MakeProtocol _make_protocol;
-    Settings _settings;
+    SqlExecutionSettings _settings;
     servers::CodecArgs _conflicts;        ///< the names of the errors after which a statement is retried
     servers::CodecArgs _max_backoffs_ns;  ///< for each retry; the last one repeats
     std::minstd_rand _jitter{std::random_device()()};

@@ -36,7 +36,7 @@ using Column = std::optional<std::string_view>;
 
 class SqlSession : public servers::Session {
   public:
-    [[nodiscard]] bool accepts_call() const noexcept final { return _statement == nullptr; }
+    [[nodiscard]] bool can_start_operation() const noexcept final { return _statement == nullptr; }
 
     void begin_call(Call& call) final {
         _call = &call;
@@ -71,7 +71,7 @@ class SqlSession : public servers::Session {
     /// When the reply arrives, the subclass must call `on_statement_committed` or `on_error`.
     virtual void execute() = 0;
 
-    [[nodiscard]] const Settings& settings() const noexcept { return _statements.settings(); }
+    [[nodiscard]] const SqlDriverSettings& settings() const noexcept { return _statements.settings(); }
     [[nodiscard]] const Statement& statement() const noexcept { return *_statement; }
     [[nodiscard]] bool has_call_in_progress() const noexcept { return _call != nullptr; }
     [[nodiscard]] bool is_scan() const noexcept { return _call->verb == Verb::scan; }
@@ -198,8 +198,8 @@ class SqlSession : public servers::Session {
             return;
         }
         _call->on_error(_chunk, code, message);
-        if (_call->connection_action() == servers::ConnectionAction::close) {
-            _call->fail_unfinished_rows("not_sent", "an earlier part of the batch got no response");
+        if (_call->connection_action_after_error() == servers::ConnectionAction::close) {
+            _call->fail_rows_without_response("not_sent", "an earlier part of the batch got no response");
             _chunk = _call->rows;
         }
         execute_next_statement();
@@ -257,7 +257,7 @@ class SqlSession : public servers::Session {
 template <class Session>
 class SqlCodec final : public servers::Codec {
   public:
-    explicit SqlCodec(servers::CodecContext& context) : _statements(context) {}
+    explicit SqlCodec(servers::WorkloadAndDriverAccess& context) : _statements(context) {}
 
     [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::CodecArgs& login) override {
         auto session = std::make_unique<Session>(_statements, login);

@@ -32,8 +32,8 @@ struct Statement {
     [[nodiscard]] std::size_t column_count() const noexcept { return fields.size() + (returns_key ? 1 : 0); }
 };
 
-struct Settings {
-    explicit Settings(const servers::CodecArgs& args)
+struct SqlDriverSettings {
+    explicit SqlDriverSettings(const servers::CodecArgs& args)
         : is_load(servers::parse_uint(args.at(0)) != 0),
           is_batch(servers::parse_uint(args.at(1)) != 0),
           max_keys(servers::parse_uint(args.at(2))),
@@ -51,19 +51,19 @@ struct Settings {
 
 class SqlTextCache {
   public:
-    explicit SqlTextCache(servers::CodecContext& context)
+    explicit SqlTextCache(servers::WorkloadAndDriverAccess& context)
         : _context(context), _settings(context.call_python_driver({"settings"})) {
         if (_settings.is_batch) {
             return;
         }
-        if (const PythonWorkloadInfo* const python_workload_info = context.source().python_workload_info()) {
-            collect_sql_for_sample_ops(python_workload_info->examples);
+        if (const PythonWorkloadSchema* const python_workload_schema = context.source().python_workload_schema()) {
+            collect_sql_for_sample_ops(python_workload_schema->examples);
         } else {
             collect_sql_for_core_workload();
         }
     }
 
-    [[nodiscard]] const Settings& settings() const noexcept { return _settings; }
+    [[nodiscard]] const SqlDriverSettings& settings() const noexcept { return _settings; }
     [[nodiscard]] std::size_t field_count() const noexcept { return _context.fields().size(); }
 
     /// The statements that each new connection prepares in advance: those that the workload will use, unless there are
@@ -176,11 +176,11 @@ class SqlTextCache {
         };
         const bool modifies = occurs(OpKind::read_modify_write);
         const bool updates = occurs(OpKind::update);
-        add_to_prepare_list(occurs(OpKind::read) || modifies, Verb::read, spec.readallfields);
-        add_to_prepare_list(occurs(OpKind::scan), Verb::scan, spec.readallfields);
-        add_to_prepare_list(occurs(OpKind::insert) || (updates && spec.blindupdates), Verb::insert, true);
-        add_to_prepare_list(modifies || (updates && !spec.blindupdates), Verb::update, spec.writeallfields);
-        add_to_prepare_list(occurs(OpKind::remove), Verb::remove, true);
+        add_statements_to_prepare(occurs(OpKind::read) || modifies, Verb::read, spec.readallfields);
+        add_statements_to_prepare(occurs(OpKind::scan), Verb::scan, spec.readallfields);
+        add_statements_to_prepare(occurs(OpKind::insert) || (updates && spec.blindupdates), Verb::insert, true);
+        add_statements_to_prepare(modifies || (updates && !spec.blindupdates), Verb::update, spec.writeallfields);
+        add_statements_to_prepare(occurs(OpKind::remove), Verb::remove, true);
     }
 
     void collect_sql_for_sample_ops(const std::vector<Operation>& examples) {
@@ -209,7 +209,7 @@ class SqlTextCache {
         }
     }
 
-    void add_to_prepare_list(bool workload_uses_verb, Verb verb, bool has_all_fields) {
+    void add_statements_to_prepare(bool workload_uses_verb, Verb verb, bool has_all_fields) {
         const std::size_t count = _context.fields().size();
         if (workload_uses_verb && (has_all_fields || count == 1)) {
             _to_prepare.push_back(get(verb, 1, {}));
@@ -220,8 +220,8 @@ class SqlTextCache {
         }
     }
 
-    servers::CodecContext& _context;
-    Settings _settings;
+    servers::WorkloadAndDriverAccess& _context;
+    SqlDriverSettings _settings;
     std::unordered_map<std::string, std::shared_ptr<const Statement>> _cache;
     std::vector<std::shared_ptr<const Statement>> _to_prepare;
     std::string _key;

@@ -73,7 +73,7 @@ class Reader {
 };
 
 /// The bytes that a connection has to send.
-class Output : public http2::Buffer {
+class SendBuffer : public http2::Buffer {
   public:
     /// Append `count` bytes for the caller to fill. The pointer is valid until the next append.
     [[nodiscard]] char* append_uninitialized(std::size_t count) { return reinterpret_cast<char*>(extend(count)); }

@@ -81,7 +81,7 @@ class Call {
 
     /// Mark these writes as failed, because the server has certainly not applied them. A retry can still make them
     /// succeed.
-    static void mark_not_written(Rows some) noexcept {
+    static void mark_not_applied_by_server(Rows some) noexcept {
         for (Row& row : some) {
             row.outcome = Outcome::failed;
         }
@@ -123,13 +123,13 @@ class Call {
         set_final_outcome(row, Outcome::not_found);
     }
 
-    /// Set the outcome of these records after a server error. `CodecContext::classify_server_error` maps the error to
-    /// an outcome.
+    /// Set the outcome of these records after a server error. `WorkloadAndDriverAccess::classify_server_error` maps the
+    /// error to an outcome.
     ///
     /// The outcome "unknown" means that a write may have been applied. Reads and unsent writes get "failed" instead.
     void on_error(Rows some, std::string_view code, std::string_view message) {
         const ErrorClass& error_class = _context->classify_server_error(code, message);
-        _after = std::max(_after, error_class.connection_action);
+        _after = std::max(_after, error_class.connection_action_after_error);
         for (Row& row : some) {
             Outcome outcome = std::min(error_class.outcome, std::max(row.outcome, Outcome::failed));
             if (outcome == Outcome::not_found) {  // the table does not exist
@@ -160,7 +160,7 @@ class Call {
     // ---- for the worker
 
     /// Reset this object for a new call. The caller adds the rows afterwards.
-    void begin(CodecContext& context, Verb next) {
+    void begin(WorkloadAndDriverAccess& context, Verb next) {
         _context = &context;
         verb = next;
         rows.clear();
@@ -178,10 +178,10 @@ class Call {
                 fail(row, Outcome::failed, name, detail);
             }
         }
-        fail_unfinished_rows(name, detail);
+        fail_rows_without_response(name, detail);
     }
 
-    void fail_unfinished_rows(std::string_view name, std::string_view detail) {
+    void fail_rows_without_response(std::string_view name, std::string_view detail) {
         for (Row& row : rows) {
             if (!row.is_finished) {
                 fail(row, row.outcome, name, detail);
@@ -191,7 +191,7 @@ class Call {
 
     /// The number of this call's records whose outcome is final.
     [[nodiscard]] std::size_t finished_row_count() const noexcept { return _finished_rows; }
-    [[nodiscard]] ConnectionAction connection_action() const noexcept { return _after; }
+    [[nodiscard]] ConnectionAction connection_action_after_error() const noexcept { return _after; }
     /// The name of the most severe error since `clear_error`. An error that leaves a write's outcome unknown outranks a
     /// definite failure.
     [[nodiscard]] const std::string& error() const noexcept { return _error; }
@@ -231,7 +231,7 @@ class Call {
         return {};
     }
 
-    CodecContext* _context = nullptr;
+    WorkloadAndDriverAccess* _context = nullptr;
     std::vector<std::uint32_t> _by_key;
     std::uint32_t _finished_rows = 0;
     ConnectionAction _after = ConnectionAction::keep;

@@ -34,7 +34,7 @@ class Session {
     virtual ~Session() = default;
 
     /// Whether the connection can take another call now.
-    [[nodiscard]] virtual bool accepts_call() const noexcept = 0;
+    [[nodiscard]] virtual bool can_start_operation() const noexcept = 0;
 
     /// Start a database operation by writing its first request to the output buffer. Further requests may follow.
     ///
@@ -58,7 +58,7 @@ class Session {
     /// Write the quit message, so that the server does not log an aborted connection.
     virtual void write_disconnect_message() {}
 
-    Output out;
+    SendBuffer out;
     std::vector<Ended> ended;  ///< finished calls, which the worker collects after each method above
 
   protected:
@@ -98,10 +98,10 @@ class Codec {
                                                                  std::int64_t /*total_ns*/) {
         return std::nullopt;
     }
-    virtual void add_statement_counts(std::vector<StatementCounts>&) const {}
+    virtual void add_statement_counts(std::vector<SqlStatementMetrics>&) const {}
 };
 
 /// Create the codec with this name, as listed in `codecs.cpp`. Throws std::invalid_argument for an unknown name.
-[[nodiscard]] std::unique_ptr<Codec> make_codec(std::string_view name, CodecContext& context);
+[[nodiscard]] std::unique_ptr<Codec> make_codec(std::string_view name, WorkloadAndDriverAccess& context);
 
 }  // namespace ycsbpy::servers

@@ -15,7 +15,7 @@
 
 namespace ycsbpy::servers {
 
-std::unique_ptr<Codec> make_codec(std::string_view name, CodecContext& context) {
+std::unique_ptr<Codec> make_codec(std::string_view name, WorkloadAndDriverAccess& context) {
     if (name == "mysql") {
         return std::make_unique<sql::SqlCodec<mysql::Session>>(context);
     }

@@ -68,7 +68,7 @@ class Connection {
     /// Send the session's pending output. Returns true if some bytes must wait until the socket is writable.
     [[nodiscard]] bool send() {
         _session->flush_to_output_buffer();
-        Output& out = _session->out;
+        SendBuffer& out = _session->out;
         if (out.empty() && !_socket.has_unsent()) {
             return false;
         }

@@ -30,13 +30,13 @@ struct ErrorClass {
     std::string name;
     std::string detail;
     Outcome outcome = Outcome::unknown;  ///< the outcome if the call was a write
-    ConnectionAction connection_action = ConnectionAction::keep;
+    ConnectionAction connection_action_after_error = ConnectionAction::keep;
 };
 
-class CodecContext {
+class WorkloadAndDriverAccess {
   public:
-    CodecContext(const OperationSource& source, engine::DataIntegrityViolations& violations,
-                 QueryCallback call_python_driver)
+    WorkloadAndDriverAccess(const OperationSource& source, engine::DataIntegrityViolations& violations,
+                            QueryCallback call_python_driver)
         : _source(source), _violations(violations), _call_python_driver(std::move(call_python_driver)) {}
 
     [[nodiscard]] const OperationSource& source() const noexcept { return _source; }

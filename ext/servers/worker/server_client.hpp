@@ -24,7 +24,7 @@ class Client : public engine::ClientStateBase {
     Connection* connection = nullptr;  ///< the connection on which the call is in flight
     std::size_t retries = 0;           ///< retries of the current operation
 
-    void start_operation(CodecContext& context) {
+    void start_operation(WorkloadAndDriverAccess& context) {
         static constexpr Verb kFirst[kOpKinds] = {Verb::read, Verb::update, Verb::insert,
                                                   Verb::scan, Verb::read,   Verb::remove};
         const bool is_blind = context.spec().writes_without_reading(op.kind);
@@ -35,7 +35,7 @@ class Client : public engine::ClientStateBase {
 
     /// Start the update of a read-modify-write, for the records that its read found. Returns false if no update
     /// follows.
-    [[nodiscard]] bool begin_update_after_read(CodecContext& context, std::int64_t now) {
+    [[nodiscard]] bool begin_update_after_read(WorkloadAndDriverAccess& context, std::int64_t now) {
         const bool has_found = copy_outcomes_to_batch();
         if (op.kind != OpKind::read_modify_write || call.verb != Verb::read || !has_found) {
             return false;
@@ -62,7 +62,7 @@ class Client : public engine::ClientStateBase {
   private:
     [[nodiscard]] std::span<engine::BatchRow> batch_rows() noexcept { return {batch->rows.data(), batch->count}; }
 
-    void begin_call(CodecContext& context, Verb verb) {
+    void begin_call(WorkloadAndDriverAccess& context, Verb verb) {
         call.begin(context, verb);
         _finished_rows = 0;
         if (batch == nullptr) {

@@ -74,13 +74,13 @@ std::string NonBlockingSocket::peer_certificate() const {
 }
 
 struct DatabaseLoadGenerator::Impl {
-    explicit Impl(const DatabaseClientPlan& plan) : shared(plan) {}
+    explicit Impl(const DatabaseBenchmarkSettings& plan) : shared(plan) {}
 
-    ClientEngineSharedState shared;
+    StateSharedByClientThreads shared;
     std::vector<std::unique_ptr<DatabaseClientThread>> workers;
 };
 
-DatabaseLoadGenerator::DatabaseLoadGenerator(const DatabaseClientPlan& plan, const OperationSource& source,
+DatabaseLoadGenerator::DatabaseLoadGenerator(const DatabaseBenchmarkSettings& plan, const OperationSource& source,
                                              QueryCallback call_python_driver)
     : LoadGeneratorBase(plan, source), _impl(std::make_unique<Impl>(plan)) {
     if (plan.threads == 0 || plan.threads > plan.clients) {
@@ -129,10 +129,10 @@ void DatabaseLoadGenerator::send_update_to_all_threads(const CodecArgs& update) 
     }
 }
 
-std::vector<StatementCounts> DatabaseLoadGenerator::statement_counts() {
-    std::vector<StatementCounts> all;
+std::vector<SqlStatementMetrics> DatabaseLoadGenerator::statement_counts() {
+    std::vector<SqlStatementMetrics> all;
     for (const auto& worker : _impl->workers) {
-        worker->with_counts_locked([&] { worker->codec().add_statement_counts(all); });
+        worker->with_stats_locked([&] { worker->codec().add_statement_counts(all); });
     }
     return all;
 }

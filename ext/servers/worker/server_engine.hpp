@@ -25,7 +25,7 @@ class TlsContext;
 
 namespace ycsbpy::servers {
 
-struct DatabaseClientPlan : engine::PhasePlan {
+struct DatabaseBenchmarkSettings : engine::PhasePlan {
     std::string codec;
     std::uint64_t max_message_bytes = std::uint64_t{1} << 30;  ///< the limit for buffering an incomplete reply
 };
@@ -70,7 +70,7 @@ class DatabaseLoadGenerator final : public engine::LoadGeneratorBase {
   public:
     /// Create the engine for one benchmark phase. Throws std::invalid_argument if the plan is inconsistent or does not
     /// fit the workload.
-    DatabaseLoadGenerator(const DatabaseClientPlan& plan, const OperationSource& source,
+    DatabaseLoadGenerator(const DatabaseBenchmarkSettings& plan, const OperationSource& source,
                           QueryCallback call_python_driver);
     ~DatabaseLoadGenerator() override;
 
@@ -100,7 +100,7 @@ class DatabaseLoadGenerator final : public engine::LoadGeneratorBase {
     void send_update_to_all_threads(const CodecArgs& update);
 
     /// Return each thread's counters for each scenario statement, since the start of the phase.
-    [[nodiscard]] std::vector<StatementCounts> statement_counts();
+    [[nodiscard]] std::vector<SqlStatementMetrics> statement_counts();
 
     /// Close all connections. No thread may be running.
     void disconnect();

@@ -20,7 +20,7 @@ namespace ycsbpy::servers {
 
 /// A multi-producer, single-consumer queue whose `fd` is readable while it holds messages.
 template <class Message>
-class Mailbox {
+class CrossThreadQueue {
   public:
     void put(Message letter) {
         {
@@ -67,9 +67,9 @@ struct AbandonedConnection {
     loop::Fd socket;
 };
 
-class ClientEngineSharedState final : public engine::SharedPhaseState {
+class StateSharedByClientThreads final : public engine::SharedPhaseState {
   public:
-    explicit ClientEngineSharedState(const DatabaseClientPlan& given)
+    explicit StateSharedByClientThreads(const DatabaseBenchmarkSettings& given)
         : SharedPhaseState(given), plan(given), mailboxes(plan.threads) {}
 
     void set_connect_error(std::uint32_t pool, std::string connect_error) {
@@ -81,11 +81,11 @@ class ClientEngineSharedState final : public engine::SharedPhaseState {
         return _connect_errors[pool];
     }
 
-    DatabaseClientPlan plan;  ///< constant while threads run
-    std::vector<Mailbox<std::variant<NewConnection, CodecArgs>>>
-        mailboxes;                            ///< to each thread: connections and updates
-    Mailbox<std::uint64_t> lost;              ///< to Python: the IDs of lost connections
-    Mailbox<AbandonedConnection> unanswered;  ///< to Python: calls to cancel on the server
+    DatabaseBenchmarkSettings plan;  ///< constant while threads run
+    std::vector<CrossThreadQueue<std::variant<NewConnection, CodecArgs>>>
+        mailboxes;                                     ///< to each thread: connections and updates
+    CrossThreadQueue<std::uint64_t> lost;              ///< to Python: the IDs of lost connections
+    CrossThreadQueue<AbandonedConnection> unanswered;  ///< to Python: calls to cancel on the server
 
   private:
     void wake_threads() noexcept override {

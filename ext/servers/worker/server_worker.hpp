@@ -26,9 +26,9 @@
 
 namespace ycsbpy::servers {
 
-class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThread, Client, ClientEngineSharedState> {
+class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThread, Client, StateSharedByClientThreads> {
   public:
-    DatabaseClientThread(ClientEngineSharedState& shared, std::uint32_t number, const OperationSource& source,
+    DatabaseClientThread(StateSharedByClientThreads& shared, std::uint32_t number, const OperationSource& source,
                          std::uint64_t clients, QueryCallback call_python_driver)
         : ClientLoop(shared, number, source, clients),
           _context(_source, _violations, std::move(call_python_driver)),
@@ -78,7 +78,7 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
     }
 
   private:
-    friend class engine::ClientLoop<DatabaseClientThread, Client, ClientEngineSharedState>;
+    friend class engine::ClientLoop<DatabaseClientThread, Client, StateSharedByClientThreads>;
 
     static constexpr std::uint64_t kMailboxEventId = ~std::uint64_t{0};
     static constexpr std::int64_t kTickNs = 250'000'000;
@@ -152,7 +152,7 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
             if (connection != nullptr && !connection->is_closed) {
                 with_connection(*connection, [&] {
                     connection->session().on_periodic_timer(now);
-                    const bool is_useless = connection->calls == 0 && !connection->session().accepts_call();
+                    const bool is_useless = connection->calls == 0 && !connection->session().can_start_operation();
                     if (is_useless && now - connection->opening_ns > _plan.timeout_ns) {
                         throw ConnectionLost("it does not get ready");
                     }
@@ -242,7 +242,7 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
     ///
     /// Sending is deferred while more requests can be pipelined on the connection, so that they share one system call.
     void send_or_defer(Connection& connection) {
-        if (!connection.session().accepts_call()) {
+        if (!connection.session().can_start_operation()) {
             send(connection);
         } else if (!std::exchange(connection.needs_flush, true)) {
             _to_flush.push_back(&connection);
@@ -267,8 +267,8 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
         std::optional<std::string> failover_message;
         for (const auto [call, retry_pool] : ended) {
             --connection.calls;
-            must_close = must_close || call->connection_action() == ConnectionAction::close;
-            if (call->connection_action() == ConnectionAction::renew) {
+            must_close = must_close || call->connection_action_after_error() == ConnectionAction::close;
+            if (call->connection_action_after_error() == ConnectionAction::renew) {
                 failover_message = call->error_message();
             }
             if (retry_pool != kNoPool) {
@@ -279,7 +279,7 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
         }
         ended.clear();
         if (failover_message) {
-            replace_outdated_connections(connection, *failover_message, now);
+            reconnect_after_failover(connection, *failover_message, now);
         }
         if (must_close) {
             close(connection, "connection_lost", "it was closed after an error of another call");
@@ -287,12 +287,13 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
     }
 
     void update_free_connections(Connection& connection) {
-        const bool is_free = !connection.is_closed && !connection.is_outdated && connection.session().accepts_call();
+        const bool is_free =
+            !connection.is_closed && !connection.is_outdated && connection.session().can_start_operation();
         if (std::exchange(connection.is_free, is_free) == is_free) {
             return;
         }
         if (is_free) {
-            get_pool_and_mark_changed(connection.pool).free.push_back(&connection);
+            queue_pool_for_dispatch(connection.pool).free.push_back(&connection);
         } else {
             std::erase(_pools[connection.pool].free, &connection);
         }
@@ -341,7 +342,7 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
     /// Called when the connection `origin` gets an error `message` that suggests a failover, such as "read only".
     /// Python (`ycsbpy/databases/common/reconnects.py`) decides which connections are affected. Each is closed once it
     /// is idle.
-    void replace_outdated_connections(const Connection& origin, const std::string& message, std::int64_t now) {
+    void reconnect_after_failover(const Connection& origin, const std::string& message, std::int64_t now) {
         Pool& pool = _pools[origin.pool];
         if (origin.is_closed || origin.is_outdated || now < pool.next_query_ns) {
             return;
@@ -368,7 +369,7 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
 
     /// Return the connection pool with this index, and queue it for `assign_connections`, which hands the pool's free
     /// connections to waiting operations.
-    [[nodiscard]] Pool& get_pool_and_mark_changed(std::uint32_t number) {
+    [[nodiscard]] Pool& queue_pool_for_dispatch(std::uint32_t number) {
         if (number >= _pools.size()) {
             _pools.resize(number + std::size_t{1});
         }
@@ -381,7 +382,7 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
     void wait_for_connection(std::uint32_t pool, std::uint32_t index) {
         _clients[index].wait = Wait::connection;
         _clients[index].pool = pool;
-        get_pool_and_mark_changed(pool).waiting.push_back(index);
+        queue_pool_for_dispatch(pool).waiting.push_back(index);
     }
 
     void reroute_waiting_calls() {
@@ -441,7 +442,7 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
 
     void on_call_ended(std::uint32_t index, std::int64_t now) {
         Client& client = _clients[index];
-        client.call.fail_unfinished_rows("bad_reply", "the reply says nothing about a record");
+        client.call.fail_rows_without_response("bad_reply", "the reply says nothing about a record");
         _codec->on_call_ended(client.call, now - (client.deadline_ns - _plan.timeout_ns));
         const bool may_retry = client.call.rows.front().outcome == Outcome::failed && !_is_force_stopping;
         if (const auto backoff_ns =
@@ -495,7 +496,7 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
         return text.data();
     }
 
-    CodecContext _context;
+    WorkloadAndDriverAccess _context;
     std::unique_ptr<Codec> _codec;
     std::vector<std::unique_ptr<Connection>> _connections;  ///< indexed by ID
     std::vector<std::uint32_t> _unused_ids;

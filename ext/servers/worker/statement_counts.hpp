@@ -6,7 +6,7 @@
 
 namespace ycsbpy::servers {
 
-struct StatementCounts {
+struct SqlStatementMetrics {
     std::string text;
     std::uint64_t calls = 0;  ///< finished calls, including those that never got a connection
     std::uint64_t sent = 0;

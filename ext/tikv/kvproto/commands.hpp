@@ -109,9 +109,9 @@ inline char* encode_single_key_request(char* out, std::string_view context, cons
 [[gnu::flatten]] inline void raw_get_or_delete(http2::Buffer& batch, Command command, std::string_view context,
                                                const KeyWithTablePrefix& key, const RawKvOptions& options = {}) {
     const std::size_t size = single_key_request_size(context, key) + text_field_size(3, options.cf) +
-                             number_field_size(4, options.is_atomic);
+                             integer_field_size(4, options.is_atomic);
     char* const out = encode_single_key_request(begin_command(batch, command, size), context, key);
-    write_number_field(write_text_field(out, 3, options.cf), 4, options.is_atomic);
+    write_integer_field(write_text_field(out, 3, options.cf), 4, options.is_atomic);
 }
 
 /// Append a RawPut, and return where to write its value. The caller must write exactly `value_size` bytes before it
@@ -120,23 +120,23 @@ inline char* encode_single_key_request(char* out, std::string_view context, cons
                                                  const KeyWithTablePrefix& key, std::size_t value_size,
                                                  const RawKvOptions& options = {}) {
     const std::size_t size = single_key_request_size(context, key) + text_field_size(4, options.cf) +
-                             number_field_size(5, options.ttl) + number_field_size(6, options.is_atomic) +
+                             integer_field_size(5, options.ttl) + integer_field_size(6, options.is_atomic) +
                              bytes_field_size(3, value_size);
     char* out = encode_single_key_request(begin_command(batch, Command::raw_put, size), context, key);
-    out = write_number_field(write_text_field(out, 4, options.cf), 5, options.ttl);
-    return write_bytes_field_prefix(write_number_field(out, 6, options.is_atomic), 3, value_size);
+    out = write_integer_field(write_text_field(out, 4, options.cf), 5, options.ttl);
+    return write_bytes_field_prefix(write_integer_field(out, 6, options.is_atomic), 3, value_size);
 }
 
 /// Append a RawScan request for at most `limit` keys from `start` (inclusive) to `end` (exclusive).
 inline void raw_scan(http2::Buffer& batch, std::string_view context, const KeyWithTablePrefix& start,
                      std::uint64_t limit, std::string_view end, const RawKvOptions& options = {},
                      ScanOptions scan = {}) {
-    const std::size_t size = single_key_request_size(context, start) + number_field_size(3, limit) +
-                             number_field_size(4, scan.is_keys_only) + text_field_size(5, options.cf) +
-                             number_field_size(6, scan.is_reverse) + bytes_field_size(7, end.size());
+    const std::size_t size = single_key_request_size(context, start) + integer_field_size(3, limit) +
+                             integer_field_size(4, scan.is_keys_only) + text_field_size(5, options.cf) +
+                             integer_field_size(6, scan.is_reverse) + bytes_field_size(7, end.size());
     char* out = encode_single_key_request(begin_command(batch, Command::raw_scan, size), context, start);
-    out = write_text_field(write_number_field(out, 3, limit), 5, options.cf);
-    out = write_number_field(write_number_field(out, 4, scan.is_keys_only), 6, scan.is_reverse);
+    out = write_text_field(write_integer_field(out, 3, limit), 5, options.cf);
+    out = write_integer_field(write_integer_field(out, 4, scan.is_keys_only), 6, scan.is_reverse);
     write_bytes_field(out, 7, end);
 }
 
@@ -145,7 +145,7 @@ template <class KeyAt>
 void raw_batch_get_or_delete(http2::Buffer& batch, Command command, std::string_view context, std::size_t count,
                              KeyAt&& key_at, const RawKvOptions& options = {}) {
     std::size_t size =
-        bytes_field_size(1, context.size()) + text_field_size(3, options.cf) + number_field_size(4, options.is_atomic);
+        bytes_field_size(1, context.size()) + text_field_size(3, options.cf) + integer_field_size(4, options.is_atomic);
     for (std::size_t i = 0; i < count; ++i) {
         size += bytes_field_size(2, key_at(i).size());
     }
@@ -154,7 +154,7 @@ void raw_batch_get_or_delete(http2::Buffer& batch, Command command, std::string_
         const KeyWithTablePrefix key = key_at(i);
         out = key.write(write_bytes_field_prefix(out, 2, key.size()));
     }
-    write_number_field(write_text_field(out, 3, options.cf), 4, options.is_atomic);
+    write_integer_field(write_text_field(out, 3, options.cf), 4, options.is_atomic);
 }
 
 /// Append a RawBatchPut request for `count` keys of one Region. `write_value(i, out)` must write exactly
@@ -168,7 +168,7 @@ void raw_batch_put(http2::Buffer& batch, std::string_view context, std::size_t c
     // Old servers read `ttl`, newer ones `ttls`. A single value in `ttls` applies to all pairs.
     const std::size_t ttls = options.ttl == 0 ? 0 : bytes_field_size(6, varint_size(options.ttl));
     std::size_t size = bytes_field_size(1, context.size()) + text_field_size(3, options.cf) +
-                       number_field_size(4, options.ttl) + number_field_size(5, options.is_atomic) + ttls;
+                       integer_field_size(4, options.ttl) + integer_field_size(5, options.is_atomic) + ttls;
     for (std::size_t i = 0; i < count; ++i) {
         size += bytes_field_size(2, pair_size(i));
     }
@@ -179,8 +179,8 @@ void raw_batch_put(http2::Buffer& batch, std::string_view context, std::size_t c
         out = key.write(write_bytes_field_prefix(out, 2, key.size()));
         out = write_value(i, write_bytes_field_prefix(out, 3, value_size(i)));
     }
-    out = write_number_field(write_text_field(out, 3, options.cf), 4, options.ttl);
-    out = write_number_field(out, 5, options.is_atomic);
+    out = write_integer_field(write_text_field(out, 3, options.cf), 4, options.ttl);
+    out = write_integer_field(out, 5, options.is_atomic);
     if (options.ttl != 0) {
         write_varint(write_bytes_field_prefix(out, 6, varint_size(options.ttl)), options.ttl);
     }

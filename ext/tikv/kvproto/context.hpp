@@ -24,20 +24,20 @@ struct RequestContextFields {
 [[nodiscard]] inline std::string encode_context(const RequestContextFields& spec) {
     const std::size_t epoch = encoded_epoch_size(spec.epoch);
     const std::size_t peer = encoded_peer_size(spec.peer);
-    std::string bytes(number_field_size(1, spec.region_id) + bytes_field_size(2, epoch) + bytes_field_size(3, peer) +
-                          number_field_size(12, static_cast<std::uint64_t>(spec.is_replica_read)) +
-                          number_field_size(14, spec.max_execution_duration_ms) +
-                          number_field_size(20, static_cast<std::uint64_t>(spec.is_retry)) +
-                          number_field_size(21, spec.api_version) + number_field_size(32, spec.keyspace_id),
+    std::string bytes(integer_field_size(1, spec.region_id) + bytes_field_size(2, epoch) + bytes_field_size(3, peer) +
+                          integer_field_size(12, static_cast<std::uint64_t>(spec.is_replica_read)) +
+                          integer_field_size(14, spec.max_execution_duration_ms) +
+                          integer_field_size(20, static_cast<std::uint64_t>(spec.is_retry)) +
+                          integer_field_size(21, spec.api_version) + integer_field_size(32, spec.keyspace_id),
                       '\0');
-    char* out = write_number_field(bytes.data(), 1, spec.region_id);
+    char* out = write_integer_field(bytes.data(), 1, spec.region_id);
     out = write_epoch(write_bytes_field_prefix(out, 2, epoch), spec.epoch);
     out = write_peer(write_bytes_field_prefix(out, 3, peer), spec.peer);
-    out = write_number_field(out, 12, static_cast<std::uint64_t>(spec.is_replica_read));
-    out = write_number_field(out, 14, spec.max_execution_duration_ms);
-    out = write_number_field(out, 20, static_cast<std::uint64_t>(spec.is_retry));
-    out = write_number_field(out, 21, spec.api_version);
-    write_number_field(out, 32, spec.keyspace_id);
+    out = write_integer_field(out, 12, static_cast<std::uint64_t>(spec.is_replica_read));
+    out = write_integer_field(out, 14, spec.max_execution_duration_ms);
+    out = write_integer_field(out, 20, static_cast<std::uint64_t>(spec.is_retry));
+    out = write_integer_field(out, 21, spec.api_version);
+    write_integer_field(out, 32, spec.keyspace_id);
     return bytes;
 }
 

@@ -139,21 +139,21 @@ struct RegionWithLeader {
 }
 
 [[nodiscard]] inline std::size_t encoded_epoch_size(const Epoch& epoch) noexcept {
-    return number_field_size(1, epoch.conf_ver) + number_field_size(2, epoch.version);
+    return integer_field_size(1, epoch.conf_ver) + integer_field_size(2, epoch.version);
 }
 inline char* write_epoch(char* out, const Epoch& epoch) noexcept {
-    return write_number_field(write_number_field(out, 1, epoch.conf_ver), 2, epoch.version);
+    return write_integer_field(write_integer_field(out, 1, epoch.conf_ver), 2, epoch.version);
 }
 
 [[nodiscard]] inline std::size_t encoded_peer_size(const Peer& peer) noexcept {
-    return number_field_size(1, peer.id) + number_field_size(2, peer.store_id) +
-           number_field_size(3, static_cast<std::uint64_t>(peer.role)) +
-           number_field_size(4, static_cast<std::uint64_t>(peer.is_witness));
+    return integer_field_size(1, peer.id) + integer_field_size(2, peer.store_id) +
+           integer_field_size(3, static_cast<std::uint64_t>(peer.role)) +
+           integer_field_size(4, static_cast<std::uint64_t>(peer.is_witness));
 }
 inline char* write_peer(char* out, const Peer& peer) noexcept {
-    out = write_number_field(write_number_field(out, 1, peer.id), 2, peer.store_id);
-    out = write_number_field(out, 3, static_cast<std::uint64_t>(peer.role));
-    return write_number_field(out, 4, static_cast<std::uint64_t>(peer.is_witness));
+    out = write_integer_field(write_integer_field(out, 1, peer.id), 2, peer.store_id);
+    out = write_integer_field(out, 3, static_cast<std::uint64_t>(peer.role));
+    return write_integer_field(out, 4, static_cast<std::uint64_t>(peer.is_witness));
 }
 
 }  // namespace ycsbpy::kvproto

@@ -30,24 +30,25 @@ void kv_lock(http2::Buffer& batch, std::string_view context, const LockOptions& 
              KeyAt&& key_at) {
     constexpr std::uint64_t kPessimisticLock = 5;
     const auto mutation_size = [&](std::size_t i) {
-        return number_field_size(1, kPessimisticLock) + bytes_field_size(2, key_at(i).size());
+        return integer_field_size(1, kPessimisticLock) + bytes_field_size(2, key_at(i).size());
     };
     std::size_t size = bytes_field_size(1, context.size()) + bytes_field_size(3, locking.primary.size()) +
-                       number_field_size(4, locking.start_ts) + number_field_size(5, locking.lock_ttl_ms) +
-                       number_field_size(6, locking.for_update_ts) + number_field_size(7, locking.is_first) +
-                       number_field_size(10, locking.returns_values) + number_field_size(11, locking.for_update_ts + 1);
+                       integer_field_size(4, locking.start_ts) + integer_field_size(5, locking.lock_ttl_ms) +
+                       integer_field_size(6, locking.for_update_ts) + integer_field_size(7, locking.is_first) +
+                       integer_field_size(10, locking.returns_values) +
+                       integer_field_size(11, locking.for_update_ts + 1);
     for (std::size_t i = 0; i < count; ++i) {
         size += bytes_field_size(2, mutation_size(i));
     }
     char* out = write_bytes_field(begin_command(batch, Command::kv_lock, size), 1, context);
     for (std::size_t i = 0; i < count; ++i) {
-        out = write_number_field(write_bytes_field_prefix(out, 2, mutation_size(i)), 1, kPessimisticLock);
+        out = write_integer_field(write_bytes_field_prefix(out, 2, mutation_size(i)), 1, kPessimisticLock);
         out = write_bytes_field(out, 2, key_at(i));
     }
-    out = write_number_field(write_bytes_field(out, 3, locking.primary), 4, locking.start_ts);
-    out = write_number_field(write_number_field(out, 5, locking.lock_ttl_ms), 6, locking.for_update_ts);
-    out = write_number_field(write_number_field(out, 7, locking.is_first), 10, locking.returns_values);
-    write_number_field(out, 11, locking.for_update_ts + 1);  // min_commit_ts
+    out = write_integer_field(write_bytes_field(out, 3, locking.primary), 4, locking.start_ts);
+    out = write_integer_field(write_integer_field(out, 5, locking.lock_ttl_ms), 6, locking.for_update_ts);
+    out = write_integer_field(write_integer_field(out, 7, locking.is_first), 10, locking.returns_values);
+    write_integer_field(out, 11, locking.for_update_ts + 1);  // min_commit_ts
 }
 
 /// Append a PessimisticRollback request, which releases locks in one Region. Unlike BatchRollback, it writes no
@@ -55,12 +56,12 @@ void kv_lock(http2::Buffer& batch, std::string_view context, const LockOptions& 
 inline void kv_unlock(http2::Buffer& batch, std::string_view context, std::uint64_t start_ts,
                       std::uint64_t for_update_ts, std::span<const std::string> keys) {
     std::size_t size =
-        bytes_field_size(1, context.size()) + number_field_size(2, start_ts) + number_field_size(3, for_update_ts);
+        bytes_field_size(1, context.size()) + integer_field_size(2, start_ts) + integer_field_size(3, for_update_ts);
     for (const std::string& key : keys) {
         size += bytes_field_size(4, key.size());
     }
     char* out = write_bytes_field(begin_command(batch, Command::kv_unlock, size), 1, context);
-    out = write_number_field(write_number_field(out, 2, start_ts), 3, for_update_ts);
+    out = write_integer_field(write_integer_field(out, 2, start_ts), 3, for_update_ts);
     for (const std::string& key : keys) {
         out = write_bytes_field(out, 4, key);
     }
@@ -70,9 +71,9 @@ inline void kv_unlock(http2::Buffer& batch, std::string_view context, std::uint6
 inline void kv_heart_beat(http2::Buffer& batch, std::string_view context, std::string_view primary,
                           std::uint64_t start_ts, std::uint64_t lock_ttl_ms) {
     const std::size_t size = bytes_field_size(1, context.size()) + bytes_field_size(2, primary.size()) +
-                             number_field_size(3, start_ts) + number_field_size(4, lock_ttl_ms);
+                             integer_field_size(3, start_ts) + integer_field_size(4, lock_ttl_ms);
     char* const out = write_bytes_field(begin_command(batch, Command::kv_heart_beat, size), 1, context);
-    write_number_field(write_number_field(write_bytes_field(out, 2, primary), 3, start_ts), 4, lock_ttl_ms);
+    write_integer_field(write_integer_field(write_bytes_field(out, 2, primary), 3, start_ts), 4, lock_ttl_ms);
 }
 
 }  // namespace commands

@@ -17,12 +17,12 @@ inline constexpr std::string_view kSwapPath = "/tikvpb.Tikv/RawCompareAndSwap";
 inline void write_cas_request(http2::Buffer& message, std::string_view context, const KeyWithTablePrefix& key,
                               const std::string* expected, std::string_view value, const RawKvOptions& options) {
     const std::size_t size = commands::single_key_request_size(context, key) + bytes_field_size(3, value.size()) +
-                             (expected == nullptr ? number_field_size(4, 1) : bytes_field_size(5, expected->size())) +
-                             commands::text_field_size(6, options.cf) + number_field_size(7, options.ttl);
+                             (expected == nullptr ? integer_field_size(4, 1) : bytes_field_size(5, expected->size())) +
+                             commands::text_field_size(6, options.cf) + integer_field_size(7, options.ttl);
     char* out = commands::encode_single_key_request(reinterpret_cast<char*>(message.extend(size)), context, key);
     out = write_bytes_field(out, 3, value);
-    out = expected == nullptr ? write_number_field(out, 4, 1) : write_bytes_field(out, 5, *expected);
-    write_number_field(commands::write_text_field(out, 6, options.cf), 7, options.ttl);
+    out = expected == nullptr ? write_integer_field(out, 4, 1) : write_bytes_field(out, 5, *expected);
+    write_integer_field(commands::write_text_field(out, 6, options.cf), 7, options.ttl);
 }
 
 struct CasResult {

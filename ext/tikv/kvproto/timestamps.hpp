@@ -25,20 +25,20 @@ struct TsoResponse {
 };
 
 [[nodiscard]] inline std::string encode_tso_request(std::uint64_t cluster_id, std::uint64_t count) {
-    const std::size_t header = number_field_size(1, cluster_id);
-    std::string bytes(bytes_field_size(1, header) + number_field_size(2, count), '\0');
-    char* const out = write_number_field(write_bytes_field_prefix(bytes.data(), 1, header), 1, cluster_id);
-    write_number_field(out, 2, count);
+    const std::size_t header = integer_field_size(1, cluster_id);
+    std::string bytes(bytes_field_size(1, header) + integer_field_size(2, count), '\0');
+    char* const out = write_integer_field(write_bytes_field_prefix(bytes.data(), 1, header), 1, cluster_id);
+    write_integer_field(out, 2, count);
     return bytes;
 }
 
 [[nodiscard]] inline std::string encode_tso_response(std::uint64_t last, std::uint64_t count) {
     const std::uint64_t ms = last >> kLogicalBits;
     const std::uint64_t counter = last - timestamp_of_ms(ms);
-    const std::size_t timestamp = number_field_size(1, ms) + number_field_size(2, counter);
-    std::string bytes(number_field_size(2, count) + bytes_field_size(3, timestamp), '\0');
-    char* const out = write_number_field(bytes.data(), 2, count);
-    write_number_field(write_number_field(write_bytes_field_prefix(out, 3, timestamp), 1, ms), 2, counter);
+    const std::size_t timestamp = integer_field_size(1, ms) + integer_field_size(2, counter);
+    std::string bytes(integer_field_size(2, count) + bytes_field_size(3, timestamp), '\0');
+    char* const out = write_integer_field(bytes.data(), 2, count);
+    write_integer_field(write_integer_field(write_bytes_field_prefix(out, 3, timestamp), 1, ms), 2, counter);
     return bytes;
 }
 

@@ -36,20 +36,20 @@ namespace commands {
 /// Append a KvGet request that reads a key at the timestamp `version`.
 [[gnu::flatten]] inline void kv_get(http2::Buffer& batch, std::string_view context, const KeyWithTablePrefix& key,
                                     std::uint64_t version) {
-    const std::size_t size = single_key_request_size(context, key) + number_field_size(3, version);
-    write_number_field(encode_single_key_request(begin_command(batch, Command::kv_get, size), context, key), 3,
-                       version);
+    const std::size_t size = single_key_request_size(context, key) + integer_field_size(3, version);
+    write_integer_field(encode_single_key_request(begin_command(batch, Command::kv_get, size), context, key), 3,
+                        version);
 }
 
 /// Append a KvScan request that reads at most `limit` keys in [start, end) at the timestamp `version`.
 inline void kv_scan(http2::Buffer& batch, std::string_view context, const KeyWithTablePrefix& start,
                     std::uint64_t limit, std::string_view end, std::uint64_t version, ScanOptions scan = {}) {
-    const std::size_t size = single_key_request_size(context, start) + number_field_size(3, limit) +
-                             number_field_size(4, version) + number_field_size(5, scan.is_keys_only) +
-                             number_field_size(6, scan.is_reverse) + bytes_field_size(7, end.size());
+    const std::size_t size = single_key_request_size(context, start) + integer_field_size(3, limit) +
+                             integer_field_size(4, version) + integer_field_size(5, scan.is_keys_only) +
+                             integer_field_size(6, scan.is_reverse) + bytes_field_size(7, end.size());
     char* out = encode_single_key_request(begin_command(batch, Command::kv_scan, size), context, start);
-    out = write_number_field(write_number_field(out, 3, limit), 4, version);
-    out = write_number_field(write_number_field(out, 5, scan.is_keys_only), 6, scan.is_reverse);
+    out = write_integer_field(write_integer_field(out, 3, limit), 4, version);
+    out = write_integer_field(write_integer_field(out, 5, scan.is_keys_only), 6, scan.is_reverse);
     write_bytes_field(out, 7, end);
 }
 
@@ -58,7 +58,7 @@ inline void kv_scan(http2::Buffer& batch, std::string_view context, const KeyWit
 template <class KeyAt>
 void kv_batch_get(http2::Buffer& batch, std::string_view context, std::size_t count, KeyAt&& key_at,
                   std::uint64_t version) {
-    std::size_t size = bytes_field_size(1, context.size()) + number_field_size(3, version);
+    std::size_t size = bytes_field_size(1, context.size()) + integer_field_size(3, version);
     for (std::size_t i = 0; i < count; ++i) {
         size += bytes_field_size(2, key_at(i).size());
     }
@@ -67,7 +67,7 @@ void kv_batch_get(http2::Buffer& batch, std::string_view context, std::size_t co
         const KeyWithTablePrefix key = key_at(i);
         out = key.write(write_bytes_field_prefix(out, 2, key.size()));
     }
-    write_number_field(out, 3, version);
+    write_integer_field(out, 3, version);
 }
 
 /// Append a KvPrewrite request for `count` keys of one Region.
@@ -84,15 +84,15 @@ void kv_prewrite(http2::Buffer& batch, std::string_view context, const PrewriteO
     const auto op_number = [&](std::size_t i) { return static_cast<std::uint64_t>(op_at(i)); };
     const std::uint64_t min_commit_ts = std::max({prewrite.start_ts, prewrite.for_update_ts, prewrite.latest_ts}) + 1;
     const auto mutation_size = [&](std::size_t i) {
-        return number_field_size(1, op_number(i)) + bytes_field_size(2, key_at(i).size()) +
+        return integer_field_size(1, op_number(i)) + bytes_field_size(2, key_at(i).size()) +
                (is_put(i) ? bytes_field_size(3, value_size(i)) : 0);
     };
     std::size_t size = bytes_field_size(1, context.size()) + bytes_field_size(3, prewrite.primary.size()) +
-                       number_field_size(4, prewrite.start_ts) + number_field_size(5, prewrite.lock_ttl_ms) +
-                       number_field_size(8, prewrite.keys_in_region) + number_field_size(10, min_commit_ts) +
-                       number_field_size(11, static_cast<std::uint64_t>(prewrite.may_commit_async)) +
-                       number_field_size(13, static_cast<std::uint64_t>(prewrite.try_one_pc)) +
-                       number_field_size(14, prewrite.max_commit_ts);
+                       integer_field_size(4, prewrite.start_ts) + integer_field_size(5, prewrite.lock_ttl_ms) +
+                       integer_field_size(8, prewrite.keys_in_region) + integer_field_size(10, min_commit_ts) +
+                       integer_field_size(11, static_cast<std::uint64_t>(prewrite.may_commit_async)) +
+                       integer_field_size(13, static_cast<std::uint64_t>(prewrite.try_one_pc)) +
+                       integer_field_size(14, prewrite.max_commit_ts);
     for (std::size_t i = 0; i < secondaries; ++i) {
         size += bytes_field_size(12, secondary_at(i).size());
     }
@@ -100,28 +100,28 @@ void kv_prewrite(http2::Buffer& batch, std::string_view context, const PrewriteO
         size += bytes_field_size(2, mutation_size(i));
     }
     if (prewrite.for_update_ts != 0) {
-        size += bytes_field_size(7, count) + number_field_size(9, prewrite.for_update_ts);
+        size += bytes_field_size(7, count) + integer_field_size(9, prewrite.for_update_ts);
     }
     char* out = write_bytes_field(begin_command(batch, Command::kv_prewrite, size), 1, context);
     if (prewrite.for_update_ts != 0) {
         constexpr char kMustBeLocked = 1;
         out = std::fill_n(write_bytes_field_prefix(out, 7, count), count, kMustBeLocked);
-        out = write_number_field(out, 9, prewrite.for_update_ts);
+        out = write_integer_field(out, 9, prewrite.for_update_ts);
     }
     out = prewrite.primary.write(write_bytes_field_prefix(out, 3, prewrite.primary.size()));
-    out = write_number_field(write_number_field(out, 4, prewrite.start_ts), 5, prewrite.lock_ttl_ms);
-    out = write_number_field(out, 8, prewrite.keys_in_region);
-    out = write_number_field(out, 10, min_commit_ts);
-    out = write_number_field(out, 11, static_cast<std::uint64_t>(prewrite.may_commit_async));
-    out = write_number_field(out, 13, static_cast<std::uint64_t>(prewrite.try_one_pc));
-    out = write_number_field(out, 14, prewrite.max_commit_ts);
+    out = write_integer_field(write_integer_field(out, 4, prewrite.start_ts), 5, prewrite.lock_ttl_ms);
+    out = write_integer_field(out, 8, prewrite.keys_in_region);
+    out = write_integer_field(out, 10, min_commit_ts);
+    out = write_integer_field(out, 11, static_cast<std::uint64_t>(prewrite.may_commit_async));
+    out = write_integer_field(out, 13, static_cast<std::uint64_t>(prewrite.try_one_pc));
+    out = write_integer_field(out, 14, prewrite.max_commit_ts);
     for (std::size_t i = 0; i < secondaries; ++i) {
         const KeyWithTablePrefix key = secondary_at(i);
         out = key.write(write_bytes_field_prefix(out, 12, key.size()));
     }
     for (std::size_t i = 0; i < count; ++i) {
         const KeyWithTablePrefix key = key_at(i);
-        out = write_number_field(write_bytes_field_prefix(out, 2, mutation_size(i)), 1, op_number(i));
+        out = write_integer_field(write_bytes_field_prefix(out, 2, mutation_size(i)), 1, op_number(i));
         out = key.write(write_bytes_field_prefix(out, 2, key.size()));
         if (is_put(i)) {
             out = write_value(i, write_bytes_field_prefix(out, 3, value_size(i)));
@@ -134,13 +134,13 @@ template <class KeyAt>
 void kv_commit_or_rollback(http2::Buffer& batch, std::string_view context, std::uint64_t start_ts,
                            std::uint64_t commit_ts, std::size_t count, KeyAt&& key_at) {
     std::size_t size =
-        bytes_field_size(1, context.size()) + number_field_size(2, start_ts) + number_field_size(4, commit_ts);
+        bytes_field_size(1, context.size()) + integer_field_size(2, start_ts) + integer_field_size(4, commit_ts);
     for (std::size_t i = 0; i < count; ++i) {
         size += bytes_field_size(3, key_at(i).size());
     }
     const Command command = commit_ts == 0 ? Command::kv_batch_rollback : Command::kv_commit;
     char* out = write_bytes_field(begin_command(batch, command, size), 1, context);
-    out = write_number_field(write_number_field(out, 2, start_ts), 4, commit_ts);
+    out = write_integer_field(write_integer_field(out, 2, start_ts), 4, commit_ts);
     for (std::size_t i = 0; i < count; ++i) {
         const KeyWithTablePrefix key = key_at(i);
         out = key.write(write_bytes_field_prefix(out, 3, key.size()));

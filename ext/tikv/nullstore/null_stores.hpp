@@ -168,7 +168,7 @@ class FakeTikvStores {
         bool watches_write = false;
     };
 
-    CannedResponses _responses;
+    FakeTikvResponses _responses;
     std::uint64_t _drop_after;
     DelaySimulator _delays;
     LatencyRecorder _times{1, 1, false};

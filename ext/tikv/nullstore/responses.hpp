@@ -31,9 +31,9 @@ namespace ycsbpy::nullstore {
 }
 
 /// Builds the responses of a fake TiKV store: every read returns the same value, and every write succeeds.
-class CannedResponses {
+class FakeTikvResponses {
   public:
-    explicit CannedResponses(std::string_view value) {
+    explicit FakeTikvResponses(std::string_view value) {
         _row.resize(kvproto::bytes_field_size(3, value.size()));
         kvproto::write_bytes_field(_row.data(), 3, value);
         _locked.resize(kvproto::bytes_field_size(5, value.size()));
@@ -121,8 +121,8 @@ class CannedResponses {
         }
         const std::uint64_t commit_ts = read_number_field(request, kMinCommitTs);
         const std::size_t before = body.size();
-        body.resize(before + kvproto::number_field_size(field, commit_ts));
-        kvproto::write_number_field(body.data() + before, field, commit_ts);
+        body.resize(before + kvproto::integer_field_size(field, commit_ts));
+        kvproto::write_integer_field(body.data() + before, field, commit_ts);
     }
 
     /// Append a fake scan result that repeats one key-value pair up to the scan's limit. The key is the scan's lower
@@ -183,7 +183,7 @@ class CannedResponses {
 /// of commands to `seen`, and returns false if the request is invalid.
 class BatchResponder {
   public:
-    [[nodiscard]] bool reply(const CannedResponses& responses, std::string_view message, http2::Buffer& out,
+    [[nodiscard]] bool reply(const FakeTikvResponses& responses, std::string_view message, http2::Buffer& out,
                              std::uint64_t& seen) {
         _ids.clear();
         kvproto::Reader reader(message);

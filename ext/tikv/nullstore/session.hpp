@@ -38,7 +38,7 @@ struct TrafficCounters {
 class Session {
   public:
     /// Serve an accepted client connection. It is closed after `drop_after` responses (0: never).
-    Session(loop::Fd fd, const CannedResponses& responses, TrafficCounters& counts, std::uint64_t drop_after,
+    Session(loop::Fd fd, const FakeTikvResponses& responses, TrafficCounters& counts, std::uint64_t drop_after,
             DelaySimulator& delays, LatencyRecorder& times)
         : _fd(std::move(fd)),
           _responses(responses),
@@ -271,7 +271,7 @@ class Session {
     }
 
     loop::Fd _fd;
-    const CannedResponses& _responses;
+    const FakeTikvResponses& _responses;
     TrafficCounters& _counts;
     std::uint64_t _drop_after;
     std::uint64_t _response_count = 0;

@@ -35,12 +35,12 @@ class ReadReplicaChooser {
         if (replica.store_id == region.store_id) {
             return region;
         }
-        const std::string context = _map.follower_context(region, replica);
+        const std::string context = _map.encode_follower_read_context(region, replica);
         _chosen = region;
         _chosen.store_id = replica.store_id;
         _chosen.replicas = 0;
         _chosen.context_size = static_cast<std::uint16_t>(context.size());
-        _chosen.set_routing_data_buffer(_text.assign(region.start()).append(region.end()).append(context).data());
+        _chosen.set_bounds_and_rpc_context(_text.assign(region.start()).append(region.end()).append(context).data());
         return _chosen;
     }
 

@@ -60,7 +60,7 @@ struct alignas(64) CachedRegion {
 
     /// Set the buffer that holds this Region's start key, end key and encoded request context. Set `start_size`,
     /// `end_size` and `context_size` first.
-    void set_routing_data_buffer(const char* from) noexcept {
+    void set_bounds_and_rpc_context(const char* from) noexcept {
         text = from;
         if (context_size <= short_context.size()) {
             std::memcpy(short_context.data(), text + start_size + end_size, context_size);
@@ -111,7 +111,7 @@ class RegionTreeLeaf {
                 _heads[i - 1] = _common_prefix.eight_bytes_after_prefix(_regions[i].start());
             }
             std::memcpy(out, _regions[i].text, _regions[i].routing_data_size());
-            _regions[i].set_routing_data_buffer(out);
+            _regions[i].set_bounds_and_rpc_context(out);
             out += _regions[i].routing_data_size();
             _regions[i].adjoins_next = i + 1 != _regions.size() && regions[i].end() == regions[i + 1].start();
         }
@@ -183,7 +183,7 @@ class RegionSnapshot {
         if (_leaves.empty()) {
             return gap;
         }
-        const std::size_t position = leaf_index_for_key(key);
+        const std::size_t position = search_tree_leaf_index_for(key);
         const RegionTreeLeaf& leaf = *_leaves[position];
         const std::size_t count = count_regions_up_to(position, key);
         if (count != 0) {
@@ -228,7 +228,7 @@ class RegionSnapshot {
     }
 
     /// The index of the leaf (a group of neighbouring Regions) in which to search for a key's Region.
-    [[nodiscard]] std::size_t leaf_index_for_key(std::string_view key) const {
+    [[nodiscard]] std::size_t search_tree_leaf_index_for(std::string_view key) const {
         return count_keys_up_to(key, _common_prefix, _heads, *this);
     }
     [[nodiscard]] const Leaves& leaves() const noexcept { return _leaves; }
@@ -242,7 +242,7 @@ class RegionSnapshot {
     static constexpr std::size_t kLookupBatchSize = 16;
 
     /// Count the Regions that start at or before `key`, within one leaf node of the cache's search tree. `leaf` must be
-    /// `leaf_index_for_key(key)`.
+    /// `search_tree_leaf_index_for(key)`.
     [[nodiscard]] std::size_t count_regions_up_to(std::size_t leaf, std::string_view key) const {
         return leaf == 0 && key < _leaves[0]->start() ? 0 : _leaves[leaf]->region_index_for_key(key) + 1;
     }
@@ -251,7 +251,7 @@ class RegionSnapshot {
                                                    std::span<const CachedRegion*> regions) const {
         std::array<std::size_t, kLookupBatchSize> leaf_indexes;
         for (std::size_t i = 0; i != keys.size(); ++i) {
-            leaf_indexes[i] = leaf_index_for_key(keys[i]);
+            leaf_indexes[i] = search_tree_leaf_index_for(keys[i]);
             _leaves[leaf_indexes[i]]->prefetch();
         }
         for (std::size_t i = 0; i != keys.size(); ++i) {
@@ -303,7 +303,7 @@ class RegionMap {
         bool has_changed = false;
         for (std::span<const RegionWithLeader> rest = reported; !rest.empty();) {
             const std::lock_guard lock(_write_mutex);
-            const auto some = rest.first(cache_update_batch_size(rest));
+            const auto some = rest.first(count_regions_for_next_update(rest));
             has_changed = merge(some) || has_changed;
             rest = rest.subspan(some.size());
         }
@@ -319,7 +319,7 @@ class RegionMap {
             const std::string context = context_of(region.id, {region.conf_ver, region.version}, leader);
             text.append(region.start()).append(region.end()).append(context).append(region.encoded_replica_list());
             region.context_size = static_cast<std::uint16_t>(context.size());
-            region.set_routing_data_buffer(text.data());
+            region.set_bounds_and_rpc_context(text.data());
             region.store_id = leader.store_id;
             region.revision = ++_revisions;
         });
@@ -358,7 +358,7 @@ class RegionMap {
     // ---- for readers
 
     /// An encoded kvrpcpb.Context for a read at a follower.
-    [[nodiscard]] std::string follower_context(const CachedRegion& region, const Replica& follower) const {
+    [[nodiscard]] std::string encode_follower_read_context(const CachedRegion& region, const Replica& follower) const {
         return context_of(region.id, {region.conf_ver, region.version}, {follower.peer_id, follower.store_id}, true);
     }
 
@@ -450,9 +450,10 @@ class RegionMap {
     ///
     /// A step holds the write lock while it copies all cached Regions in the affected key range. To keep that short,
     /// both the number of new Regions and the width of the range are limited.
-    [[nodiscard]] std::size_t cache_update_batch_size(std::span<const RegionWithLeader> reported) const {
+    [[nodiscard]] std::size_t count_regions_for_next_update(std::span<const RegionWithLeader> reported) const {
         const auto some = reported.first(std::min(reported.size(), kMaxRegionsPerMerge));
-        const std::size_t end_leaf = _latest->leaf_index_for_key(reported.front().region.start) + kMaxLeavesPerMerge;
+        const std::size_t end_leaf =
+            _latest->search_tree_leaf_index_for(reported.front().region.start) + kMaxLeavesPerMerge;
         if (end_leaf >= _latest->leaves().size()) {
             return some.size();
         }
@@ -465,9 +466,10 @@ class RegionMap {
     bool merge(std::span<const RegionWithLeader> reported) {
         const auto& leaves = _latest->leaves();
         const std::string& end = reported.back().region.end;
-        const std::size_t first = leaves.empty() ? 0 : _latest->leaf_index_for_key(reported.front().region.start);
+        const std::size_t first =
+            leaves.empty() ? 0 : _latest->search_tree_leaf_index_for(reported.front().region.start);
         const std::size_t end_leaf =
-            leaves.empty() || end.empty() ? leaves.size() : _latest->leaf_index_for_key(end) + 1;
+            leaves.empty() || end.empty() ? leaves.size() : _latest->search_tree_leaf_index_for(end) + 1;
         std::vector<CachedRegion> known;
         for (std::size_t i = first; i != end_leaf; ++i) {
             known.insert(known.end(), leaves[i]->regions().begin(), leaves[i]->regions().end());
@@ -495,7 +497,7 @@ class RegionMap {
             made.end_size = static_cast<std::uint32_t>(region.end.size());
             made.context_size = static_cast<std::uint16_t>(context.size());
             made.replicas = static_cast<std::uint32_t>(replicas.size() / sizeof(Replica));
-            made.set_routing_data_buffer(text.data());
+            made.set_bounds_and_rpc_context(text.data());
             bool is_rejected = false;
             auto next = old;
             for (; next != known.end() && (region.end.empty() || next->start() < region.end); ++next) {
@@ -511,7 +513,7 @@ class RegionMap {
         }
         merged.insert(merged.end(), old, known.end());
         if (has_changed) {
-            replace_leaves(first, end_leaf, merged);
+            replace_search_tree_leaves(first, end_leaf, merged);
         }
         return has_changed;
     }
@@ -528,17 +530,17 @@ class RegionMap {
         if (known == nullptr || known->revision != revision) {
             return false;
         }
-        const std::size_t leaf = _latest->leaf_index_for_key(key);
+        const std::size_t leaf = _latest->search_tree_leaf_index_for(key);
         const auto present = _latest->leaves()[leaf]->regions();
         std::vector<CachedRegion> regions(present.begin(), present.end());
         change(regions, static_cast<std::size_t>(known - present.data()));
-        replace_leaves(leaf, leaf + 1, regions);
+        replace_search_tree_leaves(leaf, leaf + 1, regions);
         return true;
     }
 
     /// Replace part of the Region cache with `regions`, and publish the result as a new snapshot. The cache is a search
     /// tree, and [first, end_leaf) are the indexes of the leaf nodes to replace.
-    void replace_leaves(std::size_t first, std::size_t end_leaf, std::span<const CachedRegion> regions) {
+    void replace_search_tree_leaves(std::size_t first, std::size_t end_leaf, std::span<const CachedRegion> regions) {
         const auto& present = _latest->leaves();
         const std::size_t pieces = (regions.size() + RegionTreeLeaf::kMaxRegions - 1) / RegionTreeLeaf::kMaxRegions;
         RegionSnapshot::Leaves leaves;

@@ -52,7 +52,7 @@ template <class ValueSize>
 }
 
 /// The values in a RawBatchGet response, by key. Keys that do not exist are absent.
-class BatchGetValues {
+class BatchGetResult {
   public:
     /// Decode a batch get response. Returns false if it is invalid or reports an error for a key.
     [[nodiscard]] bool read(const kvproto::Response& response) {

@@ -98,7 +98,7 @@ class BatchSplitter {
     void on_sub_batch_read(Client& sub_batch, std::uint32_t index, const kvproto::Response& response,
                            std::int64_t now) {
         Batch& batch = parent_batch_of(sub_batch);
-        BatchGetValues found;
+        BatchGetResult found;
         if (!found.read(response)) {
             return worker().finish(sub_batch, index, Outcome::failed, "bad_row", "the response cannot be read", now);
         }
@@ -106,7 +106,7 @@ class BatchSplitter {
         std::erase_if(sub_batch.rows, [&](std::uint32_t number) {
             BatchRow& row = batch.rows[number];
             const std::string_view* const value = found.find(whole.assign(worker()._plan.key_prefix).append(row.key));
-            return !check_batch_row(sub_batch, batch, number, value);
+            return !verify_row_exists_and_is_valid(sub_batch, batch, number, value);
         });
         if (sub_batch.rows.empty() || sub_batch.op.kind == OpKind::read) {
             return worker().finish(sub_batch, index, Outcome::ok, {}, {}, now);
@@ -143,7 +143,8 @@ class BatchSplitter {
 
     /// Verify one row of a batch get. If the row is missing or invalid, record that as the row's final result and
     /// return false.
-    bool check_batch_row(const Client& sub_batch, Batch& batch, std::uint32_t number, const std::string_view* value) {
+    bool verify_row_exists_and_is_valid(const Client& sub_batch, Batch& batch, std::uint32_t number,
+                                        const std::string_view* value) {
         BatchRow& row = batch.rows[number];
         if (const auto problem = worker().verify_read(row.op, sub_batch.stage, row.key, value);
             !problem.error.empty()) {

@@ -32,7 +32,7 @@ inline void write_raw_call(const Client& client, http2::Buffer& out, std::string
     const KeyValueCall& call = *client.call;
     const kvproto::RawKvOptions options{cf, call.ttl, call.is_atomic && client.is_write_request()};
     const auto row = [&](std::size_t i) -> const KeyValueRow& {
-        return call.row_buffer[client.is_sub_batch() ? client.rows[i] : 0];
+        return call.row_buffer[client.handles_part_of_batch() ? client.rows[i] : 0];
     };
     const auto key = [&](std::size_t i) { return kvproto::KeyWithTablePrefix{row(i).key, {}}; };
     const auto size = [&](std::size_t i) { return row(i).value.size(); };
@@ -46,11 +46,11 @@ inline void write_raw_call(const Client& client, http2::Buffer& out, std::string
     } else if (call.kind == CallKind::swap) {
         kvproto::write_cas_request(out, context, key(0), call.expects_value ? &call.expected : nullptr, row(0).value,
                                    options);
-    } else if (client.stage == RequestType::write && client.is_sub_batch()) {
+    } else if (client.stage == RequestType::write && client.handles_part_of_batch()) {
         commands::raw_batch_put(out, context, client.rows.size(), key, size, value, options);
     } else if (client.stage == RequestType::write) {
         value(0, commands::raw_put(out, context, key(0), size(0), options));
-    } else if (client.is_sub_batch()) {
+    } else if (client.handles_part_of_batch()) {
         const Command command = is_read ? Command::raw_batch_get : Command::raw_batch_delete;
         commands::raw_batch_get_or_delete(out, command, context, client.rows.size(), key, options);
     } else {

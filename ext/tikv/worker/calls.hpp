@@ -127,13 +127,13 @@ class CrossThreadCallQueue {
             const std::lock_guard lock(_mutex);
             _calls.swap(calls);
         }
-        prefetch(calls);
+        prefetch_into_cpu_cache(calls);
     }
 
   private:
     /// Prefetch the call objects, which another thread has just written, into this CPU's cache. All are requested
     /// together, so that the cache misses overlap.
-    static void prefetch(std::span<KeyValueCall* const> calls) noexcept {
+    static void prefetch_into_cpu_cache(std::span<KeyValueCall* const> calls) noexcept {
         for (const KeyValueCall* const call : calls) {
             __builtin_prefetch(call);
             __builtin_prefetch(&call->outcome);

@@ -69,7 +69,7 @@ struct Client : ClientStateBase {
     [[nodiscard]] std::uint64_t scan_request_limit() const noexcept {
         return std::min(op.scan_length - scanned, kMaxScanPageRows);
     }
-    [[nodiscard]] bool is_sub_batch() const noexcept { return owner != kNoClient; }
+    [[nodiscard]] bool handles_part_of_batch() const noexcept { return owner != kNoClient; }
     [[nodiscard]] bool is_write_request() const noexcept {
         return stage == RequestType::write || stage == RequestType::remove || stage == RequestType::commit;
     }

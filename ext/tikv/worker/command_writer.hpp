@@ -61,7 +61,7 @@ class CommandWriter {
                                                                         : kvproto::Command::raw_batch_get;
             kvproto::commands::raw_batch_get_or_delete(out, command, context, count, key, _options);
         } else {
-            write_values(sub_batch, batch, [&](auto&& size, auto&& value) {
+            encode_batch_row_values(sub_batch, batch, [&](auto&& size, auto&& value) {
                 kvproto::commands::raw_batch_put(out, context, count, key, size, value, _options);
             });
         }
@@ -85,7 +85,7 @@ class CommandWriter {
     /// - `value_size(i)` returns the size of row i.
     /// - `write_value(i, out)` writes row i, and returns a pointer past it.
     template <class Write>
-    void write_values(const Client& sub_batch, const Batch& batch, Write&& write) const {
+    void encode_batch_row_values(const Client& sub_batch, const Batch& batch, Write&& write) const {
         const auto row = [&](std::size_t i) -> const BatchRow& { return batch.rows[sub_batch.rows[i]]; };
         if (_source.spec().writes_without_reading(sub_batch.op.kind)) {
             write([&](std::size_t i) { return OperationSource::row_size(row(i).op); },

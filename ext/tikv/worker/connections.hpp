@@ -277,7 +277,7 @@ class ConnectionPools {
     std::vector<std::unique_ptr<Connection>> _by_number;
     std::vector<PollState> _states;
     std::shared_ptr<const loop::Waker> _dns_waker = std::make_shared<const loop::Waker>();
-    std::unordered_map<std::uint32_t, std::shared_ptr<loop::Lookup>> _lookups;
+    std::unordered_map<std::uint32_t, std::shared_ptr<loop::DnsLookup>> _lookups;
     std::vector<std::uint32_t> _dirty;
     std::vector<std::uint32_t> _flushing;  ///< swapped with `_dirty`, so that `flush` does not allocate
     std::vector<std::uint32_t> _free;

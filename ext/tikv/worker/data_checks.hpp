@@ -80,7 +80,7 @@ class DataVerifier {
         integrity::RowCheckResult difference = strict.check(op.record, value);
         if (difference.owner) {
             std::string owner(worker()._source.key_buffer_size(), '\0');
-            owner.resize(worker()._source.write_key(*difference.owner, owner.data()));
+            owner.resize(worker()._source.format_key_into(*difference.owner, owner.data()));
             difference.found = "the value of " + owner + " (" + difference.found + ")";
         }
         if (strict.has_write_logs() && (difference.is_uncertain || !difference.found.empty())) {

@@ -67,7 +67,7 @@ struct TikvLoadGenerator::Impl {
     template <class Use>
     void for_each_worker(Use&& use) {
         for (const auto& worker : workers) {
-            worker->with_counts_locked([&] { use(*worker); });
+            worker->with_stats_locked([&] { use(*worker); });
         }
     }
 

@@ -29,7 +29,7 @@ namespace ycsbpy::engine {
 template <class Worker>
 class PythonCallHandler {
   protected:
-    void start_incoming_calls() {
+    void start_calls_queued_by_python() {
         worker()._plan.calls->sent.take(_taken);
         const std::int64_t now = loop::now_ns();
         for (KeyValueCall* const call : _taken) {
@@ -37,7 +37,7 @@ class PythonCallHandler {
         }
     }
 
-    void return_finished_calls() {
+    void send_results_to_python() {
         if (!_ended.empty()) {
             const std::int64_t now = loop::now_ns();
             for (KeyValueCall* const call : _ended) {
@@ -48,7 +48,7 @@ class PythonCallHandler {
     }
 
     /// Queue the first TiKV requests of a get, scan or raw write that Python has submitted.
-    void queue_first_tikv_requests(Client& client, std::uint32_t index) {
+    void start_executing_call(Client& client, std::uint32_t index) {
         const KeyValueCall& call = *client.call;
         if (client.batch != nullptr) {
             return worker().begin_batch_requests(client, index);
@@ -90,7 +90,7 @@ class PythonCallHandler {
             }
         } else if (call.kind == CallKind::scan) {
             return on_scan_response(client, index, response, now);
-        } else if (!client.is_sub_batch()) {
+        } else if (!client.handles_part_of_batch()) {
             set_row_value(call.row_buffer.front(), response.not_found ? nullptr : &response.value);
         } else if (_values.read(response)) {
             for (const std::uint32_t row : client.rows) {
@@ -156,7 +156,7 @@ class PythonCallHandler {
         if (is_transactional) {
             worker().continue_interactive_txn(client, index, now);
         } else {
-            queue_first_tikv_requests(client, index);
+            start_executing_call(client, index);
         }
     }
 
@@ -253,7 +253,7 @@ class PythonCallHandler {
     std::vector<KeyValueCall*> _taken;
     std::vector<KeyValueCall*> _ended;
     std::array<std::vector<std::uint32_t>, 2> _free;  ///< idle clients: [0] without a batch, [1] with one
-    BatchGetValues _values;
+    BatchGetResult _values;
 };
 
 }  // namespace ycsbpy::engine

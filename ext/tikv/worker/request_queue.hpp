@@ -82,7 +82,7 @@ class RequestQueue {
     /// Send a request to the leader of its Region. If the leader is unknown, ask PD first.
     void route_and_send_request(std::uint32_t index, std::string_view key, const tikv::CachedRegion* region) {
         Client& client = worker()._clients[index];
-        if (worker()._plan.transactions.timestamps == 2 && worker().wait_for_min_commit_ts(client, index)) {
+        if (worker()._plan.transactions.timestamps == 2 && worker().request_min_commit_ts_if_needed(client, index)) {
             return;
         }
         if (region != nullptr && region->replicas != 0) [[unlikely]] {
@@ -106,15 +106,15 @@ class RequestQueue {
         client.revision = region->revision;
         client.store_id = region->store_id;
         if (worker().store_health().is_unreachable(client.store_id, *address)) {
-            worker().wait_for_store(client, index, *address);
+            worker().handle_unreachable_leader(client, index, *address);
             return;
         }
         const bool is_transactional = worker()._plan.transactions.enabled;
         std::uint32_t rest = kNoClient;
-        if (client.is_sub_batch()) {
+        if (client.handles_part_of_batch()) {
             rest = worker().split_sub_batch(client, *region);
         } else if (is_transactional) {
-            worker().split_commit_keys(client, *region);
+            worker().limit_commit_keys_to_region(client, *region);
         }
         client.connection = worker()._connections.connection_to(client.store_id, *address);
         ++client.attempts;
@@ -123,15 +123,16 @@ class RequestQueue {
         client.wait = Wait::response;
         ++client.turn;
         auto& connection = worker()._connections.at(client.connection);
-        http2::Buffer& commands = client.call != nullptr && client.call->kind == CallKind::swap
-                                      ? connection.reserve_cas_request(index, client.slot)
-                                      : connection.reserve_command(index, client.slot, worker()._plan.batch_limit);
+        http2::Buffer& commands =
+            client.call != nullptr && client.call->kind == CallKind::swap
+                ? connection.buffer_for_new_cas_request(index, client.slot)
+                : connection.buffer_for_new_command(index, client.slot, worker()._plan.batch_limit);
         worker()._connections.mark_for_flush(client.connection);
         if (is_transactional) {
             worker().encode_transactional_request(client, commands, *region);
         } else if (client.call != nullptr) {
             write_raw_call(client, commands, region->rpc_context(), worker()._plan.column_family);
-        } else if (client.is_sub_batch()) {
+        } else if (client.handles_part_of_batch()) {
             worker()._writer.write_sub_batch(client, worker().parent_batch_of(client), commands, region->rpc_context());
         } else {
             worker()._writer.write(client, commands, region->rpc_context());

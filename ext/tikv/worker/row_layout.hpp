@@ -40,7 +40,7 @@ class RowLayout {
     }
 
     /// Find a column's location. Returns null if the row lacks it, or if the columns are not in ascending order.
-    [[nodiscard]] const FieldLocation* find_field_if_sorted(std::int64_t column) const noexcept {
+    [[nodiscard]] const FieldLocation* try_find_field_location(std::int64_t column) const noexcept {
         if (!_is_in_order) {
             return nullptr;
         }

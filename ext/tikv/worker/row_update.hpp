@@ -73,7 +73,7 @@ class RowUpdate {
     /// Returns false if the row lacks the field or its columns are not sorted.
     [[nodiscard]] bool try_splice_single_field(std::string_view row, RowLayout& layout, const FieldValueSpec& change) {
         layout.read(row);
-        const RowLayout::FieldLocation* const location = layout.find_field_if_sorted(change.field);
+        const RowLayout::FieldLocation* const location = layout.try_find_field_location(change.field);
         if (location == nullptr) {
             return false;
         }

@@ -28,13 +28,13 @@
 namespace ycsbpy::engine {
 
 /// A connection with one long-lived gRPC stream. The base class of `StoreConnection` and `TimestampStream`.
-class ServerStream {
+class GrpcClientStream {
   public:
     enum class State : std::uint8_t { resolving, connecting, handshaking, open, lost };
 
-    ServerStream(const ServerStream&) = delete;
-    ServerStream& operator=(const ServerStream&) = delete;
-    virtual ~ServerStream() = default;
+    GrpcClientStream(const GrpcClientStream&) = delete;
+    GrpcClientStream& operator=(const GrpcClientStream&) = delete;
+    virtual ~GrpcClientStream() = default;
 
     /// Number of requests without a response.
     [[nodiscard]] virtual std::size_t in_flight() const noexcept = 0;
@@ -193,7 +193,7 @@ class ServerStream {
     /// Create a gRPC stream that is not connected until `dial` is called.
     ///
     /// `tls` is null for a plaintext connection. A TLS context must outlive the stream.
-    ServerStream(const std::string& address, const loop::TlsContext* tls, std::string_view path)
+    GrpcClientStream(const std::string& address, const loop::TlsContext* tls, std::string_view path)
         : _http2(http2::Role::client, config(), *this), _address(address), _tls(tls) {
         _call.start(grpc::CallKind::streaming);
         _stream = _http2.open(request_headers_for(path), 0);
@@ -271,7 +271,7 @@ class ServerStream {
     void on_call_progress(http2::StreamRef stream, grpc::Progress progress) {
         if (stream.id != _stream && progress == grpc::Progress::finished && _state != State::lost) {
             const auto unary = _unary.extract(stream.id);
-            _http2.reset(stream.id, unary.mapped().call.reset_code());
+            _http2.reset(stream.id, unary.mapped().call.rst_stream_error_code());
             on_unary_rpc_ended(stream.context, unary.mapped().call.status(), unary.mapped().response);
         }
     }
@@ -378,7 +378,7 @@ class ServerStream {
         return std::string(grpc::name(_call.status().code)) + ": " + _call.status().message;
     }
 
-    http2::Connection<ServerStream> _http2;
+    http2::Connection<GrpcClientStream> _http2;
     std::string _address;
     const loop::TlsContext* _tls;
     grpc::Call _call{std::numeric_limits<std::uint32_t>::max()};  ///< no size limit: a message has up to 128 responses

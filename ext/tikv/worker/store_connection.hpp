@@ -28,13 +28,13 @@ namespace ycsbpy::engine {
 /// A connection to one TiKV store, with a BatchCommands stream. It reports readiness and responses to its `Owner`, the
 /// engine's `Worker`. The owner is a template parameter to avoid a virtual call per command.
 template <class Owner>
-class StoreConnection final : public ServerStream {
+class StoreConnection final : public GrpcClientStream {
   public:
     /// Create a connection to a store, which is not opened until `dial` is called.
     ///
     /// `tls` is null for a plaintext connection. A TLS context must outlive the connection.
     StoreConnection(Owner& owner, std::uint64_t store_id, const std::string& address, const loop::TlsContext* tls)
-        : ServerStream(address, tls, "/tikvpb.Tikv/BatchCommands"), _owner(owner), _store_id(store_id) {}
+        : GrpcClientStream(address, tls, "/tikvpb.Tikv/BatchCommands"), _owner(owner), _store_id(store_id) {}
 
     [[nodiscard]] std::uint64_t store_id() const noexcept { return _store_id; }
     /// Number of commands without a response, including abandoned ones.
@@ -58,7 +58,8 @@ class StoreConnection final : public ServerStream {
     ///
     /// - `slot`: receives a handle for the command, which `abandon_command` accepts.
     /// - `limit`: the maximum commands per message. A new message is started if the current one is full.
-    [[nodiscard]] http2::Buffer& reserve_command(std::uint32_t client, std::uint32_t& slot, std::uint32_t limit) {
+    [[nodiscard]] http2::Buffer& buffer_for_new_command(std::uint32_t client, std::uint32_t& slot,
+                                                        std::uint32_t limit) {
         if (_open_batch == nullptr) {
             begin_batch();
         } else if (_open_batch->ids.size() >= limit || _open_batch->is_swap) {
@@ -81,8 +82,8 @@ class StoreConnection final : public ServerStream {
 
     /// Register a client's compare-and-swap request, and return the buffer to encode it into. BatchCommands has no such
     /// command, so it is sent as a unary RPC.
-    [[nodiscard]] http2::Buffer& reserve_cas_request(std::uint32_t client, std::uint32_t& slot) {
-        http2::Buffer& bytes = reserve_command(client, slot, 1);
+    [[nodiscard]] http2::Buffer& buffer_for_new_cas_request(std::uint32_t client, std::uint32_t& slot) {
+        http2::Buffer& bytes = buffer_for_new_command(client, slot, 1);
         _open_batch->is_swap = true;
         return bytes;
     }
@@ -187,7 +188,7 @@ class StoreConnection final : public ServerStream {
                   : status.code == grpc::StatusCode::unimplemented && status.origin == grpc::Origin::server) {
             return dispatch_response(id, response);
         }
-        std::erase(_unsent, _slots[slot_for_request_id(id)].batch);
+        std::erase(_unsent, _slots[in_flight_table_index_of(id)].batch);
         if (const std::uint32_t client = release_command_slot(id); client != kNoClient) {
             _owner.on_unary_rpc_failed(client, is_ok ? "a response cannot be read" : status.message,
                                        status.unprocessed);
@@ -245,14 +246,14 @@ class StoreConnection final : public ServerStream {
         }
     }
 
-    [[nodiscard]] static std::uint32_t slot_for_request_id(std::uint64_t id) noexcept {
+    [[nodiscard]] static std::uint32_t in_flight_table_index_of(std::uint64_t id) noexcept {
         return static_cast<std::uint32_t>(id & ((1U << kSlotBits) - 1));
     }
 
     /// Remove a completed command from the table of commands in flight. Returns the index of its waiting client, or
     /// `kNoClient`.
     [[nodiscard, gnu::flatten]] std::uint32_t release_command_slot(std::uint64_t id) {
-        const std::uint32_t slot = slot_for_request_id(id);
+        const std::uint32_t slot = in_flight_table_index_of(id);
         if (slot >= _slots.size() || _slots[slot].generation != static_cast<std::uint32_t>(id >> kSlotBits)) {
             return kNoClient;  // not a command in flight
         }

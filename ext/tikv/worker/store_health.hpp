@@ -37,7 +37,7 @@ class StoreHealthTracker {
     void record_stalled_operations(std::uint64_t store_id, const std::string& address, std::int64_t since,
                                    std::uint64_t operations) {
         StoreHealth& health = mark_stalled(store_id, address, since);
-        health.affected_operations += operations - subtract_up_to(health.previously_waiting, operations);
+        health.affected_operations += operations - take_from_counter(health.previously_waiting, operations);
         health.waiting += operations;
     }
 
@@ -45,7 +45,7 @@ class StoreHealthTracker {
     void record_lost_connection(std::uint64_t store_id, const std::string& address, std::int64_t at,
                                 std::uint64_t operations) {
         StoreHealth& health = mark_stalled(store_id, address, at);
-        health.affected_operations += operations - subtract_up_to(health.waiting, operations);
+        health.affected_operations += operations - take_from_counter(health.waiting, operations);
     }
 
     /// Record that a connection was lost because the store did not respond. `error` must be a string literal.
@@ -157,7 +157,7 @@ class StoreHealthTracker {
     };
 
     /// Subtract up to `limit` from a count, and return the amount subtracted.
-    static std::uint64_t subtract_up_to(std::uint64_t& count, std::uint64_t limit) noexcept {
+    static std::uint64_t take_from_counter(std::uint64_t& count, std::uint64_t limit) noexcept {
         const std::uint64_t taken = std::min(count, limit);
         count -= taken;
         return taken;

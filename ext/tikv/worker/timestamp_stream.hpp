@@ -16,12 +16,12 @@ namespace ycsbpy::engine {
 /// A gRPC stream to PD's timestamp oracle (TSO). It passes each response to its `Owner`, which distributes the
 /// timestamps.
 template <class Owner>
-class TimestampStream final : public ServerStream {
+class TimestampStream final : public GrpcClientStream {
   public:
     /// Create a timestamp stream to PD, without connecting yet. `id` is a dummy store id, which the connection pool
     /// needs as a key.
     TimestampStream(Owner& owner, std::uint64_t id, const std::string& address, const loop::TlsContext* tls)
-        : ServerStream(address, tls, "/pdpb.PD/Tso"), _owner(owner), _id(id) {}
+        : GrpcClientStream(address, tls, "/pdpb.PD/Tso"), _owner(owner), _id(id) {}
 
     [[nodiscard]] std::uint64_t store_id() const noexcept { return _id; }
     [[nodiscard]] std::size_t in_flight() const noexcept override { return _is_in_flight ? 1 : 0; }

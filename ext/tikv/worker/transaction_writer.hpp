@@ -118,7 +118,7 @@ class TxnRequestEncoder {
         } else if (sub_batch.stage == RequestType::remove) {
             write(ConstantOp{kvproto::MutationOp::remove}, kNoSize, kNoValue);
         } else {
-            _rows.write_values(sub_batch, batch, [&](auto&& size, auto&& value) {
+            _rows.encode_batch_row_values(sub_batch, batch, [&](auto&& size, auto&& value) {
                 write(ConstantOp{kvproto::MutationOp::put}, size, value);
             });
         }

@@ -81,7 +81,7 @@ class TransactionRunner {
             }
             worker().begin_sub_batch(client, index, client.stage, txn.rows);
         } else if (client.call != nullptr) {
-            worker().queue_first_tikv_requests(client, index);
+            worker().start_executing_call(client, index);
         } else {
             worker().send_first_requests(client, index);
         }
@@ -94,7 +94,7 @@ class TransactionRunner {
     ///
     /// Returns true if the client must now wait for PD. Returns false if no timestamp is needed: the request is not a
     /// prewrite, the transaction already has the timestamp, or one-phase and async commit are both disabled.
-    [[nodiscard]] bool wait_for_min_commit_ts(Client& client, std::uint32_t index) {
+    [[nodiscard]] bool request_min_commit_ts_if_needed(Client& client, std::uint32_t index) {
         const bool is_prewrite = client.stage == RequestType::write || client.stage == RequestType::remove;
         if (!is_prewrite || transaction_of(client).latest_ts != 0 || !(options().one_pc || options().async_commit)) {
             return false;
@@ -109,7 +109,7 @@ class TransactionRunner {
             TxnRequestEncoder::encode_txn_control_request(txn, out, region.rpc_context());
         } else if (client.stage == RequestType::lock) {
             worker().write_lock_request(client, out, region);
-        } else if (client.is_sub_batch()) {
+        } else if (client.handles_part_of_batch()) {
             worker()._txn_request_encoder.write_sub_batch(client, worker().parent_batch_of(client), txn,
                                                           worker()._clients[client.owner].start_ns, out,
                                                           region.rpc_context());
@@ -121,7 +121,7 @@ class TransactionRunner {
     /// Trim a commit request to the keys that lie in `region` and fit within the request size limit.
     ///
     /// The removed keys are committed in the background, once the transaction's primary key is committed.
-    void split_commit_keys(const Client& client, const tikv::CachedRegion& region) {
+    void limit_commit_keys_to_region(const Client& client, const tikv::CachedRegion& region) {
         if (client.stage != RequestType::commit) {
             return;
         }
@@ -141,7 +141,7 @@ class TransactionRunner {
     void on_transaction_response(Client& client, std::uint32_t index, const kvproto::Response& response,
                                  std::int64_t now) {
         std::string_view error = response.error;
-        if (!client.is_write_request() && (client.stage == RequestType::scan || client.is_sub_batch())) {
+        if (!client.is_write_request() && (client.stage == RequestType::scan || client.handles_part_of_batch())) {
             const bool good = kvproto::for_each_pair(
                 response, [&](const kvproto::KvPair& pair) { error = error.empty() ? pair.error : error; });
             if (!good) {
@@ -199,7 +199,7 @@ class TransactionRunner {
                                            std::string_view error, std::string_view detail, std::int64_t now) {
         Transaction& txn = *client.transaction;
         if (txn.is_background) {
-            finish_background_work(client, index);
+            finish_background_txn_request(client, index);
             return false;
         }
         if (outcome == Outcome::failed && client.stage == RequestType::commit && txn.may_be_committed &&
@@ -311,7 +311,7 @@ class TransactionRunner {
 
     /// The transaction that the client's request belongs to.
     [[nodiscard]] Transaction& transaction_of(const Client& client) {
-        return *(client.is_sub_batch() ? worker()._clients[client.owner] : client).transaction;
+        return *(client.handles_part_of_batch() ? worker()._clients[client.owner] : client).transaction;
     }
 
     static void reset_transaction(Transaction& txn) noexcept {
@@ -360,7 +360,7 @@ class TransactionRunner {
         txn.commit_ts = std::max(txn.commit_ts, reported.min_commit_ts);
         txn.may_be_committed = txn.may_be_committed || (client.uncertain && txn.prewrite_may_commit);
         client.uncertain = false;
-        if (client.is_sub_batch() || !commit(client, index)) {
+        if (client.handles_part_of_batch() || !commit(client, index)) {
             worker().finish(client, index, Outcome::ok, {}, {}, now);
         }
     }
@@ -450,7 +450,7 @@ class TransactionRunner {
 
     // ---- background clients
 
-    void finish_background_work(Client& client, std::uint32_t index) {
+    void finish_background_txn_request(Client& client, std::uint32_t index) {
         worker()._operations.remove(index);
         client.wait = Wait::nothing;
         ++client.turn;
@@ -555,8 +555,8 @@ class TransactionRunner {
             const std::uint32_t field = response.state == LockState::ignored ? kResolvedLocks : kCommittedLocks;
             std::string& locks = transaction_of(client).resolved_lock_fields;
             const std::size_t size = locks.size();
-            locks.resize(size + kvproto::number_field_size(field, response.lock_ticket.lock_ts));
-            kvproto::write_number_field(locks.data() + size, field, response.lock_ticket.lock_ts);
+            locks.resize(size + kvproto::integer_field_size(field, response.lock_ticket.lock_ts));
+            kvproto::write_integer_field(locks.data() + size, field, response.lock_ticket.lock_ts);
         } else if (response.state == LockState::alive && worker().is_locking_out_of_key_order(client)) {
             return worker().finish(client, index, Outcome::failed, "deadlock",
                                    "it waited long for a lock while it held that of a later key", now);

@@ -20,7 +20,7 @@ namespace ycsbpy::engine {
 
 /// Detects unresponsive stores, and redirects their requests. A CRTP base of `Worker`.
 template <class Worker>
-class UnresponsiveStores {
+class UnresponsiveStoreHandler {
   protected:
     [[nodiscard]] const StoreHealthTracker& store_health() const noexcept { return _stores; }
 
@@ -99,7 +99,7 @@ class UnresponsiveStores {
     }
 
     /// Handle a request whose Region leader is unreachable: try to reconnect, query PD for a new leader, and back off.
-    void wait_for_store(Client& client, std::uint32_t index, const std::string& address) {
+    void handle_unreachable_leader(Client& client, std::uint32_t index, const std::string& address) {
         const std::int64_t now = loop::now_ns();
         if (client.last_error.empty()) {
             _stores.count_waiting_operation(client.store_id);

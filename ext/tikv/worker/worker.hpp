@@ -47,7 +47,7 @@ namespace ycsbpy::engine {
 class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
                      private BatchSplitter<Worker>,
                      private DataVerifier<Worker>,
-                     private UnresponsiveStores<Worker>,
+                     private UnresponsiveStoreHandler<Worker>,
                      private RegionLookup<Worker>,
                      private RequestQueue<Worker>,
                      private PessimisticLocks<Worker>,
@@ -100,16 +100,16 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
         }
     }
 
-    // ---- results; other threads may call these only inside `with_counts_locked`
+    // ---- results; other threads may call these only inside `with_stats_locked`
 
     [[nodiscard]] StoreRequestStats& store_request_stats() noexcept { return _store_counts; }
     [[nodiscard]] TimeBreakdown& latency_breakdown() noexcept { return _times; }
     [[nodiscard]] KeySampler& key_sample() noexcept { return _key_sample; }
-    using UnresponsiveStores<Worker>::store_health;
+    using UnresponsiveStoreHandler<Worker>::store_health;
 
     // ---- called by connections
 
-    using UnresponsiveStores<Worker>::on_store_ready;
+    using UnresponsiveStoreHandler<Worker>::on_store_ready;
 
     /// Queue a client's command again, because the connection discarded it unsent.
     void requeue_unsent(std::uint32_t index, std::int64_t now) {
@@ -162,7 +162,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
     friend class RequestQueue<Worker>;
     friend class ReadResponseHandler<Worker>;
     friend class PythonCallHandler<Worker>;
-    friend class UnresponsiveStores<Worker>;
+    friend class UnresponsiveStoreHandler<Worker>;
     friend class TransactionRunner<Worker>;
 
     static constexpr std::uint64_t kInboxEventId = ~std::uint64_t{0};
@@ -187,7 +187,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
         run_timers(now);
         check_for_stalls(now);
         flush_all(now);
-        return_finished_calls();
+        send_results_to_python();
     }
 
     void shut_down() {
@@ -226,7 +226,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
                 process_pd_results();
                 take_lock_resolutions();
             } else if (event.data.u64 == kCallsEventId) {
-                start_incoming_calls();
+                start_calls_queued_by_python();
             } else if (event.data.u64 == kQueueEventId) {
                 clear_wakeup_notifications();
             } else if (event.data.u64 >= TimestampFetcher<Worker>::kFirstEventId) {
@@ -246,7 +246,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
 
     void on_phase_stop() {
         if (_plan.calls != nullptr) {
-            start_incoming_calls();  // the last rollbacks
+            start_calls_queued_by_python();  // the last rollbacks
         }
     }
 
@@ -303,10 +303,10 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
 
     // ---- beginning operations
 
-    static void on_batch_generated(Batch& batch) { batch.sort(); }
+    static void on_row_batch_generated(Batch& batch) { batch.sort(); }
 
     void begin_operation(Client& client, std::uint32_t index, std::int64_t now) {
-        client.times = {_plan.recorder_index_for(client.op)};
+        client.times = {_plan.latency_histogram_index(client.op)};
         client.sent_ns = now;
         reset_client(client);
         if (_plan.transactions.enabled) {
@@ -409,7 +409,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
         if (client.call != nullptr) {
             return on_call_response(client, index, response, now);
         }
-        if (client.is_sub_batch() && !client.is_write_request()) {
+        if (client.handles_part_of_batch() && !client.is_write_request()) {
             return on_sub_batch_read(client, index, response, now);
         }
         switch (client.stage) {
@@ -432,7 +432,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
 
     void finish(Client& client, std::uint32_t index, Outcome outcome, std::string_view error, std::string_view detail,
                 std::int64_t now) {
-        if (client.is_sub_batch()) {
+        if (client.handles_part_of_batch()) {
             finish_sub_batch(client, index, outcome, error, detail, now);
             return;
         }

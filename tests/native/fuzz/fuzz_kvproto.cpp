@@ -98,7 +98,7 @@ std::size_t responses(std::string_view message, tikv::RegionMap& map) {
 
 /// The answer of a null store to any valid request must be valid.
 void requests(std::string_view message) {
-    const nullstore::CannedResponses made("value");
+    const nullstore::FakeTikvResponses made("value");
     nullstore::BatchResponder answerer;
     http2::Buffer out;
     std::uint64_t seen = 0;
