@@ -27,8 +27,8 @@ from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.clock import NS_PER_SECOND, SystemClock
 from ycsbpy.config import make_config
 from ycsbpy.fleet.combined_progress import CombinedProgress
-from ycsbpy.fleet.messages import ProgressUpdate, WindowHistograms
-from ycsbpy.fleet.packed_histograms import pack_series, with_all_operations_total
+from ycsbpy.fleet.messages import OneSecondLatencyHistograms, ProgressUpdate
+from ycsbpy.fleet.packed_histograms import add_total_across_operations, pack_series
 from ycsbpy.fleet.worker_pool import WorkerPool, _plan_for_shard
 from ycsbpy.fleet.worker_state import WorkerLink
 from ycsbpy.jobs.finalize import finalize_report, with_report_files
@@ -102,7 +102,9 @@ def _merged_window(crew: WorkerPool, order: PhaseRequest, stores: int, *, is_out
         progress = PhaseProgress(Phase.RUN, window=make_window(0, NS_PER_SECOND, series, {} if is_outage else served))
         live.add_worker_measurements(
             member,
-            ProgressUpdate(progress, WindowHistograms(pack_series(series), {}, NS_PER_SECOND, 0, is_final_window=True)),
+            ProgressUpdate(
+                progress, OneSecondLatencyHistograms(pack_series(series), {}, NS_PER_SECOND, 0, is_final_window=True)
+            ),
         )
     live.publish_final_window()
     return live.windows[0]
@@ -116,7 +118,7 @@ def _counts_of_worker(seconds: int) -> PhaseCounts:
         accounting=sum(by_kind.values(), Accounting()),
         by_kind=by_kind,
         errors=(ErrorCount("READ", "FAILED", "timeout", OUTAGE_S, ""),),
-        series=with_all_operations_total(_successes(seconds - OUTAGE_S) | _timeouts(OUTAGE_S)),
+        series=add_total_across_operations(_successes(seconds - OUTAGE_S) | _timeouts(OUTAGE_S)),
     )
 
 

@@ -15,7 +15,7 @@ from ycsbpy.config.shard import Shard
 from ycsbpy.errors import ClusterError
 from ycsbpy.fleet.combined_progress import CombinedProgress
 from ycsbpy.fleet.dask_workers import _fetch_hostnames, _measure_clock_offset_ns
-from ycsbpy.fleet.messages import ProgressUpdate, WindowHistograms
+from ycsbpy.fleet.messages import OneSecondLatencyHistograms, ProgressUpdate
 from ycsbpy.fleet.packed_histograms import LatencySeriesAccumulator, pack_series
 from ycsbpy.fleet.worker_pool import WorkerPool
 from ycsbpy.fleet.worker_state import WorkerLink, WorkerState
@@ -63,7 +63,7 @@ def tick(end_ns, ended=1, begun=1, *, last=False, phase=Phase.RUN, records=(), *
     progress = PhaseProgress(
         phase, ended, 100, end_ns, None, 0, make_window(end_ns - SECOND, end_ns, parts), counts, 9.0
     )
-    exact = WindowHistograms(pack_series({**parts, **series(TOTAL=[1])}), {}, end_ns, 0, last)
+    exact = OneSecondLatencyHistograms(pack_series({**parts, **series(TOTAL=[1])}), {}, end_ns, 0, last)
     return ProgressUpdate(progress, exact if phase is Phase.RUN else None)
 
 
@@ -100,7 +100,7 @@ def test_packed_histograms_add_up_exactly():
 def lost(member, plan, *, after_s=1.0):
     """The result of a worker that is lost at this time of a phase of 4 seconds."""
     member.lost_at_s = 100 + after_s
-    return member.lost_worker_summary(plan, started_wall_ns=0, started_s=100, others_elapsed_ns=4 * SECOND)
+    return member.estimate_summary_after_crash(plan, started_wall_ns=0, started_s=100, others_elapsed_ns=4 * SECOND)
 
 
 @pytest.mark.parametrize(
@@ -246,7 +246,7 @@ def test_a_worker_that_began_late_does_not_increase_the_rate():
 
 def test_the_report_is_complete_without_the_first_worker():
     crew, members, plan = crew_of(2, stages="10s:1000")
-    members[0].lost_reason, members[1].result_report = "the worker ended", reportkit.document(10)
+    members[0].lost_contact_reason, members[1].result_report = "the worker ended", reportkit.document(10)
     document = merged(crew, plan)
     assert (document.cluster["pd"], document.driver["name"]) == ("10.0.1.5:2379", "native")
     assert document.phases[0].target == 13_000 + 250
@@ -268,7 +268,7 @@ def test_a_silent_worker_is_lost(steps_s, state, is_lost):
     now_s = 0
     crew, [member], _ = crew_of(1, lambda: now_s)
     crew.has_started = state != "prepares"
-    member.metrics = replace(member.metrics, has_final_window=state == "builds its report")
+    member.metrics = replace(member.metrics, has_received_final_metrics=state == "builds its report")
 
     def pass_time():
         nonlocal now_s
@@ -281,7 +281,7 @@ def test_a_silent_worker_is_lost(steps_s, state, is_lost):
         return not steps_s
 
     asyncio.run(crew._wait_until(is_over))
-    assert bool(member.lost_reason) == is_lost
+    assert bool(member.lost_contact_reason) == is_lost
 
 
 def test_the_clock_of_a_worker_is_measured():

@@ -7,7 +7,7 @@ import reportkit
 
 from ycsbpy.config.shard import Shard
 from ycsbpy.diagnosis.conclusion import diagnose
-from ycsbpy.fleet.merge import merge_shards
+from ycsbpy.fleet.merge import merge_shard_reports
 from ycsbpy.measure.collector import LatencyCollector
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.summary import ClientLoad, LoadGenerator
@@ -42,7 +42,7 @@ def test_warnings_that_differ_only_in_counts_become_one():
         )
         for number, text in enumerate(texts)
     }
-    assert [problem.text.split()[1] for problem in merge_shards(documents).problems] == ["0/3:", "2/3:"]
+    assert [problem.text.split()[1] for problem in merge_shard_reports(documents).problems] == ["0/3:", "2/3:"]
 
 
 def test_a_worker_keeps_a_constant_number_of_windows():

@@ -19,7 +19,7 @@ from ycsbpy.cli.app import app
 from ycsbpy.config import make_config
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.errors import UsageError
-from ycsbpy.fleet.merge import merge_documents
+from ycsbpy.fleet.merge import validate_and_merge_reports
 from ycsbpy.jobs.execute import run_job
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
@@ -51,7 +51,7 @@ def changed(document: Document, **changes: Any) -> Document:
 
 def test_the_whole_is_that_of_one_load_generator() -> None:
     parts = documents()
-    merged = merge_documents(dict(reversed(parts.items())))
+    merged = validate_and_merge_reports(dict(reversed(parts.items())))
     phase = merged.phases[0]
     assert phase.accounting == Accounting(planned=100, ok=100)
     assert (phase.clients, phase.target, "shard" in merged.config) == (3, 100_000, False)
@@ -68,7 +68,7 @@ def test_one_warning_stands_for_all_shards_that_python_has_delayed(delayed, text
         )
         for index, (name, document) in enumerate(documents().items())
     }
-    problems = merge_documents(parts).phases[0].problems
+    problems = validate_and_merge_reports(parts).phases[0].problems
     assert [problem.text for problem in problems if problem.kind == ProblemKind.DELAYED_BY_PYTHON] == [text]
 
 
@@ -90,7 +90,7 @@ def test_percentiles_are_those_of_all_samples_together(parts: list[list[int]], o
         name: changed(document, series={"READ": Series(recorded(values)), "TOTAL": Series(recorded(values))})
         for (name, document), values in zip(documents().items(), parts, strict=True)
     }
-    merged = merge_documents({f"{index}.json": named[f"{index}.json"] for index in order}).phases[0]
+    merged = validate_and_merge_reports({f"{index}.json": named[f"{index}.json"] for index in order}).phases[0]
     together = sorted(value for values in parts for value in values)
     assert bytes(memoryview(merged.series["READ"].service)) == bytes(memoryview(recorded(together)))
     for rank in (1, 50, 99, 100):
@@ -113,7 +113,7 @@ def test_documents_that_do_not_belong_together() -> None:
         ({**parts, "2.json": documents(4)["2.json"]}, "number of shards is 4 instead of 3"),
     ]:
         with pytest.raises(UsageError, match=problem):
-            merge_documents(given_documents)
+            validate_and_merge_reports(given_documents)
 
 
 def test_problems_are_those_of_the_whole() -> None:
@@ -121,9 +121,9 @@ def test_problems_are_those_of_the_whole() -> None:
     failing = {"READ": Accounting(34, 31, 0, 3)}
     for name in ("0.json", "1.json"):
         parts[name] = changed(parts[name], accounting=failing["READ"], by_kind=failing)
-    headline = merge_documents(parts).headlines[0]
+    headline = validate_and_merge_reports(parts).headlines[0]
     assert headline.text.startswith("6 of ")
-    assert merge_documents(parts).exit_code == 1
+    assert validate_and_merge_reports(parts).exit_code == 1
 
 
 @pytest.mark.parametrize("code", [0, 1])
@@ -135,7 +135,7 @@ def test_the_shards_know_whether_all_records_must_exist(code: int) -> None:
         name: changed(document, accounting=missing, by_kind={"READ": missing}, problems=problems)
         for name, document in documents().items()
     }
-    assert merge_documents(parts).exit_code == code
+    assert validate_and_merge_reports(parts).exit_code == code
 
 
 @pytest.mark.parametrize(("reason", "code"), [("interrupt", 130), ("no progress", 1)])
@@ -146,7 +146,7 @@ def test_a_shard_that_ended_early_is_a_problem_of_the_whole(reason: str, code: i
             name: changed(document, stopped_by=reason if name == early else "time limit")
             for name, document in documents().items()
         }
-        merged = merge_documents(parts)
+        merged = validate_and_merge_reports(parts)
         assert (merged.phases[0].stopped_by, merged.exit_code) == (reason, code)
         assert any(f"Ended early: shard {early[0]}/3;" in str(problem) for problem in merged.headlines)
 
@@ -157,12 +157,12 @@ def test_the_busiest_load_generator_decides_whether_cpu_time_was_the_limit(busy:
         name: changed(document, elapsed_ns=SECOND, cpu_ns=round((busy if name == "1.json" else 0.4) * SECOND))
         for name, document in documents().items()
     }
-    assert is_client_bound(merge_documents(parts).phases[0]) == is_limit
+    assert is_client_bound(validate_and_merge_reports(parts).phases[0]) == is_limit
 
 
 def test_objectives_are_those_of_the_whole() -> None:
     """No shard alone reaches the rate."""
-    merged = merge_documents(documents(slo="rate>=1"))
+    merged = validate_and_merge_reports(documents(slo="rate>=1"))
     assert [(str(verdict.objective), verdict.met) for verdict in merged.phases[0].objectives] == [("rate >= 1", True)]
     assert documents(slo="rate>=1")["0.json"].phases[0].objectives == ()
 
@@ -171,7 +171,7 @@ def test_shards_that_did_not_run_at_the_same_time_are_no_faster() -> None:
     parts = dict(documents())
     for index, (name, document) in enumerate(parts.items()):
         parts[name] = changed(document, started_wall_ns=index * 10 * SECOND, elapsed_ns=5 * SECOND)
-    merged = merge_documents(parts)
+    merged = validate_and_merge_reports(parts)
     windows = merged.phases[0].windows
     assert sum(series.count for window in windows for series in window.series.values()) == 100
     assert windows[-1].start_ns >= 20 * SECOND

@@ -38,7 +38,7 @@ seen = Counter()
 
 
 class TaskLink(WorkerLink):
-    phase_start_lead_time_ns = 0
+    start_signal_max_latency_ns = 0
 
     def __init__(self):
         super().__init__("a worker", "host")
@@ -62,7 +62,7 @@ def links(monkeypatch):
         made.extend(TaskLink() for _ in range(count))
         yield made[-count:]
 
-    monkeypatch.setattr(local_workers, "local_workers", tasks)
+    monkeypatch.setattr(local_workers, "start_local_workers", tasks)
     seen.clear()
     return made
 

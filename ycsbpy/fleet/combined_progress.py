@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.fleet.merge import problem_group_key
-from ycsbpy.fleet.packed_histograms import LatencySeriesAccumulator, with_all_operations_total
+from ycsbpy.fleet.packed_histograms import LatencySeriesAccumulator, add_total_across_operations
 from ycsbpy.measure.collector import make_window
 from ycsbpy.measure.load_steps import LoadedRecordCounter, mean_batch_sizes
 from ycsbpy.measure.merge_rules import merge_fields
@@ -100,7 +100,7 @@ class CombinedProgress:
             ends = [
                 one.metrics.last_window_end_ns
                 for one in self._workers
-                if one.is_result_pending and not one.metrics.has_final_window
+                if one.is_result_pending and not one.metrics.has_received_final_metrics
             ]
             # The worker with the latest window may have ended since, so the others may be behind what was shown.
             is_new = bool(ends) and max(ends) > self._published_until_ns + NS_PER_SECOND // 2
@@ -128,7 +128,7 @@ class CombinedProgress:
         records_by_kind = progress.counts.records_by_kind
         progress = replace(progress, records_in_window=self._window_records.records_since_last_call(records_by_kind))
         self._target_rate = progress.target
-        with_sum = with_all_operations_total(series)
+        with_sum = add_total_across_operations(series)
         for sink in (*self._request.sinks.histogram_sinks, self.slos):
             sink.add_window_latencies(start_ns, end_ns, with_sum, inner)
         window, verdicts = make_window(start_ns, end_ns, series, stores), self.slos.verdicts

@@ -26,7 +26,7 @@ from ycsbpy.version import __version__
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Coroutine, Sequence
 
-__all__ = ["dask_workers"]
+__all__ = ["connect_to_dask_workers"]
 
 _DASK_EVENT_TOPIC = "ycsbpy"
 _CONNECT_TIMEOUT_S = 10
@@ -42,7 +42,7 @@ probes are all slow, more are sent until one is fast or this time is up.
 
 
 @asynccontextmanager
-async def dask_workers(address: str) -> AsyncIterator[Sequence[WorkerLink]]:
+async def connect_to_dask_workers(address: str) -> AsyncIterator[Sequence[WorkerLink]]:
     """Connect to the workers of a scheduler. Raises ``DriverError`` without Dask, and ``ClusterError`` if there are no
     usable workers."""
     try:
@@ -136,7 +136,7 @@ def _on_scheduler_event(links: dict[str, _DaskLink], event: tuple[float, dict[st
 class _DaskLink(WorkerLink):
     """The message channel to the task on one Dask worker."""
 
-    phase_start_lead_time_ns = 300_000_000
+    start_signal_max_latency_ns = 300_000_000
 
     def __init__(self, client: Any, address: str, host: str) -> None:
         super().__init__(f"worker {address}", host)
@@ -220,7 +220,7 @@ def _run_worker_task(key: str) -> None:
 async def _stop_when_orphaned(worker: Worker, dask_worker: Any, key: str) -> None:
     """Stop the worker once the Dask client or scheduler is gone. Dask itself never ends a task's thread."""
     try:
-        while _is_task_needed(dask_worker, key):  # noqa: ASYNC110  nothing tells us
+        while _is_dask_task_still_active(dask_worker, key):  # noqa: ASYNC110  nothing tells us
             await asyncio.sleep(_POLL_INTERVAL_S)
     except AttributeError as error:
         logging.getLogger(__name__).warning("with this Dask, a job goes on if its command is killed: %s", error)
@@ -228,7 +228,7 @@ async def _stop_when_orphaned(worker: Worker, dask_worker: Any, key: str) -> Non
         worker.stop_orphaned_job()
 
 
-def _is_task_needed(dask_worker: Any, key: str) -> bool:
+def _is_dask_task_still_active(dask_worker: Any, key: str) -> bool:
     """Whether the result of a running task is still needed. Dask has no documented function for this."""
     task = dask_worker.state.tasks.get(key)
     return task is not None and task.state == "executing" and dask_worker.status.name in ("running", "paused")

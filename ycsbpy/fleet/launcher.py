@@ -89,9 +89,9 @@ def make_launcher(job: Job, workers_spec: str | None) -> _WorkerLauncher:
 async def check_dask_workers_usable(workers_spec: str | None) -> None:
     """If ``workers_spec`` is a Dask scheduler's address, raise an error unless its workers are usable."""
     if workers_spec is not None and _WorkerLauncher(workers_spec).uses_remote_workers:
-        from ycsbpy.fleet.dask_workers import dask_workers
+        from ycsbpy.fleet.dask_workers import connect_to_dask_workers
 
-        async with dask_workers(workers_spec):
+        async with connect_to_dask_workers(workers_spec):
             pass
 
 
@@ -110,9 +110,9 @@ class _WorkerLauncher:
 
     async def start(self, running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack) -> WorkerPool | None:
         if self.uses_remote_workers:
-            from ycsbpy.fleet.dask_workers import dask_workers
+            from ycsbpy.fleet.dask_workers import connect_to_dask_workers
 
-            links = await stack.enter_async_context(dask_workers(self.worker_count_or_address))
+            links = await stack.enter_async_context(connect_to_dask_workers(self.worker_count_or_address))
             count = self._limit_worker_count(running, len(links))
         elif self.worker_count_or_address == AUTO_WORKERS:
             count = _auto_worker_count(running, database)
@@ -122,7 +122,7 @@ class _WorkerLauncher:
         if count == 1 and not self.uses_remote_workers:
             return None
 
-        from ycsbpy.fleet.local_workers import local_workers
+        from ycsbpy.fleet.local_workers import start_local_workers
         from ycsbpy.fleet.worker import IS_WORKER
         from ycsbpy.fleet.worker_pool import WorkerPool
 
@@ -133,7 +133,7 @@ class _WorkerLauncher:
             await _load_data_into_new_cluster(job, running)
         packed = _pack_job(job)
         if not self.uses_remote_workers:
-            links = await stack.enter_async_context(local_workers(count))
+            links = await stack.enter_async_context(start_local_workers(count))
         pool = self.pool = WorkerPool(links[:count], running, partial(self._notify_once, running))
         stack.push_async_callback(pool.close)
         await pool.send_job_to_workers(packed)

@@ -25,7 +25,7 @@ from ycsbpy.scenario.module_isolation import ScenarioModules
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Sequence
 
-__all__ = ["local_workers"]
+__all__ = ["start_local_workers"]
 
 _EXIT_TIMEOUT_S = 5.0
 _BOOTSTRAP_CODE = """\
@@ -38,7 +38,7 @@ _PRELOAD_PACKAGES = ("ycsbpy.drivers.", "ycsbpy.databases.", "ycsbpy.scenario.",
 
 
 @asynccontextmanager
-async def local_workers(count: int) -> AsyncIterator[Sequence[WorkerLink]]:
+async def start_local_workers(count: int) -> AsyncIterator[Sequence[WorkerLink]]:
     """Start local worker processes and stop them on exit. Raises ``ClusterError`` if they cannot start."""
     raise_file_limit()
     links: list[_SocketLink] = []
@@ -49,7 +49,7 @@ async def local_workers(count: int) -> AsyncIterator[Sequence[WorkerLink]]:
                     (stack.enter_context(parent_end), worker_ends.enter_context(worker_end))
                     for parent_end, worker_end in (socket.socketpair() for _ in range(count))
                 ]
-                first = _start_first_worker([worker_end.fileno() for _, worker_end in pairs])
+                first = _start_worker_that_forks_others([worker_end.fileno() for _, worker_end in pairs])
         except OSError as error:
             raise ClusterError(f"--workers {count}: they cannot be started: {error}") from error
         stack.push_async_callback(_stop_workers, first, links)
@@ -59,7 +59,7 @@ async def local_workers(count: int) -> AsyncIterator[Sequence[WorkerLink]]:
         yield links
 
 
-def _start_first_worker(sockets: Sequence[int]) -> subprocess.Popen[bytes]:
+def _start_worker_that_forks_others(sockets: Sequence[int]) -> subprocess.Popen[bytes]:
     """Start the first worker process, which forks the others.
 
     The worker stays in the parent's process group, so that Ctrl-Z also pauses the load. It starts with SIGINT blocked,
@@ -101,7 +101,7 @@ async def _stop_workers(first: subprocess.Popen[bytes], links: Sequence[_SocketL
 class _SocketLink(WorkerLink, asyncio.Protocol):
     """The parent's end of the socket to a local worker process."""
 
-    phase_start_lead_time_ns = 100_000_000
+    start_signal_max_latency_ns = 100_000_000
 
     def __init__(self, name: str) -> None:
         super().__init__(name, platform.node())

@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
 
-__all__ = ["merge_documents", "merge_shards", "problem_group_key"]
+__all__ = ["merge_shard_reports", "problem_group_key", "validate_and_merge_reports"]
 
 MAX_START_SKEW_NS = NS_PER_SECOND
 """The largest difference between shards' start times that still counts as a simultaneous start."""
@@ -51,7 +51,7 @@ _NUMBER_PATTERN = re.compile(r"(?<![\w.:-])\d[\d,.]*(?=[ %])")
 addresses and ports do not match."""
 
 
-def merge_documents(documents: Mapping[str, Document]) -> Document:
+def validate_and_merge_reports(documents: Mapping[str, Document]) -> Document:
     """Validate and merge the reports of all shards. The keys of ``documents`` name the reports in error messages.
 
     Raises ``UsageError`` if a shard is missing or appears twice, or if the reports are not from the same load or run.
@@ -71,11 +71,13 @@ def merge_documents(documents: Mapping[str, Document]) -> Document:
     if missing := [str(shard) for index in range(count) if (shard := Shard(index, count)) not in by_shard]:
         shards = "shard" if len(missing) == 1 else "shards"
         raise UsageError(f"{shards} {', '.join(missing[:10])}{', …' * (len(missing) > 10)} missing")
-    merged = merge_shards({shard: documents[by_shard[shard]] for shard in sorted(by_shard, key=lambda one: one.index)})
+    merged = merge_shard_reports(
+        {shard: documents[by_shard[shard]] for shard in sorted(by_shard, key=lambda one: one.index)}
+    )
     return replace(merged, phases=tuple(with_recovery_stats(phase, merged.events) for phase in merged.phases))
 
 
-def merge_shards(documents: Mapping[Shard, Document], timeline: WindowLog | None = None) -> Document:
+def merge_shard_reports(documents: Mapping[Shard, Document], timeline: WindowLog | None = None) -> Document:
     """Merge the reports of several load generator processes into one, without checking that they are from the same run.
 
     Pass ``timeline`` if their per-second metrics were already merged during the run.
@@ -129,7 +131,7 @@ def _merge_phase(title: str, documents: Mapping[Shard, Document], timeline: Wind
     if worst := next((reason for reason in (INTERRUPT, NO_PROGRESS, MISTAKE) if reason in reasons), ""):
         merged = replace(merged, stopped_by=worst)  # the others may have ended at their time limit
     ended_ns = max(part.started_wall_ns + part.elapsed_ns for part in parts.values())
-    seen = [*_merge_problems({shard: _problems_to_copy_from_shard(part.problems) for shard, part in parts.items()})]
+    seen = [*_merge_problems({shard: _problems_for_merged_report(part.problems) for shard, part in parts.items()})]
     if timeline:
         merged = replace(merged, windows=timeline)
         seen += truncated_time_series_warnings(timeline)
@@ -165,7 +167,7 @@ def _merge_phase(title: str, documents: Mapping[Shard, Document], timeline: Wind
             merged, parts.values(), is_diagnosis_enabled=is_wanted, covers_all_shards=is_whole
         ),
     )
-    plan = _rebuild_plan(document, merged)
+    plan = _phase_plan_from_report(document, merged)
     merged = replace(merged, problems=tuple(seen))  # otherwise each shard's delay would be reported again
     # Keep the shard's message: only it has the time after which the shard gave up.
     gave_up = {one.kind: one for part in parts.values() for one in part.problems if one.kind == ProblemKind.GAVE_UP}
@@ -205,7 +207,7 @@ def _with_load_generator_info(shard: Shard, document: Document, summary: Summary
     return replace(summary, load_generators=(generator,))
 
 
-def _rebuild_plan(document: Document, merged: Summary) -> PhasePlan:
+def _phase_plan_from_report(document: Document, merged: Summary) -> PhasePlan:
     """Rebuild a ``PhasePlan`` from the settings saved in a report.
 
     The plan supplies the error limits against which ``merged``, the combined result of all load generators, is checked.
@@ -235,7 +237,7 @@ def _rebuild_plan(document: Document, merged: Summary) -> PhasePlan:
     )
 
 
-def _problems_to_copy_from_shard(problems: Sequence[Problem]) -> list[Problem]:
+def _problems_for_merged_report(problems: Sequence[Problem]) -> list[Problem]:
     """Return the errors and warnings of one load generator that also belong in the combined report, such as a late
     start.
 

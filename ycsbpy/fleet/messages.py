@@ -1,8 +1,8 @@
 """The messages between the parent process and its workers, sent over a socket or through Dask.
 
 1. The parent sends ``AssignShard``. Each worker validates its share of the job.
-2. The workers wait at a barrier: each sends ``AtBarrier``. The parent drops the old table if requested, and replies
-   with ``ReleaseBarrier``.
+2. The workers wait at a barrier: each sends ``WaitingForOtherWorkers``. The parent drops the old table if requested, and replies
+   with ``ResumeWorkerMessage``.
 3. The workers open their drivers and prepare the table.
 4. After another barrier, each worker connects its clients and sends ``ClientsReady``.
 5. When all are ready, the parent sends ``PhaseStartTime``.
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Command, Config
     from ycsbpy.config.shard import Shard
     from ycsbpy.errors import YcsbpyError
-    from ycsbpy.fleet.packed_histograms import PackedSeries
+    from ycsbpy.fleet.packed_histograms import PackedHistogramsByOperation
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.progress import PhaseProgress
     from ycsbpy.ops import Phase
@@ -61,7 +61,7 @@ class JobSpec:
     config: Config
     workload: Workload | None
     """The user's workload object, or ``None`` if the workload is built from the configuration."""
-    main_module_classes: Mapping[str, object]
+    classes_from_user_script: Mapping[str, object]
     """The classes from the user's main script that the configuration refers to as ``__main__:NAME``."""
     needs_existing_data: bool
     skipped_records: MissingRecordRanges
@@ -81,14 +81,14 @@ class AssignShard:
 
 
 @dataclass(frozen=True, slots=True)
-class ReleaseBarrier:
+class ResumeWorkerMessage:
     """Lets a worker continue once all workers have reached a barrier.
 
-    ``values_by_worker`` has the value that each worker sent in its ``AtBarrier`` message, or ``None`` for a worker that
+    ``payloads_from_all_workers`` has the value that each worker sent in its ``WaitingForOtherWorkers`` message, or ``None`` for a worker that
     has ended.
     """
 
-    values_by_worker: tuple[object, ...]
+    payloads_from_all_workers: tuple[object, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,7 +113,7 @@ class Stop:
 
     reason: str
     is_forced: bool
-    is_for_capacity_search_step: bool = False
+    is_for_one_tested_rate: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -144,11 +144,11 @@ class ProblemDetected:
 
 
 @dataclass(frozen=True, slots=True)
-class AtBarrier:
-    """Signals that a worker is waiting at a barrier for the other workers. The parent passes ``value_to_share`` on to
+class WaitingForOtherWorkers:
+    """Signals that a worker is waiting at a barrier for the other workers. The parent passes ``payload_for_all_workers`` on to
     all workers when it releases them."""
 
-    value_to_share: object
+    payload_for_all_workers: object
 
 
 @dataclass(frozen=True, slots=True)
@@ -159,11 +159,11 @@ class ClientsReady:
 
 
 @dataclass(frozen=True, slots=True)
-class WindowHistograms:
+class OneSecondLatencyHistograms:
     """A worker's latency histograms for one second. Times are relative to the start time that all workers share."""
 
-    series: PackedSeries
-    read_modify_write_series: PackedSeries
+    series: PackedHistogramsByOperation
+    read_modify_write_series: PackedHistogramsByOperation
     end_ns: int
     worker_start_delay_ns: int
     """How long after the common start the worker began to measure."""
@@ -178,7 +178,7 @@ class ProgressUpdate:
     """
 
     progress: PhaseProgress
-    histograms: WindowHistograms | None
+    histograms: OneSecondLatencyHistograms | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -189,7 +189,7 @@ class WorkerResult:
     """
 
     report: Document
-    is_for_capacity_search_step: bool = False
+    is_for_one_tested_rate: bool = False
     stop_reason: str = ""
     """Why a capacity search must end instead of testing another rate, for example because the table was dropped. Empty
     if it can continue."""
@@ -200,17 +200,17 @@ class WorkerFailed:
     """Signals that a worker's job failed, or that a step of a capacity search could not start."""
 
     error: YcsbpyError
-    is_for_capacity_search_step: bool = False
+    is_for_one_tested_rate: bool = False
 
 
 MessageToWorker: TypeAlias = (
-    AssignShard | ReleaseBarrier | PhaseStartTime | RunCapacitySearchStep | Stop | FinishCapacitySearch
+    AssignShard | ResumeWorkerMessage | PhaseStartTime | RunCapacitySearchStep | Stop | FinishCapacitySearch
 )
 MessageToParent: TypeAlias = (
     WorkerHeartbeat
     | StatusLine
     | ProblemDetected
-    | AtBarrier
+    | WaitingForOtherWorkers
     | ClientsReady
     | ProgressUpdate
     | WorkerResult

@@ -17,7 +17,7 @@ from ycsbpy.measure.windows import added
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["LatencySeriesAccumulator", "PackedSeries", "pack_series", "with_all_operations_total"]
+__all__ = ["LatencySeriesAccumulator", "PackedHistogramsByOperation", "add_total_across_operations", "pack_series"]
 
 
 class _PackedHistogram(NamedTuple):
@@ -27,14 +27,14 @@ class _PackedHistogram(NamedTuple):
     max_ns: int
 
 
-PackedSeries: TypeAlias = dict[str, list[_PackedHistogram]]
+PackedHistogramsByOperation: TypeAlias = dict[str, list[_PackedHistogram]]
 """Serialised latency histograms, keyed by operation name such as ``READ``.
 
 Each list has the histogram of service times. A run with a target rate adds a second one, for response times.
 """
 
 
-def pack_series(series: Mapping[str, Series]) -> PackedSeries:
+def pack_series(series: Mapping[str, Series]) -> PackedHistogramsByOperation:
     """Pack latency histograms for transfer. The total is skipped, because the receiver can compute it."""
     return {
         name: [
@@ -47,7 +47,7 @@ def pack_series(series: Mapping[str, Series]) -> PackedSeries:
     }
 
 
-def with_all_operations_total(series: Mapping[str, Series]) -> dict[str, Series]:
+def add_total_across_operations(series: Mapping[str, Series]) -> dict[str, Series]:
     """Return the latency series plus a ``TOTAL`` series that sums all successful operations."""
     return {**series, **added({TOTAL: one} for name, one in series.items() if is_successful(name))}
 
@@ -58,7 +58,7 @@ class LatencySeriesAccumulator:
     def __init__(self) -> None:
         self._sums: dict[str, dict[int, _HistogramSum]] = defaultdict(lambda: defaultdict(_HistogramSum))
 
-    def add(self, series: PackedSeries) -> None:
+    def add(self, series: PackedHistogramsByOperation) -> None:
         for name, parts in series.items():
             for index, counts in enumerate(parts):
                 self._sums[name][index].add(counts)

@@ -94,9 +94,7 @@ class Worker:
         heartbeats = asyncio.create_task(self._send_heartbeats())
         try:
             if (assignment := await self._assignment.get()) is not None:
-                self._send_message(
-                    messages.WorkerResult(_without_measured_time_series(await self._run_job(assignment)))
-                )
+                self._send_message(messages.WorkerResult(_strip_per_second_metrics(await self._run_job(assignment))))
         except Exception as error:  # noqa: BLE001  the parent reports it
             self._send_message(messages.WorkerFailed(_to_picklable_error(error)))
         finally:
@@ -121,7 +119,11 @@ class Worker:
         job = Job.from_config(
             spec.command, spec.database, config, workload=spec.workload, paced=spec.is_capacity_search
         )
-        job = replace(job, settings=replace(job.settings, interval_seconds=0.0), phase_runner=self._reporter.run_phase)
+        job = replace(
+            job,
+            settings=replace(job.settings, interval_seconds=0.0),
+            phase_runner=self._reporter.run_phase_and_send_metrics,
+        )
         job = replace(job, needs_existing_data=spec.needs_existing_data, skipped_records=spec.skipped_records)
         if spec.is_capacity_search:
             self._reporter.sends_statement_counts = True
@@ -151,11 +153,11 @@ class Worker:
                     self._barrier.first_start_ns = None
                     summary = await run(replace(request, plan=step.plan, workload=workload, stop=stop))
             except YcsbpyError as error:
-                self._send_message(messages.WorkerFailed(_to_picklable_error(error), is_for_capacity_search_step=True))
+                self._send_message(messages.WorkerFailed(_to_picklable_error(error), is_for_one_tested_rate=True))
             else:
-                document = _without_measured_time_series(job.build_report((summary,)))
+                document = _strip_per_second_metrics(job.build_report((summary,)))
                 self._send_message(
-                    messages.WorkerResult(document, is_for_capacity_search_step=True, stop_reason=self.stop.reason)
+                    messages.WorkerResult(document, is_for_one_tested_rate=True, stop_reason=self.stop.reason)
                 )
         if summary is None:
             raise errors.Interrupted("the search has ended before its first step")
@@ -184,7 +186,7 @@ def _unpack_job(assignment: messages.AssignShard) -> messages.JobSpec:
         spec: messages.JobSpec = messages.unpack(assignment.pickled_job)
     except Exception as error:
         raise UsageError(f"workers: they cannot import the workload: {_to_picklable_error(error)}") from error
-    vars(sys.modules["__main__"]).update(spec.main_module_classes)
+    vars(sys.modules["__main__"]).update(spec.classes_from_user_script)
     config = spec.config
     for name, entry in config.properties.items():
         if isinstance(value := config.value(name), str) and config.was_set(name):
@@ -192,7 +194,7 @@ def _unpack_job(assignment: messages.AssignShard) -> messages.JobSpec:
     return spec
 
 
-def _without_measured_time_series(document: Document) -> Document:
+def _strip_per_second_metrics(document: Document) -> Document:
     """Remove the measured phase's per-second windows from a report, because the parent already has them."""
     phases = (replace(one, windows=()) if one.phase == document.command else one for one in document.phases)
     return replace(document, phases=tuple(phases))
@@ -233,21 +235,23 @@ class _CrossWorkerBarrier(PhaseStartBarrier):
         self._send = send
         self._response: asyncio.Future[Any] | None = None
 
-    def handle_response(self, message: messages.ReleaseBarrier | messages.PhaseStartTime) -> None:
+    def handle_response(self, message: messages.ResumeWorkerMessage | messages.PhaseStartTime) -> None:
         """Pass a reply from the coordinating process to the coroutine that awaits it. Ignore the reply if the wait was
         cancelled."""
         if self._response is not None and not self._response.done():
             self._response.set_result(message)
 
-    async def _send_and_await_parent(self, request: messages.AtBarrier | messages.ClientsReady) -> Any:
+    async def _send_and_await_parent(self, request: messages.WaitingForOtherWorkers | messages.ClientsReady) -> Any:
         self._response = asyncio.get_running_loop().create_future()
         self._send(request)
         return await self._response
 
     async def all_gather(self, value: object) -> tuple[Any, ...]:
         """Wait until all workers reach this barrier, and return every worker's ``value``."""
-        response: messages.ReleaseBarrier = await self._send_and_await_parent(messages.AtBarrier(value))
-        return response.values_by_worker
+        response: messages.ResumeWorkerMessage = await self._send_and_await_parent(
+            messages.WaitingForOtherWorkers(value)
+        )
+        return response.payloads_from_all_workers
 
     async def all_workers_ok(self, is_ok: bool) -> bool:
         """Wait for all workers to call this method, and return whether all of them reported success."""
@@ -277,10 +281,10 @@ class _ProgressSender(NullObserver):
         self.sends_statement_counts = False
         """Whether progress messages include per-statement counts. These are large, and only a capacity search needs
         them, to exclude the first seconds of a step."""
-        self._histograms: messages.WindowHistograms | None = None
+        self._histograms: messages.OneSecondLatencyHistograms | None = None
         self._offset_ns = self._late_ns = 0
 
-    async def run_phase(self, request: PhaseRequest) -> Summary:
+    async def run_phase_and_send_metrics(self, request: PhaseRequest) -> Summary:
         """Run a measured phase, then send the measurements of its final, partial second."""
         plan = request.plan
         sinks = replace(request.sinks, histogram_sinks=(*request.sinks.histogram_sinks, self), stores_all_windows=True)
@@ -308,7 +312,7 @@ class _ProgressSender(NullObserver):
         self, _start_ns: int, end_ns: int, series: Mapping[str, Series], read_modify_write_steps: Mapping[str, Series]
     ) -> None:
         end_ns += self._offset_ns
-        self._histograms = messages.WindowHistograms(
+        self._histograms = messages.OneSecondLatencyHistograms(
             pack_series(series), pack_series(read_modify_write_steps), end_ns, self._late_ns, is_final_window=False
         )
 

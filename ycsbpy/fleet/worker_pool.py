@@ -17,7 +17,7 @@ from ycsbpy.config.shard import Shard
 from ycsbpy.errors import ClusterError, DriverError, Interrupted
 from ycsbpy.fleet import messages
 from ycsbpy.fleet.combined_progress import CombinedProgress
-from ycsbpy.fleet.merge import merge_shards
+from ycsbpy.fleet.merge import merge_shard_reports
 from ycsbpy.fleet.worker_state import WorkerMetrics, WorkerState
 from ycsbpy.ops import Phase
 from ycsbpy.processes.shared_limits import MAX_CONCURRENT_LOGINS_PER_JOB
@@ -95,7 +95,7 @@ class WorkerPool:
         is_step = self._running.job.capacity_search is not None
         self._is_measuring, self._progress = False, CombinedProgress(request, self._workers)
         if is_step:
-            self._request_search_step(request)
+            self._start_capacity_search_step(request)
         await self._wait_for_results(request, self._progress)
         document = self._merge_results(request.plan)
         if not is_step:
@@ -115,7 +115,7 @@ class WorkerPool:
         if self._result is not None:
             return self._result
         for worker in self._workers:
-            worker.metrics.has_final_window = True
+            worker.metrics.has_received_final_metrics = True
             _send(worker, messages.FinishCapacitySearch())
         with self._forward_stop_requests(self._running.stop):
             await self._wait_until(lambda: all(worker.has_ended for worker in self._workers))
@@ -123,7 +123,7 @@ class WorkerPool:
             if worker.error is not None and not isinstance(worker.error, Interrupted):
                 self._running.problems.append(worker.lost_worker_problem())
         empty = self._running.job.build_report(())
-        return merge_shards(
+        return merge_shard_reports(
             {one.shard: replace_document_fields(one.result_report or empty, phases=()) for one in self._workers}
         )
 
@@ -137,10 +137,10 @@ class WorkerPool:
 
     # ---- running a phase
 
-    def _request_search_step(self, request: PhaseRequest) -> None:
+    def _start_capacity_search_step(self, request: PhaseRequest) -> None:
         for worker in self._workers:
-            worker.metrics, worker.queued_barrier_release = WorkerMetrics(), None
-            if worker.lost_reason:
+            worker.metrics, worker.unsent_resume_message = WorkerMetrics(), None
+            if worker.lost_contact_reason:
                 worker.result_report = None
             elif not worker.has_ended:
                 worker.result_report = worker.error = None
@@ -172,7 +172,7 @@ class WorkerPool:
             if failure := self._startup_error():
                 if any(worker.error is not None and not worker.has_ended for worker in self._workers):
                     for worker in self._workers:  # the search may go on with fewer clients
-                        _send(worker, messages.Stop(INTERRUPT, is_forced=True, is_for_capacity_search_step=True))
+                        _send(worker, messages.Stop(INTERRUPT, is_forced=True, is_for_one_tested_rate=True))
                     await self._wait_until(have_results)
                 raise failure
         progress.publish_final_window()
@@ -198,8 +198,8 @@ class WorkerPool:
                 return DriverError(f"{worker.link.name} on {worker.link.host}: {worker.error}")
             if worker.error is not None:
                 return worker.error
-            if worker.lost_reason and not self.has_started:
-                return ClusterError(f"{worker.link.name}: could not begin: {worker.lost_reason}")
+            if worker.lost_contact_reason and not self.has_started:
+                return ClusterError(f"{worker.link.name}: could not begin: {worker.lost_contact_reason}")
         return None
 
     def _release_barrier(self) -> None:
@@ -213,14 +213,16 @@ class WorkerPool:
         ):
             return
         values = tuple(
-            worker.pending_barrier_request.value_to_share
-            if isinstance(worker.pending_barrier_request, messages.AtBarrier)
+            worker.pending_barrier_request.payload_for_all_workers
+            if isinstance(worker.pending_barrier_request, messages.WaitingForOtherWorkers)
             else None
             for worker in self._workers
         )
-        waiting = [worker for worker in busy if isinstance(worker.pending_barrier_request, messages.AtBarrier)]
+        waiting = [
+            worker for worker in busy if isinstance(worker.pending_barrier_request, messages.WaitingForOtherWorkers)
+        ]
         for worker in waiting:
-            worker.pending_barrier_request, worker.queued_barrier_release = None, messages.ReleaseBarrier(values)
+            worker.pending_barrier_request, worker.unsent_resume_message = None, messages.ResumeWorkerMessage(values)
         if not waiting:
             self._send_start_time(busy, self._progress)
 
@@ -234,17 +236,17 @@ class WorkerPool:
         unblocked = [
             worker for worker in self._workers if worker.is_result_pending and worker.pending_barrier_request is None
         ]
-        working = sum(worker.queued_barrier_release is None for worker in unblocked)
+        working = sum(worker.unsent_resume_message is None for worker in unblocked)
         for worker in unblocked:
-            if worker.queued_barrier_release is not None and (
+            if worker.unsent_resume_message is not None and (
                 self._is_measuring or working < MAX_CONCURRENT_LOGINS_PER_JOB
             ):
-                _send(worker, worker.queued_barrier_release)
-                worker.queued_barrier_release, working = None, working + 1
+                _send(worker, worker.unsent_resume_message)
+                worker.unsent_resume_message, working = None, working + 1
 
     def _send_start_time(self, workers: Sequence[WorkerState], progress: CombinedProgress) -> None:
         """Send a common start time to the workers that are ready."""
-        lead_ns = workers[0].link.phase_start_lead_time_ns + _START_DELAY_PER_WORKER_NS * len(workers)
+        lead_ns = workers[0].link.start_signal_max_latency_ns + _START_DELAY_PER_WORKER_NS * len(workers)
         if (start_at_ns := self._running.job.settings.start_at_ns) is not None:
             lead_ns = max(lead_ns, start_at_ns - time.time_ns())
         start_ns, self.has_started = time.monotonic_ns() + lead_ns, True
@@ -276,7 +278,7 @@ class WorkerPool:
                 elif (
                     self._forced_stop_at_s
                     and now_s - self._forced_stop_at_s > _FORCED_STOP_TIMEOUT_S
-                    and not worker.metrics.has_final_window
+                    and not worker.metrics.has_received_final_metrics
                 ):
                     self._mark_lost(worker, f"it has not stopped within {_FORCED_STOP_TIMEOUT_S:.0f} s")
 
@@ -294,7 +296,7 @@ class WorkerPool:
                 (self._progress or running.observer).problem(problem)
             case messages.ProgressUpdate() if self._progress is not None:
                 self._progress.add_worker_measurements(worker, message)
-            case messages.AtBarrier() | messages.ClientsReady():
+            case messages.WaitingForOtherWorkers() | messages.ClientsReady():
                 worker.pending_barrier_request, worker.has_validated_job = message, True
                 self._on_state_change()
             case messages.WorkerResult(document, is_for_step, stop_reason):
@@ -315,7 +317,7 @@ class WorkerPool:
         """Mark a worker as lost, abort it, and continue with the others."""
         if worker.has_ended:
             return
-        worker.lost_reason, worker.has_ended, worker.pending_barrier_request = reason, True, None
+        worker.lost_contact_reason, worker.has_ended, worker.pending_barrier_request = reason, True, None
         worker.link.abort()
         worker.lost_at_s = self._now_s()
         if self._progress is not None and self.has_started:
@@ -335,7 +337,7 @@ class WorkerPool:
         if job.capacity_search is not None:
             all_settings |= {"target": str(plan.target_rate or 0), "allowerrors": str(plan.allowed_errors), "slo": ""}
         documents = {worker.shard: self._worker_report(worker, plan, all_settings) for worker in self._workers}
-        return merge_shards(documents, None if self._progress is None else self._progress.windows)
+        return merge_shard_reports(documents, None if self._progress is None else self._progress.windows)
 
     def _worker_report(self, worker: WorkerState, plan: PhasePlan, all_settings: dict[str, str]) -> Document:
         """Return a worker's report, with its start time converted to the parent's clock.
@@ -361,7 +363,7 @@ class WorkerPool:
         others_elapsed_ns = max((phase.elapsed_ns for phase in phases), default=worker.metrics.last_window_end_ns)
         share, wall_ns = _plan_for_shard(plan, worker.shard), self._started_wall_ns
         return [
-            worker.lost_worker_summary(
+            worker.estimate_summary_after_crash(
                 share, started_wall_ns=wall_ns, started_s=self._started_s, others_elapsed_ns=others_elapsed_ns
             )
         ]

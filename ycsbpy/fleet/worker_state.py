@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError
-from ycsbpy.fleet.packed_histograms import LatencySeriesAccumulator, with_all_operations_total
+from ycsbpy.fleet.packed_histograms import LatencySeriesAccumulator, add_total_across_operations
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.summary import LoadGenerator
@@ -20,7 +20,12 @@ if TYPE_CHECKING:
 
     from ycsbpy.config.shard import Shard
     from ycsbpy.errors import YcsbpyError
-    from ycsbpy.fleet.messages import AtBarrier, ClientsReady, ReleaseBarrier, WindowHistograms
+    from ycsbpy.fleet.messages import (
+        ClientsReady,
+        OneSecondLatencyHistograms,
+        ResumeWorkerMessage,
+        WaitingForOtherWorkers,
+    )
     from ycsbpy.measure.progress import PhaseProgress
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
@@ -32,7 +37,7 @@ STARTUP_TIMEOUT_S = 60
 """The timeout for a worker's response before the first phase, while it imports ycsbpy and runs user code."""
 HEARTBEAT_TIMEOUT_S = 15.0
 """A worker that sends no message for this long is considered lost."""
-_FINAL_CHECKS_TIMEOUT_S = 600.0
+_CONSISTENCY_CHECKS_TIMEOUT_S = 600.0
 """How long a worker may be unresponsive after its last measurements. The timeout is long because a scenario's
 consistency checks can block the worker's heartbeats."""
 
@@ -41,7 +46,7 @@ class WorkerLink(ABC):
     """The message channel to one worker. Calls ``on_message`` for each message, and ``on_lost`` with a reason if the
     worker is gone."""
 
-    phase_start_lead_time_ns: int
+    start_signal_max_latency_ns: int
     """How long in advance the start time of a phase must be sent to the worker."""
 
     def __init__(self, name: str, host: str) -> None:
@@ -69,20 +74,23 @@ class WorkerMetrics:
     """The measurements received so far from one worker in the measured phase."""
 
     progress: PhaseProgress | None = None
-    series: LatencySeriesAccumulator = field(default_factory=LatencySeriesAccumulator)
-    read_modify_write_series: LatencySeriesAccumulator = field(default_factory=LatencySeriesAccumulator)
+    latencies_by_operation: LatencySeriesAccumulator = field(default_factory=LatencySeriesAccumulator)
+    read_modify_write_latencies: LatencySeriesAccumulator = field(default_factory=LatencySeriesAccumulator)
     worker_start_delay_ns: int = 0
     """The delay between the common start time and the worker's actual start."""
     last_window_end_ns: int = 0
     """The end of the worker's latest measurement window, relative to the common start time."""
-    has_final_window: bool = False
+    has_received_final_metrics: bool = False
     """Whether the final measurement window of the phase has arrived."""
 
-    def add(self, progress: PhaseProgress, histograms: WindowHistograms) -> None:
-        self.series.add(histograms.series)
-        self.read_modify_write_series.add(histograms.read_modify_write_series)
+    def add(self, progress: PhaseProgress, histograms: OneSecondLatencyHistograms) -> None:
+        self.latencies_by_operation.add(histograms.series)
+        self.read_modify_write_latencies.add(histograms.read_modify_write_series)
         self.progress, self.last_window_end_ns = progress, histograms.end_ns
-        self.worker_start_delay_ns, self.has_final_window = histograms.worker_start_delay_ns, histograms.is_final_window
+        self.worker_start_delay_ns, self.has_received_final_metrics = (
+            histograms.worker_start_delay_ns,
+            histograms.is_final_window,
+        )
 
 
 @dataclass(eq=False, slots=True)
@@ -90,7 +98,7 @@ class WorkerState:
     """The state that the parent process keeps for one worker.
 
     - ``last_message_timestamp_s``: when the worker's latest message arrived.
-    - ``lost_reason``: why the worker ended without a result, if it did.
+    - ``lost_contact_reason``: why the worker ended without a result, if it did.
     """
 
     shard: Shard
@@ -98,10 +106,10 @@ class WorkerState:
     last_message_timestamp_s: float
     has_validated_job: bool = False
     """Whether the worker has built and validated its job."""
-    pending_barrier_request: AtBarrier | ClientsReady | None = None
+    pending_barrier_request: WaitingForOtherWorkers | ClientsReady | None = None
     """The message with which this worker announced that it is waiting for the other workers; ``None`` if it is not
     waiting."""
-    queued_barrier_release: ReleaseBarrier | None = None
+    unsent_resume_message: ResumeWorkerMessage | None = None
     """The unsent message that lets this worker continue past a barrier.
 
     Workers log in to the database after the barrier, so these messages are staggered to limit concurrent logins.
@@ -110,7 +118,7 @@ class WorkerState:
     result_report: Document | None = None
     """The worker's report for its job, or for the current step of a capacity search."""
     error: YcsbpyError | None = None
-    lost_reason: str = ""
+    lost_contact_reason: str = ""
     has_ended: bool = False
     lost_at_s: float = 0.0
     """The time when the worker was declared lost or reported its error."""
@@ -127,13 +135,13 @@ class WorkerState:
             return HEARTBEAT_TIMEOUT_S
         if not has_started:
             return STARTUP_TIMEOUT_S
-        return _FINAL_CHECKS_TIMEOUT_S if self.metrics.has_final_window else HEARTBEAT_TIMEOUT_S
+        return _CONSISTENCY_CHECKS_TIMEOUT_S if self.metrics.has_received_final_metrics else HEARTBEAT_TIMEOUT_S
 
     def lost_worker_problem(self, details: str = "") -> Problem:
-        text = f"{self.link.name}: {self.error or self.lost_reason}{details}"
+        text = f"{self.link.name}: {self.error or self.lost_contact_reason}{details}"
         return make_problem(ProblemKind.WORKER_LOST, text, RunError.exit_code)
 
-    def lost_worker_summary(
+    def estimate_summary_after_crash(
         self, plan: PhasePlan, *, started_wall_ns: int, started_s: float, others_elapsed_ns: int
     ) -> Summary:
         """Build the phase summary of a worker that died or became unreachable, from its progress messages.
@@ -149,11 +157,11 @@ class WorkerState:
             metrics.progress.counts if metrics.progress else PhaseCounts(),
             started_wall_ns=started_wall_ns,
             elapsed_ns=metrics.last_window_end_ns,
-            series=with_all_operations_total(metrics.series.series()),
-            inner=metrics.read_modify_write_series.series(),
+            series=add_total_across_operations(metrics.latencies_by_operation.series()),
+            inner=metrics.read_modify_write_latencies.series(),
         )
         lost_ns = round((self.lost_at_s - started_s) * NS_PER_SECOND)
-        if not metrics.has_final_window and lost_ns > 0:
+        if not metrics.has_received_final_metrics and lost_ns > 0:
             counts = replace(counts, begun=max(counts.begun, _estimate_ops_sent_before_crash(plan, counts, lost_ns)))
         reported, counts = (
             counts.accounting,
@@ -164,7 +172,11 @@ class WorkerState:
         details = ""
         if unknown := counts.accounting.unknown - reported.unknown:
             details += f"; it may have sent {format_count(unknown, 'more operation')}, whose outcome is unknown"
-        if not metrics.has_final_window and plan.shard_operation_count is None and plan.shard_target_rate is None:
+        if (
+            not metrics.has_received_final_metrics
+            and plan.shard_operation_count is None
+            and plan.shard_target_rate is None
+        ):
             details += "; the operations of its last second are missing"
         if dropped := counts.accounting.dropped:
             details += f"; {dropped:,} that were due later count as dropped"
