@@ -94,10 +94,10 @@ def read_history(path: Path) -> tuple[list[LoggedOperation], bool]:
     - In the incomplete file of a killed run, reads of a value whose write was not logged.
     """
     with closing(numbered_lines(path, MIB)) as lines:
-        return _parse_calls(lines, path_for_display(path))
+        return _parse_logged_operations(lines, path_for_display(path))
 
 
-def _parse_calls(lines: Iterator[tuple[int, str]], name: str) -> tuple[list[LoggedOperation], bool]:
+def _parse_logged_operations(lines: Iterator[tuple[int, str]], name: str) -> tuple[list[LoggedOperation], bool]:
     calls: list[LoggedOperation] = []
     max_calls = memory_limit() // _MEMORY_BYTES_PER_HISTORY_CALL
     for number, line in lines:

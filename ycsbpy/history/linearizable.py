@@ -48,7 +48,7 @@ def find_violations(history: Iterable[LoggedOperation]) -> tuple[list[Violation]
     for call in history:
         records.setdefault(call.key, []).append(call)
         calls += 1
-    checked = (_find_record_violation(key, records[key]) for key in sorted(records))
+    checked = (_find_linearizability_violation(key, records[key]) for key in sorted(records))
     return [violation for violation in checked if violation is not None], calls, len(records)
 
 
@@ -72,7 +72,7 @@ class _OperationsOnSameValue(NamedTuple):
         return self.latest_starting_call.began_ns
 
     @property
-    def has_sequential_calls(self) -> bool:
+    def has_non_concurrent_operations(self) -> bool:
         """Whether one of the calls that wrote or read this value ended before another began.
 
         If so, the record must have held the value for the whole time in between. For example, if the write ended at
@@ -80,12 +80,12 @@ class _OperationsOnSameValue(NamedTuple):
         """
         return self.earliest_end_ns < self.latest_begin_ns
 
-    def merge_and_sort_calls(self, *others: _OperationsOnSameValue) -> tuple[LoggedOperation, ...]:
+    def merge_in_start_time_order(self, *others: _OperationsOnSameValue) -> tuple[LoggedOperation, ...]:
         calls = {call for group in (self, *others) for call in group if call.began_ns > -math.inf}
         return tuple(sorted(calls, key=lambda call: (call.began_ns, call.ended_ns)))
 
 
-def _find_record_violation(key: str, calls: list[LoggedOperation]) -> Violation | None:
+def _find_linearizability_violation(key: str, calls: list[LoggedOperation]) -> Violation | None:
     writes: dict[str | None, LoggedOperation] = {}
     for call in calls:
         if call.is_write:
@@ -119,21 +119,21 @@ def _find_record_violation(key: str, calls: list[LoggedOperation]) -> Violation 
         if group.earliest_end_ns < write.began_ns:
             return Violation(key, "a value was read before it was written", (group.earliest_finishing_call, write))
         groups.append(group)
-    return _find_overlap_violation(key, groups)
+    return _detect_two_values_at_once(key, groups)
 
 
-def _find_overlap_violation(key: str, groups: list[_OperationsOnSameValue]) -> Violation | None:
+def _detect_two_values_at_once(key: str, groups: list[_OperationsOnSameValue]) -> Violation | None:
     """Return a linearizability violation if the logged reads and writes of ``key`` imply that it had two values at
     once."""
     required = sorted(
-        (group for group in groups if group.has_sequential_calls), key=lambda group: group.earliest_end_ns
+        (group for group in groups if group.has_non_concurrent_operations), key=lambda group: group.earliest_end_ns
     )
     for earlier, later in pairwise(required):
         if later.earliest_end_ns < earlier.latest_begin_ns:  # in sorted order, any overlap shows between neighbours
             reason = "an old value was read after a newer one"
-            return Violation(key, reason, earlier.merge_and_sort_calls(later))
+            return Violation(key, reason, earlier.merge_in_start_time_order(later))
     moments = sorted(
-        (group for group in groups if not group.has_sequential_calls), key=lambda group: group.latest_begin_ns
+        (group for group in groups if not group.has_non_concurrent_operations), key=lambda group: group.latest_begin_ns
     )
     index = 0
     for group in moments:
@@ -143,5 +143,5 @@ def _find_overlap_violation(key: str, groups: list[_OperationsOnSameValue]) -> V
             other = required[index]
             if other.earliest_end_ns < group.latest_begin_ns and group.earliest_end_ns < other.latest_begin_ns:
                 reason = "a write had no effect: only an older value was read after it"
-                return Violation(key, reason, other.merge_and_sort_calls(group))
+                return Violation(key, reason, other.merge_in_start_time_order(group))
     return None

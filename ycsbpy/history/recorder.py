@@ -21,16 +21,16 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.ops import Row
 
-__all__ = ["HistoryFile", "check_history_settings", "require_async_driver"]
+__all__ = ["HistoryFile", "config_for_linearizability_check", "require_async_driver"]
 
 _REQUIRED_SETTINGS = {"writeallfields": "true", "readallfields": "true", "dataintegrity": "false"}
-_UNSUPPORTED_MIX_PROPERTIES = ("scanproportion", "deleteproportion")
+_SCAN_AND_DELETE_PROPERTIES = ("scanproportion", "deleteproportion")
 _MIN_FIELD_BYTES = 8
 """The minimum field length for the linearizability check, which requires every write to have a different value. Shorter
 random values could collide."""
 
 
-def check_history_settings(config: Config) -> Config:
+def config_for_linearizability_check(config: Config) -> Config:
     """Return the configuration adjusted for ``--history``.
 
     Raises ``PropertyError`` for incompatible settings: the linearizability check needs whole records with unique
@@ -40,7 +40,7 @@ def check_history_settings(config: Config) -> Config:
         if config.was_set(name) and format_value(config.value(name) or "") != needed:
             raise config.error(name, f"--history needs {name}={needed}")
         config = config.with_value(name, needed, "--history")
-    for name in _UNSUPPORTED_MIX_PROPERTIES:
+    for name in _SCAN_AND_DELETE_PROPERTIES:
         if config.number(name) > 0:
             raise config.error(name, "--history records reads and writes only; write 0")
     if config.text("workload") == BANK_TRANSFER_WORKLOAD_NAME:

@@ -14,7 +14,7 @@ from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.properties import PROPERTY_TABLE
 from ycsbpy.config.settings import Command, RunSettings, WorkloadSettings
 from ycsbpy.errors import UsageError
-from ycsbpy.history.recorder import check_history_settings
+from ycsbpy.history.recorder import config_for_linearizability_check
 from ycsbpy.jobs.journal import RecoveryJournal
 from ycsbpy.measure.objectives import Objective, parse_slos, resolve_slo_operations
 from ycsbpy.ops import OpKind, Phase
@@ -144,7 +144,7 @@ class Job:
         invalid settings.
         """
         if config.text("history"):
-            config = check_history_settings(config)
+            config = config_for_linearizability_check(config)
         if isinstance(config, ConfigWithWorkload):
             config = config.with_defaults_for_command(command)
         slos = parse_slos(config)
