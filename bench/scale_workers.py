@@ -137,7 +137,7 @@ def _simulate(folder: str, workers: int, seconds: int, stores: int) -> Cost:
     usual, failing = (_merged_window(crew, order, stores, is_outage=is_outage) for is_outage in (False, True))
     live = crew._progress = CombinedProgress(order, crew._workers)
     job.recovery_journal.attach_to_phase(MeasurementSinks(), plan, running.build_report(), print)
-    job.recovery_journal.begin(time.time_ns())
+    job.recovery_journal.on_phase_start(time.time_ns())
     for second in range(seconds):
         window = failing if 0 <= second - seconds * 0.9 < OUTAGE_S else usual
         window = replace(window, start_ns=second * NS_PER_SECOND, end_ns=(second + 1) * NS_PER_SECOND)

@@ -24,7 +24,7 @@ from ycsbpy.fleet.worker_state import WorkerLink
 from ycsbpy.jobs.database import make_database
 from ycsbpy.jobs.execute import run_job, run_job_async
 from ycsbpy.jobs.job import Job
-from ycsbpy.jobs.prepare_table import table_setup_context
+from ycsbpy.jobs.prepare_table import create_table_and_mark_in_use
 from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.ops import Phase
 from ycsbpy.processes import shared_limits
@@ -158,16 +158,16 @@ def test_workers_agree(monkeypatch):
         index = running.job.settings.shard.index
         answers.append(
             (
-                await running.exchange_status_with_workers(is_ok=True),
-                await running.exchange_status_with_workers(is_ok=index != 1),
+                await running.wait_and_check_all_workers_ok(is_ok=True),
+                await running.wait_and_check_all_workers_ok(is_ok=index != 1),
             )
         )
-        async with table_setup_context(running, *arguments):
+        async with create_table_and_mark_in_use(running, *arguments):
             yield
         if index:
-            answers.append(await running.exchange_status_with_workers(is_ok=True))  # the first worker ends instead
+            answers.append(await running.wait_and_check_all_workers_ok(is_ok=True))  # the first worker ends instead
 
-    monkeypatch.setattr("ycsbpy.jobs.execute.table_setup_context", asking)
+    monkeypatch.setattr("ycsbpy.jobs.execute.create_table_and_mark_in_use", asking)
     run(workers=3)
     assert answers == [(True, False)] * 3 + [False] * 2
 

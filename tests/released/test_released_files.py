@@ -13,7 +13,7 @@ from ycsbpy.cluster import statedir
 from ycsbpy.cluster.marker_file import read_data_dir_topology
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.formats import VersionedFormat
-from ycsbpy.jobs.strict_checks import workload_from_write_logs
+from ycsbpy.jobs.strict_checks import build_data_verification_workload
 
 FIRST, SECOND = (RELEASED / release / "report.json" for release in RELEASES[:2])
 
@@ -139,7 +139,9 @@ def test_a_newer_report(tmp_path):
 def test_a_newer_log_of_writes(tmp_path):
     (tmp_path / "log").write_bytes((RELEASED / "aa55b3b" / "writes.acks").read_bytes().replace(b"acks 1", b"acks 2"))
     with pytest.raises(NotSupportedError, match="has version 2"):
-        workload_from_write_logs([str(tmp_path / "log")], make_config({"dataintegrity": "strict", "recordcount": 20}))
+        build_data_verification_workload(
+            [str(tmp_path / "log")], make_config({"dataintegrity": "strict", "recordcount": 20})
+        )
 
 
 def test_a_newer_playground_is_left_alone(tmp_path, monkeypatch):

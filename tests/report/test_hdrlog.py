@@ -65,7 +65,7 @@ def expected() -> dict[str, list[LatencyCounts]]:
 
 def written(path: Path) -> Path:
     log = CombinedHdrLog(str(path))
-    log.begin(STARTED)
+    log.on_phase_start(STARTED)
     for window in windows():
         log.add_window_latencies(*window)
     log.close()
@@ -133,7 +133,7 @@ def test_the_head_says_what_javas_reader_asks_for(tmp_path: Path) -> None:
 
 def test_a_log_for_each_operation(tmp_path: Path) -> None:
     logs = PerSeriesHdrLogs(f"{tmp_path}/x-")
-    logs.begin(STARTED)
+    logs.on_phase_start(STARTED)
     for window in windows():
         logs.add_window_latencies(*window)
     logs.close()
@@ -146,7 +146,7 @@ def test_a_log_for_each_operation(tmp_path: Path) -> None:
 
 def test_the_log_of_read_modify_writes_has_javas_name(tmp_path: Path) -> None:
     logs = PerSeriesHdrLogs(f"{tmp_path}/")
-    logs.begin(STARTED)
+    logs.on_phase_start(STARTED)
     logs.add_window_latencies(0, SECOND, {"READ_MODIFY_WRITE": Series(counted(1000))})
     logs.close()
     assert [path.name for path in tmp_path.iterdir()] == ["READ-MODIFY-WRITE.hdr"]
@@ -167,7 +167,7 @@ def test_a_full_disk_is_told_at_the_end() -> None:
 
 
 def _feed(log: CombinedHdrLog) -> None:
-    log.begin(STARTED)
+    log.on_phase_start(STARTED)
     for window in windows():
         log.add_window_latencies(*window)
     log.close()

@@ -7,7 +7,7 @@ from queue import SimpleQueue
 import reportkit
 from phasekit import MS, SECOND, go, taking
 
-from ycsbpy.jobs.journal import RecoveryJournal
+from ycsbpy.jobs.journal import PartialResultsJournal
 from ycsbpy.measure.collector import make_window
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.progress import PhaseProgress
@@ -27,9 +27,9 @@ def test_a_killed_load_counts_the_records_that_it_has_written(tmp_path, monkeypa
     series = {"small": five_blocks, "large": five_blocks, "TOTAL": five_blocks + five_blocks}
     plan = PhasePlan(Phase.LOAD, 2043, batch_size=200)
 
-    journal = RecoveryJournal(str(tmp_path / "load.json"))
+    journal = PartialResultsJournal(str(tmp_path / "load.json"))
     journal.attach_to_phase(MeasurementSinks(), plan, reportkit.document(3), print)
-    journal.begin(0)
+    journal.on_phase_start(0)
     journal.add_window_latencies(0, 2 * SECOND, series, {})
     written, window = {"small": 43, "large": 600}, make_window(0, 2 * SECOND, series)
     counts = PhaseCounts(accounting=Accounting(10, 10), records_by_kind=written)
@@ -41,7 +41,7 @@ def test_a_killed_load_counts_the_records_that_it_has_written(tmp_path, monkeypa
 
 def test_the_time_line_moves_to_the_spare_folder(tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
-    journal, windows = RecoveryJournal(str(tmp_path / "first/run.json")), reportkit.summary(4).windows
+    journal, windows = PartialResultsJournal(str(tmp_path / "first/run.json")), reportkit.summary(4).windows
     journal.attach_to_phase(MeasurementSinks(), PhasePlan(Phase.RUN, 5), reportkit.document(3), print)
     counts = PhaseCounts(elapsed_ns=4 * SECOND)
     assert not journal._save_partial_results(replace(counts, windows=windows[:2]), ())

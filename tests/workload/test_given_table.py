@@ -11,7 +11,7 @@ from ycsbpy import Operation, OpKind, Outcome, Result
 from ycsbpy.cli.app import app
 from ycsbpy.config import make_config
 from ycsbpy.jobs.job import Job
-from ycsbpy.jobs.offline_checks import check_job
+from ycsbpy.jobs.offline_checks import validate_job_without_connecting
 
 FEW = {"recordcount": 2, "operationcount": 2}
 
@@ -165,4 +165,4 @@ def test_one_object_cannot_run_on_two_tables_at_once():
 
 def test_the_driver_is_told_the_table_of_the_workload():
     job = Job.from_config("run", "memory", make_config(FEW), workload=Carts())
-    assert check_job(job, print).config.text("table") == "carts"
+    assert validate_job_without_connecting(job, print).config.text("table") == "carts"

@@ -176,10 +176,12 @@ def run_and_report(
         for warning in complete.warnings:
             printer.notify(f"warning: {warning}")
 
-    if job.config_awaiting_metadata is None:
+    if job.config_to_complete_from_db is None:
         begin(job)
     else:
-        job = replace(job, config_awaiting_metadata=replace(job.config_awaiting_metadata, on_job_rebuilt=begin))
+        job = replace(
+            job, config_to_complete_from_db=replace(job.config_to_complete_from_db, on_config_completed=begin)
+        )
     stop = StopSignal(last_resort=exit_immediately)
     output_errors: list[OSError] = []
 

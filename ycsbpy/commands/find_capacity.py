@@ -20,7 +20,7 @@ from ycsbpy.config.values import AllowedErrors
 from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
 from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.errors import ClusterError, Interrupted, ObjectiveMissed, RunError, UsageError
-from ycsbpy.jobs.build import build_run_job
+from ycsbpy.jobs.build import build_job_for_run_command
 from ycsbpy.jobs.execute import run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.capacity import CapacityLimitReason, CapacityPoint, CapacitySearchResult
@@ -114,7 +114,7 @@ def build_capacity_job(
     Unset properties, such as ``recordcount``, are read from the metadata that ``ycsbpy load`` stored in the database.
     """
     make = partial(max_rate_search_from_config, database, minutes=minutes, driver=driver, workload=workload)
-    return build_run_job(make, database, config, driver) if workload is None else make(config)
+    return build_job_for_run_command(make, database, config, driver) if workload is None else make(config)
 
 
 def max_rate_search_from_config(
@@ -288,7 +288,7 @@ class _SloViolationCounter(NullObserver):
         self._begin_ns = step.warmup_seconds * NS_PER_SECOND
         self._search, self._slos = search, slos
 
-    def begin(self, started_wall_ns: int) -> None:
+    def on_phase_start(self, started_wall_ns: int) -> None:
         """Do nothing: the counter does not need the phase's start time."""
 
     def add_window_latencies(

@@ -12,7 +12,7 @@ from ycsbpy.errors import ClusterError, DataIntegrityError, DriverError, Interru
 from ycsbpy.jobs.connection import connect_driver
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.jobs.job import Job, Notify
-from ycsbpy.jobs.strict_checks import RecordMismatch, collect_verification_result, workload_from_write_logs
+from ycsbpy.jobs.strict_checks import RecordMismatch, build_data_verification_workload, collect_verification_result
 from ycsbpy.jobs.table_queries import fetch_record_ranges_to_verify, fetch_table_config
 from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.report.storage.overwrite_checks import label_files
@@ -153,7 +153,7 @@ def _verify_record_range(
     driver: DriverBase | None,
 ) -> Verification:
     workload, config = (
-        workload_from_write_logs(logs, _config_for_full_read(config), gaps)
+        build_data_verification_workload(logs, _config_for_full_read(config), gaps)
         if logs
         else (None, _config_for_full_read(config))
     )

@@ -57,7 +57,7 @@ class SweepClusterManager:
                 errors.append(error)
                 continue
             database.check_writes_are_safe(lambda _: None)  # each run prints these warnings
-            await database.check_access_mode_matches_data(lambda _: None)
+            await database.check_raw_or_txn_mode_is_safe(lambda _: None)
             if case.job.settings.pre_split != 1:
                 await database.check_pre_split_supported(lambda _: None)
             database.check_compatible_with(self._databases.values())

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.jobs.table_queries import fetch_manifest, fetch_table_config, is_table_empty, query_table
+from ycsbpy.jobs.table_queries import fetch_dataset_manifest, fetch_table_config, is_table_empty, query_table
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
 from ycsbpy.tables.metadata.created_objects import CreatedObjects
@@ -49,7 +49,7 @@ def find_existing_data(case: SweepCase, config: Config, state: SweepState) -> Pr
             has_needed_records=True,
             has_hardcoded_table_names=True,
         )
-    stored, properties = fetch_manifest(database, config), None
+    stored, properties = fetch_dataset_manifest(database, config), None
     if stored is not None and stored.matches_workload(config):
         completed, fits = _fill_config_and_check_data_match(stored, config)
         properties, fits = _changed_properties(config, completed), fits and not is_table_empty(database, completed)

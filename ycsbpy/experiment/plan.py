@@ -28,7 +28,7 @@ from ycsbpy.fleet.launcher import make_launcher
 from ycsbpy.jobs.database import make_database
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.job_files import measurement_output_files
-from ycsbpy.jobs.offline_checks import check_job
+from ycsbpy.jobs.offline_checks import validate_job_without_connecting
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
 from ycsbpy.report.sweep.variants import WORKLOAD_SETTING_NAME, variant_name
@@ -554,9 +554,9 @@ def _build_validated_job(database: str, config: Config, options: SweepOptions) -
         config = config.with_value("recordcount", "1000", "the sweep")
     job = options.make_job(database, config)
     is_local = not make_launcher(job, options.workers).uses_remote_workers
-    checked = check_job(job, lambda _: None, is_local=is_local)  # each run prints these warnings
+    checked = validate_job_without_connecting(job, lambda _: None, is_local=is_local)  # each run prints these warnings
     if checked.capabilities.can_manage_tables and job.settings.pre_split != 1:
-        checked.check_job(replace(job, command="load"), lambda _: None)
+        checked.check_job_is_supported(replace(job, command="load"), lambda _: None)
     plan = phase_plans(job, load_first=False)[-1]
     if plan.max_operations is None and not plan.time_limit_s:
         raise UsageError("this run would never end; write for example --duration 1m")

@@ -16,7 +16,7 @@ from ycsbpy.jobs.build import LoadAlreadyComplete, build_resume_job
 from ycsbpy.jobs.execute import most_severe_error
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
-from ycsbpy.jobs.table_queries import fetch_manifest, is_table_empty
+from ycsbpy.jobs.table_queries import fetch_dataset_manifest, is_table_empty
 from ycsbpy.measure.script_errors import ScriptError, keep_only_script_errors
 from ycsbpy.ops import Phase
 from ycsbpy.report.sweep.state import SweepOwnedTable
@@ -69,7 +69,7 @@ class SweepTableManager:
                 config = self._config_with_table(config_of(case), self._state.tables[key])
                 if (
                     case.can_load_and_drop_tables
-                    and await asyncio.to_thread(fetch_manifest, case.database, config) is not None
+                    and await asyncio.to_thread(fetch_dataset_manifest, case.database, config) is not None
                 ):
                     await self._drop_table_on_server(case, config)
             del self._state.tables[key]

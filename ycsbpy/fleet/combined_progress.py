@@ -90,7 +90,7 @@ class CombinedProgress:
         """Pass the start time of the measurement to all consumers of per-second results, such as latency log
         writers."""
         for sink in self._request.sinks.histogram_sinks:
-            sink.begin(started_wall_ns)
+            sink.on_phase_start(started_wall_ns)
 
     async def publish_metrics_each_second(self) -> None:
         """Publish each second's measurements until cancelled. Waits up to one second for late workers."""

@@ -14,7 +14,7 @@ from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.execute import most_severe_error, run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
-from ycsbpy.jobs.worker_limits import workers_unsupported_error
+from ycsbpy.jobs.worker_limits import error_if_job_cannot_use_workers
 from ycsbpy.ops import Phase
 from ycsbpy.report.document import deduplicated_warnings, replace_document_fields
 from ycsbpy.runner.engine_choice import engine_unsupported_reason
@@ -81,7 +81,10 @@ def make_launcher(job: Job, workers_spec: str | None) -> _WorkerLauncher:
             )
         if len(workers_spec) > len(str(MAX_SHARDS)) or not 1 <= int(workers_spec) <= MAX_SHARDS:
             raise UsageError(f"--workers {workers_spec}: there can be 1 to {MAX_SHARDS}")
-    if workers_spec not in (AUTO_WORKERS, "1") and (unsupported_reason := workers_unsupported_error(job)) is not None:
+    if (
+        workers_spec not in (AUTO_WORKERS, "1")
+        and (unsupported_reason := error_if_job_cannot_use_workers(job)) is not None
+    ):
         raise unsupported_reason
     return workers
 
@@ -163,7 +166,7 @@ class _WorkerLauncher:
 def _auto_worker_count(running: RunningJob, database: DatabaseUnderTest) -> int:
     """Choose the number of processes for ``--workers auto``."""
     job = running.job
-    if workers_unsupported_error(job) is not None or (count := _max_useful_workers(job, database)) == 1:
+    if error_if_job_cannot_use_workers(job) is not None or (count := _max_useful_workers(job, database)) == 1:
         return 1
     try:
         _pack_job(job)

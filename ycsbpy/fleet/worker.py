@@ -21,7 +21,7 @@ from ycsbpy.fleet import messages
 from ycsbpy.fleet.packed_histograms import pack_series
 from ycsbpy.jobs.execute import run_job_async
 from ycsbpy.jobs.job import Job
-from ycsbpy.jobs.offline_checks import check_job
+from ycsbpy.jobs.offline_checks import validate_job_without_connecting
 from ycsbpy.measure.progress import NullObserver, PhaseProgress
 from ycsbpy.measure.summary import Accounting, counts_from_summary
 from ycsbpy.processes.shared_limits import WORKER_COUNT, WORKERS_ON_HOST
@@ -128,7 +128,7 @@ class Worker:
         if spec.is_capacity_search:
             self._reporter.sends_statement_counts = True
             job = replace(job, capacity_search=partial(self._run_capacity_search_steps, job))
-        check_job(job, lambda _: None, is_worker=True)  # before the parent drops the table
+        validate_job_without_connecting(job, lambda _: None, is_worker=True)  # before the parent drops the table
         await self.stop.unless_requested(self._barrier.all_gather(0))
         return await run_job_async(
             job, observer=self._reporter, notify=self._send_status_line, stop=self.stop, start=self._barrier
@@ -301,7 +301,7 @@ class _ProgressSender(NullObserver):
         self.progress(replace(last, target=summary.target))
         return summary
 
-    def begin(self, started_wall_ns: int) -> None:
+    def on_phase_start(self, started_wall_ns: int) -> None:
         """Handle the start of a benchmark phase."""
         start = self._start
         if start.first_start_ns is None:

@@ -13,8 +13,8 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ClusterError, DriverError, NotSupportedError, UsageError
-from ycsbpy.jobs.job import ConfigAwaitingTableMetadata, Job
-from ycsbpy.jobs.table_queries import must_fetch_table_metadata, query_table, uses_table_metadata
+from ycsbpy.jobs.job import IncompleteJobConfig, Job
+from ycsbpy.jobs.table_queries import is_dataset_metadata_enabled, needs_settings_from_database, query_table
 from ycsbpy.tables.actions.resume import build_config_to_resume_load
 from ycsbpy.tables.actions.table_config import fill_config_from_interrupted_load, fill_config_from_table_metadata
 from ycsbpy.tables.metadata.manifest import is_error_about_unset_property
@@ -28,10 +28,10 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["LoadAlreadyComplete", "build_job", "build_resume_job", "build_run_job"]
+__all__ = ["LoadAlreadyComplete", "build_job", "build_job_for_run_command", "build_resume_job"]
 
-_PLACEHOLDER_RUN_SETTINGS = {"recordcount": "1000"}
-_PLACEHOLDER_LOAD_SETTINGS = {**_PLACEHOLDER_RUN_SETTINGS, "seed": "0"}
+_DUMMY_RECORDCOUNT_SETTING = {"recordcount": "1000"}
+_DUMMY_RECORDCOUNT_AND_SEED = {**_DUMMY_RECORDCOUNT_SETTING, "seed": "0"}
 """Dummy values for required properties, so that a resumed load can be validated before it has read the real values from
 the database."""
 
@@ -51,17 +51,23 @@ def build_job(
     """Build a load or run job. In a run, settings such as ``recordcount`` default to the values that the load stored in
     the database."""
     make = partial(Job.from_config, command, database, driver=driver, workload=workload)
-    return build_run_job(make, database, config, driver) if command == "run" and workload is None else make(config)
+    return (
+        build_job_for_run_command(make, database, config, driver)
+        if command == "run" and workload is None
+        else make(config)
+    )
 
 
-def build_run_job(make_job: Callable[[Config], Job], database: str, config: Config, driver: DriverBase | None) -> Job:
+def build_job_for_run_command(
+    make_job: Callable[[Config], Job], database: str, config: Config, driver: DriverBase | None
+) -> Job:
     """Build a run job with ``make_job``. Unset properties, such as ``recordcount``, default to the values that the load
     stored in the database."""
-    if not must_fetch_table_metadata(database, config, driver):
+    if not needs_settings_from_database(database, config, driver):
         return make_job(config)
-    return _build_provisional_job(
-        ConfigAwaitingTableMetadata(config, fill_config_from_table_metadata, make_job),
-        _PLACEHOLDER_RUN_SETTINGS,
+    return _build_job_for_early_validation(
+        IncompleteJobConfig(config, fill_config_from_table_metadata, make_job),
+        _DUMMY_RECORDCOUNT_SETTING,
         database,
         driver,
     )
@@ -75,7 +81,7 @@ def build_resume_job(database: str, config: Config, *, driver: DriverBase | None
     - ``LoadAlreadyComplete``: nothing is left to load.
     - ``UsageError``: there is no checkpoint, or the configuration contradicts the original load.
     """
-    if not uses_table_metadata(database, config, driver):
+    if not is_dataset_metadata_enabled(database, config, driver):
         if isinstance(config, ConfigWithWorkload):
             config.with_defaults_for_command("load")  # may raise a more specific error
         raise NotSupportedError("--resume: needs a database that stores load checkpoints, without --ignore-manifest")
@@ -86,9 +92,9 @@ def build_resume_job(database: str, config: Config, *, driver: DriverBase | None
             raise NotSupportedError(f"--resume: {type(job.workload).__name__} stores no checkpoints (describes_table)")
         return job
 
-    return _build_provisional_job(
-        ConfigAwaitingTableMetadata(config.without("dropdata"), _read_resume_config, make),
-        _PLACEHOLDER_LOAD_SETTINGS,
+    return _build_job_for_early_validation(
+        IncompleteJobConfig(config.without("dropdata"), _read_resume_config, make),
+        _DUMMY_RECORDCOUNT_AND_SEED,
         database,
         driver,
     )
@@ -102,17 +108,17 @@ async def _read_resume_config(driver: Driver | SyncDriver, table: Table, config:
     return rest
 
 
-def _build_provisional_job(
-    deferred: ConfigAwaitingTableMetadata, placeholders: Mapping[str, str], database: str, driver: DriverBase | None
+def _build_job_for_early_validation(
+    deferred: IncompleteJobConfig, placeholders: Mapping[str, str], database: str, driver: DriverBase | None
 ) -> Job:
     """Build a preliminary job in order to validate the user's settings, if possible without connecting.
 
     Some required settings, such as ``recordcount``, may be stored only in the database. The dummy values in
     ``placeholders`` are tried for them first. The real values are fetched only if validation fails with the dummy ones.
     """
-    config = deferred.config
+    config = deferred.user_supplied_config
     try:
-        return replace(deferred.build_job(config), config_awaiting_metadata=deferred)
+        return replace(deferred.build_job(config), config_to_complete_from_db=deferred)
     except UsageError as error:
         if not is_error_about_unset_property(config, error, *placeholders):
             raise
@@ -124,14 +130,18 @@ def _build_provisional_job(
     with suppress(UsageError):
         return replace(
             deferred.build_job(filled),
-            config_awaiting_metadata=replace(deferred, missing_properties_error=original_error),
+            config_to_complete_from_db=replace(deferred, error_if_still_incomplete=original_error),
         )
     # The job cannot be built without the manifest, so read it on a separate connection.
     if driver is not None and not driver.needs_tikv:  # it may belong to another event loop
         raise original_error
     try:
         config = query_table(
-            database, config, driver, lambda opened, table: deferred.read_config(opened, table, config), config
+            database,
+            config,
+            driver,
+            lambda opened, table: deferred.complete_from_database(opened, table, config),
+            config,
         )
     except (ClusterError, DriverError):
         raise original_error from None

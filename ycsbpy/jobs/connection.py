@@ -42,12 +42,12 @@ async def connect_driver(
     This function does not check whether writes could damage existing data. Call the database's
     ``check_writes_are_safe`` before writing.
     """
-    database = make_database(name, config, existing_driver).adapt_to_other_event_loop()
-    database.driver_for_validation()
+    database = make_database(name, config, existing_driver).for_use_outside_job_event_loop()
+    database.driver_for_config_validation()
     async with database.find_or_start_cluster(notify, may_start=may_start):
         driver = database.driver()
         async with open_driver(driver, notify) if database.user_driver is None else nullcontext():
             if check_access:
-                await database.check_access_mode_matches_data(notify)
+                await database.check_raw_or_txn_mode_is_safe(notify)
             on_open(database)
             yield driver

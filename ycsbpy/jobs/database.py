@@ -82,7 +82,7 @@ class DatabaseUnderTest:
             self._driver = self._new_driver(replace(self.config, settings=self._driver_settings))
         return self._driver
 
-    def create_unshared_driver(self) -> Driver | SyncDriver:
+    def create_additional_driver(self) -> Driver | SyncDriver:
         """Create another driver with the job's settings and separate connections."""
         return self._new_driver(self.config)
 
@@ -95,17 +95,17 @@ class DatabaseUnderTest:
         """Switch to a new configuration. Return True if the driver must be recreated because a setting that it uses has
         changed."""
         self.config = self.with_discovered_address(config)
-        if self._driver_settings.replace_settings_if_compatible(self.config.settings):
+        if self._driver_settings.replace_if_used_values_unchanged(self.config.settings):
             return False
         self._driver = None
         return True
 
-    def driver_for_validation(self) -> DriverBase | None:
+    def driver_for_config_validation(self) -> DriverBase | None:
         """Return a driver against which a job can be validated without connecting, or ``None`` if the driver cannot be
         created yet."""
         return self.driver()
 
-    def check_job(self, job: Job, warn: Notify) -> None:
+    def check_job_is_supported(self, job: Job, warn: Notify) -> None:
         """Raise ``UsageError`` if this kind of database does not support the job."""
         if job.should_pre_split_table:
             raise NotSupportedError(f"presplit: needs TiKV or TiDB, not {self.choice.name}")
@@ -124,7 +124,7 @@ class DatabaseUnderTest:
         """Return ``config`` with the address at which the database was discovered."""
         return config
 
-    def adapt_to_other_event_loop(self) -> DatabaseUnderTest:
+    def for_use_outside_job_event_loop(self) -> DatabaseUnderTest:
         """Return an equivalent ``DatabaseUnderTest`` that can be used outside the job's event loop."""
         return self
 
@@ -139,14 +139,14 @@ class DatabaseUnderTest:
         yield
 
     @asynccontextmanager
-    async def enforce_safety_checks(
+    async def protect_server_during_job(
         self, running: RunningJob, driver: Driver | SyncDriver, intent: JobToValidate
     ) -> AsyncIterator[None]:
         """Protect the database from the job: reject a harmful job on entry, and stop the job later if needed, for
         example when a disk fills up. By default, do nothing."""
         yield
 
-    async def check_access_mode_matches_data(self, notify: Notify) -> None:
+    async def check_raw_or_txn_mode_is_safe(self, notify: Notify) -> None:
         """Raise ``UsageError`` if the configured access mode is unsafe for this database, even for reads.
 
         For example, TiKV's raw API must not be used on a cluster that holds transactional data.
@@ -226,7 +226,7 @@ class _SettingsAccessTracker(Mapping[str, Setting]):
     def __len__(self) -> int:
         return len(self._settings)
 
-    def replace_settings_if_compatible(self, settings: Mapping[str, Setting]) -> bool:
+    def replace_if_used_values_unchanged(self, settings: Mapping[str, Setting]) -> bool:
         """Switch to new ``settings``, unless that would change a value that the driver has already read. Return whether
         the switch was made."""
         if any(self._settings[name].value != settings[name].value for name in self._accessed & self._settings.keys()):

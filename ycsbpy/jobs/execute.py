@@ -18,12 +18,22 @@ from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.jobs.event_loop import JobEventLoop, run_and_close_loop, stop_on_signals
 from ycsbpy.jobs.job_phases import run_phases
 from ycsbpy.jobs.memory_check import check_records_fit_in_memory
-from ycsbpy.jobs.offline_checks import check_job
-from ycsbpy.jobs.prepare_table import table_setup_context
+from ycsbpy.jobs.offline_checks import validate_job_without_connecting
+from ycsbpy.jobs.prepare_table import create_table_and_mark_in_use
 from ycsbpy.jobs.running_job import RunningJob
-from ycsbpy.jobs.server_checks import JobResources, check_server, connect, find_or_start_database
-from ycsbpy.jobs.watchers import with_metrics_endpoint, with_server_monitoring
-from ycsbpy.jobs.worker_parent import WorkerLauncher, connect_if_possible, prepare_for_workers, run_on_workers
+from ycsbpy.jobs.server_checks import (
+    JobConnection,
+    connect_job_to_database,
+    find_or_start_database,
+    validate_job_against_server,
+)
+from ycsbpy.jobs.watchers import serve_live_metrics_over_http, with_server_monitoring
+from ycsbpy.jobs.worker_parent import (
+    WorkerLauncher,
+    run_on_workers,
+    set_up_database_for_workers,
+    try_connect_to_database,
+)
 from ycsbpy.measure.progress import NullObserver, ObserverGroup, ProgressObserver
 from ycsbpy.processes.memory_limit import translate_memory_errors
 from ycsbpy.report.export.measurement_writers import MeasurementWriters, open_measurement_writers
@@ -100,8 +110,12 @@ async def run_job_async(
 async def _validate_and_run_job(running: RunningJob, workers: WorkerLauncher | None, stack: AsyncExitStack) -> None:
     job, stop = running.job, running.stop
     is_remote = workers is not None and workers.uses_remote_workers
-    database = check_job(job, running.warn_once, is_local=not is_remote, is_worker=running.is_worker)
-    running.observer = await stack.enter_async_context(with_metrics_endpoint(running.observer, job, running.notify))
+    database = validate_job_without_connecting(
+        job, running.warn_once, is_local=not is_remote, is_worker=running.is_worker
+    )
+    running.observer = await stack.enter_async_context(
+        serve_live_metrics_over_http(running.observer, job, running.notify)
+    )
     needs_database = not (is_remote and database.has_address)
     if needs_database:
         await stack.enter_async_context(find_or_start_database(job, database, running.notify))
@@ -109,18 +123,20 @@ async def _validate_and_run_job(running: RunningJob, workers: WorkerLauncher | N
     if database.choice.reason:
         running.notify(f"driver {database.choice.name}: {database.choice.reason}")
     connection = await stack.enter_async_context(AsyncExitStack())
-    connecting = connect if needs_database else connect_if_possible
+    connecting = connect_job_to_database if needs_database else try_connect_to_database
     resources = await stop.unless_requested(connecting(running, database, connection))
     if stop.reason:
         return
-    if job.config_awaiting_metadata is not None and not is_remote:
+    if job.config_to_complete_from_db is not None and not is_remote:
         check_records_fit_in_memory(running.job, None)  # the table may have larger records
     started = None if workers is None else await stop.unless_requested(workers.start(running, database, stack))
     if resources is not None and not stop.reason:
         if started is None:
-            resources = await stop.unless_requested(check_server(running, database, resources, connection))
+            resources = await stop.unless_requested(
+                validate_job_against_server(running, database, resources, connection)
+            )
         else:
-            await stop.unless_requested(prepare_for_workers(running, database, resources, connection))
+            await stop.unless_requested(set_up_database_for_workers(running, database, resources, connection))
     if stop.reason:
         return
     if started is not None:
@@ -131,13 +147,18 @@ async def _validate_and_run_job(running: RunningJob, workers: WorkerLauncher | N
         await _prepare_and_run(running, database, resources)
 
 
-async def _prepare_and_run(running: RunningJob, database: DatabaseUnderTest, resources: JobResources) -> None:
+async def _prepare_and_run(running: RunningJob, database: DatabaseUnderTest, resources: JobConnection) -> None:
     """Prepare the table and run the benchmark. Nothing is written to the database before this call."""
     running.job = with_server_monitoring(running.job, database, resources.driver)
     with _open_output_files(running, database) as files:
-        async with database.record_cluster_events(running), table_setup_context(running, database, resources):
+        async with database.record_cluster_events(running), create_table_and_mark_in_use(running, database, resources):
             await run_phases(
-                running, resources.workload, resources.driver, resources.table, files, is_new=resources.is_new_database
+                running,
+                resources.workload,
+                resources.driver,
+                resources.table,
+                files,
+                is_new=resources.database_starts_empty,
             )
 
 

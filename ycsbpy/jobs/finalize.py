@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 from ycsbpy.errors import RunError, UsageError
 from ycsbpy.jobs.conflicts import with_txn_conflicts_as_warning
 from ycsbpy.jobs.job_files import input_files, measurement_output_files
-from ycsbpy.jobs.journal import RecoveryJournal
+from ycsbpy.jobs.journal import PartialResultsJournal
 from ycsbpy.jobs.running_job import file_write_problem
-from ycsbpy.jobs.table_queries import uses_table_metadata
+from ycsbpy.jobs.table_queries import is_dataset_metadata_enabled
 from ycsbpy.jobs.workload_checks import with_consistency_check_hint
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.report.document import write_document
@@ -58,7 +58,7 @@ def with_report_files(
     """Return a copy of the job with its report files and baseline set. Raises ``UsageError`` for an unusable path."""
     job = replace(job, json_file=json_file, html_file=html_file, junit_file=junit_file, baseline=baseline)
     check_output_paths(job)
-    return replace(job, recovery_journal=RecoveryJournal(json_file or html_file))
+    return replace(job, recovery_journal=PartialResultsJournal(json_file or html_file))
 
 
 def check_output_paths(job: Job) -> None:
@@ -118,7 +118,7 @@ def with_resume_advice(job: Job, document: Document) -> Document:
     if job.command != "load" or is_complete or is_gone or not job.config_matches_workload:
         return document
     is_lost = has_problem(document.problems, ProblemKind.TABLE_LOST)
-    if is_lost or not uses_table_metadata(job.database, job.config, job.driver):
+    if is_lost or not is_dataset_metadata_enabled(job.database, job.config, job.driver):
         return document
     advice = _SCENARIO_RESUME_ADVICE if lifecycle_for(job.workload).cannot_read_back_records else _RESUME_ADVICE
     if any(error.is_mistake for phase in document.phases for error in phase.errors):

@@ -17,12 +17,12 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.jobs.job import Job
 
-__all__ = ["noop_update_warning", "seed_value_generator"]
+__all__ = ["noop_update_warning", "set_seed_for_field_values"]
 
 _UPDATE_OPERATION_NAMES = (OpKind.UPDATE.name, OpKind.READ_MODIFY_WRITE.name)
 
 
-def seed_value_generator(job: Job, workload: Workload) -> None:
+def set_seed_for_field_values(job: Job, workload: Workload) -> None:
     """Seed the generator of field values with the ``valueseed`` property, or with a random number if that is unset.
 
     One call per job is enough, because the warm-up and the run derive separate random streams from the seed.

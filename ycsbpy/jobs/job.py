@@ -15,7 +15,7 @@ from ycsbpy.config.properties import PROPERTY_TABLE
 from ycsbpy.config.settings import Command, RunSettings, WorkloadSettings
 from ycsbpy.errors import UsageError
 from ycsbpy.history.recorder import config_for_linearizability_check
-from ycsbpy.jobs.journal import RecoveryJournal
+from ycsbpy.jobs.journal import PartialResultsJournal
 from ycsbpy.measure.objectives import Objective, parse_slos, resolve_slo_operations
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.document import Document, environment
@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["ConfigAwaitingTableMetadata", "Job", "JobExecutor", "Notify"]
+__all__ = ["IncompleteJobConfig", "Job", "JobExecutor", "Notify"]
 
 Notify = Callable[[str], None]
 """A callback that shows a status message to the user."""
@@ -64,21 +64,21 @@ _SEED_BITS = 53
 
 
 @dataclass(frozen=True, slots=True)
-class ConfigAwaitingTableMetadata:
+class IncompleteJobConfig:
     """A job's incomplete configuration, with the callbacks that complete it once the database is connected.
 
-    - ``config``: the properties that the user has set.
-    - ``read_config``: adds the properties that the load stored in the database, such as ``recordcount``.
+    - ``user_supplied_config``: the properties that the user has set.
+    - ``complete_from_database``: adds the properties that the load stored in the database, such as ``recordcount``.
     - ``build_job``: builds the final job from the completed configuration.
     """
 
-    config: Config
-    read_config: Callable[[Driver | SyncDriver, Table, Config], Awaitable[Config]]
+    user_supplied_config: Config
+    complete_from_database: Callable[[Driver | SyncDriver, Table, Config], Awaitable[Config]]
     build_job: Callable[[Config], Job]
-    missing_properties_error: UsageError | None = None
+    error_if_still_incomplete: UsageError | None = None
     """The error to raise if required properties, such as ``recordcount``, cannot be read from the database. ``None`` if
     the user has set them all."""
-    on_job_rebuilt: Callable[[Job], None] = lambda _: None
+    on_config_completed: Callable[[Job], None] = lambda _: None
     """A callback that receives the final job, once its missing settings have been read from the database."""
 
 
@@ -112,7 +112,7 @@ class Job:
     json_file: str = ""
     html_file: str = ""
     junit_file: str = ""
-    recovery_journal: RecoveryJournal = field(default_factory=RecoveryJournal)
+    recovery_journal: PartialResultsJournal = field(default_factory=PartialResultsJournal)
     baseline: Baseline | None = None
     is_workload_user_supplied: bool = False
     """Whether the user passed a ready-made ``Workload`` object. Its settings may then differ from ``config``."""
@@ -123,7 +123,7 @@ class Job:
     """
     extra_input_files: tuple[PathWithDescription, ...] = ()
     """Input files that the configuration does not name, such as a trace."""
-    config_awaiting_metadata: ConfigAwaitingTableMetadata | None = None
+    config_to_complete_from_db: IncompleteJobConfig | None = None
     skipped_records: MissingRecordRanges = field(default_factory=MissingRecordRanges)
     """The records that a verification skips, because their inserts were never acknowledged."""
 
@@ -152,7 +152,7 @@ class Job:
             config = config.with_value("allowerrors", "100%", "the SLO for errors")  # the SLO is the limit
         settings = RunSettings.from_config(config, command, paced=paced)
         if settings.threadcount < settings.shard.count:
-            config = _raise_threads_to_shard_count(config, settings.shard.count)
+            config = _ensure_thread_for_each_shard(config, settings.shard.count)
             settings = replace(settings, threadcount=settings.shard.count)
         seed = secrets.randbits(_SEED_BITS) if settings.seed is None else settings.seed
         is_object = workload is not None
@@ -193,12 +193,12 @@ class Job:
 
         Raises ``UsageError`` if the completed settings are invalid.
         """
-        deferred, job = self.config_awaiting_metadata, replace(self, config_awaiting_metadata=None)
+        deferred, job = self.config_to_complete_from_db, replace(self, config_to_complete_from_db=None)
         assert deferred is not None
-        if config != deferred.config or deferred.missing_properties_error is not None:
+        if config != deferred.user_supplied_config or deferred.error_if_still_incomplete is not None:
             new = deferred.build_job(config)
             job = replace(job, **{name: getattr(new, name) for name in _CONFIG_DERIVED_JOB_FIELDS})
-        deferred.on_job_rebuilt(job)
+        deferred.on_config_completed(job)
         return job
 
     @property
@@ -258,7 +258,7 @@ class Job:
             chosen.pop(name, None)
         return chosen
 
-    def display_properties(self, *, include_defaults: bool = False) -> dict[str, str]:
+    def properties_for_display(self, *, include_defaults: bool = False) -> dict[str, str]:
         """Return the settings to show to the user.
 
         Settings with default values are omitted unless ``include_defaults`` is set. The command, the seed and the
@@ -308,7 +308,7 @@ class Job:
         )
 
 
-def _raise_threads_to_shard_count(config: Config, shards: int) -> Config:
+def _ensure_thread_for_each_shard(config: Config, shards: int) -> Config:
     """Increase ``threadcount`` to the number of shards. A shard without a client would never run its operations."""
     if config.was_set("threadcount"):
         reason = f"each of the {shards} shards needs a client, so there are {shards}"

@@ -14,7 +14,7 @@ from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.errors import (
     ClusterError,
 )
-from ycsbpy.jobs.fresh_values import noop_update_warning, seed_value_generator
+from ycsbpy.jobs.fresh_values import noop_update_warning, set_seed_for_field_values
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.ordered_load import enforce_load_step_order
 from ycsbpy.jobs.plans import phase_plans, with_load_steps
@@ -63,13 +63,13 @@ async def run_phases(
     job, stop, began_ns = running.job, running.stop, time.time_ns()
     *unmeasured, measured = phase_plans(job, load_first=is_new and job.command == "run")
     measured = replace(measured, starts_with_empty_table=running.table_starts_empty)
-    seed_value_generator(job, workload)
+    set_seed_for_field_values(job, workload)
     if problem := noop_update_warning(job, driver):
         running.problems.append(problem)
     with closing(SystemClock()) as clock:
         for plan in unmeasured:
             if plan.phase == Phase.LOAD and not stop.reason:
-                await _preload_records(running, plan, workload, driver, clock)
+                await _load_records_before_run(running, plan, workload, driver, clock)
         if job.command == "run" and not stop.reason:
             broadcast = (
                 running.start_barrier.broadcast_from_first_worker
@@ -133,7 +133,7 @@ async def _store_final_checkpoint(running: RunningJob, summary: Summary, idempot
         running.problems.append(make_problem(ProblemKind.LOAD_NOT_CHECKED, text))
 
 
-async def _preload_records(
+async def _load_records_before_run(
     running: RunningJob, plan: PhasePlan, workload: Workload, driver: Driver | SyncDriver, clock: SystemClock
 ) -> None:
     """Load the records that a run needs, without measuring the load."""
@@ -213,7 +213,7 @@ async def _rewrite_lost_records(
     for config in repair.configs_to_reinsert_records:
         if not running.stop.reason:
             load = Job.from_config("load", job.database, config.with_value("seed", str(job.seed), Origin.RESUME))
-            seed_value_generator(load, load.workload)
+            set_seed_for_field_values(load, load.workload)
             plan = replace(phase_plans(load, load_first=False)[-1], time_limit_s=None, report_interval_s=0.0, slos=())
             await _run_unmeasured_phase(running, plan, load.workload, driver, clock)
 

@@ -30,18 +30,18 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.runner.plan import PhasePlan
 
-__all__ = ["RecoveryJournal"]
+__all__ = ["PartialResultsJournal"]
 
 _FIRST_SAVE_DELAY_NS, _MAX_SAVE_INTERVAL_NS = 2 * NS_PER_SECOND, 30 * NS_PER_SECOND
 """How soon a run first saves its partial results for crash recovery, and the maximum interval between later saves.
 
 The interval grows with the elapsed time, because each save can delay Python clients.
 """
-_LATE_OPERATION_GRACE_NS = 50_000_000
+_BEHIND_SCHEDULE_TOLERANCE_NS = 50_000_000
 """How far an unsent operation may be behind schedule before an interim report counts it as dropped (never sent)."""
 
 
-class RecoveryJournal(NullObserver):
+class PartialResultsJournal(NullObserver):
     """Periodically saves a running benchmark's partial results to disk, for recovery after a crash.
 
     A background thread does the writing, so that a slow disk delays no operation.
@@ -78,7 +78,7 @@ class RecoveryJournal(NullObserver):
         self._plan, self._document, self._notify = plan, document, notify
         return replace(sinks, histogram_sinks=(*sinks.histogram_sinks, self))
 
-    def begin(self, started_wall_ns: int) -> None:
+    def on_phase_start(self, started_wall_ns: int) -> None:
         """Start the writer thread when the phase begins."""
         self._started_wall_ns = started_wall_ns
         self._thread = ThreadPoolExecutor(1, "ycsbpy-journal")
@@ -149,7 +149,7 @@ class RecoveryJournal(NullObserver):
         If the write fails, try the remaining fallback folders. Return an error message if all fail, and otherwise an
         empty string.
         """
-        document = replace(self._document, phases=(_summary_of_killed_run(self._plan, counts),), events=events)
+        document = replace(self._document, phases=(_summarize_partial_results(self._plan, counts),), events=events)
         reason = ""
         while self._is_open or self._candidate_paths:
             try:
@@ -167,12 +167,12 @@ class RecoveryJournal(NullObserver):
         return reason
 
 
-def _summary_of_killed_run(plan: PhasePlan, counts: PhaseCounts) -> Summary:
+def _summarize_partial_results(plan: PhasePlan, counts: PhaseCounts) -> Summary:
     """Build the phase summary that is recovered if the process is killed: the results so far, marked as incomplete."""
     due = 0
     if (times := plan.trace_schedule or make_send_schedule(plan)) is not None:
         due = plan.shard.operations_in_shard(
-            times.count_operations_due_before(max(0, counts.elapsed_ns - _LATE_OPERATION_GRACE_NS))
+            times.count_operations_due_before(max(0, counts.elapsed_ns - _BEHIND_SCHEDULE_TOLERANCE_NS))
         )
         counts = replace(counts, scheduled_ns=counts.elapsed_ns)
     phase = plan.build_summary(counts.final_counts_after_abort(planned=plan.shard_operation_count, due=due))

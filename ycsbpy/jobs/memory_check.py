@@ -34,7 +34,7 @@ def check_records_fit_in_memory(job: Job, choice: SelectedDriver | None) -> None
     kept = loaded if choice is not None and choice.driver_class is MemoryDriver else 0
     if job.command == "load":  # a timed or paced load may never write all records
         kept = 0 if settings.max_seconds or settings.target else settings.shard.operations_in_shard(kept)
-    _check_stored_records_fit(
+    _check_dataset_fits_in_memory(
         job, kept, 0
     )  # fail early: sampling the size of records with very many fields takes seconds
     record = job.workload.load_bytes() // loaded
@@ -44,10 +44,10 @@ def check_records_fit_in_memory(job: Job, choice: SelectedDriver | None) -> None
     )
     if lack := memory_shortage_message("the records in flight", int(in_flight) * record * RECORD_COPIES_PER_WRITE):
         raise conflicting_properties_error(config, lack, "threadcount", "batch.size", "fieldlength", "fieldcount")
-    _check_stored_records_fit(job, kept, record)
+    _check_dataset_fits_in_memory(job, kept, record)
 
 
-def _check_stored_records_fit(job: Job, records: int, record_bytes: int) -> None:
+def _check_dataset_fits_in_memory(job: Job, records: int, record_bytes: int) -> None:
     size = records * (record_bytes + _RECORD_OVERHEAD_BYTES + _FIELD_OVERHEAD_BYTES * job.config.integer("fieldcount"))
     what = f"{records:,} records in the database {job.database}"
     if lack := memory_shortage_message(what, size):

@@ -28,12 +28,12 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.database import DatabaseUnderTest
     from ycsbpy.jobs.job import Job, Notify
 
-__all__ = ["check_driver_supports_job", "check_job", "summarize_job_for_driver"]
+__all__ = ["check_driver_supports_job", "to_planned_job", "validate_job_without_connecting"]
 
 _MAX_KEY_HASH_DIGITS = 19
 
 
-def check_job(
+def validate_job_without_connecting(
     job: Job, warn: Notify, *, is_local: bool = True, is_worker: bool = False, is_dry_run: bool = False
 ) -> DatabaseUnderTest:
     """Validate a job without connecting, and return its ``DatabaseUnderTest``.
@@ -54,13 +54,11 @@ def check_job(
     if settings.batch > 1:
         check_batch_support(job.driver or database.choice.driver_class, job.workload)
     if settings.start_at_ns is None and not is_worker:
-        _require_synced_start_if_inserting(job)
+        _require_start_time_for_inserts(job)
     _check_data_limits(job, capabilities.data_limits)
-    if (driver := database.driver_for_validation()) is not None:
-        check_driver_supports_job(
-            job, driver, replace(summarize_job_for_driver(job, warn, is_new=is_new), is_dry_run=is_dry_run)
-        )
-    database.check_job(job, warn)
+    if (driver := database.driver_for_config_validation()) is not None:
+        check_driver_supports_job(job, driver, replace(to_planned_job(job, warn, is_new=is_new), is_dry_run=is_dry_run))
+    database.check_job_is_supported(job, warn)
     _check_dropdata_option(job, warn)
     ensure_consistency_checks_can_run(job, is_worker=is_worker)
     for warning in lifecycle_for(job.workload).compatibility_warnings(job.database, capabilities):
@@ -95,7 +93,7 @@ def check_driver_supports_job(job: Job, driver: DriverBase, intent: JobToValidat
         capabilities.validate_job_before_connect(driver, intent)
 
 
-def summarize_job_for_driver(job: Job, warn: Notify, *, is_new: bool) -> JobToValidate:
+def to_planned_job(job: Job, warn: Notify, *, is_new: bool) -> JobToValidate:
     """Summarise the job's operations and record sizes, so that a driver can check whether it supports them.
 
     Set ``is_new`` if the database starts empty. The inserts that populate it are then included.
@@ -130,7 +128,7 @@ def _check_dropdata_option(job: Job, warn: Notify) -> None:
         warn(no_effect_warning("dropdata", "a table is dropped only before a load"))
 
 
-def _require_synced_start_if_inserting(job: Job) -> None:
+def _require_start_time_for_inserts(job: Job) -> None:
     """Require a common start time (``--start-at``) if several load generators (shards) insert records in one run.
 
     Each shard must find the first unused record number before any other shard starts to insert. Raises ``UsageError``.

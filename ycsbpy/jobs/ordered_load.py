@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 __all__ = ["enforce_load_step_order", "finish_load"]
 
-_RESUME_ADVICE = "load --resume calls it again"
+_HOW_TO_RESUME_LOAD_HINT = "load --resume calls it again"
 _CONNECTION_LOSS_MESSAGE = "connections broke at the end of the load"
 
 
@@ -70,7 +70,7 @@ async def _start_load_steps_in_order(running: RunningJob, load: ScenarioDataLoad
                 return
             is_in_doubt = running.checkpointer is not None and running.checkpointer.may_have_lost_records
             if (
-                not await running.exchange_status_with_workers(is_complete and not is_in_doubt)
+                not await running.wait_and_check_all_workers_ok(is_complete and not is_in_doubt)
                 and not running.stop.reason
             ):
                 running.stop.request(INCOMPLETE_STEP)
@@ -92,7 +92,7 @@ async def finish_load(running: RunningJob, driver: DriverBase, table: Table | No
     has_failed = any(problem.exit_code for problem in running.problems)
     is_written = summary.accounting.ok == summary.accounting.planned and not has_failed
     is_first = job.settings.shard.index == 0
-    if running.stop.reason or not await running.exchange_status_with_workers(is_written):
+    if running.stop.reason or not await running.wait_and_check_all_workers_ok(is_written):
         is_reported = has_failed or any(problem.exit_code for problem in summary.problems)
         if is_first and not is_reported and load.config.has_after_load_hooks:
             running.problems.append(
@@ -102,7 +102,7 @@ async def finish_load(running: RunningJob, driver: DriverBase, table: Table | No
     problem = await _run_after_load_hooks(running, driver, table) if is_first else None
     if problem is not None:
         running.problems.append(problem)
-    if await running.exchange_status_with_workers(problem is None) and isinstance(
+    if await running.wait_and_check_all_workers_ok(problem is None) and isinstance(
         checkpointer, MultiStepLoadCheckpointer
     ):
         await checkpointer.mark_load_complete()
@@ -118,7 +118,7 @@ async def _run_after_load_hooks(running: RunningJob, driver: DriverBase, table: 
     has_log = checkpointer is not None and checkpointer.has_batch_log
 
     def failure(error: YcsbpyError) -> Problem:
-        return make_problem(ProblemKind.LOAD_INCOMPLETE, f"{error}; {_RESUME_ADVICE}", error.exit_code)
+        return make_problem(ProblemKind.LOAD_INCOMPLETE, f"{error}; {_HOW_TO_RESUME_LOAD_HINT}", error.exit_code)
 
     async def attempt() -> Problem | None:
         """Try once to finish the load. Raises ``ClusterError`` if a retry is safe."""
@@ -152,7 +152,7 @@ async def _run_after_load_hooks(running: RunningJob, driver: DriverBase, table: 
     except (ClusterError, RunError, UsageError) as error:
         return failure(error)
     return (
-        _incomplete_load_problem(running, f"after_load was stopped; {_RESUME_ADVICE}")
+        _incomplete_load_problem(running, f"after_load was stopped; {_HOW_TO_RESUME_LOAD_HINT}")
         if running.stop.reason
         else problem
     )

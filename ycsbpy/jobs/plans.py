@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.outages import outage_timeout_s_for_load, outage_timeout_s_for_run, retry_delays_for_load
 from ycsbpy.config.settings import RunSettings, database_may_evict_records
-from ycsbpy.jobs.worker_limits import workers_unsupported_error
+from ycsbpy.jobs.worker_limits import error_if_job_cannot_use_workers
 from ycsbpy.ops import Phase
 from ycsbpy.runner.pacing import make_send_schedule
 from ycsbpy.runner.plan import InsertRetryPolicy, PhasePlan
@@ -29,7 +29,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         max_operations=settings.operations,
         clients=shard.operations_in_shard(settings.threadcount),
         total_client_count=0 if shard.is_unsharded else settings.threadcount,
-        can_split_across_processes=workers_unsupported_error(job) is None
+        can_split_across_processes=error_if_job_cannot_use_workers(job) is None
         and job.preload_record_count is None,  # replay has no --workers
         target_rate=settings.target,
         time_limit_s=settings.max_seconds,

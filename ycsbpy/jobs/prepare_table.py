@@ -28,14 +28,14 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.database import DatabaseUnderTest
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
-    from ycsbpy.jobs.server_checks import JobResources
+    from ycsbpy.jobs.server_checks import JobConnection
 
-__all__ = ["drop_data", "table_setup_context"]
+__all__ = ["create_table_and_mark_in_use", "drop_data"]
 
 
 @asynccontextmanager
-async def table_setup_context(
-    running: RunningJob, database: DatabaseUnderTest, resources: JobResources
+async def create_table_and_mark_in_use(
+    running: RunningJob, database: DatabaseUnderTest, resources: JobConnection
 ) -> AsyncIterator[None]:
     """Create the job's table on entry, and check it for lost records on exit.
 
@@ -47,12 +47,12 @@ async def table_setup_context(
         heartbeat = await running.stop.unless_requested(_prepare_table(running, database, resources, stack))
         yield
         if running.has_run_measured_phase:
-            await _check_data_and_finish_load(running, resources, heartbeat)
+            await _detect_data_loss_and_finalize(running, resources, heartbeat)
             await run_workload_checks(running, resources.driver)
 
 
 async def _prepare_table(
-    running: RunningJob, database: DatabaseUnderTest, resources: JobResources, stack: AsyncExitStack
+    running: RunningJob, database: DatabaseUnderTest, resources: JobConnection, stack: AsyncExitStack
 ) -> Heartbeat | None:
     job, driver, table, heartbeat = running.job, resources.driver, resources.table, None
     lifecycle = lifecycle_for(job.workload)
@@ -66,7 +66,7 @@ async def _prepare_table(
         await lifecycle.create_table(table)
         await stack.enter_async_context(track_deletes(job, driver, table, resources.workload))
         await stack.enter_async_context(track_inserts(job, driver, table, resources.workload))
-    if job.command == "load" or resources.is_new_database:
+    if job.command == "load" or resources.database_starts_empty:
         await lifecycle.begin_load(job, driver, table, running.notify)
     await database.prepare_table_for_load(running, driver)
     return heartbeat
@@ -82,8 +82,8 @@ async def drop_data(job: Job, table: Table, notify: Notify) -> None:
     await table.refresh_metadata()
 
 
-async def _check_data_and_finish_load(
-    running: RunningJob, resources: JobResources, heartbeat: Heartbeat | None
+async def _detect_data_loss_and_finalize(
+    running: RunningJob, resources: JobConnection, heartbeat: Heartbeat | None
 ) -> None:
     """Check for lost records after the last phase. After a load, also run the ``after_load`` hooks and update the table
     statistics."""

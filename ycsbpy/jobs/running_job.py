@@ -68,7 +68,7 @@ class RunningJob:
         """Whether this process pre-splits the table. With workers, only the first does, and the others wait."""
         return self.job.should_pre_split_table and not (self.is_worker and self.job.settings.shard.index > 0)
 
-    async def exchange_status_with_workers(self, is_ok: bool) -> bool:
+    async def wait_and_check_all_workers_ok(self, is_ok: bool) -> bool:
         """Wait at a barrier for all workers, and return whether all of them passed a true ``is_ok``.
 
         Return False if a worker has exited or the job was stopped. Without workers, return ``is_ok`` at once.

@@ -14,7 +14,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, NoClusterError, NotSupportedError, RunError
 from ycsbpy.jobs.driver_context import open_driver, wait_for_cancellations
 from ycsbpy.jobs.finalize import check_output_paths
-from ycsbpy.jobs.offline_checks import check_driver_supports_job, summarize_job_for_driver
+from ycsbpy.jobs.offline_checks import check_driver_supports_job, to_planned_job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
 from ycsbpy.runner.driver_calls import get_custom_operation_handlers
@@ -40,30 +40,36 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["JobResources", "check_server", "connect", "find_or_start_database", "make_heartbeat_info"]
+__all__ = [
+    "JobConnection",
+    "connect_job_to_database",
+    "find_or_start_database",
+    "make_heartbeat_info",
+    "validate_job_against_server",
+]
 
 _TABLE_READ_TIMEOUT_S = 5.0
 
 
-class JobResources(NamedTuple):
+class JobConnection(NamedTuple):
     """The open driver, table and workload of a connected job.
 
     - ``table``: ``None`` if the database is temporary, or the driver cannot manage tables.
     - ``workload``: the job's workload, with its key range adjusted to the records that currently exist.
-    - ``is_new_database``: whether the database has no records yet.
+    - ``database_starts_empty``: whether the database has no records yet.
     """
 
     driver: Driver | SyncDriver
     table: Table | None
     workload: Workload
-    is_new_database: bool
+    database_starts_empty: bool
 
 
 @asynccontextmanager
 async def find_or_start_database(job: Job, database: DatabaseUnderTest, notify: Notify) -> AsyncIterator[None]:
     """Discover the job's database, or start one for the duration of the context."""
     deferred_error = (
-        None if job.config_awaiting_metadata is None else job.config_awaiting_metadata.missing_properties_error
+        None if job.config_to_complete_from_db is None else job.config_to_complete_from_db.error_if_still_incomplete
     )
     may_start = job.settings.shard.is_unsharded and not job.needs_existing_data and deferred_error is None
     async with AsyncExitStack() as stack:
@@ -74,7 +80,9 @@ async def find_or_start_database(job: Job, database: DatabaseUnderTest, notify: 
         yield
 
 
-async def connect(running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack) -> JobResources:
+async def connect_job_to_database(
+    running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack
+) -> JobConnection:
     """Open the driver, read the table's metadata, and fill in the job's properties from it.
 
     Call ``find_or_start_database`` first, so that the server's address is known. The driver stays open until ``stack``
@@ -82,22 +90,22 @@ async def connect(running: RunningJob, database: DatabaseUnderTest, stack: Async
     """
     connection = await stack.enter_async_context(AsyncExitStack())
     await _open_job_driver(running, database, connection)
-    resources, deferred = await _open_job_resources(running.job, database), running.job.config_awaiting_metadata
+    resources, deferred = await _build_job_connection(running.job, database), running.job.config_to_complete_from_db
     if deferred is None:
         return resources
-    config = deferred.config
+    config = deferred.user_supplied_config
     if resources.table is not None:
-        config = await deferred.read_config(resources.driver, resources.table, config)
-        if deferred.missing_properties_error is not None and database.capabilities.has_server:
+        config = await deferred.complete_from_database(resources.driver, resources.table, config)
+        if deferred.error_if_still_incomplete is not None and database.capabilities.has_server:
             await _check_table_has_data(resources.table)
-    elif running.job.command == "load" and not resources.is_new_database:
+    elif running.job.command == "load" and not resources.database_starts_empty:
         raise NotSupportedError(f"--resume: the driver {resources.driver.name} stores no load checkpoints")
     running.job = running.job.with_resolved_config(config)
     check_output_paths(running.job)
     if database.reconfigure(running.job.database_config):  # an open driver cannot change its record format
         await connection.aclose()
         await _open_job_driver(running, database, connection)
-    return await _open_job_resources(running.job, database)
+    return await _build_job_connection(running.job, database)
 
 
 async def _check_table_has_data(table: Table) -> None:
@@ -121,20 +129,20 @@ async def _open_job_driver(running: RunningJob, database: DatabaseUnderTest, sta
     running.driver_info = {"name": driver.name} | {name: str(fact) for name, fact in driver.describe().items()}
 
 
-async def _open_job_resources(job: Job, database: DatabaseUnderTest) -> JobResources:
+async def _build_job_connection(job: Job, database: DatabaseUnderTest) -> JobConnection:
     driver = database.driver()
     is_new = database.user_driver is None and (database.is_fresh or not driver.keeps_data)
     table = None if is_new else open_table(driver, job.config, job.workload.table)
     if table is not None:
         await _refresh_table_metadata(
-            table, is_needed=job.command == "load" or job.config_awaiting_metadata is not None
+            table, is_needed=job.command == "load" or job.config_to_complete_from_db is not None
         )
-    return JobResources(driver, table, job.workload, is_new)
+    return JobConnection(driver, table, job.workload, is_new)
 
 
-async def check_server(
-    running: RunningJob, database: DatabaseUnderTest, resources: JobResources, stack: AsyncExitStack
-) -> JobResources:
+async def validate_job_against_server(
+    running: RunningJob, database: DatabaseUnderTest, resources: JobConnection, stack: AsyncExitStack
+) -> JobConnection:
     """Validate the job against the live server, and start the safety monitoring.
 
     The monitoring stops the job if it endangers the server, for example by filling a disk. It lasts until ``stack``
@@ -144,18 +152,18 @@ async def check_server(
     records that currently exist.
     """
     job, driver, table = running.job, resources.driver, resources.table
-    intent = summarize_job_for_driver(job, running.warn_once, is_new=resources.is_new_database)
+    intent = to_planned_job(job, running.warn_once, is_new=resources.database_starts_empty)
     check_driver_supports_job(job, driver, intent)
     get_custom_operation_handlers(driver, job.workload, Phase.LOAD if job.command == "load" else Phase.RUN)
-    await stack.enter_async_context(database.enforce_safety_checks(running, driver, intent))
+    await stack.enter_async_context(database.protect_server_during_job(running, driver, intent))
     if database.capabilities.check_server_can_run_job is not None:
         await database.capabilities.check_server_can_run_job(driver, intent)
     if table is not None and job.command == "load":
         await lifecycle_for(job.workload).check_safe_to_load(job, table)
     workload = job.workload
-    if job.command == "run" and not resources.is_new_database:
-        workload = await _adapt_to_existing_records(running, driver, table)
-        workload = await _start_inserts_after_last_record(running, driver, workload)
+    if job.command == "run" and not resources.database_starts_empty:
+        workload = await _workload_for_existing_records(running, driver, table)
+        workload = await _set_next_insert_key(running, driver, workload)
     if table is not None and job.may_write:
         await check_no_conflicting_writer(
             table, WriterProcessInfo("drop") if job.drops_table else make_heartbeat_info(job)
@@ -193,7 +201,9 @@ async def _refresh_table_metadata(table: Table, *, is_needed: bool) -> None:
         table.uses_metadata = False
 
 
-async def _adapt_to_existing_records(running: RunningJob, driver: Driver | SyncDriver, table: Table | None) -> Workload:
+async def _workload_for_existing_records(
+    running: RunningJob, driver: Driver | SyncDriver, table: Table | None
+) -> Workload:
     job, workload = running.job, running.job.workload
     if table is not None:
         await check_not_dropped(table)
@@ -215,9 +225,7 @@ async def _adapt_to_existing_records(running: RunningJob, driver: Driver | SyncD
     return workload
 
 
-async def _start_inserts_after_last_record(
-    running: RunningJob, driver: Driver | SyncDriver, workload: Workload
-) -> Workload:
+async def _set_next_insert_key(running: RunningJob, driver: Driver | SyncDriver, workload: Workload) -> Workload:
     """Return the workload with its inserts starting after the records that earlier runs have inserted."""
     job = running.job
     if not workload.appends_from or not job.settings.insert_from_found:

@@ -27,11 +27,11 @@ if TYPE_CHECKING:
     from ycsbpy.workload.gaps import MissingRecordRange
 
 __all__ = [
+    "DataIntegrityResult",
     "RecordMismatch",
-    "StrictVerificationResult",
+    "build_data_verification_workload",
     "collect_verification_result",
     "save_write_log",
-    "workload_from_write_logs",
 ]
 
 
@@ -54,7 +54,7 @@ def save_write_log(workload: Workload, path: str, began_ns: int) -> list[str]:
     return []
 
 
-def workload_from_write_logs(
+def build_data_verification_workload(
     logs: Sequence[str], config: Config, gaps: Iterable[MissingRecordRange] = ()
 ) -> tuple[CoreWorkload, Config]:
     """Build a workload that reads every record, and compares it with the ``logs`` of acknowledged writes.
@@ -109,7 +109,7 @@ class RecordMismatch(NamedTuple):
         return f"{self.key} (Region {self.region}, store {self.store}): expected {self.expected}, found {self.found}"
 
 
-class StrictVerificationResult(NamedTuple):
+class DataIntegrityResult(NamedTuple):
     """The result of comparing a table with the logs of acknowledged writes.
 
     - ``wrong_records``: the records that differ from their last acknowledged write.
@@ -120,7 +120,7 @@ class StrictVerificationResult(NamedTuple):
     wrong_records: Sequence[RecordMismatch]
     keys_with_ambiguous_last_write: Sequence[str]
 
-    def raise_if_failed(self, document: Document, count: int) -> None:
+    def raise_if_failed(self, document: Document, record_count: int) -> None:
         """Raise ``DataIntegrityError`` if a record is wrong, ``Interrupted`` if the command was interrupted, and
         ``ClusterError`` if a record could not be read."""
         if self.wrong_records:
@@ -133,13 +133,15 @@ class StrictVerificationResult(NamedTuple):
         phase = document.phases[-1]
         read = phase.accounting.ok + phase.accounting.not_found
         if phase.stopped_by == "interrupt":
-            raise Interrupted(f"interrupted after {read:,} of {format_count(count, 'record')}, all as acknowledged")
-        if read != count:
+            raise Interrupted(
+                f"interrupted after {read:,} of {format_count(record_count, 'record')}, all as acknowledged"
+            )
+        if read != record_count:
             first = f": {phase.errors[0].error}" if phase.errors else ""
-            raise ClusterError(f"{format_count(count - read, 'record')} could not be read{first}")
+            raise ClusterError(f"{format_count(record_count - read, 'record')} could not be read{first}")
 
 
-def collect_verification_result(data: IntegrityChecker) -> StrictVerificationResult:
+def collect_verification_result(data: IntegrityChecker) -> DataIntegrityResult:
     """Collect the results of a data verification: the records with a wrong value, and the keys for which several writes
     could have been the last."""
     wrong, uncertain = [], []
@@ -149,4 +151,4 @@ def collect_verification_result(data: IntegrityChecker) -> StrictVerificationRes
             wrong.append(RecordMismatch(name, region, store, expected, found))
         else:
             uncertain.append(name)
-    return StrictVerificationResult(sorted(wrong), sorted(uncertain))
+    return DataIntegrityResult(sorted(wrong), sorted(uncertain))

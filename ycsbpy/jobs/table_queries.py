@@ -26,13 +26,13 @@ if TYPE_CHECKING:
 
 __all__ = [
     "add_unreadable_manifest_warning",
-    "fetch_manifest",
+    "fetch_dataset_manifest",
     "fetch_record_ranges_to_verify",
     "fetch_table_config",
+    "is_dataset_metadata_enabled",
     "is_table_empty",
-    "must_fetch_table_metadata",
+    "needs_settings_from_database",
     "query_table",
-    "uses_table_metadata",
 ]
 
 T = TypeVar("T")
@@ -50,7 +50,7 @@ def fetch_table_config(
     An unreachable database raises ``ClusterError`` or ``DriverError``. Set ``on_workers`` to get only a warning: remote
     workers may reach a database that this machine cannot.
     """
-    if not must_fetch_table_metadata(database, config, driver):
+    if not needs_settings_from_database(database, config, driver):
         return config
     try:
         return query_table(
@@ -84,7 +84,7 @@ def fetch_record_ranges_to_verify(
     unreachable.
     """
     everything = RecordsToVerify([config])
-    if not uses_table_metadata(database, config, driver):
+    if not is_dataset_metadata_enabled(database, config, driver):
         return everything
     return query_table(
         database,
@@ -95,7 +95,7 @@ def fetch_record_ranges_to_verify(
     )
 
 
-def fetch_manifest(database: str, config: Config) -> Manifest | None:
+def fetch_dataset_manifest(database: str, config: Config) -> Manifest | None:
     """Fetch the record count and format that the table's load stored in the database, or ``None`` if none are stored.
 
     Raises ``ClusterError`` or ``DriverError`` if the database is unreachable.
@@ -104,7 +104,9 @@ def fetch_manifest(database: str, config: Config) -> Manifest | None:
     async def read(_: Driver | SyncDriver, table: Table) -> Manifest | None:
         return table.manifest
 
-    return query_table(database, config, None, read, None) if uses_table_metadata(database, config, None) else None
+    return (
+        query_table(database, config, None, read, None) if is_dataset_metadata_enabled(database, config, None) else None
+    )
 
 
 def is_table_empty(database: str, config: Config) -> bool:
@@ -112,7 +114,7 @@ def is_table_empty(database: str, config: Config) -> bool:
     return query_table(database, config, None, lambda _, table: table.is_empty(), default=True)
 
 
-def uses_table_metadata(database: str, config: Config, driver: DriverBase | None) -> bool:
+def is_dataset_metadata_enabled(database: str, config: Config, driver: DriverBase | None) -> bool:
     """Return whether table metadata is in use: the driver supports it, and ``--ignore-manifest`` is not set."""
     if config.boolean("ignoremanifest"):
         return False
@@ -121,13 +123,13 @@ def uses_table_metadata(database: str, config: Config, driver: DriverBase | None
     return capabilities_of(driver_class(database) if driver is None else driver).can_manage_tables
 
 
-def must_fetch_table_metadata(database: str, config: Config, driver: DriverBase | None) -> bool:
+def needs_settings_from_database(database: str, config: Config, driver: DriverBase | None) -> bool:
     """Return whether a run must query the database for settings such as ``recordcount``.
 
     These settings come from metadata that the load stored, or from a query such as ``SELECT MAX(id)``.
     """
     can_find_size = isinstance(config, LoadConfig) and config.has_table_size_callback
-    return uses_table_metadata(database, config.without("ignoremanifest") if can_find_size else config, driver)
+    return is_dataset_metadata_enabled(database, config.without("ignoremanifest") if can_find_size else config, driver)
 
 
 def query_table(

@@ -28,13 +28,13 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.runner.phase_runner import PhaseRequest
 
-__all__ = ["with_metrics_endpoint", "with_server_monitoring"]
+__all__ = ["serve_live_metrics_over_http", "with_server_monitoring"]
 
 _MONITORING_TIME_BEFORE_RUN_S = 3.0
 
 
 @asynccontextmanager
-async def with_metrics_endpoint(
+async def serve_live_metrics_over_http(
     observer: ProgressObserver, job: Job, notify: Notify
 ) -> AsyncIterator[ProgressObserver]:
     """Serve live metrics over HTTP within the context, if the job is configured to."""
@@ -61,7 +61,7 @@ def with_server_monitoring(job: Job, database: DatabaseUnderTest, driver: Driver
 
     async def run_watched(request: PhaseRequest) -> Summary:
         watcher = database.add_storage_monitoring(new_watcher(driver), job)
-        prober = LivenessProber(watcher, database.create_unshared_driver if database.user_driver is None else None)
+        prober = LivenessProber(watcher, database.create_additional_driver if database.user_driver is None else None)
         if job.config.boolean("diagnosis"):
             request = request.with_observer(
                 ObserverGroup(prober, watcher) if isinstance(watcher, NullObserver) else prober

@@ -9,10 +9,10 @@ from ycsbpy.errors import NotSupportedError, UsageError
 if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job
 
-__all__ = ["workers_unsupported_error"]
+__all__ = ["error_if_job_cannot_use_workers"]
 
 
-def workers_unsupported_error(job: Job) -> UsageError | None:
+def error_if_job_cannot_use_workers(job: Job) -> UsageError | None:
     """Return the error that explains why the job cannot run on workers, or ``None`` if it can."""
     if job.driver is not None:
         return UsageError("workers: they cannot use an open driver of this process; name a database instead")

@@ -15,7 +15,7 @@ from ycsbpy.errors import ClusterError, DriverError, Interrupted
 from ycsbpy.jobs.job_phases import finish_output_files
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.prepare_table import drop_data
-from ycsbpy.jobs.server_checks import check_server, connect
+from ycsbpy.jobs.server_checks import connect_job_to_database, validate_job_against_server
 from ycsbpy.jobs.table_queries import add_unreadable_manifest_warning
 from ycsbpy.report.document import deduplicated_warnings
 from ycsbpy.runner.phase_runner import PhaseRequest
@@ -26,12 +26,18 @@ if TYPE_CHECKING:
 
     from ycsbpy.jobs.database import DatabaseUnderTest
     from ycsbpy.jobs.running_job import RunningJob
-    from ycsbpy.jobs.server_checks import JobResources
+    from ycsbpy.jobs.server_checks import JobConnection
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
     from ycsbpy.report.export.measurement_writers import MeasurementWriters
 
-__all__ = ["WorkerLauncher", "WorkerPoolProtocol", "connect_if_possible", "prepare_for_workers", "run_on_workers"]
+__all__ = [
+    "WorkerLauncher",
+    "WorkerPoolProtocol",
+    "run_on_workers",
+    "set_up_database_for_workers",
+    "try_connect_to_database",
+]
 
 
 class WorkerLauncher(Protocol):
@@ -60,9 +66,9 @@ class WorkerPoolProtocol(Protocol):
         """Wait for the workers to finish, and return a report with their warnings, problems and events."""
 
 
-async def connect_if_possible(
+async def try_connect_to_database(
     running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack
-) -> JobResources | None:
+) -> JobConnection | None:
     """Connect the coordinator of a distributed benchmark to the database, to read table metadata or drop the table.
 
     Return ``None`` without connecting if the job needs neither.
@@ -73,22 +79,22 @@ async def connect_if_possible(
     - for a load, raise the error.
     """
     job = running.job
-    if job.config_awaiting_metadata is None and not job.drops_table:
+    if job.config_to_complete_from_db is None and not job.drops_table:
         return None
     try:
         await stack.enter_async_context(database.find_or_start_cluster(running.notify, may_start=False))
-        return await connect(running, database, stack)
+        return await connect_job_to_database(running, database, stack)
     except (ClusterError, DriverError) as error:
-        if job.command == "load" or job.config_awaiting_metadata is None:
+        if job.command == "load" or job.config_to_complete_from_db is None:
             raise
         running.job = job.with_resolved_config(
-            add_unreadable_manifest_warning(job.config_awaiting_metadata.config, error)
+            add_unreadable_manifest_warning(job.config_to_complete_from_db.user_supplied_config, error)
         )
         return None
 
 
-async def prepare_for_workers(
-    running: RunningJob, database: DatabaseUnderTest, resources: JobResources, stack: AsyncExitStack
+async def set_up_database_for_workers(
+    running: RunningJob, database: DatabaseUnderTest, resources: JobConnection, stack: AsyncExitStack
 ) -> None:
     """Do the setup that must happen in the parent process, before the workers load any records.
 
@@ -97,7 +103,7 @@ async def prepare_for_workers(
     """
     job = running.job
     if job.drops_table and resources.table is not None:
-        await check_server(running, database, resources, stack)
+        await validate_job_against_server(running, database, resources, stack)
         await drop_data(job, resources.table, running.notify)
     elif job.command == "load" and resources.table is not None and database.capabilities.has_server:
         await check_clients_connect(

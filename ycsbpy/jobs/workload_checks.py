@@ -52,7 +52,7 @@ async def run_workload_checks(running: RunningJob, driver: DriverBase) -> None:
     job = running.job
     if not job.config.boolean(_POST_RUN_CHECK_PROPERTY):
         return
-    have_all_ended = await running.exchange_status_with_workers(is_ok=True)
+    have_all_ended = await running.wait_and_check_all_workers_ok(is_ok=True)
     if job.settings.shard.index != 0:
         return
     if not have_all_ended or running.stop.reason:

@@ -23,7 +23,7 @@ class HistogramSink(Protocol):
     Its methods run on the event loop, so they must return quickly.
     """
 
-    def begin(self, started_wall_ns: int) -> None:
+    def on_phase_start(self, started_wall_ns: int) -> None:
         """Called when the phase starts, with the time in nanoseconds since 1970."""
 
     def add_window_latencies(
@@ -54,7 +54,7 @@ class MeasurementSinks:
     remain, for checks such as whether the run reached its target rate.
     """
 
-    def begin(self, started_wall_ns: int, origin_ns: int, *, paced: bool) -> None:
+    def on_phase_start(self, started_wall_ns: int, origin_ns: int, *, paced: bool) -> None:
         """Notify all sinks that the phase has started.
 
         ``started_wall_ns`` is the start time since 1970, and ``origin_ns`` is the same moment on the clock that times
@@ -63,4 +63,4 @@ class MeasurementSinks:
         if self.samples is not None:
             self.samples.configure_timestamps(started_wall_ns - origin_ns, paced=paced)
         for sink in self.histogram_sinks:
-            sink.begin(started_wall_ns)
+            sink.on_phase_start(started_wall_ns)

@@ -90,7 +90,7 @@ class PhaseState:
             plan.shard_operation_count, schedule, deadline, plan.shard, plan.late_operation_policy
         )
         paced = schedule is not None
-        sinks.begin(self.started_wall_ns, self.origin_ns, paced=paced)
+        sinks.on_phase_start(self.started_wall_ns, self.origin_ns, paced=paced)
         self.recorder: LatencyRecorder = new_latency_recorder(
             paced=paced, samples=sinks.samples, names=self.workload.kind_names
         )

@@ -40,7 +40,7 @@ class SloMonitor:
         self._target_at = target_at
         self._last_met_ns = 0
 
-    def begin(self, started_wall_ns: int) -> None:
+    def on_phase_start(self, started_wall_ns: int) -> None:
         """Do nothing. ``HistogramSink`` requires this method."""
 
     def add_window_latencies(

@@ -27,7 +27,7 @@ from ycsbpy.jobs.build import build_resume_job
 from ycsbpy.jobs.finalize import with_report_files
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.job_files import input_files
-from ycsbpy.jobs.offline_checks import check_job
+from ycsbpy.jobs.offline_checks import validate_job_without_connecting
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.report.files import write_whole
 from ycsbpy.report.storage.overwrite_checks import check_no_overwrites, check_outputs_safe_to_write, list_report_files
@@ -87,7 +87,9 @@ def dry_run(
     if baseline is not None:  # --json writes the explanation here, not a report
         check_no_overwrites(baseline.report_files, list_report_files(arguments.json_file))
     is_local = not make_launcher(job, workers).uses_remote_workers
-    database = check_job(job, lambda line: echo.notify(f"warning: {line}"), is_local=is_local, is_dry_run=True)
+    database = validate_job_without_connecting(
+        job, lambda line: echo.notify(f"warning: {line}"), is_local=is_local, is_dry_run=True
+    )
     print_benchmark_plan({command: job}, arguments)
     driver = ", ".join(filter(None, (database.choice.name, database.describe_address())))
     echo.print_result(f"driver   {driver}\nNothing was sent: this is a dry run.")

@@ -186,7 +186,7 @@ class HumanReadablePrinter(ResultPrinter):
         from ycsbpy.report.terminal.result_view import ResultView, render_notices, show
 
         if self._verbose:
-            properties = format_properties(self._job.display_properties(include_defaults=True))
+            properties = format_properties(self._job.properties_for_display(include_defaults=True))
             click.echo("\n".join(properties))
         problems = [one for one in document.headlines if one.exit_code or not self._was_recently_printed(one)]
         known = set(map(sanitize_for_output, self._job.warnings))
@@ -231,7 +231,7 @@ class MachineReadablePrinter(ResultPrinter):
     def _print_header_once(self) -> None:
         if not self._header_printed:
             self._header_printed = True
-            self._print_info_lines(format_properties(self._job.display_properties(include_defaults=self._verbose)))
+            self._print_info_lines(format_properties(self._job.properties_for_display(include_defaults=self._verbose)))
 
     def progress(self, progress: PhaseProgress) -> None:
         # A script error may end the run before its first result.

@@ -28,14 +28,14 @@ class TidbDatabase(DatabaseUnderTest):
     """The TiKV cluster's settings, once it is verified to belong to this TiDB."""
     _scenario_tables: Sequence[str] = ()
 
-    def check_job(self, job: Job, warn: Notify) -> None:
+    def check_job_is_supported(self, job: Job, warn: Notify) -> None:
         """Validate the options ``--pd`` and ``--pre-split`` before connecting."""
         _tikv_settings_from_command_line(job)
         if job.should_pre_split_table:
             check_job_supports_pre_split(job)
 
     @asynccontextmanager
-    async def enforce_safety_checks(
+    async def protect_server_during_job(
         self, running: RunningJob, driver: Driver | SyncDriver, intent: JobToValidate
     ) -> AsyncIterator[None]:
         if running.job.should_pre_split_table:
@@ -53,7 +53,7 @@ class TidbDatabase(DatabaseUnderTest):
         yield
 
     async def check_pre_split_supported(self, notify: Notify) -> None:
-        driver = self.create_unshared_driver()
+        driver = self.create_additional_driver()
         async with open_driver(driver, notify):
             check_server_can_split_regions(_as_mysql_driver(driver))
 

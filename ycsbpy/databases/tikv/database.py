@@ -83,14 +83,14 @@ class TikvDatabase(DatabaseUnderTest):
             self._driver = None
         return super().reconfigure(config) or has_changed
 
-    def driver_for_validation(self) -> DriverBase | None:
+    def driver_for_config_validation(self) -> DriverBase | None:
         if self.has_address or self.user_driver is not None:
             return self.driver()
         if issubclass(self.choice.driver_class, TikvDriver):
             return self.choice.driver_class.from_settings(replace(self.tikv, pd=("unknown:0",)), self.config)
         return None
 
-    def check_job(self, job: Job, warn: Notify) -> None:
+    def check_job_is_supported(self, job: Job, warn: Notify) -> None:
         if job.should_pre_split_table:
             check_pre_split_supported(job.workload, self.choice.driver_class)
         if (settings := settings_of(job.workload)) and settings.largest_record > _DEFAULT_MAX_RAFT_ENTRY_BYTES:
@@ -107,7 +107,7 @@ class TikvDatabase(DatabaseUnderTest):
     def with_discovered_address(self, config: Config) -> Config:
         return config if self._discovered_pd is None else config.with_value("tikv.pd", *self._discovered_pd)
 
-    def adapt_to_other_event_loop(self) -> DatabaseUnderTest:
+    def for_use_outside_job_event_loop(self) -> DatabaseUnderTest:
         return (
             self if self._explicit_settings is None else TikvDatabase(_PYTHON_DRIVER, self.config, settings=self.tikv)
         )
@@ -129,7 +129,7 @@ class TikvDatabase(DatabaseUnderTest):
         return ClusterSafetyChecker(self._cluster(), lambda problem: notify(f"warning: {problem}"), notify=notify)
 
     @asynccontextmanager
-    async def enforce_safety_checks(
+    async def protect_server_during_job(
         self, running: RunningJob, driver: Driver | SyncDriver, intent: JobToValidate
     ) -> AsyncIterator[None]:
         job, guard = running.job, ClusterSafetyChecker(self._cluster(), running.report_problem, driver, running.notify)
@@ -147,7 +147,7 @@ class TikvDatabase(DatabaseUnderTest):
             await check_free_space(guard, self.tikv)
         yield
 
-    async def check_access_mode_matches_data(self, notify: Notify) -> None:
+    async def check_raw_or_txn_mode_is_safe(self, notify: Notify) -> None:
         await self._new_safety_checker(notify).check_raw_access_is_safe(self.config.text("table"))
 
     def check_writes_are_safe(self, notify: Notify, table: str = "") -> None:
@@ -195,7 +195,7 @@ class TikvDatabase(DatabaseUnderTest):
 
     async def prepare_table_for_load(self, running: RunningJob, driver: Driver | SyncDriver) -> None:
         if running.pre_splits_table:
-            assert isinstance(driver, TikvPythonDriver)  # ensured by `check_job`
+            assert isinstance(driver, TikvPythonDriver)  # ensured by `check_job_is_supported`
             running.notify(await pre_split(running.job.workload, driver, running.job.settings.pre_split))
 
     @asynccontextmanager

@@ -50,7 +50,7 @@ class _HdrLogWriter:
         self._started_ns = time.time_ns()
         self._error: OSError | None = None
 
-    def begin(self, started_wall_ns: int) -> None:
+    def on_phase_start(self, started_wall_ns: int) -> None:
         self._started_ns = started_wall_ns
 
     def add_window_latencies(
@@ -96,8 +96,8 @@ class CombinedHdrLog(_HdrLogWriter):
         self._path = path
         self._file = open_for_writing(path)
 
-    def begin(self, started_wall_ns: int) -> None:
-        super().begin(started_wall_ns)
+    def on_phase_start(self, started_wall_ns: int) -> None:
+        super().on_phase_start(started_wall_ns)
         self._file.write(_format_header("all operations, by tag", started_wall_ns, self._unit))
 
     def _write_line(self, name: str, line: str) -> None:
