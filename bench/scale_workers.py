@@ -35,7 +35,7 @@ from ycsbpy.jobs.finalize import finalize_report, with_report_files
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.running_job import RunningJob
-from ycsbpy.measure.collector import make_window
+from ycsbpy.measure.collector import make_time_series_entry
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.progress import NullObserver, PhaseProgress
 from ycsbpy.measure.sinks import MeasurementSinks
@@ -99,7 +99,9 @@ def _merged_window(crew: WorkerPool, order: PhaseRequest, stores: int, *, is_out
     for member in crew._workers:
         series = _timeouts() if is_outage else _successes()
         served = {store + 1: StoreWindow(_series(2e6, 2 * RATE // stores).service.coarse()) for store in range(stores)}
-        progress = PhaseProgress(Phase.RUN, window=make_window(0, NS_PER_SECOND, series, {} if is_outage else served))
+        progress = PhaseProgress(
+            Phase.RUN, window=make_time_series_entry(0, NS_PER_SECOND, series, {} if is_outage else served)
+        )
         live.add_worker_measurements(
             member,
             ProgressUpdate(

@@ -9,7 +9,7 @@ from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
 from ycsbpy.drivers.sessions import StatementCountersByText
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS, StatementCounts
 from ycsbpy.measure.diagnosis import get_most_time_consuming_call, get_server_counters
-from ycsbpy.measure.statement_groups import sum_statement_groups
+from ycsbpy.measure.statement_groups import sum_across_numbered_tables
 
 USUAL = StatementCounts(10, sum_ns=100, max_ns=10)
 
@@ -25,7 +25,7 @@ USUAL = StatementCounts(10, sum_ns=100, max_ns=10)
 )
 def test_a_group_is_named_after_its_tables(form):
     statements = {form.format(number): USUAL for number in ("", *range(2, 33))}
-    assert sum_statement_groups(statements) == {form.format("*"): StatementCounts(320, sum_ns=3200, max_ns=10)}
+    assert sum_across_numbered_tables(statements) == {form.format("*"): StatementCounts(320, sum_ns=3200, max_ns=10)}
 
 
 @pytest.mark.parametrize(
@@ -33,14 +33,14 @@ def test_a_group_is_named_after_its_tables(form):
 )
 def test_other_differences_remain(form, count):
     statements = {form.format(number): USUAL for number in range(count)}
-    assert sum_statement_groups(statements) == statements
+    assert sum_across_numbered_tables(statements) == statements
 
 
 @pytest.mark.parametrize(("max_ns", "apart"), [(1000, ["TABLE t5"]), (9900, [])])
 def test_a_slow_table_stays_apart_unless_it_had_one_stall(max_ns, apart):
     statements = {f"TABLE t{number}": USUAL for number in range(32)}
     statements["TABLE t5"] = replace(USUAL, sum_ns=10_000, max_ns=max_ns)
-    assert list(sum_statement_groups(statements)) == ["TABLE t*", *apart]
+    assert list(sum_across_numbered_tables(statements)) == ["TABLE t*", *apart]
 
 
 @pytest.mark.parametrize(("tables", "values", "kept"), [(32, 9, 288), (1, 300, 200), (25_100, 1, 25_000)])
@@ -61,7 +61,7 @@ def test_scans_of_all_tables_add_up():
     calls = replace(calls, statements={f"SELECT id FROM {table} WHERE k = $1": part for table in tables})
     names = ("full_scans", "scanned_rows")
     growth = {
-        f"{name}:{table}": sum(counters.deltas_by_table_or_command(name).values()) / 8
+        f"{name}:{table}": sum(counters.counter_increase_by_label(name).values()) / 8
         for name in names
         for table in tables
     }

@@ -111,8 +111,8 @@ def test_only_large_tables_that_our_statements_can_have_scanned_are_named(summar
         return get_server_counters((await watcher.add_stats_to_summary(summary)).diagnosis)
 
     counters = asyncio.run(watch())
-    assert counters.deltas_by_table_or_command("scanned_rows") == {"tpcb_accounts": 20_000, "": 5000, "child": 10**6}
-    assert counters.deltas_by_table_or_command("command_s") == {"KEYS": 0.5}
+    assert counters.counter_increase_by_label("scanned_rows") == {"tpcb_accounts": 20_000, "": 5000, "child": 10**6}
+    assert counters.counter_increase_by_label("command_s") == {"KEYS": 0.5}
 
 
 @pytest.mark.parametrize(("min_pause_s", "shortest_s"), [(0, 0.05), (0.105, 0.105), (0.5, 0.5)])

@@ -22,7 +22,7 @@ from ycsbpy.fleet.worker_state import WorkerLink, WorkerState
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.running_job import RunningJob
-from ycsbpy.measure.collector import make_window
+from ycsbpy.measure.collector import make_time_series_entry
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import ProblemKind
@@ -61,7 +61,7 @@ def tick(end_ns, ended=1, begun=1, *, last=False, phase=Phase.RUN, records=(), *
     accounting = Accounting(ended, ended - failed, failed=failed)
     counts = PhaseCounts(begun=begun, accounting=accounting, records_by_kind=dict(records))
     progress = PhaseProgress(
-        phase, ended, 100, end_ns, None, 0, make_window(end_ns - SECOND, end_ns, parts), counts, 9.0
+        phase, ended, 100, end_ns, None, 0, make_time_series_entry(end_ns - SECOND, end_ns, parts), counts, 9.0
     )
     exact = OneSecondLatencyHistograms(pack_series({**parts, **series(TOTAL=[1])}), {}, end_ns, 0, last)
     return ProgressUpdate(progress, exact if phase is Phase.RUN else None)

@@ -8,7 +8,7 @@ from phasekit import MS, OK, SECOND, Numbered, go, taking
 from ycsbpy.config import Command, make_config
 from ycsbpy.errors import PropertyError, UsageError
 from ycsbpy.jobs.job import Job
-from ycsbpy.measure.load_steps import DataLoadStepSize
+from ycsbpy.measure.load_steps import DataLoadStepPlan
 from ycsbpy.measure.objectives import Objective, parse_slos, resolve_slo_operations
 from ycsbpy.measure.progress import NullObserver, PhaseProgress
 from ycsbpy.ops import OpKind, Outcome, Phase, Result
@@ -176,7 +176,7 @@ def test_a_window_of_a_load_counts_each_block_with_the_size_of_its_step():
     clock = VirtualClock()
     five_blocks = go(clock, PhasePlan(Phase.RUN, 5), taking(clock, MS)).series["TOTAL"]
     objectives = (Objective.parse("rate>=99%"), Objective.parse("rate>=100"))
-    steps = (DataLoadStepSize("small", 1000, 10), DataLoadStepSize("large", 20_000, 200))
+    steps = (DataLoadStepPlan("small", 1000, 10), DataLoadStepPlan("large", 20_000, 200))
     plan = PhasePlan(Phase.LOAD, 21_000, batch_size=200, load_step_sizes=steps, slos=objectives)
     live = SloMonitor(plan, StopSignal(), lambda _: 125)
     live.add_window_latencies(0, SECOND, {"small": five_blocks, "TOTAL": five_blocks}, {})

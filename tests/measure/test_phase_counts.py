@@ -15,8 +15,8 @@ from ycsbpy.measure.summary import (
     ErrorCount,
     LoadGenerator,
     Summary,
-    counts_from_summary,
     summary_from_counts,
+    to_raw_phase_counts,
 )
 
 RUN = reportkit.summary(3)
@@ -91,4 +91,4 @@ def test_a_summary_has_only_the_counts_and_what_is_found_in_them():
     """So a new figure cannot be left out when summaries are merged."""
     beside = {field.name for field in fields(Summary)} - {field.name for field in fields(PhaseCounts)}
     assert beside == {"objectives", "recovery", "diagnosis"}
-    assert summary_from_counts(counts_from_summary(RUN)) == replace(RUN, objectives=(), recovery=None, diagnosis=None)
+    assert summary_from_counts(to_raw_phase_counts(RUN)) == replace(RUN, objectives=(), recovery=None, diagnosis=None)

@@ -10,7 +10,7 @@ import reportkit
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.events import ClusterEvent
-from ycsbpy.measure.recovery import PD_RECOVERED_TEXT, REPLICAS_COMPLETE_TEXT, Recovery, measure_recovery
+from ycsbpy.measure.recovery import PD_RECOVERED_TEXT, REPLICAS_RESTORED_TEXT, Recovery, measure_recovery
 from ycsbpy.measure.summary import ErrorCount, Summary
 from ycsbpy.measure.windows import Window, WindowSeries
 from ycsbpy.observe.events import with_recovery_stats
@@ -57,10 +57,10 @@ def test_short_windows_show_that_the_rate_did_not_come_back() -> None:
 def test_a_store_that_does_not_answer_for_a_while() -> None:
     rates = windows(90, 100, 110, 100, 60, 0, 0, 98, 30, 99, 101, 100, 50)
     events = [
-        event(1, "replicas", REPLICAS_COMPLETE_TEXT),
+        event(1, "replicas", REPLICAS_RESTORED_TEXT),
         event(4.5, "lost"),
         event(6, "replicas", "1"),
-        event(11, "replicas", REPLICAS_COMPLETE_TEXT),
+        event(11, "replicas", REPLICAS_RESTORED_TEXT),
     ]
     recovery = measure_recovery(rates, START, events)
     assert recovery == Recovery(
@@ -107,7 +107,7 @@ def test_replicas_that_are_still_missing() -> None:
         recovery = measure_recovery(rates, START, [lost, missing])
         assert recovery is not None
         assert recovery.text.endswith("replicas were still missing at the end")
-    later = event(60, "replicas", REPLICAS_COMPLETE_TEXT)
+    later = event(60, "replicas", REPLICAS_RESTORED_TEXT)
     assert measure_recovery(rates, START, [lost, missing, later]) == recovery
     unknown = measure_recovery(rates, START, [lost])
     assert unknown is not None

@@ -4,7 +4,7 @@ import pytest
 from phasekit import MS, OK, SECOND, go
 
 from ycsbpy.config.stages import parse_stages
-from ycsbpy.measure.stage_metrics import compute_stage_metrics, mean_target_rate
+from ycsbpy.measure.stage_metrics import compute_metrics_per_rate_stage, mean_target_rate
 from ycsbpy.ops import Phase
 from ycsbpy.report.formatting.stages import format_rate_stage_table
 from ycsbpy.runner.plan import PhasePlan
@@ -26,7 +26,7 @@ def test_each_stage_has_its_own_rate_and_latency() -> None:
         return OK
 
     summary = go(clock, PLAN, answer)
-    stages = compute_stage_metrics(summary.targets, summary.windows, 1)
+    stages = compute_metrics_per_rate_stage(summary.targets, summary.windows, 1)
     figures = [each for stage in stages for each in (stage.target, stage.total.rate, stage.total.p50_ns / MS)]
     assert figures == pytest.approx([100, 100, 2, 50, 50, 10], rel=0.03)
     assert sum(stage.total.count for stage in stages) == summary.accounting.ok

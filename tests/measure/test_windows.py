@@ -76,7 +76,7 @@ def test_no_window_is_lost_while_the_disk_is_full(monkeypatch):
 def test_a_disk_that_stays_full_ends_the_time_line_and_not_the_run(monkeypatch: pytest.MonkeyPatch) -> None:
     collector = LatencyCollector([], 0, paced=False)
     monkeypatch.setattr("ycsbpy.measure.windows._FLUSH_THRESHOLD_BYTES", 1)
-    monkeypatch.setattr("ycsbpy.measure.windows._MAX_BUFFER_BYTES", 1)
+    monkeypatch.setattr("ycsbpy.measure.windows._MAX_TIME_SERIES_MEMORY_BYTES", 1)
     monkeypatch.setattr(os, "pwrite", full)
     collector.close_window(SECOND)
     monkeypatch.undo()

@@ -8,7 +8,7 @@ import reportkit
 from phasekit import MS, SECOND, go, taking
 
 from ycsbpy.jobs.journal import PartialResultsJournal
-from ycsbpy.measure.collector import make_window
+from ycsbpy.measure.collector import make_time_series_entry
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.progress import PhaseProgress
 from ycsbpy.measure.sinks import MeasurementSinks
@@ -31,7 +31,7 @@ def test_a_killed_load_counts_the_records_that_it_has_written(tmp_path, monkeypa
     journal.attach_to_phase(MeasurementSinks(), plan, reportkit.document(3), print)
     journal.on_phase_start(0)
     journal.add_window_latencies(0, 2 * SECOND, series, {})
-    written, window = {"small": 43, "large": 600}, make_window(0, 2 * SECOND, series)
+    written, window = {"small": 43, "large": 600}, make_time_series_entry(0, 2 * SECOND, series)
     counts = PhaseCounts(accounting=Accounting(10, 10), records_by_kind=written)
     journal.progress(PhaseProgress(Phase.LOAD, 10, 15, 2 * SECOND, None, 0, window, counts))
     [load] = saved.get(timeout=60).phases

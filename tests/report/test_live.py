@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from ycsbpy._native.recording import CoarseCounts, LatencyCounts
 from ycsbpy.cli.terminal.progress import progress_observer
 from ycsbpy.measure.events import ClusterEvent
-from ycsbpy.measure.objectives import Objective, PeriodMetrics
+from ycsbpy.measure.objectives import Objective, TimeSpanMetrics
 from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.progress import PhaseProgress
 from ycsbpy.measure.summary import LostStore
@@ -43,7 +43,7 @@ def test_the_target_and_missed_objectives_are_shown() -> None:
     objectives = [Objective.parse(text) for text in ("READ.p99<1ms", "READ.p50<1s", "SCAN.p99<1ms")]
     seen = progress()
     assert seen.window is not None
-    figures = PeriodMetrics(seen.window.series, 400.0, 500.0)
+    figures = TimeSpanMetrics(seen.window.series, 400.0, 500.0)
     seen = replace(seen, target=500.0, objectives=tuple(objective.judge(figures) for objective in objectives))
     assert "4,000 of 500 ops/s" in format_progress(replace(seen, batch=10))
     assert " 400 of 500 ops/s   p99 1.2 ms   1 error   ✗ READ.p99 < 1ms   0:06 left" in format_progress(seen)

@@ -18,7 +18,7 @@ from tornado.httpclient import AsyncHTTPClient
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.call_counts import CallCounts
-from ycsbpy.measure.load_steps import DataLoadStepSize
+from ycsbpy.measure.load_steps import DataLoadStepPlan
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.progress import PhaseProgress
@@ -106,7 +106,7 @@ def test_objectives_are_judged_until_now() -> None:
 
 @pytest.mark.parametrize(
     ("batch", "steps"),
-    [(50, ()), (500, (DataLoadStepSize("READ", 1000, 50), DataLoadStepSize("a later step", 10_000, 500)))],
+    [(50, ()), (500, (DataLoadStepPlan("READ", 1000, 50), DataLoadStepPlan("a later step", 10_000, 500)))],
 )
 def test_a_rate_is_that_of_records(batch, steps) -> None:
     """Two reads a second, of batches of 50 records."""

@@ -230,7 +230,7 @@ def test_dropped_operations_count_for_latencies_but_not_for_the_rate() -> None:
     assert summary.accounting.dropped > 8000
     figures = [summary.glance(), *summary.glances(), *(window.glance() for window in summary.windows[:10])]
     figures += [interval.glance() for interval in watching.intervals]
-    rates = [each.rate for each in figures] + [row["rate"] for row in summary._rows_per_series()]
+    rates = [each.rate for each in figures] + [row["rate"] for row in summary._build_operation_stats_rows()]
     assert rates == [pytest.approx(100, abs=1)] * len(rates)
     assert "100 ops/s" in repr(summary)
 

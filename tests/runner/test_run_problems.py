@@ -14,7 +14,7 @@ from ycsbpy.config.values import AllowedErrors
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.skipped_records import SKIPPED_RECORDS_COUNTER_NAME
-from ycsbpy.measure.summary import Accounting, ErrorCount, LostStore, counts_from_summary, summary_from_counts
+from ycsbpy.measure.summary import Accounting, ErrorCount, LostStore, summary_from_counts, to_raw_phase_counts
 from ycsbpy.ops import OpKind, Outcome, Phase, Result
 from ycsbpy.runner.client_estimate import _format_max_rate, has_stall_or_slowdown
 from ycsbpy.runner.plan import PhasePlan
@@ -181,7 +181,7 @@ def test_the_target_of_a_load_is_judged_by_the_real_sizes_of_its_blocks(block_ms
 
 
 def with_loaded_records(summary, records_by_kind):
-    return summary_from_counts(replace(counts_from_summary(summary), records_by_kind=records_by_kind))
+    return summary_from_counts(replace(to_raw_phase_counts(summary), records_by_kind=records_by_kind))
 
 
 @pytest.mark.parametrize(("block_us", "share", "is_missed"), [(10_020, 0.998, False), (20_000, 0.5, True)])

@@ -11,7 +11,7 @@ import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.errors import ClusterError, RunError, UsageError
-from ycsbpy.measure.load_steps import DataLoadStepSize, batch_count_to_record_count, record_count_to_batch_count
+from ycsbpy.measure.load_steps import DataLoadStepPlan, batch_count_to_record_count, record_count_to_batch_count
 from ycsbpy.ops import Phase
 from ycsbpy.runner.pacing import make_send_schedule
 from ycsbpy.runner.plan import PhasePlan
@@ -203,7 +203,7 @@ def test_a_dry_run_shows_each_step(tmp_path, command, recordcount):
 @settings(derandomize=True, max_examples=50)
 @given(st.lists(st.tuples(st.integers(1, 30), st.integers(1, 9)), min_size=2, max_size=4))
 def test_each_block_is_due_with_its_first_record(sizes):
-    steps = tuple(DataLoadStepSize(f"step{place}", *size) for place, size in enumerate(sizes))
+    steps = tuple(DataLoadStepPlan(f"step{place}", *size) for place, size in enumerate(sizes))
     blocks = [
         len(range(step.records)[at : at + step.batch_size])
         for step in steps

@@ -19,7 +19,7 @@ from ycsbpy.jobs.execute import most_severe_error, run_job
 from ycsbpy.jobs.finalize import finalize_report, with_report_files
 from ycsbpy.jobs.running_job import file_write_problem
 from ycsbpy.measure.problems import ProblemKind, has_problem
-from ycsbpy.measure.script_errors import ScriptError, keep_only_script_errors
+from ycsbpy.measure.script_errors import ScriptError, select_user_script_errors
 from ycsbpy.report.storage.file_messages import files_written_message
 from ycsbpy.report.terminal.live_progress import make_live_progress
 from ycsbpy.runner.stop import StopSignal
@@ -85,7 +85,7 @@ def _print_warnings_on_failure(warnings: Sequence[str], notify: Callable[[str], 
 
 def _script_errors_that_failed_job(document: Document) -> list[Problem]:
     """Return the errors in the user's scenario script if they alone made the command fail, else an empty list."""
-    script_errors = keep_only_script_errors(document.headlines)
+    script_errors = select_user_script_errors(document.headlines)
     consequences = (
         ProblemKind.LOAD_INCOMPLETE,
         ProblemKind.GAVE_UP,

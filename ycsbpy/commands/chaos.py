@@ -21,7 +21,7 @@ from ycsbpy.errors import ClusterError, RunError, UsageError, YcsbpyError
 from ycsbpy.jobs.execute import run_job_async
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.problems import ProblemKind, make_problem
-from ycsbpy.measure.recovery import REPLICAS_COMPLETE_TEXT
+from ycsbpy.measure.recovery import REPLICAS_RESTORED_TEXT
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.snapshot import take_snapshot
 from ycsbpy.processes.connections import cut_connections
@@ -160,7 +160,7 @@ def _mark_replicas_recovered(document: Document) -> Document:
     *earlier, phase = document.phases
     if phase.recovery is None or not phase.recovery.replicas_missing:
         return document
-    event = ClusterEvent(time.time_ns(), "replicas", REPLICAS_COMPLETE_TEXT)
+    event = ClusterEvent(time.time_ns(), "replicas", REPLICAS_RESTORED_TEXT)
     after_ns = event.wall_ns - phase.started_wall_ns - phase.recovery.first_error_ns
     phase = replace(phase, recovery=replace(phase.recovery, replicas_missing=False, replicas_ns=after_ns))
     return replace(document, phases=(*earlier, phase), events=(*document.events, event))

@@ -31,7 +31,7 @@ from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem, worst_first
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.sinks import MeasurementSinks
-from ycsbpy.measure.summary import TOTAL, counts_from_summary, summary_from_counts
+from ycsbpy.measure.summary import TOTAL, summary_from_counts, to_raw_phase_counts
 from ycsbpy.measure.windows import added
 from ycsbpy.runner.client_estimate import clients_needed
 from ycsbpy.runner.run_problems import (
@@ -634,7 +634,7 @@ class RateSearch:
         an error-rate SLO, that limit does not apply.
         """
         summary = summary_from_counts(
-            counts_from_summary(full_summary).delta_since(
+            to_raw_phase_counts(full_summary).delta_since(
                 step.warmup_counts, step.metrics_by_operation, step.read_modify_write_series
             )
         )

@@ -9,7 +9,7 @@ from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.measure.call_counts import BEGINNINGS, OTHER_STATEMENTS, StatementCounts, timed_calls
 from ycsbpy.measure.diagnosis import MostTimeConsumingCall
 from ycsbpy.measure.series_names import operation_name_of
-from ycsbpy.measure.statement_groups import group_statements, sum_statement_groups
+from ycsbpy.measure.statement_groups import group_ignoring_table_numbers, sum_across_numbered_tables
 from ycsbpy.measure.waits import SessionActivity
 from ycsbpy.ops import TOTAL
 
@@ -137,7 +137,7 @@ def _profile_operation(summary: Summary, operation: str) -> Iterator[StatementPr
     if counts is None:
         yield StatementProfile(operation, "", StatementCounts(count, sum_ns=all_ns), all_ns, count, all_ns, fastest_ns)
         return
-    named, groups = sum_statement_groups(timed_calls(counts)), group_statements(timed_calls(counts))
+    named, groups = sum_across_numbered_tables(timed_calls(counts)), group_ignoring_table_numbers(timed_calls(counts))
     if OTHER_STATEMENTS in named:  # merge rare statements, which are listed only because they came first
         for text in [text for text, each in named.items() if each.count < count / 20 and text != OTHER_STATEMENTS]:
             named[OTHER_STATEMENTS] += named.pop(text)

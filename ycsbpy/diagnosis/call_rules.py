@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.diagnosis.call_profiles import BottleneckCause
 from ycsbpy.diagnosis.common_findings import SLOW_ROUND_TRIP_NS
 from ycsbpy.measure.call_counts import CallCounts
-from ycsbpy.measure.diagnosis import SLOW_NETWORK_RULE, Finding
+from ycsbpy.measure.diagnosis import SLOW_NETWORK_RULE_ID, Finding
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import format_count, format_latency
 
@@ -46,7 +46,7 @@ def detect_slow_network(run: PhaseMetrics, operation: Breakdown, round_trip_ns: 
     evidence = f"{name} waits for {format_count(trips, 'round trip')} of {format_latency(round_trip_ns)}"
     advice = "Run ycsbpy nearer to the server" + ", or make fewer calls" * (trips > 1 and bool(run.summary.calls))
     return BottleneckCause(
-        Finding(SLOW_NETWORK_RULE, "Slow network", evidence, advice, run.time_spent_on("network").mean_ns)
+        Finding(SLOW_NETWORK_RULE_ID, "Slow network", evidence, advice, run.time_spent_on("network").mean_ns)
     )
 
 

@@ -16,7 +16,12 @@ from ycsbpy.diagnosis.server_metrics import ServerMetrics
 from ycsbpy.diagnosis.server_rules import find_server_bottlenecks, server_event_findings
 from ycsbpy.diagnosis.server_time import attribute_server_time
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, THREAD_POOLS, WRITE_REQUEST_TYPES
-from ycsbpy.measure.diagnosis import CLIENT_LATENCY_COMPONENTS, MIN_DIAGNOSED_DURATION_S, Diagnosis, get_server_counters
+from ycsbpy.measure.diagnosis import (
+    CLIENT_LATENCY_COMPONENTS,
+    MIN_RUN_SECONDS_FOR_DIAGNOSIS,
+    Diagnosis,
+    get_server_counters,
+)
 from ycsbpy.measure.server_info import DatabaseSetup
 from ycsbpy.measure.store_info import shift_timestamps
 from ycsbpy.ops import TOTAL
@@ -179,7 +184,7 @@ def diagnose_merged_shards(
 
 def _is_too_short_to_diagnose(run: PhaseMetrics, *, few_slow_calls_are_enough: bool) -> bool:
     samples = max(run.operation_count, sum(counts.calls for counts in run.summary.calls.values()))
-    if not run.latency_breakdowns or run.summary.seconds < MIN_DIAGNOSED_DURATION_S or not run.mean_service_ns:
+    if not run.latency_breakdowns or run.summary.seconds < MIN_RUN_SECONDS_FOR_DIAGNOSIS or not run.mean_service_ns:
         return True
     has_slow_calls = (
         few_slow_calls_are_enough

@@ -15,7 +15,7 @@ from ycsbpy.diagnosis.common_findings import (
 )
 from ycsbpy.diagnosis.server_metrics import MIN_EVENTS_TO_DIAGNOSE
 from ycsbpy.measure.diagnosis import Finding
-from ycsbpy.measure.waits import LATENCY_COMPONENT_BY_ACTIVITY, LOCK_ACTIVITIES, SessionActivity
+from ycsbpy.measure.waits import LOCK_ACTIVITIES, WAIT_CATEGORY_BY_ACTIVITY, SessionActivity
 from ycsbpy.runner.contention import count_conflict_failures, time_lost_to_conflicts
 from ycsbpy.wording import format_count, format_latency
 
@@ -221,13 +221,13 @@ def _describe_lock_waits(server: ServerMetrics, operation: Breakdown) -> tuple[s
         evidence += ", which no statement of this run takes" * _is_lock_held_by_other_program(server, operation)
         return evidence, _ADVICE_IF_LOCK_HOLDER_UNKNOWN[kind]
     evidence += ", held by other clients of this run"
-    if LATENCY_COMPONENT_BY_ACTIVITY.get(holder) in ("log", "replicas", "store_writes"):
+    if WAIT_CATEGORY_BY_ACTIVITY.get(holder) in ("log", "replicas", "store_writes"):
         evidence += " while they commit"
     counts = run.summary.calls.get(operation.operation)
     rows = server.counters.counter_delta("changed_rows") / run.operation_count + (
         counts.keys_found / operation.count if counts else 0
     )
-    scanned = sum(server.counters.deltas_by_table_or_command("scanned_rows").values()) / run.operation_count
+    scanned = sum(server.counters.counter_increase_by_label("scanned_rows").values()) / run.operation_count
     if (
         kind is SessionActivity.ROW_LOCK
         and max(rows, scanned / MIN_EVENTS_TO_DIAGNOSE) > _LOCKED_ROWS_WARNING_THRESHOLD
@@ -247,7 +247,7 @@ def _describe_idle_in_transaction(server: ServerMetrics, operation: Breakdown) -
     if (
         not summary.calls
         or _is_lock_held_by_other_program(server, operation)
-        or server.most_common_lock_holder_state in LATENCY_COMPONENT_BY_ACTIVITY
+        or server.most_common_lock_holder_state in WAIT_CATEGORY_BY_ACTIVITY
     ):
         return ""
     name, counts = max(summary.calls.items(), key=lambda item: item[1].own_in_transactions_ns)

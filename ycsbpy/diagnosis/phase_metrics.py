@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis.call_profiles import build_statement_profiles
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, THREAD_POOLS, WRITE_REQUEST_TYPES
-from ycsbpy.measure.series_names import is_successful
+from ycsbpy.measure.series_names import denotes_successful_operations
 from ycsbpy.measure.store_info import host_of
 from ycsbpy.measure.window_index import get_time_series_cache
 
@@ -189,7 +189,9 @@ class PhaseMetrics:
         """The request statistics of each store, as measured by the driver, or else by the store itself."""
         totals = get_time_series_cache(self.summary.windows).stores
         medians = (
-            one.service.value_at_percentile(50) for name, one in self.summary.series.items() if is_successful(name)
+            one.service.value_at_percentile(50)
+            for name, one in self.summary.series.items()
+            if denotes_successful_operations(name)
         )
         usual_ns = max(medians, default=0)
         served = {

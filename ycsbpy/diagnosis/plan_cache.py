@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.server_info import StatementPlanCacheStats
-from ycsbpy.measure.statement_groups import group_statements
+from ycsbpy.measure.statement_groups import group_ignoring_table_numbers
 from ycsbpy.measure.statement_names import normalize_statement
 
 if TYPE_CHECKING:
@@ -32,10 +32,10 @@ def find_poorly_cached_statements(summary: Summary, counters: ServerCounters) ->
     if summary.phase == "load" or not counters.is_tidb:
         return ()
     statements = {text: each for counts in summary.calls.values() for text, each in counts.statements.items()}
-    groups = group_statements(statements, keep_slow=False)
+    groups = group_ignoring_table_numbers(statements, keep_slow=False)
     names = {frozenset(map(normalize_statement, texts)): name for name, texts in groups.items()}
     if not names:  # the statements of a built-in workload are known only by their verbs
-        names = {frozenset([verb]): verb.upper() for verb in counters.deltas_by_table_or_command("executions")}
+        names = {frozenset([verb]): verb.upper() for verb in counters.counter_increase_by_label("executions")}
     found = []
     for subjects, name in names.items():
         executions, misses, uncacheable, plans = (

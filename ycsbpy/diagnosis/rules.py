@@ -30,7 +30,7 @@ from ycsbpy.diagnosis.common_findings import (
 )
 from ycsbpy.diagnosis.phase_metrics import thread_pool_size
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, SLOW_FSYNC_THRESHOLD_S, THREAD_POOLS
-from ycsbpy.measure.diagnosis import CLIENT_LATENCY_COMPONENTS, FEW_CLIENTS, SLOW_NETWORK_RULE, Finding
+from ycsbpy.measure.diagnosis import CLIENT_LATENCY_COMPONENTS, FEW_CLIENTS, SLOW_NETWORK_RULE_ID, Finding
 from ycsbpy.measure.problems import BUSY_MACHINE_TITLE, ProblemKind, has_problem
 from ycsbpy.measure.stalls import has_outage
 from ycsbpy.runner.client_estimate import diagnose_too_few_clients
@@ -73,8 +73,8 @@ _CAUSES_NOT_FIXED_BY_MORE_CLIENTS = ("large_results", "round_trips", "client_cpu
 _SYMPTOM_CAUSE_PAIRS = {
     ("round_trips", "conflicts"),
     ("large_results", "conflicts"),
-    (SLOW_NETWORK_RULE, "round_trips"),
-    ("slow_timestamps", SLOW_NETWORK_RULE),
+    (SLOW_NETWORK_RULE_ID, "round_trips"),
+    ("slow_timestamps", SLOW_NETWORK_RULE_ID),
 }
 """Pairs of diagnosis rules, ``(symptom, cause)``, where the first problem can be a side effect of the second.
 
@@ -123,7 +123,8 @@ def _is_explained_by(finding: Finding, other: Finding, run: PhaseMetrics) -> boo
         return other.rule != FEW_CLIENTS
     if finding.rule == FEW_CLIENTS:  # all clients are busy whenever something else is the limit
         is_large = (
-            other.rule != SLOW_NETWORK_RULE and other.explains_ns >= _DOMINANT_CAUSE_TIME_FRACTION * run.mean_service_ns
+            other.rule != SLOW_NETWORK_RULE_ID
+            and other.explains_ns >= _DOMINANT_CAUSE_TIME_FRACTION * run.mean_service_ns
         )
         return other.rule in _CAUSES_NOT_FIXED_BY_MORE_CLIENTS or is_large
     if finding.rule == "slow_store":

@@ -16,7 +16,7 @@ from ycsbpy.diagnosis.client_waits import add_client_side_delays, with_latency_c
 from ycsbpy.diagnosis.common_findings import SLOW_ROUND_TRIP_NS
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, WRITE_REQUEST_TYPES
 from ycsbpy.measure.call_counts import BEGINNINGS
-from ycsbpy.measure.waits import LATENCY_COMPONENT_BY_ACTIVITY
+from ycsbpy.measure.waits import WAIT_CATEGORY_BY_ACTIVITY
 from ycsbpy.runner.contention import conflict_fraction
 
 if TYPE_CHECKING:
@@ -48,7 +48,7 @@ def _break_down_call_latency(breakdown: Breakdown, server: ServerMetrics, unexpl
     parts: defaultdict[str, float] = defaultdict(float)
     for call in calls:
         for activity, ns in server.execution_and_wait_times[call].items():
-            parts[LATENCY_COMPONENT_BY_ACTIVITY[activity]] += ns / breakdown.count
+            parts[WAIT_CATEGORY_BY_ACTIVITY[activity]] += ns / breakdown.count
     if server.counters.is_tidb:
         _split_tikv_time_into_stages(parts, server.phase_metrics.stores)
     left_ns = max(0.0, breakdown.of("rest") - sum(parts.values()))

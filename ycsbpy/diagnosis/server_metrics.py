@@ -143,8 +143,8 @@ class ServerMetrics:
         ``EXEC`` is excluded, because its time would count the commands of the transaction twice.
         """
         counts, seconds = (
-            self.counters.deltas_by_table_or_command("commands"),
-            self.counters.deltas_by_table_or_command("command_s"),
+            self.counters.counter_increase_by_label("commands"),
+            self.counters.counter_increase_by_label("command_s"),
         )
         return {name: (counts[name], seconds[name]) for name in seconds if counts.get(name) and name != "EXEC"}
 

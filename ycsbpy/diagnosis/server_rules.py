@@ -17,15 +17,15 @@ from ycsbpy.diagnosis.common_findings import MIN_BOTTLENECK_TIME_FRACTION, other
 from ycsbpy.diagnosis.rules import detect_client_cpu_bottleneck, detect_too_few_clients
 from ycsbpy.measure.diagnosis import (
     CLIENT_LATENCY_COMPONENTS,
-    KEYS_EVICTED_RULE,
-    SERVER_RESTARTED_RULE,
-    SLOW_NETWORK_RULE,
+    KEYS_EVICTED_RULE_ID,
+    SERVER_RESTARTED_RULE_ID,
+    SLOW_NETWORK_RULE_ID,
     UNEXPLAINED_LATENCY_COMPONENTS,
     Finding,
 )
 from ycsbpy.measure.problems import BUSY_MACHINE_TITLE, ProblemKind, has_problem
 from ycsbpy.measure.stalls import has_outage
-from ycsbpy.measure.waits import LATENCY_COMPONENT_BY_ACTIVITY
+from ycsbpy.measure.waits import WAIT_CATEGORY_BY_ACTIVITY
 from ycsbpy.wording import format_count, format_latency
 
 if TYPE_CHECKING:
@@ -140,12 +140,15 @@ def server_event_findings(counters: ServerCounters) -> tuple[Finding, ...]:
         if counters.is_tidb:
             evidence = f"a node of TiDB at {evidence}"
             advice = "That has ended its sessions, but the records are in the stores; see its log, and repeat the run"
-        found.append(Finding(SERVER_RESTARTED_RULE, "Server restarted", evidence, advice))
+        found.append(Finding(SERVER_RESTARTED_RULE_ID, "Server restarted", evidence, advice))
     if evicted := round(counters.counter_delta("evictions")):
         evidence = f"the server evicted {format_count(evicted, 'key')} to stay below its memory limit"
         found.append(
             Finding(
-                KEYS_EVICTED_RULE, "Keys evicted", evidence, "Unless eviction is intended, give the server more memory"
+                KEYS_EVICTED_RULE_ID,
+                "Keys evicted",
+                evidence,
+                "Unless eviction is intended, give the server more memory",
             )
         )
     if counters.ddl_jobs:
@@ -186,7 +189,7 @@ def find_server_bottlenecks(server: ServerMetrics) -> list[BottleneckCause]:
         causes += filter(
             None, [_find_cause_of_latency(components[0], [work_rules.detect_latency_of_unknown_cause], server)]
         )
-    if not causes or causes[0].finding.rule == SLOW_NETWORK_RULE:
+    if not causes or causes[0].finding.rule == SLOW_NETWORK_RULE_ID:
         last = None if causes else detect_client_cpu_bottleneck(run) or detect_busy_machine(server)
         causes += map(
             BottleneckCause,
@@ -255,8 +258,8 @@ def _explain_long_held_locks(locks: _LatencyContribution, server: ServerMetrics)
         for component in _latency_component_times(server.phase_metrics.latency_breakdowns)
         if component.component_names != _LOCK_LATENCY_COMPONENTS
     ]
-    if holder in LATENCY_COMPONENT_BY_ACTIVITY:
-        part = "tidb" if server.counters.is_tidb else LATENCY_COMPONENT_BY_ACTIVITY[holder]
+    if holder in WAIT_CATEGORY_BY_ACTIVITY:
+        part = "tidb" if server.counters.is_tidb else WAIT_CATEGORY_BY_ACTIVITY[holder]
         components = [component for component in components if part in component.component_names]
     else:
         components = [component for component in components if component.latency_breakdown is locks.latency_breakdown]

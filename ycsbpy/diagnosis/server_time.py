@@ -15,7 +15,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis.server_metrics import MAX_SERVER_TO_CLIENT_TIME_RATIO, MIN_EVENTS_TO_DIAGNOSE
 from ycsbpy.measure.call_counts import BEGINNINGS, OTHER_STATEMENTS
 from ycsbpy.measure.statement_names import normalize_statement
-from ycsbpy.measure.waits import LATENCY_COMPONENT_BY_ACTIVITY, SessionActivity
+from ycsbpy.measure.waits import WAIT_CATEGORY_BY_ACTIVITY, SessionActivity
 from ycsbpy.ops import READING_KINDS
 
 if TYPE_CHECKING:
@@ -50,7 +50,7 @@ _SERVER_ACTIVITY_BY_METRIC_NAME = {
     **{
         f"{activity}_s": activity
         for activity in SessionActivity
-        if activity in LATENCY_COMPONENT_BY_ACTIVITY and activity is not SessionActivity.LOG_FSYNC
+        if activity in WAIT_CATEGORY_BY_ACTIVITY and activity is not SessionActivity.LOG_FSYNC
     },
     "lock_s": SessionActivity.ROW_LOCK,
     "miss_s": SessionActivity.DISK_READ,
@@ -91,11 +91,10 @@ def _add_times_from_statement_stats(times_by_call: ActivityTimesByCall, server: 
     Generic entries (a bare ``select`` or ``begin``) are processed last, so that exact matches take priority.
     """
     counters = server.counters
-    executions = counters.deltas_by_table_or_command("executions")
+    executions = counters.counter_increase_by_label("executions")
     for fingerprint in sorted(executions, key=lambda fingerprint: {"select": 1, "begin": 2}.get(fingerprint, 0)):
         times_s = {
-            activity: counters.counter_delta(f"{activity}_s:{fingerprint}")
-            for activity in LATENCY_COMPONENT_BY_ACTIVITY
+            activity: counters.counter_delta(f"{activity}_s:{fingerprint}") for activity in WAIT_CATEGORY_BY_ACTIVITY
         }
         calls = statements_matching_fingerprint(server.phase_metrics.statement_profiles, fingerprint)
         left = {call: max(0.0, call.time_in_statement_ns - sum(times_by_call[call].values())) for call in calls}
@@ -146,12 +145,12 @@ def _assign_sampled_waits_to_statements(times_by_call: ActivityTimesByCall, serv
     samples show 5 s of lock waits and the statistics only 2 s, then 3 s of running time become lock waits.
     """
     sampled: ActivityTimesByCall = {call: defaultdict(float) for call in times_by_call}
-    waits = [wait for wait in server.sampled_waits.waits if wait.activity in LATENCY_COMPONENT_BY_ACTIVITY]
+    waits = [wait for wait in server.sampled_waits.waits if wait.activity in WAIT_CATEGORY_BY_ACTIVITY]
     hits: Counter[str] = Counter()
     for wait in waits:
-        hits[LATENCY_COMPONENT_BY_ACTIVITY[wait.activity]] += wait.hits
+        hits[WAIT_CATEGORY_BY_ACTIVITY[wait.activity]] += wait.hits
     for wait in waits:
-        if hits[LATENCY_COMPONENT_BY_ACTIVITY[wait.activity]] >= _MIN_SESSION_SAMPLES:
+        if hits[WAIT_CATEGORY_BY_ACTIVITY[wait.activity]] >= _MIN_SESSION_SAMPLES:
             calls = _statements_matching_wait_event(
                 server.phase_metrics.statement_profiles, wait.activity, wait.statement
             )

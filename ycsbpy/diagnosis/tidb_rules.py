@@ -24,7 +24,7 @@ from ycsbpy.diagnosis.common_findings import (
 from ycsbpy.diagnosis.server_metrics import MIN_EVENTS_TO_DIAGNOSE
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES
 from ycsbpy.diagnosis.work_rules import is_slow_statement, rows_per_call
-from ycsbpy.measure.diagnosis import IN_STORES, SLOW_STORES_RULE, TIDB_STORE_WAIT_COMPONENTS, Finding
+from ycsbpy.measure.diagnosis import IN_STORES, SLOW_STORES_RULE_ID, TIDB_WAITING_FOR_TIKV_LABELS, Finding
 from ycsbpy.measure.store_info import host_of
 from ycsbpy.measure.waits import SessionActivity
 from ycsbpy.wording import format_count, format_latency
@@ -46,7 +46,7 @@ __all__ = [
     "diagnose_throttling",
 ]
 
-TIDB_AND_TIKV_LATENCY_SOURCES = ("tidb", *TIDB_STORE_WAIT_COMPONENTS, *IN_STORES)
+TIDB_AND_TIKV_LATENCY_SOURCES = ("tidb", *TIDB_WAITING_FOR_TIKV_LABELS, *IN_STORES)
 """The names of the latency components that arise inside TiDB or TiKV.
 
 They are diagnosed as one group. TiDB does not time all of its TiKV requests, so some TiKV time appears as TiDB time.
@@ -91,7 +91,7 @@ def detect_slow_timestamps(server: ServerMetrics, operation: Breakdown) -> Bottl
     """
     counters, time = server.counters, _operation_time_spent_on(server, operation, "timestamps")
     waited_s = counters.counter_delta("all_timestamps_s") or sum(
-        counters.deltas_by_table_or_command("timestamp_s").values()
+        counters.counter_increase_by_label("timestamp_s").values()
     )
     each_ns = (
         waited_s
@@ -181,7 +181,7 @@ def _detect_slow_commits(server: ServerMetrics, operation: Breakdown) -> Finding
     """Detect that TiKV commits transactions slowly although they write few keys (at most 30 on average)."""
     counters, time = server.counters, _operation_time_spent_on(server, operation, "store_writes")
     commits = counters.counter_delta("commits")
-    each_ns = sum(counters.deltas_by_table_or_command("store_write_s").values()) * NS_PER_SECOND / (commits or math.inf)
+    each_ns = sum(counters.counter_increase_by_label("store_write_s").values()) * NS_PER_SECOND / (commits or math.inf)
     is_small = counters.counter_delta("written_keys") <= _MAX_KEYS_IN_SMALL_TRANSACTION * commits
     if (
         time.service_time_fraction < MIN_BOTTLENECK_TIME_FRACTION
@@ -192,7 +192,7 @@ def _detect_slow_commits(server: ServerMetrics, operation: Breakdown) -> Finding
     evidence = f"a commit waits {format_latency(each_ns)} for them, which explains {format_percent_of_latency(time)}"
     test = "The stores' metrics show which" if server.phase_metrics.stores else "--pd shows which"
     advice = format_possible_causes("slow disks", "one slow store", "a hot Region", "too little CPU", test=test)
-    return Finding(SLOW_STORES_RULE, "Slow stores", evidence, advice, time.mean_ns)
+    return Finding(SLOW_STORES_RULE_ID, "Slow stores", evidence, advice, time.mean_ns)
 
 
 def _detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
@@ -219,8 +219,8 @@ def _detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> Bottl
 def _detect_saturated_node(server: ServerMetrics) -> Finding | None:
     """Detect a TiDB node that saturates its CPU cores."""
     counters = server.counters
-    used = {node: cpu_s / counters.seconds for node, cpu_s in counters.deltas_by_table_or_command("node_cpu_s").items()}
-    cores = counters.deltas_by_table_or_command("node_cores")
+    used = {node: cpu_s / counters.seconds for node, cpu_s in counters.counter_increase_by_label("node_cpu_s").items()}
+    cores = counters.counter_increase_by_label("node_cores")
     full = [node for node in used if used[node] >= rules.CPU_SATURATION_THRESHOLD * cores.get(node, math.inf)]
     if not full:
         return None

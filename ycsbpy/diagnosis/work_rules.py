@@ -23,9 +23,9 @@ from ycsbpy.diagnosis.server_time import (
     statements_matching_fingerprint,
 )
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
-from ycsbpy.measure.diagnosis import UNEXPLAINED_LATENCY_COMPONENTS, UNEXPLAINED_TIME_RULE, Finding
+from ycsbpy.measure.diagnosis import UNEXPLAINED_LATENCY_COMPONENTS, UNEXPLAINED_TIME_RULE_ID, Finding
 from ycsbpy.measure.stalls import has_outage, total_stall_ns
-from ycsbpy.measure.statement_groups import to_wildcard_table_name
+from ycsbpy.measure.statement_groups import replace_table_number_with_star
 from ycsbpy.measure.statement_names import TRUNCATION_SUFFIX, normalize_statement
 from ycsbpy.measure.waits import SessionActivity
 from ycsbpy.ops import READING_KINDS
@@ -137,10 +137,10 @@ def _counter_by_table(server: ServerMetrics, counter: str) -> dict[str, float]:
     ``sbtest*``, their values are summed under that name.
     """
     sums: dict[str, float] = {}
-    for table, value in server.counters.deltas_by_table_or_command(counter).items():
+    for table, value in server.counters.counter_increase_by_label(counter).items():
         names = (
             name
-            for name in (table, to_wildcard_table_name(table))
+            for name in (table, replace_table_number_with_star(table))
             for call in server.phase_metrics.statement_profiles
             if _mentions_table(call, name)
         )
@@ -154,7 +154,7 @@ def rows_per_call(server: ServerMetrics, call: StatementProfile, counter: str) -
     counters, calls = server.counters, server.phase_metrics.statement_profiles
     ours = {
         fingerprint: rows
-        for fingerprint, rows in counters.deltas_by_table_or_command(counter).items()
+        for fingerprint, rows in counters.counter_increase_by_label(counter).items()
         if call in statements_matching_fingerprint(calls, fingerprint)
     }
     if len(call.statement_texts) > 1:
@@ -483,7 +483,7 @@ def detect_latency_of_unknown_cause(server: ServerMetrics, operation: Breakdown)
         advice = format_possible_causes(
             *causes, test="Compare the times of the stalls (--report) with the server's log"
         )
-        return BottleneckCause(Finding(UNEXPLAINED_TIME_RULE, "Stalls", stalls, advice))
+        return BottleneckCause(Finding(UNEXPLAINED_TIME_RULE_ID, "Stalls", stalls, advice))
     if not is_slow_statement(server, call, ns):
         return None
     causes = ["large requests or responses", "a proxy", "a server that pauses or lacks a core"]
@@ -491,7 +491,7 @@ def detect_latency_of_unknown_cause(server: ServerMetrics, operation: Breakdown)
         causes = ["the server's own work", *["its disk or replicas"] * _is_write(call), "locks", *causes[::2]]
     evidence = f"{call.name} takes {format_latency(ns / call.call_stats.count)} more than the round trip and all that was measured"
     advice = format_possible_causes(*causes, test="Compare with --threads 1, and with a run on the server's machine")
-    return BottleneckCause(Finding(UNEXPLAINED_TIME_RULE, "Unexplained time", evidence, advice), call)
+    return BottleneckCause(Finding(UNEXPLAINED_TIME_RULE_ID, "Unexplained time", evidence, advice), call)
 
 
 def _describe_stalls(server: ServerMetrics, operation: Breakdown) -> str:

@@ -22,7 +22,7 @@ from ycsbpy.experiment.tables import SweepTableManager
 from ycsbpy.fleet.launcher import check_dask_workers_usable, make_worker_executor
 from ycsbpy.jobs.database import make_database
 from ycsbpy.measure.problems import ProblemCause, ProblemKind, make_problem
-from ycsbpy.measure.script_errors import ScriptError, keep_only_script_errors
+from ycsbpy.measure.script_errors import ScriptError, select_user_script_errors
 from ycsbpy.report.document import write_document
 from ycsbpy.report.files import write_or_save_elsewhere
 from ycsbpy.report.formatting.capacity_curve import describe_capacity
@@ -188,7 +188,7 @@ class _SweepRunner:
             make_capacity_search_executor(options.minutes, executor, options.max_rate) if options.capacity else executor
         )
         document = await self._run_job(options.make_job(case.database, config), executor)
-        if script_errors := keep_only_script_errors(document.headlines):
+        if script_errors := select_user_script_errors(document.headlines):
             raise ScriptError(script_errors)
         return document
 

@@ -17,7 +17,7 @@ from ycsbpy.jobs.execute import most_severe_error
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.table_queries import fetch_dataset_manifest, is_table_empty
-from ycsbpy.measure.script_errors import ScriptError, keep_only_script_errors
+from ycsbpy.measure.script_errors import ScriptError, select_user_script_errors
 from ycsbpy.ops import Phase
 from ycsbpy.report.sweep.state import SweepOwnedTable
 from ycsbpy.report.sweep.variants import variant_name
@@ -228,7 +228,7 @@ class SweepTableManager:
         records = phase_plans(job, load_first=False)[-1].max_operations or 0
         self._notify(f"loading {records:,} records into the {_describe_tables(case, job.workload.table)}")
         document = await self._run_job(job)
-        if script_errors := keep_only_script_errors(document.headlines):
+        if script_errors := select_user_script_errors(document.headlines):
             raise ScriptError(script_errors, job.config.files)
         if (error := most_severe_error(document)) is not None:
             raise type(error)(f"its table was not loaded: {error}")

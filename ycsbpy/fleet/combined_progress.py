@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.fleet.merge import problem_group_key
 from ycsbpy.fleet.packed_histograms import LatencySeriesAccumulator, add_total_across_operations
-from ycsbpy.measure.collector import make_window
+from ycsbpy.measure.collector import make_time_series_entry
 from ycsbpy.measure.load_steps import LoadedRecordCounter, mean_batch_sizes
 from ycsbpy.measure.merge_rules import merge_fields
 from ycsbpy.measure.stage_metrics import mean_target_rate
@@ -126,12 +126,12 @@ class CombinedProgress:
         )
         progress = reduce(merge_fields, filter(None, (worker.metrics.progress for worker in self._workers)))
         records_by_kind = progress.counts.records_by_kind
-        progress = replace(progress, records_in_window=self._window_records.records_since_last_call(records_by_kind))
+        progress = replace(progress, records_in_window=self._window_records.count_newly_loaded_records(records_by_kind))
         self._target_rate = progress.target
         with_sum = add_total_across_operations(series)
         for sink in (*self._request.sinks.histogram_sinks, self.slos):
             sink.add_window_latencies(start_ns, end_ns, with_sum, inner)
-        window, verdicts = make_window(start_ns, end_ns, series, stores), self.slos.verdicts
+        window, verdicts = make_time_series_entry(start_ns, end_ns, series, stores), self.slos.verdicts
         self.windows.append(window)
         get_time_series_cache(self.windows)
         self._request.observer.progress(
@@ -160,6 +160,8 @@ class CombinedProgress:
             target=mean_target_rate(plan.target_rate_curve, last.start_ns, end_ns),
         )
         if interval.seconds >= plan.report_interval_s * 0.95:
-            sizes = mean_batch_sizes(self._interval_records.records_since_last_call(records_by_kind), interval.window)
+            sizes = mean_batch_sizes(
+                self._interval_records.count_newly_loaded_records(records_by_kind), interval.window
+            )
             self._request.observer.interval(replace(interval, block_sizes=sizes, records_by_kind=records_by_kind))
             self._interval = replace(interval, start_ns=end_ns, window={}, window_inner={})

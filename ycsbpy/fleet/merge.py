@@ -22,7 +22,7 @@ from ycsbpy.errors import RunError, UsageError
 from ycsbpy.measure.collector import truncated_time_series_warnings
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.problems import Problem, ProblemKind, has_problem, make_problem
-from ycsbpy.measure.summary import LoadGenerator, counts_from_summary, summary_from_counts
+from ycsbpy.measure.summary import LoadGenerator, summary_from_counts, to_raw_phase_counts
 from ycsbpy.measure.windows import Window, WindowLog
 from ycsbpy.observe.events import with_recovery_stats
 from ycsbpy.ops import Phase
@@ -121,7 +121,7 @@ def _merge_phase(title: str, documents: Mapping[Shard, Document], timeline: Wind
     begun = [part.started_wall_ns for part in parts.values()]
     first, *others = (
         replace(
-            counts_from_summary(_with_load_generator_info(shard, documents[shard], part)),
+            to_raw_phase_counts(_with_load_generator_info(shard, documents[shard], part)),
             windows=_align_time_series(part, min(begun)),
         )
         for shard, part in parts.items()

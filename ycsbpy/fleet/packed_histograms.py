@@ -10,7 +10,7 @@ from collections import defaultdict
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 from ycsbpy._native.recording import BUCKET_COUNT, LatencyCounts, add_sparse_histogram
-from ycsbpy.measure.series_names import is_successful
+from ycsbpy.measure.series_names import denotes_successful_operations
 from ycsbpy.measure.summary import TOTAL, Series
 from ycsbpy.measure.windows import added
 
@@ -49,7 +49,7 @@ def pack_series(series: Mapping[str, Series]) -> PackedHistogramsByOperation:
 
 def add_total_across_operations(series: Mapping[str, Series]) -> dict[str, Series]:
     """Return the latency series plus a ``TOTAL`` series that sums all successful operations."""
-    return {**series, **added({TOTAL: one} for name, one in series.items() if is_successful(name))}
+    return {**series, **added({TOTAL: one} for name, one in series.items() if denotes_successful_operations(name))}
 
 
 class LatencySeriesAccumulator:

@@ -23,7 +23,7 @@ from ycsbpy.jobs.execute import run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.offline_checks import validate_job_without_connecting
 from ycsbpy.measure.progress import NullObserver, PhaseProgress
-from ycsbpy.measure.summary import Accounting, counts_from_summary
+from ycsbpy.measure.summary import Accounting, to_raw_phase_counts
 from ycsbpy.processes.shared_limits import WORKER_COUNT, WORKERS_ON_HOST
 from ycsbpy.runner.common_start import PhaseStartBarrier
 from ycsbpy.runner.phase_runner import run_in_process
@@ -287,14 +287,16 @@ class _ProgressSender(NullObserver):
     async def run_phase_and_send_metrics(self, request: PhaseRequest) -> Summary:
         """Run a measured phase, then send the measurements of its final, partial second."""
         plan = request.plan
-        sinks = replace(request.sinks, histogram_sinks=(*request.sinks.histogram_sinks, self), stores_all_windows=True)
+        sinks = replace(
+            request.sinks, histogram_sinks=(*request.sinks.histogram_sinks, self), retains_full_time_series=True
+        )
         summary = await run_in_process(replace(request, sinks=sinks))
         assert self._histograms is not None
         self._histograms = replace(self._histograms, is_final_window=True)
         done, failed = summary.accounting.done, sum(error.count for error in summary.errors)
         window = summary.windows[-1] if summary.windows else None
         ended = sum(summary.by_kind.values(), Accounting())
-        counts = replace(counts_from_summary(summary), accounting=ended, series={}, inner={}, windows=(), problems=())
+        counts = replace(to_raw_phase_counts(summary), accounting=ended, series={}, inner={}, windows=(), problems=())
         last = PhaseProgress(
             plan.phase, done, plan.shard_operation_count, summary.elapsed_ns, plan.time_limit_s, failed, window, counts
         )

@@ -34,7 +34,7 @@ from ycsbpy.jobs.worker_parent import (
     set_up_database_for_workers,
     try_connect_to_database,
 )
-from ycsbpy.measure.progress import NullObserver, ObserverGroup, ProgressObserver
+from ycsbpy.measure.progress import CompositeProgressObserver, NullObserver, ProgressObserver
 from ycsbpy.processes.memory_limit import translate_memory_errors
 from ycsbpy.report.export.measurement_writers import MeasurementWriters, open_measurement_writers
 from ycsbpy.runner.common_start import PhaseStartBarrier, format_start_time
@@ -91,7 +91,7 @@ async def run_job_async(
     - ``workers``: given in a parent process, to launch the worker processes that run the job.
     - ``start``: given in a worker process, to synchronise its start with the other workers.
     """
-    observers = ObserverGroup(observer or NullObserver(), job.recovery_journal)
+    observers = CompositeProgressObserver(observer or NullObserver(), job.recovery_journal)
     running = RunningJob(
         job,
         observers,

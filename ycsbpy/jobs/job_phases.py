@@ -21,8 +21,8 @@ from ycsbpy.jobs.plans import phase_plans, with_load_steps
 from ycsbpy.jobs.running_job import file_write_problem
 from ycsbpy.jobs.strict_checks import save_write_log
 from ycsbpy.measure.problems import ProblemKind, has_problem, make_problem
-from ycsbpy.measure.progress import ObserverGroup
-from ycsbpy.measure.script_errors import ScriptError, keep_only_script_errors
+from ycsbpy.measure.progress import CompositeProgressObserver
+from ycsbpy.measure.script_errors import ScriptError, select_user_script_errors
 from ycsbpy.ops import Phase
 from ycsbpy.runner.phase_runner import PhaseRequest
 from ycsbpy.runner.phases import run_phase
@@ -91,7 +91,7 @@ async def run_phases(
             observer = (
                 running.observer
                 if checkpointer is None
-                else ObserverGroup(running.observer, checkpointer, idempotency_guard)
+                else CompositeProgressObserver(running.observer, checkpointer, idempotency_guard)
             )
             sinks = job.recovery_journal.attach_to_phase(files.sinks, measured, running.build_report(), running.notify)
             async with enforce_load_step_order(running, workload):
@@ -156,7 +156,7 @@ async def _run_unmeasured_phase(
     summary = await run_phase(
         plan, workload, driver, clock, stop=running.stop, observer=running.observer, start=start, notify=running.notify
     )
-    if script_errors := keep_only_script_errors(summary.problems):
+    if script_errors := select_user_script_errors(summary.problems):
         if is_load:
             raise ScriptError(script_errors, running.job.config.files)
         if not running.stop.reason:

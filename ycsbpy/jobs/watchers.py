@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.jobs.probes import LivenessProber
 from ycsbpy.measure.diagnosis import get_server_counters
-from ycsbpy.measure.progress import NullObserver, ObserverGroup, ProgressObserver
+from ycsbpy.measure.progress import CompositeProgressObserver, NullObserver, ProgressObserver
 from ycsbpy.runner.run_problems import with_diagnosis
 from ycsbpy.workload.base import Workload
 
@@ -47,7 +47,7 @@ async def serve_live_metrics_over_http(
     metrics = PrometheusMetrics(job.slos)
     async with serve_metrics(metrics, host, port) as address:
         notify(f"metrics: {address}")
-        yield ObserverGroup(observer, metrics)
+        yield CompositeProgressObserver(observer, metrics)
 
 
 def with_server_monitoring(job: Job, database: DatabaseUnderTest, driver: DriverBase) -> Job:
@@ -64,7 +64,7 @@ def with_server_monitoring(job: Job, database: DatabaseUnderTest, driver: Driver
         prober = LivenessProber(watcher, database.create_additional_driver if database.user_driver is None else None)
         if job.config.boolean("diagnosis"):
             request = request.with_observer(
-                ObserverGroup(prober, watcher) if isinstance(watcher, NullObserver) else prober
+                CompositeProgressObserver(prober, watcher) if isinstance(watcher, NullObserver) else prober
             )
         try:
             summary = await _start_watcher_and_run(watcher, job, request)

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field, fields
 from typing import Any
 
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
-from ycsbpy.measure.statement_names import legacy_statement_name
+from ycsbpy.measure.statement_names import to_legacy_statement_name
 from ycsbpy.measure.windows import added
 
 __all__ = [
@@ -32,7 +32,7 @@ OTHER_STATEMENTS = "(all others)"
 BEGINNINGS = ("BEGIN", "START TRANSACTION", "SET TRANSACTION")
 _MISSING_ROWS_EVENT = "missing rows"
 """The name of the counter that a scenario script increments when an expected row is missing."""
-_ROW_NOT_FOUND_WARNING_FRACTION = 0.01
+_MAX_MISSING_ROWS_PER_STATEMENT = 0.01
 _REDIS_COMMAND_PATTERN = re.compile(r"[A-Z_.]+( [A-Z_…-]+)?")
 
 
@@ -56,16 +56,16 @@ class StatementCounts:
         return StatementCounts(count, failed, sum_ns, max(self.max_ns, other.max_ns), places)
 
 
-class _StatementsWithLegacyNames(dict[str, StatementCounts]):
+class _StatsByFullOrLegacySqlText(dict[str, StatementCounts]):
     """A dictionary of statistics by SQL text, which also accepts the truncated texts that were keys before 0.7.0."""
 
     def __missing__(self, name: str) -> StatementCounts:
         if name not in self:
             raise KeyError(name)
-        return sum((each for text, each in self.items() if legacy_statement_name(text) == name), StatementCounts())
+        return sum((each for text, each in self.items() if to_legacy_statement_name(text) == name), StatementCounts())
 
     def __contains__(self, name: object) -> bool:
-        return super().__contains__(name) or any(name == legacy_statement_name(text) for text in self)
+        return super().__contains__(name) or any(name == to_legacy_statement_name(text) for text in self)
 
     def get(self, name: str, default: Any = None) -> Any:
         return self[name] if name in self else default  # noqa: SIM401  this is get
@@ -110,8 +110,8 @@ class CallCounts:
     expected: Mapping[str, int] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
-        if any(name != legacy_statement_name(name) for name in self.statements):
-            object.__setattr__(self, "statements", _StatementsWithLegacyNames(self.statements))
+        if any(name != to_legacy_statement_name(name) for name in self.statements):
+            object.__setattr__(self, "statements", _StatsByFullOrLegacySqlText(self.statements))
 
     @property
     def finds_nothing(self) -> bool:
@@ -168,7 +168,7 @@ def rows_not_found(calls: Mapping[str, CallCounts]) -> Problem | None:
 
     A statement that finds nothing is cheaper for the server, so the results then look too good.
     """
-    if (share := missing_share(calls)) <= _ROW_NOT_FOUND_WARNING_FRACTION:
+    if (share := missing_share(calls)) <= _MAX_MISSING_ROWS_PER_STATEMENT:
         return None
     return make_problem(
         ProblemKind.ROWS_NOT_FOUND,

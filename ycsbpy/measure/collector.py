@@ -30,9 +30,15 @@ if TYPE_CHECKING:
     from ycsbpy.measure.sinks import HistogramSink
     from ycsbpy.measure.windows import StoreWindow
 
-__all__ = ["ErrorLog", "LatencyCollector", "make_window", "new_latency_recorder", "truncated_time_series_warnings"]
+__all__ = [
+    "ErrorLog",
+    "LatencyCollector",
+    "make_time_series_entry",
+    "new_latency_recorder",
+    "truncated_time_series_warnings",
+]
 
-_INITIAL_TIME_WINDOWS_TO_KEEP = 60
+_EARLIEST_TIME_WINDOWS_TO_KEEP = 60
 
 HistogramKey = tuple[int, int, bool]
 """Identifies a latency histogram: (operation type, outcome, whether it includes the wait before sending)."""
@@ -134,26 +140,26 @@ class LatencyCollector:
         for recorder in self._recorders:
             _merge_histograms(fresh, recorder.take_histograms())
             recorder.flush_samples()
-        waited = _dropped_operation_histograms(dropped, (self._totals, fresh))
+        waited = _latencies_of_unsent_operations(dropped, (self._totals, fresh))
         _merge_histograms(fresh, waited)
         _merge_histograms(self._totals, fresh)
         _merge_histograms(self._interval_counts, fresh)
-        fresh_inner = self._drain_read_modify_write_recorder(waited)
+        fresh_inner = self._collect_read_modify_write_steps(waited)
         end = now_ns - self._phase_start_ns
         if self._sinks:
-            series, inner = self._series_with_total(fresh), self._series_by_name(fresh_inner)
+            series, inner = self._latencies_by_name_and_overall(fresh), self._latencies_by_name(fresh_inner)
             for sink in self._sinks:
                 sink.add_window_latencies(self._last_window_end_ns, end, series, inner)
-        window = make_window(self._last_window_end_ns, end, self._series_by_name(fresh), stores)
+        window = make_time_series_entry(self._last_window_end_ns, end, self._latencies_by_name(fresh), stores)
         self._last_window_end_ns = end
         self.windows.append(window)
         if isinstance(self.windows, list):
-            del self.windows[_INITIAL_TIME_WINDOWS_TO_KEEP:-2]
+            del self.windows[_EARLIEST_TIME_WINDOWS_TO_KEEP:-2]
         else:
             get_time_series_cache(self.windows)
         return window
 
-    def _drain_read_modify_write_recorder(self, dropped_operation_waits: HistogramsByKey) -> HistogramsByKey:
+    def _collect_read_modify_write_steps(self, dropped_operation_waits: HistogramsByKey) -> HistogramsByKey:
         """Collect the newly recorded latencies of the read step and the update step of read-modify-writes.
 
         ``dropped_operation_waits`` has the queueing times of operations that never started. If a read-modify-write was
@@ -182,20 +188,20 @@ class LatencyCollector:
         return Interval(
             start,
             self._last_window_end_ns,
-            self._series_with_total(window),
-            self._series_with_total(_copy_histograms(self._totals)),  # the totals continue to change
-            self._series_by_name(_copy_histograms(self._inner_totals)),
-            self._series_by_name(inner_window),
+            self._latencies_by_name_and_overall(window),
+            self._latencies_by_name_and_overall(_copy_histograms(self._totals)),  # the totals continue to change
+            self._latencies_by_name(_copy_histograms(self._inner_totals)),
+            self._latencies_by_name(inner_window),
         )
 
-    def series(self) -> dict[str, Series]:
+    def cumulative_latencies(self) -> dict[str, Series]:
         """Return the latency histograms of the whole phase, keyed by names such as ``READ`` and ``READ-FAILED``."""
-        return self._series_with_total(self._totals)
+        return self._latencies_by_name_and_overall(self._totals)
 
     def read_modify_write_step_latencies(self) -> dict[str, Series]:
         """Return the latency histograms of the reads and updates inside read-modify-writes, keyed by names like
         ``READ``."""
-        return self._series_by_name(self._inner_totals)
+        return self._latencies_by_name(self._inner_totals)
 
     def time_series_warnings(self) -> tuple[Problem, ...]:
         """Return a warning if the time series is incomplete."""
@@ -217,8 +223,8 @@ class LatencyCollector:
             for kind, by in sorted(ended.items())
         }
 
-    def _series_with_total(self, counts: HistogramsByKey) -> dict[str, Series]:
-        series = self._series_by_name(counts)
+    def _latencies_by_name_and_overall(self, counts: HistogramsByKey) -> dict[str, Series]:
+        series = self._latencies_by_name(counts)
         total = LatencyCounts()
         total_response = LatencyCounts() if self._paced else None
         for (_, outcome, response), latencies in counts.items():
@@ -230,7 +236,7 @@ class LatencyCollector:
             series[TOTAL] = Series(total, total_response)
         return series
 
-    def _series_by_name(self, counts: Mapping[HistogramKey, LatencyCounts]) -> dict[str, Series]:
+    def _latencies_by_name(self, counts: Mapping[HistogramKey, LatencyCounts]) -> dict[str, Series]:
         series: dict[str, Series] = {}
         for kind, outcome in sorted({(kind, outcome) for kind, outcome, _ in counts}):
             service = counts.get((kind, outcome, False)) or LatencyCounts()  # empty if all due operations were dropped
@@ -264,8 +270,8 @@ def _merge_histograms(into: HistogramsByKey, fresh: Mapping[HistogramKey, Latenc
             into[key] = counts.copy()
 
 
-def _dropped_operation_histograms(
-    waits: Iterable[tuple[int, int]], counted: Iterable[HistogramsByKey]
+def _latencies_of_unsent_operations(
+    wait_ns_and_counts: Iterable[tuple[int, int]], recorded_latencies: Iterable[HistogramsByKey]
 ) -> HistogramsByKey:
     """Build latency histograms from the queueing times of operations that were scheduled but never sent.
 
@@ -273,7 +279,7 @@ def _dropped_operation_histograms(
     % of those were reads, the ``READ`` histogram gets 95 % of the queueing times.
     """
     done: dict[int, int] = {}
-    for counts in counted:
+    for counts in recorded_latencies:
         for (kind, outcome, response), each in counts.items():
             if outcome == Outcome.OK and not response:
                 done[kind] = done.get(kind, 0) + each.total
@@ -283,7 +289,7 @@ def _dropped_operation_histograms(
     shares = {kind: LatencyCounts() for kind in done}
     given = dict.fromkeys(done, 0)
     so_far = 0
-    for wait_ns, count in waits:
+    for wait_ns, count in wait_ns_and_counts:
         so_far, left = so_far + count, count
         for kind, ended in done.items():
             part = min(left, max(0, so_far * ended // all_done - given[kind]))
@@ -296,7 +302,7 @@ def _dropped_operation_histograms(
     return {(kind, int(Outcome.OK), True): counts for kind, counts in shares.items() if counts.total}
 
 
-def make_window(
+def make_time_series_entry(
     start_ns: int, end_ns: int, series: Mapping[str, Series], stores: Mapping[int, StoreWindow] | None = None
 ) -> Window:
     """Build one entry of a phase's time series. Its histograms get a lower resolution, to save space."""

@@ -24,7 +24,7 @@ __all__ = [
     "dataclass_from_json",
     "dataclass_to_json",
     "from_json_value",
-    "register_field_types",
+    "register_types_for_json_parsing",
     "to_json_value",
 ]
 
@@ -43,7 +43,7 @@ _TYPE_DESCRIPTIONS = {
     list: "a list",
     dict: "an object",
 }
-_registered_types: dict[str, Any] = {"Mapping": Mapping, "Sequence": Sequence}
+_forward_reference_types: dict[str, Any] = {"Mapping": Mapping, "Sequence": Sequence}
 
 
 class InvalidFieldError(ValueError):
@@ -54,9 +54,9 @@ class InvalidFieldError(ValueError):
         self.reason, self.path = reason, path
 
 
-def register_field_types(*classes: type) -> None:
+def register_types_for_json_parsing(*classes: type) -> None:
     """Register field types that are imported only under ``TYPE_CHECKING``, so that annotations can be resolved."""
-    _registered_types.update({cls.__name__: cls for cls in classes})
+    _forward_reference_types.update({cls.__name__: cls for cls in classes})
 
 
 def to_json_value(value: Any) -> Any:
@@ -84,7 +84,7 @@ def dataclass_to_json(value: Any, **overrides: Any) -> dict[str, Any]:
 def dataclass_from_json(cls: type[_DataclassT], data: Mapping[str, Any], /, **overrides: Any) -> _DataclassT:
     """Build a dataclass from a JSON object. Keyword arguments override fields. Raises ``InvalidFieldError``."""
     _require_type(data, dict)
-    for name, target_type, is_needed in _resolve_init_fields(cls):  # type: ignore[arg-type]
+    for name, target_type, is_needed in _inspect_constructor_fields(cls):  # type: ignore[arg-type]
         if name in data and name not in overrides:
             overrides[name] = from_json_value(target_type, data[name], name)
         elif is_needed and name not in overrides:
@@ -96,9 +96,9 @@ def from_json_value(target_type: Any, value: Any, *path: object) -> Any:
     """Validate a JSON value and convert it with ``target_type``, a type or function. Raises ``InvalidFieldError``."""
     try:
         return (
-            _convert_simple_type(target_type, value)
+            _parse_value_of_simple_type(target_type, value)
             if get_origin(target_type) is None
-            else _convert_generic_type(target_type, value)
+            else _parse_value_of_generic_type(target_type, value)
         )
     except InvalidFieldError as error:
         raise InvalidFieldError(error.reason, *path, *error.path) from None
@@ -109,9 +109,9 @@ def from_json_value(target_type: Any, value: Any, *path: object) -> Any:
 
 
 @cache
-def _resolve_init_fields(cls: Any) -> list[tuple[str, Any, bool]]:
+def _inspect_constructor_fields(cls: Any) -> list[tuple[str, Any, bool]]:
     """Return (name, type, whether it is required) for each argument of a dataclass's constructor."""
-    target_types = get_type_hints(cls, localns={**_registered_types, **vars(sys.modules[cls.__module__])})
+    target_types = get_type_hints(cls, localns={**_forward_reference_types, **vars(sys.modules[cls.__module__])})
     return [
         (one.name, target_types[one.name], one.default is one.default_factory is MISSING)
         for one in fields(cls)
@@ -119,7 +119,7 @@ def _resolve_init_fields(cls: Any) -> list[tuple[str, Any, bool]]:
     ]
 
 
-def _convert_simple_type(target_type: Any, value: Any) -> Any:
+def _parse_value_of_simple_type(target_type: Any, value: Any) -> Any:
     if target_type in (int, float):
         return _convert_number(target_type, value)
     if target_type in _TYPE_DESCRIPTIONS:
@@ -137,7 +137,7 @@ def _convert_simple_type(target_type: Any, value: Any) -> Any:
     )
 
 
-def _convert_generic_type(target_type: Any, value: Any) -> Any:
+def _parse_value_of_generic_type(target_type: Any, value: Any) -> Any:
     origin, parts = get_origin(target_type), get_args(target_type)
     if origin in (UnionType, Union):
         return (

@@ -17,21 +17,21 @@ __all__ = ["FEW_CLIENTS", "IN_STORES", "PARTS", "Breakdown", "Diagnosis", "Findi
 FEW_CLIENTS = "few_clients"
 """The name of the diagnosis rule that recommends more clients."""
 
-SERVER_RESTARTED_RULE, KEYS_EVICTED_RULE = "restart", "evictions"
+SERVER_RESTARTED_RULE_ID, KEYS_EVICTED_RULE_ID = "restart", "evictions"
 """The identifiers of the checks that detect a server restart and evicted keys.
 
 Their results are shown at the top of a report.
 """
 
-SLOW_NETWORK_RULE, UNEXPLAINED_TIME_RULE, SLOW_STORES_RULE = "slow_network", "unexplained_time", "slow_stores"
+SLOW_NETWORK_RULE_ID, UNEXPLAINED_TIME_RULE_ID, SLOW_STORES_RULE_ID = "slow_network", "unexplained_time", "slow_stores"
 
-STATEMENT_LEVEL_RULES = (
+SINGLE_STATEMENT_BOTTLENECKS = (
     *("full_scan", "wide_reads", "slow_statement", "slow_command", "large_results", "round_trips"),
-    *(SLOW_NETWORK_RULE, UNEXPLAINED_TIME_RULE),
+    *(SLOW_NETWORK_RULE_ID, UNEXPLAINED_TIME_RULE_ID),
 )
 """The names of the bottleneck detection rules whose findings point to one statement, command or key-value call."""
 
-MIN_DIAGNOSED_DURATION_S = 0.95
+MIN_RUN_SECONDS_FOR_DIAGNOSIS = 0.95
 """The minimum duration of a phase for which bottlenecks are diagnosed, in seconds."""
 
 IN_STORES = {
@@ -51,7 +51,7 @@ IN_STORES = {
 }
 """The stages of a request inside a TiKV store, with their display names."""
 
-TIDB_STORE_WAIT_COMPONENTS = {
+TIDB_WAITING_FOR_TIKV_LABELS = {
     "store_reads": "waiting for reads in the stores",
     "store_writes": "waiting for commits in the stores",
 }
@@ -83,7 +83,7 @@ PARTS = {
     "locks": "locks and conflicts",
     "retries": "other retries",
     **IN_STORES,
-    **TIDB_STORE_WAIT_COMPONENTS,
+    **TIDB_WAITING_FOR_TIKV_LABELS,
     "tidb": "in TiDB or its calls to the stores",
     "running": "running in the server",
     "lock_waits": "waiting for locks",
@@ -137,13 +137,13 @@ class Breakdown:
         For backward compatibility, ``of("server")`` returns the total time in database calls. This does not apply to
         benchmarks of TiKV.
         """
-        if parts == ("server",) and not self.parts_ns.keys().isdisjoint(("tidb", *TIDB_STORE_WAIT_COMPONENTS)):
+        if parts == ("server",) and not self.parts_ns.keys().isdisjoint(("tidb", *TIDB_WAITING_FOR_TIKV_LABELS)):
             parts = (
                 *_LEGACY_SERVER_TIME_COMPONENTS,
                 "timestamps",
                 "retries",
                 *IN_STORES,
-                *TIDB_STORE_WAIT_COMPONENTS,
+                *TIDB_WAITING_FOR_TIKV_LABELS,
                 "tidb",
             )
         elif parts == ("server",) and self.parts_ns.keys().isdisjoint(("rest", *IN_STORES)):
@@ -269,13 +269,13 @@ class Diagnosis:
         return cls(
             rate=float(data["rate"]),
             findings=tuple(map(_parse_finding, data["findings"])),
-            breakdowns=tuple(map(_parse_breakdown, data["breakdowns"])),
+            breakdowns=tuple(map(_parse_latency_breakdown, data["breakdowns"])),
             stores=stores_from_json(data),
             keys=None if data["keys"] is None else _parse_key_heat_map(data["keys"]),
             ruled_out=str(data["ruled_out"]),
             gap=str(data["gap"]),
             is_short=bool(data["is_short"]),
-            missed=tuple(map(_parse_breakdown, data.get("missed", ()))),
+            missed=tuple(map(_parse_latency_breakdown, data.get("missed", ()))),
             setup=from_json_value(DatabaseSetup | None, data.get("setup"), "setup"),
             _counters=from_json_value(ServerCounters | None, data.get("counters"), "counters"),
             _subject=from_json_value(MostTimeConsumingCall | None, data.get("statement"), "statement"),
@@ -309,7 +309,7 @@ def _parse_finding(data: Mapping[str, Any]) -> Finding:
     return Finding(rule, title, evidence, advice, float(data["explains_ns"]), tuple(map(int, data["stores"])))
 
 
-def _parse_breakdown(data: Mapping[str, Any]) -> Breakdown:
+def _parse_latency_breakdown(data: Mapping[str, Any]) -> Breakdown:
     parts = {str(name): max(0.0, float(ns)) for name, ns in dict(data["parts_ns"]).items()}
     return Breakdown(str(data["operation"]), int(data["count"]), parts)
 

@@ -29,7 +29,7 @@ __all__ = ["decode_histogram_base64", "encode_histogram_base64", "encode_histogr
 def to_hdr(counts: LatencyCounts) -> HdrHistogram:
     """Convert the counts to an ``HdrHistogram`` of nanoseconds (1 ns to 1 h, 3 digits)."""
     histogram = HdrHistogram(MIN_TRACKABLE_NS, MAX_TRACKABLE_NS, SIGNIFICANT_DIGITS)
-    if not _supports_bulk_copy(histogram):
+    if not _can_copy_buckets_directly(histogram):
         for index, count in _nonempty_buckets(counts):
             histogram.record_value(histogram.get_value_from_index(index), count)
         return histogram
@@ -41,7 +41,7 @@ def to_hdr(counts: LatencyCounts) -> HdrHistogram:
     return histogram
 
 
-def _supports_bulk_copy(histogram: HdrHistogram) -> bool:
+def _can_copy_buckets_directly(histogram: HdrHistogram) -> bool:
     """Whether the bucket array of an ``HdrHistogram`` can be copied directly, which is faster than its public API.
 
     A direct copy relies on undocumented attributes of the ``hdrh`` package.
@@ -105,7 +105,7 @@ def decode_histogram_base64(
         raise ValueError(f"an HdrHistogram of another layout: {layout}")
     counts = LatencyCounts()
     if total := histogram.get_total_count():
-        if _supports_bulk_copy(histogram):
+        if _can_copy_buckets_directly(histogram):
             counters = histogram.counts
         else:
             counters = array("Q", map(histogram.get_count_at_index, range(BUCKET_COUNT)))

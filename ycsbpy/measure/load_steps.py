@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.objectives import OperationLatencies
 
 __all__ = [
-    "DataLoadStepSize",
+    "DataLoadStepPlan",
     "LoadedRecordCounter",
     "batch_count_to_record_count",
     "mean_batch_sizes",
@@ -22,7 +22,7 @@ __all__ = [
 ]
 
 
-class DataLoadStepSize(NamedTuple):
+class DataLoadStepPlan(NamedTuple):
     """The number of records that a load step writes, and its batch size."""
 
     name: str
@@ -34,7 +34,7 @@ class DataLoadStepSize(NamedTuple):
         return -(-self.records // self.batch_size)
 
 
-def batch_count_to_record_count(steps: Sequence[DataLoadStepSize], operations: int) -> int:
+def batch_count_to_record_count(steps: Sequence[DataLoadStepPlan], operations: int) -> int:
     """Return the number of records in the first ``operations`` batches of a data load."""
     records = 0
     for step in steps:
@@ -43,7 +43,7 @@ def batch_count_to_record_count(steps: Sequence[DataLoadStepSize], operations: i
     return records
 
 
-def record_count_to_batch_count(steps: Sequence[DataLoadStepSize], records: int) -> int:
+def record_count_to_batch_count(steps: Sequence[DataLoadStepPlan], records: int) -> int:
     """Return the number of batches needed to write the first ``records`` records of a data load."""
     operations = 0
     for step in steps:
@@ -72,7 +72,7 @@ class LoadedRecordCounter:
     def __init__(self) -> None:
         self._earlier: Mapping[str, int] = {}
 
-    def records_since_last_call(self, records_by_kind: Mapping[str, int]) -> dict[str, int]:
+    def count_newly_loaded_records(self, records_by_kind: Mapping[str, int]) -> dict[str, int]:
         """Return the number of records written since the previous call, given the running totals.
 
         Both mappings are keyed by the name of the scenario's load function.
@@ -82,7 +82,7 @@ class LoadedRecordCounter:
 
 
 def mean_planned_batch_size(
-    series: Mapping[str, OperationLatencies], steps: Sequence[DataLoadStepSize], batch: int
+    series: Mapping[str, OperationLatencies], steps: Sequence[DataLoadStepPlan], batch: int
 ) -> float:
     """Estimate the mean number of records per batch in a data load, assuming that every batch is full.
 

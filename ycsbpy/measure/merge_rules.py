@@ -14,18 +14,18 @@ if TYPE_CHECKING:
 
 __all__ = [
     "counter_delta",
-    "dict_field_merged_by_sum",
-    "field_keeping_first_value",
-    "field_merged_by",
-    "field_merged_by_sum",
+    "make_first_nonempty_field",
+    "make_mergeable_field",
+    "make_optional_mergeable_field",
+    "make_summed_dict_field",
+    "make_summed_field",
     "merge_fields",
-    "optional_field_merged_by",
 ]
 
 _DataclassT = TypeVar("_DataclassT")
 
 
-def field_merged_by(rule: Callable[[Any, Any], Any], **options: Any) -> Any:
+def make_mergeable_field(rule: Callable[[Any, Any], Any], **options: Any) -> Any:
     """Declare a dataclass field that ``merge_fields`` combines by calling ``rule(left, right)``.
 
     ``options`` are passed to ``dataclasses.field``.
@@ -33,33 +33,33 @@ def field_merged_by(rule: Callable[[Any, Any], Any], **options: Any) -> Any:
     return field(metadata={"rule": rule}, **options)
 
 
-def field_merged_by_sum(**options: Any) -> Any:
+def make_summed_field(**options: Any) -> Any:
     """Declare a dataclass field whose values are added when two workers' results are merged."""
-    return field_merged_by(operator.add, **options)
+    return make_mergeable_field(operator.add, **options)
 
 
-def dict_field_merged_by_sum() -> Any:
+def make_summed_dict_field() -> Any:
     """Declare a mapping field whose values are added key by key when two workers' results are merged."""
-    return field_merged_by(lambda left, right: added((left, right)), default_factory=dict)
+    return make_mergeable_field(lambda left, right: added((left, right)), default_factory=dict)
 
 
-def field_keeping_first_value(default: object) -> Any:
+def make_first_nonempty_field(default: object) -> Any:
     """Declare a dataclass field that keeps the first non-empty value when two workers' results are merged."""
-    return field_merged_by(lambda left, right: left or right, default=default)
+    return make_mergeable_field(lambda left, right: left or right, default=default)
 
 
-def optional_field_merged_by(rule: Callable[[Any, Any], Any]) -> Any:
+def make_optional_mergeable_field(rule: Callable[[Any, Any], Any]) -> Any:
     """Declare an optional dataclass field that becomes ``rule(left, right)`` when two workers' results are merged.
 
     If either worker's value is ``None``, so is the merged value.
     """
-    return field_merged_by(
+    return make_mergeable_field(
         lambda left, right: None if left is None or right is None else rule(left, right), default=None
     )
 
 
 def merge_fields(left: _DataclassT, right: _DataclassT) -> _DataclassT:
-    """Merge two instances of a dataclass, using the merge function that each field declares with ``field_merged_by``.
+    """Merge two instances of a dataclass, using the merge function that each field declares with ``make_mergeable_field``.
 
     Other fields keep the value of ``left``.
     """

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple, Protocol
 from ycsbpy.config.values import format_value, printable
 from ycsbpy.errors import ObjectiveMissed, UsageError, did_you_mean
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
-from ycsbpy.measure.series_names import is_successful, operation_name_of
+from ycsbpy.measure.series_names import denotes_successful_operations, operation_name_of
 from ycsbpy.ops import KIND_NAMES, TOTAL
 from ycsbpy.wording import format_latency
 
@@ -26,9 +26,9 @@ __all__ = [
     "LatencyHistogram",
     "Objective",
     "OperationLatencies",
-    "PeriodMetrics",
     "SloMetricsSource",
     "SloMissCount",
+    "TimeSpanMetrics",
     "Verdict",
     "count_responses",
     "parse_slos",
@@ -92,7 +92,7 @@ class SloMetricsSource(Protocol):
         """The achieved throughput as a fraction of the target rate; ``None`` if no operation was scheduled."""
 
 
-class PeriodMetrics(NamedTuple):
+class TimeSpanMetrics(NamedTuple):
     """The metrics of a time span within a phase, for evaluating SLOs.
 
     - ``series``: the latency histograms, by names such as ``READ`` and ``READ-FAILED``.
@@ -194,8 +194,8 @@ class Objective:
             return SloMissCount(failed, done)
         late = total = failed if with_failed else 0
         for name, part in self._matching_series(series):
-            if is_successful(name):
-                latencies = _response_or_service_times(part)
+            if denotes_successful_operations(name):
+                latencies = _select_latencies_for_slo(part)
                 total += latencies.total
                 late += latencies.total - latencies.at_or_below(int(self.limit))
         return SloMissCount(late, total)
@@ -222,7 +222,7 @@ class Objective:
             failed, done = self._count_failures(metrics.series)
             return 100 * failed / done if done else None
         part = metrics.series.get(_match_ignoring_case(self.kind, metrics.series))
-        return None if part is None else self._latency_metric_ns(_response_or_service_times(part))
+        return None if part is None else self._latency_metric_ns(_select_latencies_for_slo(part))
 
     def _latency_metric_ns(self, latencies: LatencyHistogram) -> float | None:
         if not latencies.total:
@@ -343,7 +343,7 @@ def _match_ignoring_case(kind: str, names: Iterable[str]) -> str:
     return kind if kind in alike or not alike else alike[0]
 
 
-def _response_or_service_times(part: OperationLatencies) -> LatencyHistogram:
+def _select_latencies_for_slo(part: OperationLatencies) -> LatencyHistogram:
     """Return the latencies that SLOs apply to: measured from the scheduled start if available, or else from sending."""
     return part.service if part.response is None else part.response
 

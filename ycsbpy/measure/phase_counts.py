@@ -15,12 +15,12 @@ from typing import TYPE_CHECKING
 from ycsbpy.measure.count_types import Accounting, ClientLoad, merge_errors
 from ycsbpy.measure.merge_rules import (
     counter_delta,
-    dict_field_merged_by_sum,
-    field_keeping_first_value,
-    field_merged_by,
-    field_merged_by_sum,
+    make_first_nonempty_field,
+    make_mergeable_field,
+    make_optional_mergeable_field,
+    make_summed_dict_field,
+    make_summed_field,
     merge_fields,
-    optional_field_merged_by,
 )
 from ycsbpy.measure.problems import worst_first
 from ycsbpy.measure.series_names import operation_name_of
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 __all__ = ["PhaseCounts"]
 
 
-def _add_rate_schedules(left: _RatePoints, right: _RatePoints) -> _RatePoints:
+def _sum_target_rate_schedules(left: _RatePoints, right: _RatePoints) -> _RatePoints:
     return tuple((second, rate + more) for (second, rate), (_, more) in zip(left, right, strict=False))
 
 
@@ -52,7 +52,7 @@ def _merge_engine_names(left: str, right: str) -> str:
     return "mixed" if left and right and left != right else left or right
 
 
-def _cap_statement_max_latencies(calls: CallCounts, series: Mapping[str, Series], kind: str) -> CallCounts:
+def _remove_warmup_latency_outliers(calls: CallCounts, series: Mapping[str, Series], kind: str) -> CallCounts:
     """Remove warm-up outliers from the maximum latencies of an operation's statements.
 
     For example, suppose that a statement's maximum is 900 ms, but after the warm-up the whole operation never took over
@@ -71,44 +71,44 @@ class PhaseCounts:
     """The cumulative counters of a benchmark phase. ``Summary`` has fields with the same names, and documents them."""
 
     # From the plan: see ``PhasePlan.build_summary``.
-    phase: str = field_keeping_first_value("")
-    clients: int = field_merged_by_sum(default=0)
-    target: float | None = optional_field_merged_by(operator.add)
-    targets: _RatePoints = field_merged_by(_add_rate_schedules, default=())
-    batch: int = field_merged_by(max, default=1)
+    phase: str = make_first_nonempty_field("")
+    clients: int = make_summed_field(default=0)
+    target: float | None = make_optional_mergeable_field(operator.add)
+    targets: _RatePoints = make_mergeable_field(_sum_target_rate_schedules, default=())
+    batch: int = make_mergeable_field(max, default=1)
     # Counted while the phase runs.
-    begun: int = field_merged_by_sum(default=0)
+    begun: int = make_summed_field(default=0)
     """The number of operations started so far, including those in flight."""
-    started_wall_ns: int = field_merged_by(min, default=0)
-    elapsed_ns: int = field_merged_by(max, default=0)
-    cpu_ns: int = field_merged_by_sum(default=0)
-    accounting: Accounting = field_merged_by_sum(default=Accounting())
-    by_kind: Mapping[str, Accounting] = field_merged_by(
+    started_wall_ns: int = make_mergeable_field(min, default=0)
+    elapsed_ns: int = make_mergeable_field(max, default=0)
+    cpu_ns: int = make_summed_field(default=0)
+    accounting: Accounting = make_summed_field(default=Accounting())
+    by_kind: Mapping[str, Accounting] = make_mergeable_field(
         lambda *both: dict(sorted(added(both).items())), default_factory=dict
     )
-    errors: tuple[ErrorCount, ...] = field_merged_by(merge_errors, default=())
-    integrity_violations: int = field_merged_by_sum(default=0)
-    integrity_example: str = field_keeping_first_value("")
-    attempts: Attempts | None = optional_field_merged_by(operator.add)
-    times: _TimesByKind = field_merged_by(_sum_request_stage_times, default_factory=dict)
-    calls: Mapping[str, CallCounts] = dict_field_merged_by_sum()
-    records_by_kind: Mapping[str, int] = dict_field_merged_by_sum()
-    engine: str = field_merged_by(_merge_engine_names, default="")
-    why_python: str = field_keeping_first_value("")
-    sql_scenario: str = field_keeping_first_value("")
-    tpmc_operation: str = field_keeping_first_value("")
+    errors: tuple[ErrorCount, ...] = make_mergeable_field(merge_errors, default=())
+    integrity_violations: int = make_summed_field(default=0)
+    integrity_example: str = make_first_nonempty_field("")
+    attempts: Attempts | None = make_optional_mergeable_field(operator.add)
+    times: _TimesByKind = make_mergeable_field(_sum_request_stage_times, default_factory=dict)
+    calls: Mapping[str, CallCounts] = make_summed_dict_field()
+    records_by_kind: Mapping[str, int] = make_summed_dict_field()
+    engine: str = make_mergeable_field(_merge_engine_names, default="")
+    why_python: str = make_first_nonempty_field("")
+    sql_scenario: str = make_first_nonempty_field("")
+    tpmc_operation: str = make_first_nonempty_field("")
     # Too large for ``Progress``. A ``HistogramSink`` receives them once a second.
-    series: Mapping[str, Series] = dict_field_merged_by_sum()
-    inner: Mapping[str, Series] = dict_field_merged_by_sum()
-    windows: Sequence[Window] = field_merged_by(merged_windows, default=())
+    series: Mapping[str, Series] = make_summed_dict_field()
+    inner: Mapping[str, Series] = make_summed_dict_field()
+    windows: Sequence[Window] = make_mergeable_field(merged_windows, default=())
     # Known when the phase has ended.
-    stopped_by: str = field_keeping_first_value("")
-    scheduled_ns: int = field_merged_by(max, default=0)
-    short_batch: int = field_merged_by_sum(default=0)
-    client_load: ClientLoad | None = optional_field_merged_by(ClientLoad.merged)
-    stores: Mapping[int, str] = field_merged_by(operator.or_, default_factory=dict)
-    load_generators: tuple[LoadGenerator, ...] = field_merged_by_sum(default=())
-    problems: tuple[Problem, ...] = field_merged_by(lambda left, right: worst_first((*left, *right)), default=())
+    stopped_by: str = make_first_nonempty_field("")
+    scheduled_ns: int = make_mergeable_field(max, default=0)
+    short_batch: int = make_summed_field(default=0)
+    client_load: ClientLoad | None = make_optional_mergeable_field(ClientLoad.merged)
+    stores: Mapping[int, str] = make_mergeable_field(operator.or_, default_factory=dict)
+    load_generators: tuple[LoadGenerator, ...] = make_summed_field(default=())
+    problems: tuple[Problem, ...] = make_mergeable_field(lambda left, right: worst_first((*left, *right)), default=())
 
     def __add__(self, other: PhaseCounts) -> PhaseCounts:
         """Merge the counts of two load generators that ran at the same time."""
@@ -133,7 +133,7 @@ class PhaseCounts:
             scheduled_ns=max(0, self.scheduled_ns - start_ns),
             by_kind={kind: ended for kind, ended in part.by_kind.items() if ended.done},
             errors=tuple(error for error in errors if error.count),
-            calls={kind: _cap_statement_max_latencies(calls, series, kind) for kind, calls in part.calls.items()},
+            calls={kind: _remove_warmup_latency_outliers(calls, series, kind) for kind, calls in part.calls.items()},
             series=series,
             inner=read_modify_write_steps,
             windows=[

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Self
 
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.errors import ClusterError, DataIntegrityError, Interrupted, ObjectiveMissed, RunError, YcsbpyError
-from ycsbpy.measure.diagnosis import KEYS_EVICTED_RULE, SERVER_RESTARTED_RULE
+from ycsbpy.measure.diagnosis import KEYS_EVICTED_RULE_ID, SERVER_RESTARTED_RULE_ID
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -154,9 +154,9 @@ class ProblemCause(StrEnum):
     SCRIPT_ERROR = "mistake"
 
 
-PROBLEM_KIND_BY_RULE = {
-    SERVER_RESTARTED_RULE: ProblemKind.SERVER_RESTARTED,
-    KEYS_EVICTED_RULE: ProblemKind.KEYS_EVICTED,
+PROBLEM_KIND_BY_DIAGNOSIS = {
+    SERVER_RESTARTED_RULE_ID: ProblemKind.SERVER_RESTARTED,
+    KEYS_EVICTED_RULE_ID: ProblemKind.KEYS_EVICTED,
 }
 """The warning to show when the diagnosis detects a server restart or evicted keys, by the detecting rule's name."""
 

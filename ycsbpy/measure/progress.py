@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING, Protocol
 
 from ycsbpy.measure.load_steps import mean_batch_sizes
 from ycsbpy.measure.merge_rules import (
-    dict_field_merged_by_sum,
-    field_merged_by,
-    field_merged_by_sum,
-    optional_field_merged_by,
+    make_mergeable_field,
+    make_optional_mergeable_field,
+    make_summed_dict_field,
+    make_summed_field,
 )
 from ycsbpy.measure.phase_counts import PhaseCounts
 
@@ -21,14 +21,14 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ycsbpy.measure.events import ClusterEvent
-    from ycsbpy.measure.load_steps import DataLoadStepSize
+    from ycsbpy.measure.load_steps import DataLoadStepPlan
     from ycsbpy.measure.objectives import Verdict
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import ErrorCount, Interval, LostStore
     from ycsbpy.measure.windows import Window
     from ycsbpy.ops import Phase
 
-__all__ = ["NullObserver", "ObserverGroup", "PhaseProgress", "ProgressObserver"]
+__all__ = ["CompositeProgressObserver", "NullObserver", "PhaseProgress", "ProgressObserver"]
 
 
 def _merge_lost_stores(left: tuple[LostStore, ...], right: tuple[LostStore, ...]) -> tuple[LostStore, ...]:
@@ -51,17 +51,17 @@ class PhaseProgress:
     """
 
     phase: Phase
-    ended: int = field_merged_by_sum(default=0)
-    planned: int | None = optional_field_merged_by(operator.add)
+    ended: int = make_summed_field(default=0)
+    planned: int | None = make_optional_mergeable_field(operator.add)
     elapsed_ns: int = 0
     seconds: float | None = None
-    errors: int = field_merged_by_sum(default=0)
+    errors: int = make_summed_field(default=0)
     window: Window | None = None
-    counts: PhaseCounts = field_merged_by_sum(default_factory=PhaseCounts)
+    counts: PhaseCounts = make_summed_field(default_factory=PhaseCounts)
     """The counters since the phase began, without histograms."""
-    target: float | None = optional_field_merged_by(operator.add)
+    target: float | None = make_optional_mergeable_field(operator.add)
     objectives: tuple[Verdict, ...] = ()
-    lost_stores: tuple[LostStore, ...] = field_merged_by(_merge_lost_stores, default=())
+    lost_stores: tuple[LostStore, ...] = make_mergeable_field(_merge_lost_stores, default=())
     """The stores that are currently not responding."""
     events: tuple[ClusterEvent, ...] = ()
     """The latest events in the cluster, the newest last."""
@@ -71,9 +71,9 @@ class PhaseProgress:
 
     A request for several keys is listed under its first key.
     """
-    steps: tuple[DataLoadStepSize, ...] = ()
+    steps: tuple[DataLoadStepPlan, ...] = ()
     """The record count and batch size of each data-loading function in the user's script. Counts cover all workers."""
-    records_in_window: Mapping[str, int] = dict_field_merged_by_sum()
+    records_in_window: Mapping[str, int] = make_summed_dict_field()
     """The number of records that each data-loading function wrote in the latest measurement interval."""
 
     @property
@@ -114,7 +114,7 @@ class NullObserver:
     def problem(self, problem: Problem) -> None: ...
 
 
-class ObserverGroup:
+class CompositeProgressObserver:
     """Passes all events on to several observers."""
 
     def __init__(self, *observers: ProgressObserver) -> None:

@@ -18,9 +18,9 @@ if TYPE_CHECKING:
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.windows import Window
 
-__all__ = ["PD_RECOVERED_TEXT", "REPLICAS_COMPLETE_TEXT", "Recovery", "measure_recovery"]
+__all__ = ["PD_RECOVERED_TEXT", "REPLICAS_RESTORED_TEXT", "Recovery", "measure_recovery"]
 
-REPLICAS_COMPLETE_TEXT = "all replicas are complete"
+REPLICAS_RESTORED_TEXT = "all replicas are complete"
 """The message logged when the cluster has restored all missing replicas."""
 PD_RECOVERED_TEXT = "PD responds again"
 """The message logged when PD is reachable again."""
@@ -132,7 +132,7 @@ def measure_recovery(
     lowest, worst_ns = min(_throughput_per_window(index, range(len(windows)), too_short_s), default=(worst, 0))
     failed = index.failed - conflicts
     recovery = Recovery(
-        fault_ns, rate, worst, back_ns, failed, index.unknown, *_measure_replica_recovery(timed, fault_ns)
+        fault_ns, rate, worst, back_ns, failed, index.unknown, *_measure_time_to_restore_replicas(timed, fault_ns)
     )
     return replace(recovery, worst_rate=lowest, worst_ns=worst_ns) if is_steady and lowest < worst else recovery
 
@@ -150,21 +150,21 @@ def _start_of_fault(windows: Sequence[Window], index: TimeSeriesCache, noticed_n
     return noticed_ns
 
 
-def _measure_replica_recovery(events: Iterable[tuple[int, str, str]], fault_ns: int) -> tuple[int | None, bool]:
+def _measure_time_to_restore_replicas(events: Iterable[tuple[int, str, str]], fault_ns: int) -> tuple[int | None, bool]:
     """Measure how long the cluster took to restore its replicas after a fault. Return a pair:
 
     - That time in nanoseconds; ``None`` if no recovery was observed.
     - Whether replicas were still missing at the end. False if unknown, as when PD was unreachable or had too many
       Regions to list.
     """
-    changed_ns, state, is_known = -1, REPLICAS_COMPLETE_TEXT, True
+    changed_ns, state, is_known = -1, REPLICAS_RESTORED_TEXT, True
     for at_ns, kind, text in events:
         if kind == "replicas":
             changed_ns, state, is_known = at_ns, text, True
         elif kind == "pd":
             is_known = text in (PD_RECOVERED_TEXT, _LEGACY_PD_RECOVERED_TEXT)
-    complete_ns = changed_ns - fault_ns if state == REPLICAS_COMPLETE_TEXT and changed_ns >= fault_ns else None
-    return complete_ns, is_known and state != REPLICAS_COMPLETE_TEXT
+    complete_ns = changed_ns - fault_ns if state == REPLICAS_RESTORED_TEXT and changed_ns >= fault_ns else None
+    return complete_ns, is_known and state != REPLICAS_RESTORED_TEXT
 
 
 def _throughput_per_window(index: TimeSeriesCache, numbers: range, too_short_s: float) -> Iterator[tuple[float, int]]:

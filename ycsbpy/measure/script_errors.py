@@ -26,21 +26,21 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
 
 __all__ = [
-    "SCRIPT_ERROR_ABORT_FRACTION",
+    "SCRIPT_ERROR_RATE_TO_ABORT_RUN",
     "ScriptError",
     "ScriptErrorResult",
     "always_failing_operations",
     "describe_script_errors",
     "format_rejected_statements",
-    "keep_only_script_errors",
+    "select_user_script_errors",
 ]
 
-SCRIPT_ERROR_ABORT_FRACTION = 0.1
+SCRIPT_ERROR_RATE_TO_ABORT_RUN = 0.1
 """The fraction of a run's operations that must fail because of bugs in the user's script to abort the run.
 
 The failures of a script function are ignored if that function has succeeded at least once.
 """
-_STATEMENT_SEPARATOR = "; the statement: "
+_TEXT_BETWEEN_ERROR_AND_SQL = "; the statement: "
 _MAX_LINE_CHARS = 300
 _MAX_STATEMENTS_SHOWN = 3
 _DUPLICATE_NUMERIC_KEY_PATTERN = re.compile(r"Duplicate entry '\d+' for key")
@@ -74,13 +74,13 @@ class _ScriptErrorDetails(NamedTuple):
         An example is ``no such table; the statement: SELECT * FROM t``. Reports store a single string, to keep their
         JSON format unchanged.
         """
-        message, _, statement = text.partition(_STATEMENT_SEPARATOR)
+        message, _, statement = text.partition(_TEXT_BETWEEN_ERROR_AND_SQL)
         return cls(message, statement)
 
     @property
     def text(self) -> str:
         """The error message and the failed statement, joined into one line."""
-        return self.message + _STATEMENT_SEPARATOR + self.statement if self.statement else self.message
+        return self.message + _TEXT_BETWEEN_ERROR_AND_SQL + self.statement if self.statement else self.message
 
 
 class ScriptError(RunError):
@@ -112,7 +112,7 @@ def always_failing_operations(
             error_counts[error.kind] += error.count
     names = [name for name, ended in by_kind.items() if not ended.ok and 2 * error_counts[name] > ended.done]
     failed, done = sum(by_kind[name].done for name in names), sum(ended.done for ended in by_kind.values())
-    return names if is_load or failed >= SCRIPT_ERROR_ABORT_FRACTION * done else []
+    return names if is_load or failed >= SCRIPT_ERROR_RATE_TO_ABORT_RUN * done else []
 
 
 def describe_script_errors(summary: Summary, names: Iterable[str]) -> list[Problem]:
@@ -130,7 +130,7 @@ def describe_script_errors(summary: Summary, names: Iterable[str]) -> list[Probl
     return list(problems.values())
 
 
-def keep_only_script_errors(problems: Iterable[Problem]) -> list[Problem]:
+def select_user_script_errors(problems: Iterable[Problem]) -> list[Problem]:
     """Return only the errors that were caused by bugs in the user's scenario."""
     return [problem for problem in problems if problem.cause == ProblemCause.SCRIPT_ERROR]
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-__all__ = ["is_successful", "operation_name_of"]
+__all__ = ["denotes_successful_operations", "operation_name_of"]
 
 
 def operation_name_of(series_name: str) -> str:
@@ -11,6 +11,6 @@ def operation_name_of(series_name: str) -> str:
     return kind
 
 
-def is_successful(series_name: str) -> bool:
+def denotes_successful_operations(series_name: str) -> bool:
     """Whether a series counts successful operations. ``TOTAL`` does."""
     return "-" not in series_name

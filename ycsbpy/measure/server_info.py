@@ -146,7 +146,7 @@ class ServerCounters:
         """Return how much a server counter increased during the phase, or 0 if the database has no such counter."""
         return self.growth.get(name, 0.0)
 
-    def deltas_by_table_or_command(self, counter: str) -> dict[str, float]:
+    def counter_increase_by_label(self, counter: str) -> dict[str, float]:
         """Return how much a server counter increased during the phase, for each table or command."""
         prefix = f"{counter}:"
         return {name.removeprefix(prefix): value for name, value in self.growth.items() if name.startswith(prefix)}

@@ -47,7 +47,7 @@ class MeasurementSinks:
     samples: SampleQueue | None = None
     histogram_sinks: tuple[HistogramSink, ...] = ()
     logs_read_modify_write_steps: bool = False
-    stores_all_windows: bool = False
+    retains_full_time_series: bool = False
     """Whether ``histogram_sinks`` keep the complete per-second time series.
 
     If so, the phase's result omits most of the time series, to avoid a second copy. Only the first and last seconds

@@ -13,13 +13,13 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.call_counts import CallCounts
 
-__all__ = ["SKIPPED_RECORDS_COUNTER_NAME", "skipped_records"]
+__all__ = ["SKIPPED_RECORDS_COUNTER_NAME", "count_already_loaded_records"]
 
 SKIPPED_RECORDS_COUNTER_NAME = "records that were there already"
 """The name of the counter for records that a resumed data load skips because they already exist."""
 
 
-def skipped_records(calls: Mapping[str, CallCounts], steps: Iterable[str]) -> int:
+def count_already_loaded_records(calls: Mapping[str, CallCounts], steps: Iterable[str]) -> int:
     """Return how many records a resumed data load skipped because they already existed.
 
     ``steps`` names the scenario's load functions to include.

@@ -16,7 +16,7 @@ from ycsbpy.measure.windows import Window
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-__all__ = ["RateStageMetrics", "compute_stage_metrics", "mean_target_rate"]
+__all__ = ["RateStageMetrics", "compute_metrics_per_rate_stage", "mean_target_rate"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,7 +53,7 @@ def mean_target_rate(points: Sequence[tuple[float, float]], start_ns: int, end_n
     return due / (end - start)
 
 
-def compute_stage_metrics(
+def compute_metrics_per_rate_stage(
     points: Sequence[tuple[float, float]], windows: Iterable[Window], batch: int, *, service: bool = False
 ) -> tuple[RateStageMetrics, ...]:
     """Compute the throughput and latencies for each stage of a target rate schedule.

@@ -44,7 +44,7 @@ _LIVENESS_PROBE_TIMEOUT_NS = 0.9 * NS_PER_SECOND
 """How long a liveness probe must have gone without a response for the server to count as unresponsive."""
 
 
-class _ServerState(Enum):
+class _ServerLiveness(Enum):
     """The server's state during a stall, according to the liveness probes."""
 
     UNKNOWN = auto()
@@ -69,12 +69,12 @@ def stall_warning(summary: Summary) -> Problem | None:
     stalls = _find_stalls(summary)
     if not stalls:
         return None
-    states = {_state_of_server(summary, stall) for stall in stalls} - {_ServerState.UNKNOWN}
-    if states == {_ServerState.STOPPED}:
+    states = {_infer_server_liveness(summary, stall) for stall in stalls} - {_ServerLiveness.UNKNOWN}
+    if states == {_ServerLiveness.STOPPED}:
         probes = [probe for stall in stalls for probe in _liveness_probes_during(summary, stall)]
         return make_problem(ProblemKind.NO_ANSWERS, _describe_unresponsive_servers(probes, _format_stall_times(stalls)))
     text = f"operations got no response {_format_stall_times(stalls)}"
-    if states == {_ServerState.ALIVE}:
+    if states == {_ServerLiveness.ALIVE}:
         text += f"; {_describe_stall_cause(summary)}"
     return make_problem(ProblemKind.NO_ANSWERS, text)
 
@@ -125,18 +125,18 @@ def _format_stall_times(stalls: Sequence[_Stall]) -> str:
     return text
 
 
-def _state_of_server(summary: Summary, stall: _Stall) -> _ServerState:
+def _infer_server_liveness(summary: Summary, stall: _Stall) -> _ServerLiveness:
     """Infer from the liveness probes whether the server was responsive during a stall.
 
     A response that arrived after the stall does not count, because the server may have recovered by then.
     """
-    end_ns, state = summary.started_wall_ns + stall.end_ns, _ServerState.UNKNOWN
+    end_ns, state = summary.started_wall_ns + stall.end_ns, _ServerLiveness.UNKNOWN
     for probe in _liveness_probes_during(summary, stall):
         is_within = probe.ended_wall_ns <= end_ns
         if probe.is_answered and is_within:
-            state = _ServerState.ALIVE
+            state = _ServerLiveness.ALIVE
         elif is_within or end_ns - probe.asked_wall_ns >= _LIVENESS_PROBE_TIMEOUT_NS:
-            return _ServerState.STOPPED
+            return _ServerLiveness.STOPPED
     return state
 
 

@@ -16,15 +16,20 @@ from ycsbpy.measure.call_counts import StatementCounts
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["group_statements", "statement_group_key", "sum_statement_groups", "to_wildcard_table_name"]
+__all__ = [
+    "group_ignoring_table_numbers",
+    "replace_table_number_with_star",
+    "statement_group_key",
+    "sum_across_numbered_tables",
+]
 
 _TABLE_NAME_PATTERN = re.compile(r"""\b(?:FROM|JOIN|INTO|UPDATE|TABLE) ([\w.`"]+)""", re.IGNORECASE)
 _IDENTIFIER_PATTERN = re.compile(r"\b([^\W\d]\w*)")
-_MIN_TABLES_FOR_WILDCARD = 3
+_MIN_NUMBERED_TABLES_TO_GROUP = 3
 _OUTLIER_LATENCY_FACTOR, _MIN_OUTLIER_TIME_FRACTION = 3, 0.25
 
 
-def to_wildcard_table_name(table: str) -> str:
+def replace_table_number_with_star(table: str) -> str:
     """Replace the trailing number of a table's name with ``*``."""
     return f"{table.rstrip(digits)}*"
 
@@ -32,10 +37,14 @@ def to_wildcard_table_name(table: str) -> str:
 def statement_group_key(text: str) -> str:
     """Return a statement with its table numbers replaced by ``*``, so that ``sbtest1`` and ``sbtest2`` match."""
     tables = set(_IDENTIFIER_PATTERN.findall(" ".join(_TABLE_NAME_PATTERN.findall(text))))
-    return _IDENTIFIER_PATTERN.sub(lambda word: to_wildcard_table_name(word[0]) if word[0] in tables else word[0], text)
+    return _IDENTIFIER_PATTERN.sub(
+        lambda word: replace_table_number_with_star(word[0]) if word[0] in tables else word[0], text
+    )
 
 
-def group_statements(statements: Mapping[str, StatementCounts], *, keep_slow: bool = True) -> dict[str, list[str]]:
+def group_ignoring_table_numbers(
+    statements: Mapping[str, StatementCounts], *, keep_slow: bool = True
+) -> dict[str, list[str]]:
     """Group copies of one statement that run on numbered tables, such as ``sbtest1`` and ``sbtest2``.
 
     Each group's key is the statement with a wildcard: ``sbtest*``. With ``keep_slow``, a statement that is much slower
@@ -48,18 +57,18 @@ def group_statements(statements: Mapping[str, StatementCounts], *, keep_slow: bo
     for texts in by_key.values():
         slow = _find_unusually_slow_statements({text: statements[text] for text in texts}) if keep_slow else []
         alike = [text for text in texts if text not in slow]
-        if len(alike) >= _MIN_TABLES_FOR_WILDCARD:
-            groups |= {_wildcard_statement_name(alike): alike} | {text: [text] for text in slow}
+        if len(alike) >= _MIN_NUMBERED_TABLES_TO_GROUP:
+            groups |= {_mask_differing_table_numbers(alike): alike} | {text: [text] for text in slow}
         else:
             groups |= {text: [text] for text in texts}
     return groups
 
 
-def sum_statement_groups(
+def sum_across_numbered_tables(
     statements: Mapping[str, StatementCounts], *, keep_slow: bool = True
 ) -> dict[str, StatementCounts]:
     """Sum the statistics of statements that differ only in a table name's suffix, as in ``sbtest1`` and ``sbtest2``."""
-    groups = group_statements(statements, keep_slow=keep_slow)
+    groups = group_ignoring_table_numbers(statements, keep_slow=keep_slow)
     return {name: sum((statements[text] for text in texts), StatementCounts()) for name, texts in groups.items()}
 
 
@@ -77,6 +86,6 @@ def _find_unusually_slow_statements(group: Mapping[str, StatementCounts]) -> lis
     ]
 
 
-def _wildcard_statement_name(texts: Sequence[str]) -> str:
+def _mask_differing_table_numbers(texts: Sequence[str]) -> str:
     pieces = zip(*map(_IDENTIFIER_PATTERN.split, texts), strict=True)
-    return "".join(forms[0] if len(set(forms)) == 1 else to_wildcard_table_name(forms[0]) for forms in pieces)
+    return "".join(forms[0] if len(set(forms)) == 1 else replace_table_number_with_star(forms[0]) for forms in pieces)

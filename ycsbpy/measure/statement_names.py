@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from functools import lru_cache
 
-__all__ = ["TRUNCATION_SUFFIX", "legacy_statement_name", "normalize_statement", "statement_name"]
+__all__ = ["TRUNCATION_SUFFIX", "normalize_statement", "statement_name", "to_legacy_statement_name"]
 
 TRUNCATION_SUFFIX = "…"
 """The suffix of a statement name that was truncated."""
@@ -21,7 +21,7 @@ _SQL_TOKEN_PATTERN = re.compile(
     | (?P<word>[^\W\d][\w$]*|[<>])""",
     re.VERBOSE | re.IGNORECASE,
 )
-_IGNORED_TIME_CONVERSION_KEYWORDS = ("convert_tz", "interval", "microsecond")
+_SQL_KEYWORDS_ADDED_BY_DRIVER = ("convert_tz", "interval", "microsecond")
 """SQL keywords to ignore when looking up a user's statement in the server's statistics.
 
 The driver wraps date and time values in expressions such as ``CONVERT_TZ(?, ...)``. These added keywords would
@@ -39,7 +39,7 @@ def statement_name(statement: str) -> str:
     return name if len(name) <= _MAX_NAME_CHARS else name[:_MAX_NAME_CHARS] + TRUNCATION_SUFFIX
 
 
-def legacy_statement_name(name: str) -> str:
+def to_legacy_statement_name(name: str) -> str:
     """Return the shorter name that releases before 0.7.0 gave the same statement."""
     name = name.replace(" ↵", "")
     return name if len(name) <= 300 else f"{name[:300]}…"
@@ -53,4 +53,4 @@ def normalize_statement(name: str) -> str:
     matched with its entry there.
     """
     words = (token["word"] or token["name"] for token in _SQL_TOKEN_PATTERN.finditer(name.lower()))
-    return " ".join(word for word in words if word and word not in _IGNORED_TIME_CONVERSION_KEYWORDS)
+    return " ".join(word for word in words if word and word not in _SQL_KEYWORDS_ADDED_BY_DRIVER)

@@ -14,7 +14,7 @@ __all__ = ["report_elapsed_time", "run_concurrently"]
 
 _MAX_REPORT_INTERVAL_S = 60.0
 _PROGRESS_INTERVAL_S = 5.0
-_MAX_CONCURRENT_CALLS = 16
+_MAX_CONCURRENT_STATEMENTS = 16
 """The limit on concurrent long statements, such as index builds.
 
 A higher limit would use more sort memory in the server. It would also gain nothing on TiDB, which has a lower limit of
@@ -66,7 +66,7 @@ async def run_concurrently(
                 notify(f"{title}: {done:,} of {len(calls):,} done …")
 
     async with asyncio.TaskGroup() as group:
-        for _ in range(min(limit, _MAX_CONCURRENT_CALLS)):
+        for _ in range(min(limit, _MAX_CONCURRENT_STATEMENTS)):
             group.create_task(work())
     if errors:
         raise errors[0]

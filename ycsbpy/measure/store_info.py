@@ -22,7 +22,7 @@ __all__ = [
     "summarize_stores",
 ]
 
-_LOCATION_SETTING_PATTERN = re.compile(r"(addr|dir|path|endpoints|filename|log-file)$|^server\.labels")
+_HOST_SPECIFIC_SETTING_PATTERN = re.compile(r"(addr|dir|path|endpoints|filename|log-file)$|^server\.labels")
 """Matches the names of TiKV settings for addresses, paths and labels.
 
 Comparisons skip these settings, because they differ between any two clusters.
@@ -106,23 +106,25 @@ def summarize_stores(stores: Sequence[Store]) -> dict[str, str]:
     settings = sorted({name for store in stores for name in store.config})
     info = {
         "stores": str(len(stores)),
-        "version": _format_value_counts(store.version for store in stores if store.version),
-        "build": _format_value_counts(store.git_hash[:10] for store in stores if store.git_hash),
-        "cores": _format_value_counts(f"{store.cores:g}" for store in stores if store.cores),
+        "version": _format_setting_across_stores(store.version for store in stores if store.version),
+        "build": _format_setting_across_stores(store.git_hash[:10] for store in stores if store.git_hash),
+        "cores": _format_setting_across_stores(f"{store.cores:g}" for store in stores if store.cores),
         **{
-            f"label {name}": _format_value_counts(store.labels.get(name, "unset") for store in stores)
+            f"label {name}": _format_setting_across_stores(store.labels.get(name, "unset") for store in stores)
             for name in labels
         },
         **{
-            name: _format_value_counts(store.config.get(name, "unset") or '""' for store in stores if store.config)
+            name: _format_setting_across_stores(
+                store.config.get(name, "unset") or '""' for store in stores if store.config
+            )
             for name in settings
-            if not _LOCATION_SETTING_PATTERN.search(name)
+            if not _HOST_SPECIFIC_SETTING_PATTERN.search(name)
         },
     }
     return {name: text for name, text in info.items() if text}
 
 
-def _format_value_counts(values: Iterable[str]) -> str:
+def _format_setting_across_stores(values: Iterable[str]) -> str:
     counts = Counter(values)
     return ", ".join(value if len(counts) == 1 else f"{value} on {counts[value]}" for value in sorted(counts))
 

@@ -27,10 +27,10 @@ from ycsbpy.measure.load_steps import mean_batch_sizes
 from ycsbpy.measure.overview import Glance, downsample_max
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Problem  # noqa: TC001  reports are read by their annotations
-from ycsbpy.measure.series_names import is_successful
-from ycsbpy.measure.skipped_records import skipped_records
+from ycsbpy.measure.series_names import denotes_successful_operations
+from ycsbpy.measure.skipped_records import count_already_loaded_records
 from ycsbpy.measure.sql_throughput import count_queries
-from ycsbpy.measure.stage_metrics import RateStageMetrics, compute_stage_metrics
+from ycsbpy.measure.stage_metrics import RateStageMetrics, compute_metrics_per_rate_stage
 from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.measure.windows import WindowSeries, added, without_short_end
 from ycsbpy.ops import KIND_NAMES, TOTAL, OpKind, Outcome
@@ -144,7 +144,11 @@ def with_inner(series: Mapping[str, Series], inner: Mapping[str, Series]) -> Map
         for name, part in (*series.items(), *inner.items())
         if name != TOTAL
     )
-    total = added({TOTAL: part} for name, part in counted.items() if name != _READ_MODIFY_WRITE and is_successful(name))
+    total = added(
+        {TOTAL: part}
+        for name, part in counted.items()
+        if name != _READ_MODIFY_WRITE and denotes_successful_operations(name)
+    )
     return {**counted, **total}
 
 
@@ -328,7 +332,7 @@ class Summary:
     @property
     def stages(self) -> tuple[RateStageMetrics, ...]:
         """The throughput and latencies in each stage of the target rate schedule; empty without a schedule."""
-        return compute_stage_metrics(self.targets, self.windows, self.batch)
+        return compute_metrics_per_rate_stage(self.targets, self.windows, self.batch)
 
     def target_at(self, second: float) -> float | None:
         """Return the target rate at a time since the start; ``None`` without a target."""
@@ -338,13 +342,13 @@ class Summary:
         return 0.0 if self.targets else self.target
 
     @property
-    def _unused_batch_slots(self) -> int:
+    def _records_short_of_full_batches(self) -> int:
         """The number of additional records that would have fitted into partly filled batches.
 
         For example, 250 records in batches of 100 leave space for 50 more. A record takes up space in its batch even if
         it already existed and was not written again.
         """
-        return self.short_batch - skipped_records(self.calls, self.records_by_kind)
+        return self.short_batch - count_already_loaded_records(self.calls, self.records_by_kind)
 
     @property
     def due_rate(self) -> float | None:
@@ -355,7 +359,7 @@ class Summary:
         """
         if self.target is None or not self.scheduled_ns:
             return self.target
-        due = (self.accounting.done + self.accounting.dropped) * self.batch - self._unused_batch_slots
+        due = (self.accounting.done + self.accounting.dropped) * self.batch - self._records_short_of_full_batches
         return due * NS_PER_SECOND / self.scheduled_ns
 
     @property
@@ -367,8 +371,10 @@ class Summary:
         """
         if not self.due_rate or not self.elapsed_ns:
             return None
-        due: float = (self.accounting.done + self.accounting.dropped) * self.batch - self._unused_batch_slots
-        responses = max(0, (self.accounting.ok + self.accounting.not_found) * self.batch - self._unused_batch_slots)
+        due: float = (self.accounting.done + self.accounting.dropped) * self.batch - self._records_short_of_full_batches
+        responses = max(
+            0, (self.accounting.ok + self.accounting.not_found) * self.batch - self._records_short_of_full_batches
+        )
         if self.records_by_kind:  # the batches that were not loaded may be smaller than ``batch``
             due = min(due, max(responses, self.due_rate * self.seconds))
         last = [part.service for window in self.windows[-2:] for part in window.series.values()]
@@ -456,7 +462,8 @@ class Summary:
         With ``over_time``, these rows are given for each second of the run.
         """
         return notebook.to_data_frame(
-            self._time_series_rows() if over_time else self._rows_per_series(), None if over_time else "operation"
+            self._time_series_rows() if over_time else self._build_operation_stats_rows(),
+            None if over_time else "operation",
         )
 
     def plot(self) -> Any:
@@ -477,7 +484,7 @@ class Summary:
                 each[-2:] = downsample_max(each[-2:], 1)
         return {name: tuple(each) for name, each in values.items()}
 
-    def _rows_per_series(self) -> list[dict[str, Any]]:
+    def _build_operation_stats_rows(self) -> list[dict[str, Any]]:
         return [
             {"operation": name, **_metric_columns(series, percentiles(series.latencies(), PERCENTILES), self.seconds)}
             for name, series in sorted(self.series.items())
@@ -503,7 +510,7 @@ class Summary:
 
         Counts and histograms are added. The elapsed time is the longer of the two.
         """
-        return summary_from_counts(counts_from_summary(self) + counts_from_summary(other))
+        return summary_from_counts(to_raw_phase_counts(self) + to_raw_phase_counts(other))
 
 
 _FIELDS_FROM_PHASE_COUNTS = tuple(one.name for one in fields(PhaseCounts) if one.name != "begun")
@@ -528,7 +535,7 @@ def compute_tps_qps_tpmc(summary: Summary) -> dict[str, float]:
     return {name: count / summary.seconds for name, count in counts.items()}
 
 
-def counts_from_summary(summary: Summary) -> PhaseCounts:
+def to_raw_phase_counts(summary: Summary) -> PhaseCounts:
     """Return the raw counters that a summary was built from."""
     return PhaseCounts(
         begun=summary.accounting.done, **{name: getattr(summary, name) for name in _FIELDS_FROM_PHASE_COUNTS}

@@ -8,8 +8,8 @@ from enum import StrEnum
 
 __all__ = [
     "ACTIVITY_LABELS",
-    "LATENCY_COMPONENT_BY_ACTIVITY",
     "LOCK_ACTIVITIES",
+    "WAIT_CATEGORY_BY_ACTIVITY",
     "SessionActivity",
     "SessionActivityTime",
     "SessionWaitStats",
@@ -75,7 +75,7 @@ ACTIVITY_LABELS: Mapping[str, str] = {
 }
 """The display name of each session activity, in chart order."""
 
-LATENCY_COMPONENT_BY_ACTIVITY: Mapping[str, str] = {
+WAIT_CATEGORY_BY_ACTIVITY: Mapping[str, str] = {
     **dict.fromkeys((SessionActivity.RUNNING, SessionActivity.SCAN, SessionActivity.TEMPORARY_FILE), "running"),
     **dict.fromkeys(LOCK_ACTIVITIES, "lock_waits"),
     **dict.fromkeys((SessionActivity.LOG_FSYNC, SessionActivity.LOG_WRITE_WAIT), "log"),
@@ -145,6 +145,6 @@ class SessionWaitStats:
         found = sum(
             count
             for activity, count in self.holders.items()
-            if LATENCY_COMPONENT_BY_ACTIVITY.get(activity) == wait_category
+            if WAIT_CATEGORY_BY_ACTIVITY.get(activity) == wait_category
         )
         return found / (sum(self.holders.values()) or 1)

@@ -10,7 +10,7 @@ from array import array
 from itertools import repeat
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.series_names import is_successful
+from ycsbpy.measure.series_names import denotes_successful_operations
 from ycsbpy.measure.windows import WindowLog, added
 
 if TYPE_CHECKING:
@@ -52,11 +52,11 @@ class TimeSeriesCache:
                 self.failed += part.count
             elif name.endswith("-UNKNOWN"):
                 self.unknown += part.count
-            elif is_successful(name):
+            elif denotes_successful_operations(name):
                 successes += part.count
                 for service in (False, True):
                     if (latencies := part.latencies(service=service)).total:
-                        self._get_padded_p99_array(name, service=service).append(latencies.value_at_percentile(99))
+                        self._get_p99_per_time_window(name, service=service).append(latencies.value_at_percentile(99))
         self.starts_ns.append(window.start_ns)
         self.ends_ns.append(window.end_ns)
         self.successes.append(successes)
@@ -68,10 +68,10 @@ class TimeSeriesCache:
         """Return the p99 of the operation ``name`` in each time window; ``None`` where it has no latencies."""
         return [
             None if value == _NO_LATENCY_SENTINEL else value
-            for value in self._get_padded_p99_array(name, service=service)
+            for value in self._get_p99_per_time_window(name, service=service)
         ]
 
-    def _get_padded_p99_array(self, name: str, *, service: bool) -> array[int]:
+    def _get_p99_per_time_window(self, name: str, *, service: bool) -> array[int]:
         values = self._p99_ns.setdefault((name, service), array("q"))
         values.extend(repeat(_NO_LATENCY_SENTINEL, len(self.ends_ns) - len(values)))
         return values

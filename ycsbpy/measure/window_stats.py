@@ -30,12 +30,12 @@ class WindowStats(Window):
     def __init__(self, start_ns: int, end_ns: int, stats: Mapping[str, LatencyStats]) -> None:
         object.__setattr__(self, "stats", stats)
         names = (name for name in stats if name != TOTAL and not name.startswith(INTENDED))
-        super().__init__(start_ns, end_ns, {name: self._series(name) for name in names})
+        super().__init__(start_ns, end_ns, {name: self._get_operation_latencies(name) for name in names})
 
     def get(self, name: str = TOTAL) -> WindowSeries | None:
         """Return the latencies recorded under a name such as ``READ`` or ``READ-FAILED``; ``None`` if there are
         none."""
-        return self._series(name) if name in self.stats else None
+        return self._get_operation_latencies(name) if name in self.stats else None
 
     def until(self, other: Window) -> Window:
         """Merge this time interval's statistics with those of the following interval, ``other``.
@@ -60,7 +60,7 @@ class WindowStats(Window):
     def __reduce__(self) -> tuple[Any, ...]:
         return WindowStats, (self.start_ns, self.end_ns, self.stats)
 
-    def _series(self, name: str) -> WindowSeries:
+    def _get_operation_latencies(self, name: str) -> WindowSeries:
         stored = (self.stats[key] for key in (name, INTENDED + name) if key in self.stats)
         return WindowSeries(*(cast("CoarseCounts", _LegacyHistogramAdapter(stats)) for stats in stored))
 

@@ -18,7 +18,7 @@ from ycsbpy._native.recording import CoarseCounts
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import replace_control_chars
 from ycsbpy.measure.overview import Glance
-from ycsbpy.measure.series_names import is_successful
+from ycsbpy.measure.series_names import denotes_successful_operations
 from ycsbpy.ops import TOTAL
 
 if TYPE_CHECKING:
@@ -29,7 +29,7 @@ __all__ = ["StoreWindow", "Window", "WindowLog", "WindowSeries", "added", "merge
 _DISPLAYED_PERCENTILES = (50.0, 95.0, 99.0, 99.9)
 _FLUSH_THRESHOLD_BYTES = 1 << 20
 """The size at which a phase's buffered time series is written to a temporary file. Short runs never reach it."""
-_MAX_BUFFER_BYTES = 256 << 20
+_MAX_TIME_SERIES_MEMORY_BYTES = 256 << 20
 """The memory limit for a phase's time series if its temporary file cannot be written. It suffices for about a day."""
 
 
@@ -103,7 +103,7 @@ class Window:
         """
         if name != TOTAL:
             return self.series.get(name)
-        parts = [part for name, part in self.series.items() if is_successful(name)]
+        parts = [part for name, part in self.series.items() if denotes_successful_operations(name)]
         return sum(parts[1:], parts[0]) if parts else None
 
     def glance(
@@ -188,7 +188,7 @@ class WindowLog(Sequence[Window]):
             self._file = self._file or TemporaryFile(buffering=0)  # noqa: SIM115  closed with the log
             written = os.pwrite(self._file.fileno(), self._buffer, self._flushed_bytes)
         except OSError as error:
-            if len(self._buffer) > _MAX_BUFFER_BYTES:
+            if len(self._buffer) > _MAX_TIME_SERIES_MEMORY_BYTES:
                 self.problem = error.strerror or str(error)
             return
         self._flushed_bytes += written

@@ -20,9 +20,9 @@ from ycsbpy.drivers.access import CONFLICT_ERRORS
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.events import ClusterEvent
-from ycsbpy.measure.progress import ObserverGroup
-from ycsbpy.measure.recovery import PD_RECOVERED_TEXT, REPLICAS_COMPLETE_TEXT, measure_recovery
-from ycsbpy.measure.script_errors import keep_only_script_errors
+from ycsbpy.measure.progress import CompositeProgressObserver
+from ycsbpy.measure.recovery import PD_RECOVERED_TEXT, REPLICAS_RESTORED_TEXT, measure_recovery
+from ycsbpy.measure.script_errors import select_user_script_errors
 from ycsbpy.ops import Outcome, is_error_from_python_exception
 from ycsbpy.wording import format_count
 
@@ -49,7 +49,7 @@ def with_recovery_stats(summary: Summary, events: Sequence[ClusterEvent]) -> Sum
 
     Transaction conflicts and exceptions in a scenario's code do not count as failures here.
     """
-    if keep_only_script_errors(summary.problems):
+    if select_user_script_errors(summary.problems):
         return summary
     harmless = sum(
         count.count
@@ -81,7 +81,7 @@ def with_ddl_job_events(events: Iterable[ClusterEvent], phases: Iterable[Summary
     return sorted(dict.fromkeys(found), key=lambda event: event.wall_ns)
 
 
-class EventLog(ObserverGroup):
+class EventLog(CompositeProgressObserver):
     """Collects the cluster events of a job. It wraps an observer, and adds the latest events to progress updates."""
 
     def __init__(self, observer: ProgressObserver, wall_ns: Callable[[], int] = time.time_ns) -> None:
@@ -254,7 +254,7 @@ class ClusterChangeDetector:
         text = (
             f"{format_count(self._under_replicated, 'Region')} without all replicas"
             if self._under_replicated
-            else REPLICAS_COMPLETE_TEXT
+            else REPLICAS_RESTORED_TEXT
         )
         return [ClusterEvent(now_ns, "replicas", text)]
 

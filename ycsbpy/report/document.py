@@ -35,7 +35,7 @@ from ycsbpy.measure.dataclass_json import (
     dataclass_from_json,
     dataclass_to_json,
     from_json_value,
-    register_field_types,
+    register_types_for_json_parsing,
 )
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.objectives import Objective
@@ -73,7 +73,7 @@ _ENVIRONMENT_FIELD_TYPES = {
 }
 """The expected types of the ``environment`` entries that HTML reports and comparisons read."""
 
-register_field_types(CapacitySearchResult, ClusterEvent, Summary)
+register_types_for_json_parsing(CapacitySearchResult, ClusterEvent, Summary)
 
 _TIME_SERIES_JSON_PREFIX = '\n   "windows": ['
 """The text that opens the array of per-second metrics in a JSON report."""

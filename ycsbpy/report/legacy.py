@@ -18,7 +18,7 @@ from ycsbpy.measure.problems import (
     make_problem,
     worst_first,
 )
-from ycsbpy.measure.script_errors import keep_only_script_errors
+from ycsbpy.measure.script_errors import select_user_script_errors
 from ycsbpy.ops import is_error_from_python_exception
 from ycsbpy.wording import format_rate
 
@@ -96,7 +96,7 @@ def classify_errors_in_legacy_report(summary: Summary) -> Summary:
     Reports from before ycsbpy 0.7.0 lack this flag (``ErrorCount.is_mistake``). All Python exceptions that the script
     raised are flagged. A database error is flagged only if the report's failure messages blame it on the script.
     """
-    quotes = [problem.text for problem in keep_only_script_errors(summary.problems)]
+    quotes = [problem.text for problem in select_user_script_errors(summary.problems)]
     errors = []
     for error in summary.errors:
         is_quoted = bool(error.example) and any(text.startswith(error.example) for text in quotes)

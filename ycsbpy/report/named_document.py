@@ -13,7 +13,7 @@ from ycsbpy.config.properties import PROPERTIES
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.problems import ProblemKind, has_problem
-from ycsbpy.measure.series_names import is_successful
+from ycsbpy.measure.series_names import denotes_successful_operations
 from ycsbpy.measure.summary import compute_tps_qps_tpmc
 from ycsbpy.measure.windows import Window
 from ycsbpy.ops import TOTAL
@@ -108,9 +108,11 @@ class NamedReport:
     @property
     def successful_operation_names(self) -> set[str]:
         """The kinds of operation that succeeded."""
-        return {name for name, series in self.measured_phase.series.items() if is_successful(name) and series.count} - {
-            TOTAL
-        }
+        return {
+            name
+            for name, series in self.measured_phase.series.items()
+            if denotes_successful_operations(name) and series.count
+        } - {TOTAL}
 
     @property
     def failure(self) -> Problem | None:

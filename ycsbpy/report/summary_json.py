@@ -11,7 +11,7 @@ from ycsbpy.measure.dataclass_json import (
     dataclass_from_json,
     dataclass_to_json,
     from_json_value,
-    register_field_types,
+    register_types_for_json_parsing,
     to_json_value,
 )
 from ycsbpy.measure.histogram import decode_histogram_base64, encode_histogram_base64
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 __all__ = ["summary_from_json", "summary_to_json", "validate_summary"]
 
-register_field_types(Recovery, Verdict, Window)
+register_types_for_json_parsing(Recovery, Verdict, Window)
 
 _MAX_LATENCY_SERIES = 2048
 """The maximum number of latency series (``READ``, ``READ-FAILED``, …) accepted per phase when reading a report.

@@ -23,7 +23,7 @@ from ycsbpy.measure.problems import (
     has_problem,
     make_problem,
 )
-from ycsbpy.measure.skipped_records import skipped_records
+from ycsbpy.measure.skipped_records import count_already_loaded_records
 from ycsbpy.measure.stalls import total_stall_ns
 from ycsbpy.ops import READING_KINDS, TOTAL
 from ycsbpy.runner.contention import describe_contention
@@ -93,7 +93,9 @@ def clients_needed(rate: float, service_ns: float) -> int:
 
 def records_per_call(summary: Summary) -> float:
     """Return the number of records per batch. If the phase used several batch sizes, return the mean."""
-    records = sum(summary.records_by_kind.values()) + skipped_records(summary.calls, summary.records_by_kind)
+    records = sum(summary.records_by_kind.values()) + count_already_loaded_records(
+        summary.calls, summary.records_by_kind
+    )
     return records / summary.accounting.ok if records and summary.accounting.ok else summary.batch
 
 

@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.progress import NullObserver, ObserverGroup, ProgressObserver
+from ycsbpy.measure.progress import CompositeProgressObserver, NullObserver, ProgressObserver
 from ycsbpy.measure.sinks import MeasurementSinks
 from ycsbpy.measure.summary import Summary
 from ycsbpy.runner.phases import run_phase
@@ -43,7 +43,7 @@ class PhaseRequest:
 
     def with_observer(self, observer: ProgressObserver) -> PhaseRequest:
         """Return a copy with an additional observer."""
-        return replace(self, observer=ObserverGroup(self.observer, observer))
+        return replace(self, observer=CompositeProgressObserver(self.observer, observer))
 
 
 PhaseRunner = Callable[[PhaseRequest], Awaitable[Summary]]

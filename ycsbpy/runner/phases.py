@@ -192,7 +192,7 @@ class _PhaseRun:
             sinks=(*sinks.histogram_sinks, *followers),
             inner=state.inner_recorder,
             names=state.workload.kind_names,
-            keeps_all_windows=not sinks.stores_all_windows,
+            keeps_all_windows=not sinks.retains_full_time_series,
         )
 
     async def run(self) -> Summary:
@@ -293,7 +293,7 @@ class _PhaseRun:
 
     def _finish_report_interval(self) -> Interval:
         interval, records = self._collector.close_interval(), self._loaded_record_counts()
-        sizes = mean_batch_sizes(self._interval_records.records_since_last_call(records), interval.window)
+        sizes = mean_batch_sizes(self._interval_records.count_newly_loaded_records(records), interval.window)
         target = mean_target_rate(self._plan.target_rate_curve, interval.start_ns, interval.end_ns)
         return replace(interval, target=target, block_sizes=sizes, records_by_kind=records)
 
@@ -322,7 +322,7 @@ class _PhaseRun:
                 lost_stores=tuple(self._lost_stores),
                 batch=self._plan.batch_size,
                 steps=self._plan.load_step_sizes,
-                records_in_window=self._window_records.records_since_last_call(counts.records_by_kind),
+                records_in_window=self._window_records.count_newly_loaded_records(counts.records_by_kind),
                 keys=tuple(self._sampled_keys),
             )
         )
@@ -408,7 +408,7 @@ class _PhaseRun:
         collector = self._collector
         return replace(
             self._snapshot_counters(),
-            series=collector.series(),
+            series=collector.cumulative_latencies(),
             inner=collector.read_modify_write_step_latencies(),
             windows=collector.windows,
         )

@@ -12,7 +12,7 @@ from ycsbpy.measure.summary import summary_from_counts
 
 if TYPE_CHECKING:
     from ycsbpy.config.stages import RateRamp
-    from ycsbpy.measure.load_steps import DataLoadStepSize
+    from ycsbpy.measure.load_steps import DataLoadStepPlan
     from ycsbpy.measure.objectives import Objective
     from ycsbpy.measure.phase_counts import PhaseCounts
     from ycsbpy.measure.summary import Summary
@@ -92,7 +92,7 @@ class PhasePlan:
     bottleneck."""
     total_client_count: int = 0
     """The total client count of all shards; 0 if the phase is not sharded."""
-    load_step_sizes: tuple[DataLoadStepSize, ...] = ()
+    load_step_sizes: tuple[DataLoadStepPlan, ...] = ()
     """The record count and batch size of each data-loading function in the user's workload script. Empty unless such a
     script is loading data."""
     aborts_if_table_empty: bool = False

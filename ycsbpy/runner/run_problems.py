@@ -16,9 +16,9 @@ from ycsbpy.drivers.transient_errors import TRANSIENT_ERRORS
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError
 from ycsbpy.measure.call_counts import reads_rows, rows_not_found
 from ycsbpy.measure.count_types import HIGH_CPU_WAIT_FRACTION
-from ycsbpy.measure.diagnosis import FEW_CLIENTS, STATEMENT_LEVEL_RULES
+from ycsbpy.measure.diagnosis import FEW_CLIENTS, SINGLE_STATEMENT_BOTTLENECKS
 from ycsbpy.measure.problems import (
-    PROBLEM_KIND_BY_RULE,
+    PROBLEM_KIND_BY_DIAGNOSIS,
     Problem,
     ProblemCause,
     ProblemKind,
@@ -30,7 +30,7 @@ from ycsbpy.measure.script_errors import (
     always_failing_operations,
     describe_script_errors,
     format_rejected_statements,
-    keep_only_script_errors,
+    select_user_script_errors,
 )
 from ycsbpy.measure.stalls import stall_warning, total_stall_ns
 from ycsbpy.measure.summary import TOTAL, Accounting
@@ -338,8 +338,10 @@ def _is_scenario_exception(error: ErrorCount) -> bool:
 
 def _restart_and_eviction_problems(summary: Summary) -> list[Problem]:
     """Return warnings if the server's metrics show that it restarted or evicted keys."""
-    events = (finding for finding in summary.findings if finding.rule in PROBLEM_KIND_BY_RULE)
-    return [make_problem(PROBLEM_KIND_BY_RULE[event.rule], f"{event.evidence}. {event.advice}") for event in events]
+    events = (finding for finding in summary.findings if finding.rule in PROBLEM_KIND_BY_DIAGNOSIS)
+    return [
+        make_problem(PROBLEM_KIND_BY_DIAGNOSIS[event.rule], f"{event.evidence}. {event.advice}") for event in events
+    ]
 
 
 def _wrong_data_problem(summary: Summary) -> Problem | None:
@@ -402,7 +404,7 @@ def _early_stop_problem(plan: PhasePlan, summary: Summary, live_problems: Sequen
 def with_diagnosis(summary: Summary, diagnosis: Diagnosis) -> Summary:
     """Return the summary with its bottleneck diagnosis attached. Warnings about a stall or a missed target rate are
     reworded to name the diagnosed cause."""
-    if keep_only_script_errors(summary.problems):
+    if select_user_script_errors(summary.problems):
         return summary
     diagnosed = replace(summary, diagnosis=diagnosis)
     if events := _restart_and_eviction_problems(diagnosed):
@@ -517,7 +519,10 @@ def _explain_missed_target(summary: Summary, late_ns: float) -> tuple[ProblemCau
     """Return why the clients fell behind: too little CPU time, contention, too few clients, or the cluster."""
     if total_stall_ns(summary) >= min(late_ns, summary.elapsed_ns) / 4 and (stall := stall_warning(summary)):
         return ProblemCause.NO_SERVER_RESPONSES, f"the cluster was the bottleneck: {stall.text}"
-    has_measured_cause = bool(summary.findings) and summary.findings[0].rule in (*STATEMENT_LEVEL_RULES, "conflicts")
+    has_measured_cause = bool(summary.findings) and summary.findings[0].rule in (
+        *SINGLE_STATEMENT_BOTTLENECKS,
+        "conflicts",
+    )
     if _is_delayed_by_python(summary) and not has_measured_cause:
         return ProblemCause.PYTHON_TOO_SLOW, "Python was the bottleneck"
     latencies = [series.service for name, series in summary.series.items() if name != TOTAL]
@@ -550,7 +555,7 @@ def _diagnose_low_throughput(summary: Summary, latencies: Sequence[LatencyCounts
     if advice is not None:
         reason = f"the clients are too few: {advice.evidence}. {advice.advice}{_format_cpu_wait_notice(summary)}"
         return ProblemCause.TOO_FEW_CLIENTS, reason
-    if summary.findings and summary.findings[0].rule in STATEMENT_LEVEL_RULES:
+    if summary.findings and summary.findings[0].rule in SINGLE_STATEMENT_BOTTLENECKS:
         return ProblemCause.CLUSTER, f'the calls were the bottleneck: see "{summary.findings[0].title}" under "Why"'
     mean = format_latency(sum(counts.sum_ns for counts in latencies) / sum(counts.total for counts in latencies))
     if summary.findings or has_stall_or_slowdown(summary):

@@ -9,7 +9,7 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.script_errors import SCRIPT_ERROR_ABORT_FRACTION
+from ycsbpy.measure.script_errors import SCRIPT_ERROR_RATE_TO_ABORT_RUN
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -48,5 +48,5 @@ class BrokenScriptDetector:
             return failed >= min_failures
         # In a small sample, a rare operation can exceed the threshold by chance. The margin is over 4 standard
         # deviations.
-        beyond_chance = SCRIPT_ERROR_ABORT_FRACTION / 2 * begun + math.sqrt(begun)
-        return failed >= max(min_failures, SCRIPT_ERROR_ABORT_FRACTION * begun, beyond_chance)
+        beyond_chance = SCRIPT_ERROR_RATE_TO_ABORT_RUN / 2 * begun + math.sqrt(begun)
+        return failed >= max(min_failures, SCRIPT_ERROR_RATE_TO_ABORT_RUN * begun, beyond_chance)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import ObjectiveMissed
 from ycsbpy.measure.load_steps import mean_planned_batch_size
-from ycsbpy.measure.objectives import PeriodMetrics, count_responses
+from ycsbpy.measure.objectives import TimeSpanMetrics, count_responses
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.stage_metrics import mean_target_rate
 from ycsbpy.ops import TOTAL
@@ -57,7 +57,7 @@ class SloMonitor:
         if self._plan.stages:
             target = mean_target_rate(self._plan.target_rate_curve, start_ns, end_ns)
         is_due = target is None or target * seconds >= batch
-        metrics = PeriodMetrics(series, found / seconds, done / seconds / target if target and is_due else None)
+        metrics = TimeSpanMetrics(series, found / seconds, done / seconds / target if target and is_due else None)
         self.verdicts = tuple(slo.judge(metrics) for slo in self._plan.slos)
         # Without operations of a kind, its latency is unknown. If nothing succeeds although operations are due, the
         # cluster stands still, which misses any limit.

@@ -15,7 +15,7 @@ from ycsbpy.config.shard import UNSHARDED, Shard
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.transient_errors import NOT_IDEMPOTENT_ERROR_NAME, READ_MODIFY_WRITE_ERROR_NAME
 from ycsbpy.errors import ClusterError
-from ycsbpy.measure.load_steps import DataLoadStepSize, batch_count_to_record_count
+from ycsbpy.measure.load_steps import DataLoadStepPlan, batch_count_to_record_count
 from ycsbpy.ops import Operation, Outcome, Phase
 from ycsbpy.scenario.batch_loader import BatchLoader
 from ycsbpy.scenario.batch_order import RoundRobinBatchOrder
@@ -101,7 +101,7 @@ class ScenarioDataLoader(ScenarioWorkload):
         self._first_operations = [task.operation_numbers.start for task in self._tasks]
         self._by_kind = {task.operation_kind: task for task in self._tasks}
         self.sizes = self._ycsbpy_sizes_of_load_steps = tuple(
-            DataLoadStepSize(task.step.name, len(task.records_to_load), task.batch_size) for task in self._tasks
+            DataLoadStepPlan(task.step.name, len(task.records_to_load), task.batch_size) for task in self._tasks
         )
         self._shard = shard = Shard.parse(config.text("shard")) if config.value("shard") else UNSHARDED
         self._in_flight: dict[tuple[int, int], int] = {}

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.engine_adapter import SingleStatementOperation
-    from ycsbpy.measure.load_steps import DataLoadStepSize
+    from ycsbpy.measure.load_steps import DataLoadStepPlan
     from ycsbpy.ops import Operation, OpKind, Phase, Result
     from ycsbpy.workload.explain import WorkloadEstimates
     from ycsbpy.workload.key_order import PerKeySequencer
@@ -85,7 +85,7 @@ class Workload(ABC):
     strict_data: IntegrityChecker | None = None
     """The verifier for ``dataintegrity=strict``. It tags and logs each value that the native engine writes, and checks
     reads against that log."""
-    _ycsbpy_sizes_of_load_steps: tuple[DataLoadStepSize, ...] | None = None
+    _ycsbpy_sizes_of_load_steps: tuple[DataLoadStepPlan, ...] | None = None
     """The record count and batch size of each data-loading function in a workload script; ``None`` for other
     workloads."""
     _ycsbpy_sql_scenario_name: str = ""

@@ -29,7 +29,7 @@ from ycsbpy.experiment.legacy import default_output_folder
 from ycsbpy.experiment.plan import RELOAD_MODES, SweepOptions, SweepPlan, parse_vary_option
 from ycsbpy.jobs.event_loop import JobEventLoop, run_and_close_loop, stop_on_signals
 from ycsbpy.measure.progress import NullObserver
-from ycsbpy.measure.script_errors import ScriptError, keep_only_script_errors
+from ycsbpy.measure.script_errors import ScriptError, select_user_script_errors
 from ycsbpy.report.sweep.state import CSV_FILE, HTML_REPORT_FILE
 from ycsbpy.report.terminal.live_progress import make_live_progress
 from ycsbpy.runner.stop import StopSignal
@@ -153,7 +153,7 @@ def sweep(
     with printer.line or nullcontext(), stop_on_signals(loop, stop, printer.notify):
         result = run_and_close_loop(loop, run_sweep(plan, folder, stop=stop, notify=printer.notify, observer=printer))
     failures = [failure for variant in result.variants for failure in variant.failures]
-    if result.points and len(keep_only_script_errors(failures)) == len(result.points):
+    if result.points and len(select_user_script_errors(failures)) == len(result.points):
         raise ScriptError(dict.fromkeys(failures), [file for case in plan.cases for file in case.config.files])
     echo.notify(f"wrote {folder / HTML_REPORT_FILE} and {folder / CSV_FILE}\n")
     click.echo(str(result))

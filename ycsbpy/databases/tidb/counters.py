@@ -133,7 +133,7 @@ def _missing_statement_stats_warning(phase: Summary, counters: ServerCounters) -
     if phase.calls:
         statements = (each for counts in phase.calls.values() for each in counts.statements.values())
         sent = sum(each.count - each.failed for each in statements) if phase.phase != "load" else 0  # a load merges
-    found = sum(counters.deltas_by_table_or_command("executions").values())
+    found = sum(counters.counter_increase_by_label("executions").values())
     if found >= _MIN_RECORDED_EXECUTION_FRACTION * sent:
         return ""
     settings = "tidb_stmt_summary_history_size and tidb_stmt_summary_max_stmt_count"

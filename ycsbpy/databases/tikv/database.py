@@ -20,7 +20,7 @@ from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.drivers.registry import SelectedDriver
 from ycsbpy.jobs.database import DatabaseUnderTest
 from ycsbpy.jobs.driver_context import open_driver
-from ycsbpy.measure.progress import ObserverGroup
+from ycsbpy.measure.progress import CompositeProgressObserver
 from ycsbpy.observe.clock_check import clock_skew_warnings
 from ycsbpy.ops import Phase
 from ycsbpy.plugin_members import has_attribute_of_type
@@ -230,7 +230,7 @@ class TikvDatabase(DatabaseUnderTest):
             yield observer
             return
         with DashboardMetricsSender(home) as feed:
-            yield ObserverGroup(observer, feed)
+            yield CompositeProgressObserver(observer, feed)
 
 
 def _split_table_name_at_colon(config: Config) -> Config:

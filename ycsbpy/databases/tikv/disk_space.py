@@ -15,7 +15,7 @@ from ycsbpy.databases.tikv.disk_reserve import (
 )
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.problems import ProblemKind, make_problem
-from ycsbpy.measure.progress import NullObserver, ObserverGroup
+from ycsbpy.measure.progress import CompositeProgressObserver, NullObserver
 from ycsbpy.observe.pd_http import PdHttp, answer_or
 from ycsbpy.observe.snapshot import wanted_voters
 from ycsbpy.runner.stop import LOW_DISK
@@ -179,7 +179,7 @@ async def watch_disks(running: RunningJob, guard: ClusterSafetyChecker, tikv: Ti
             _insufficient_space_message, watch, disks, tikv
         ) or watch.low_space_message(disks):
             guard.reject_unless_forced(danger, "load fewer records, or add space")
-        running.observer = ObserverGroup(running.observer, watch)
+        running.observer = CompositeProgressObserver(running.observer, watch)
         watching = asyncio.create_task(_poll_disks(running, directory, watch))
         try:
             yield

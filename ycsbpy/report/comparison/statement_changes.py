@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.config.values import printable
 from ycsbpy.measure.call_counts import CallCounts, timed_calls
 from ycsbpy.measure.diagnosis import get_most_time_consuming_call
-from ycsbpy.measure.statement_groups import sum_statement_groups
-from ycsbpy.measure.statement_names import legacy_statement_name
+from ycsbpy.measure.statement_groups import sum_across_numbered_tables
+from ycsbpy.measure.statement_names import to_legacy_statement_name
 from ycsbpy.measure.windows import added
 from ycsbpy.wording import format_latency
 
@@ -55,7 +55,9 @@ class DatabaseCallTotals(NamedTuple):
         same way, so that old and new reports can be compared.
         """
         timed = timed_calls(self.call_counts).items()
-        return sum_statement_groups(added({legacy_statement_name(text): each} for text, each in timed), keep_slow=False)
+        return sum_across_numbered_tables(
+            added({to_legacy_statement_name(text): each} for text, each in timed), keep_slow=False
+        )
 
     def statement_ns_per_operation(self) -> dict[str, float]:
         """Return each statement's mean time per operation."""

@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.load_steps import mean_planned_batch_size
-from ycsbpy.measure.objectives import PeriodMetrics, count_responses
+from ycsbpy.measure.objectives import TimeSpanMetrics, count_responses
 from ycsbpy.measure.progress import NullObserver
-from ycsbpy.measure.series_names import is_successful
+from ycsbpy.measure.series_names import denotes_successful_operations
 from ycsbpy.measure.windows import added
 from ycsbpy.ops import TOTAL
 from ycsbpy.version import __version__
@@ -101,7 +101,7 @@ class PrometheusMetrics(NullObserver):
         family = GaugeMetricFamily(
             "ycsbpy_objective_met", "1 if the phase meets the SLO so far, 0 if not.", labels=["objective"]
         )
-        successful = [part for name, part in self._series.items() if is_successful(name)]
+        successful = [part for name, part in self._series.items() if denotes_successful_operations(name)]
         if successful and last.elapsed_ns:
             first, *others = successful
             total = sum(others, first)
@@ -109,7 +109,7 @@ class PrometheusMetrics(NullObserver):
             records = sum(loaded.values()) if loaded else total.count * batch
             series = {**self._series, TOTAL: total}
             share = count_responses(series) * batch / self._records_due if self._records_due else None
-            period = PeriodMetrics(series, records * NS_PER_SECOND / last.elapsed_ns, share)
+            period = TimeSpanMetrics(series, records * NS_PER_SECOND / last.elapsed_ns, share)
             for slo in self._slos:
                 family.add_metric([str(slo)], slo.judge(period).met)
         return family
@@ -138,7 +138,7 @@ class PrometheusMetrics(NullObserver):
             labels=labels,
         )
         for name, series in self._series.items():
-            if is_successful(name):
+            if denotes_successful_operations(name):
                 _add_histogram(service, [phase, name], series.service)
                 _add_histogram(response, [phase, name], series.latencies())
         yield service

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS, first_attempts, reads_rows
 from ycsbpy.measure.series_names import operation_name_of
-from ycsbpy.measure.statement_groups import sum_statement_groups
+from ycsbpy.measure.statement_groups import sum_across_numbered_tables
 from ycsbpy.report.formatting.detail_titles import ReportLineTitle
 from ycsbpy.report.formatting.diagnosis import select_breakdowns_to_show
 from ycsbpy.wording import format_count, format_latency, format_rate
@@ -109,7 +109,7 @@ def format_statement_table(summary: Summary) -> list[list[str]]:
     rows = []
     for name, counts in sorted(summary.calls.items()):
         whole_ns = sum(each.sum_ns for each in counts.statements.values())
-        for text, each in sum_statement_groups(counts.statements).items():
+        for text, each in sum_across_numbered_tables(counts.statements).items():
             times = [format_latency(each.sum_ns / max(1, each.count)), format_latency(each.max_ns)]
             share = f"{each.sum_ns / max(1, whole_ns):.0%}"
             rows.append([name, printable(text, 400), f"{each.count:,}", f"{each.failed:,}", *times, share])

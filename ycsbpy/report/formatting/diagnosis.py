@@ -10,17 +10,17 @@ from ycsbpy.measure.diagnosis import (
     CLIENT_LATENCY_COMPONENTS,
     FEW_CLIENTS,
     IN_STORES,
-    MIN_DIAGNOSED_DURATION_S,
+    MIN_RUN_SECONDS_FOR_DIAGNOSIS,
     SERVER_WAIT_COMPONENTS,
-    SLOW_STORES_RULE,
-    TIDB_STORE_WAIT_COMPONENTS,
+    SLOW_STORES_RULE_ID,
+    TIDB_WAITING_FOR_TIKV_LABELS,
     UNEXPLAINED_LATENCY_COMPONENTS,
-    UNEXPLAINED_TIME_RULE,
+    UNEXPLAINED_TIME_RULE_ID,
     get_diagnosed_operation_name,
     get_most_time_consuming_call,
     get_server_counters,
 )
-from ycsbpy.measure.problems import PROBLEM_KIND_BY_RULE, ProblemKind, has_problem
+from ycsbpy.measure.problems import PROBLEM_KIND_BY_DIAGNOSIS, ProblemKind, has_problem
 from ycsbpy.measure.stalls import total_stall_ns
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import format_latency, format_rate
@@ -47,7 +47,7 @@ _LATENCY_CATEGORIES = {
     "in the network": ("network",),
     "for timestamps": ("timestamps",),
     "in locks and retries": ("locks", "retries"),
-    "in the stores": (*IN_STORES, *TIDB_STORE_WAIT_COMPONENTS),
+    "in the stores": (*IN_STORES, *TIDB_WAITING_FOR_TIKV_LABELS),
     "in TiDB or its calls": ("tidb",),
     "running in the server": ("running",),
     "waiting in the server": SERVER_WAIT_COMPONENTS,
@@ -75,7 +75,7 @@ _MAX_LATENCY_CATEGORIES_SHOWN = 3
 _MIN_SHOWN_UNATTRIBUTED_NS = 2_000_000
 _EXECUTION_TIME_COMPONENTS, _LONG_SERVER_WORK_NS = ("running", "tidb"), 2_000_000
 _NON_QUERY_BOTTLENECKS = (FEW_CLIENTS, "client_cpu", "other_programs", "other_traffic", "ddl_job")
-_INCONCLUSIVE_DIAGNOSES = (*_NON_QUERY_BOTTLENECKS, UNEXPLAINED_TIME_RULE, SLOW_STORES_RULE)
+_INCONCLUSIVE_DIAGNOSES = (*_NON_QUERY_BOTTLENECKS, UNEXPLAINED_TIME_RULE_ID, SLOW_STORES_RULE_ID)
 _MAX_STATEMENT_CHARS = 220
 _MAX_SOURCE_LOCATIONS = 3
 
@@ -116,7 +116,7 @@ def describe_missing_diagnosis_data(summary: Summary) -> str:
     unknown = (
         (
             _sum_latency_components_ns(
-                each, (*_UNATTRIBUTED_LATENCY_COMPONENTS, *IN_STORES, *TIDB_STORE_WAIT_COMPONENTS, "tidb")
+                each, (*_UNATTRIBUTED_LATENCY_COMPONENTS, *IN_STORES, *TIDB_WAITING_FOR_TIKV_LABELS, "tidb")
             ),
             each.mean_ns,
         )
@@ -132,7 +132,9 @@ def _format_diagnosis_intro(summary: Summary) -> list[str]:
 
 def is_too_short_to_diagnose(summary: Summary) -> bool:
     """Whether the phase was too short to show a bottleneck. During start-up, the client always looks busy."""
-    return summary.seconds < MIN_DIAGNOSED_DURATION_S or (summary.diagnosis is not None and summary.diagnosis.is_short)
+    return summary.seconds < MIN_RUN_SECONDS_FOR_DIAGNOSIS or (
+        summary.diagnosis is not None and summary.diagnosis.is_short
+    )
 
 
 def select_findings_to_show(summary: Summary) -> list[Finding]:
@@ -140,7 +142,7 @@ def select_findings_to_show(summary: Summary) -> list[Finding]:
 
     Anything already shown at the top of the report, such as a server restart, is omitted.
     """
-    reported = {rule for rule, kind in PROBLEM_KIND_BY_RULE.items() if has_problem(summary.problems, kind)}
+    reported = {rule for rule, kind in PROBLEM_KIND_BY_DIAGNOSIS.items() if has_problem(summary.problems, kind)}
     if has_problem(summary.problems, ProblemKind.TARGET_MISSED):
         reported.add(FEW_CLIENTS)
     return [finding for finding in summary.findings if finding.rule not in reported]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.stage_metrics import compute_stage_metrics
+from ycsbpy.measure.stage_metrics import compute_metrics_per_rate_stage
 from ycsbpy.report.formatting.text_table import format_text_table
 from ycsbpy.wording import format_elapsed_hms, format_rate
 
@@ -16,7 +16,7 @@ __all__ = ["build_rate_stage_table", "format_rate_stage_table"]
 
 def build_rate_stage_table(summary: Summary, *, service: bool = False) -> list[list[str]]:
     """Return a header, and a row of metrics for each stage of the target rate schedule; empty without a schedule."""
-    stages = compute_stage_metrics(summary.targets, summary.windows, summary.batch, service=service)
+    stages = compute_metrics_per_rate_stage(summary.targets, summary.windows, summary.batch, service=service)
     if not stages:
         return []
     rows = [["Stage", "until", "mean target", "ops/s", "p50", "p99", "errors", "not found"]]

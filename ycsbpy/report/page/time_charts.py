@@ -6,7 +6,7 @@ from functools import reduce
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.series_names import is_successful
+from ycsbpy.measure.series_names import denotes_successful_operations
 from ycsbpy.measure.windows import Window, without_short_end
 from ycsbpy.report.chart import ChartLine, ChartPanel, EventMarker, ReferenceLine, render_chart
 from ycsbpy.report.formatting.table_regions import get_region_counts
@@ -114,7 +114,7 @@ def _percentile_over_time_us(
 
 def _errors_panel(windows: Sequence[Window]) -> ChartPanel:
     """Return the panel of unsuccessful operations per second. It has no lines if all operations succeeded."""
-    names = sorted({name for window in windows for name in window.series if not is_successful(name)})
+    names = sorted({name for window in windows for name in window.series if not denotes_successful_operations(name)})
     lines = []
     for colour, name in enumerate(names, 1):
         counts = [series.count if (series := window.get(name)) else 0 for window in windows]

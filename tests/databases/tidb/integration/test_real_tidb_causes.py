@@ -40,7 +40,7 @@ def test_a_cause_is_found_from_sql_alone(server, app, table, statement, transact
 
     summary = run(app, scenario, **DIAGNOSED)
     assert summary.findings[0].rule == rule
-    executions = get_server_counters(summary.diagnosis).deltas_by_table_or_command("executions")
+    executions = get_server_counters(summary.diagnosis).counter_increase_by_label("executions")
     executions.pop("begin", None)  # its row also has the earlier BEGINs of other users, once this user has sent one
     assert max(executions.values()) == summary.accounting.done  # on both nodes together
 
@@ -51,7 +51,7 @@ def test_with_pd_the_stores_nodes_and_regions_are_read(server, app, table):
     diagnosis = run(app, "workloada", table=table, **named).diagnosis
     [store], counters = diagnosis.stores, get_server_counters(diagnosis)
     assert counters.regions[-1].leaders == {store.id: 4}
-    assert len(counters.deltas_by_table_or_command("node_cpu_s")) == 2
+    assert len(counters.counter_increase_by_label("node_cpu_s")) == 2
     assert store.count("tidb.kv_prewrite") >= counters.counter_delta("commits") > 0
     assert (diagnosis.setup.syncs, diagnosis.setup.copies) == (True, 1)
 

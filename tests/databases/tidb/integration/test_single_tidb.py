@@ -59,7 +59,7 @@ def test_each_statement_is_found_in_the_summary(server, items):
             await db.sql(text.format(items), value)
 
     summary = diagnosed(server, each, 2)
-    executions = get_server_counters(summary.diagnosis).deltas_by_table_or_command("executions")
+    executions = get_server_counters(summary.diagnosis).counter_increase_by_label("executions")
     assert [executions.get(normalize_statement(text)) for text in summary.calls["each"].statements] == [2] * len(
         statements
     )
