@@ -15,12 +15,12 @@ from ycsbpy.commands.walk_page import render_tutorial_report_html
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.summary import Accounting, Summary
 from ycsbpy.measure.windows import Window, WindowSeries
-from ycsbpy.observe.timeline import Sample, Timeline
+from ycsbpy.observe.timeline import ClusterStateSample, Timeline
 
 
 def failed() -> Proof:
     timeline = Timeline(now=iter(range(100)).__next__, wall=lambda: 1000.0)
-    timeline.add(Sample.from_snapshot(GOOD))
+    timeline.add(ClusterStateSample.from_snapshot(GOOD))
     good = Step("start", "3 stores are Up", "3 stores, 1 Region", good=True, seconds=1.25, ended_at_s=1.0)
     good.facts = {"backend": "minicluster", "why": "<the embedded one>"}
     bad = Step("replication", "all is well", "Region 10: 2 of 3 voters", ended_at_s=2.0)
@@ -83,7 +83,7 @@ def test_a_second_in_which_nothing_succeeded_has_a_rate_and_no_latency() -> None
 @pytest.mark.parametrize("windows", [(), (Window(0, 10**9), Window(10**9, 2 * 10**9))])
 def test_the_chart_of_regions_is_shown_once(windows: tuple[Window, ...]) -> None:
     proof = failed()
-    first = Sample.from_snapshot(GOOD)
+    first = ClusterStateSample.from_snapshot(GOOD)
     proof.timeline.add(replace(first, stores=tuple(replace(store, regions=9) for store in first.stores)))
     proof.steps[0].facts["during"] = during(windows, planned=3, failed=3)
     assert render_tutorial_report_html(proof).count('"Region replicas per store"') == 1

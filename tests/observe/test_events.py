@@ -94,7 +94,7 @@ def test_a_replica_that_is_replaced_is_not_missing() -> None:
 def test_single_regions_of_a_large_cluster_are_not_read() -> None:
     changes = ClusterChangeDetector()
     [event] = changes.detect_store_changes([replace(STORES[0], leaders=MAX_TRACKED_REGIONS + 1)], 0)
-    assert changes.has_too_many_regions
+    assert changes.has_too_many_regions_to_poll
     assert "too many" in event.text
 
 

@@ -10,7 +10,7 @@ import pytest
 from ycsbpy.cli.terminal.cluster_view import SPARKLINE_WIDTH, live_cluster_view, sparkline
 from ycsbpy.observe.region_panel import render_region_overview
 from ycsbpy.observe.snapshot import StoreFacts
-from ycsbpy.observe.timeline import Sample, Timeline
+from ycsbpy.observe.timeline import ClusterStateSample, Timeline
 from ycsbpy.report.page.template import page, render_standalone_page
 
 
@@ -18,7 +18,7 @@ def timeline(*counts: tuple[int, ...], address: str = "h:1", state: str = "Up") 
     told = Timeline(now=iter(range(1000)).__next__, wall=lambda: 0.0)
     for each in counts:
         stores = tuple(StoreFacts(n, address, state, count, count // 2) for n, count in enumerate(each, 1))
-        told.add(Sample(0.0, stores, sum(each) // 3, 2))
+        told.add(ClusterStateSample(0.0, stores, sum(each) // 3, 2))
     return told
 
 

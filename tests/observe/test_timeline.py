@@ -13,7 +13,7 @@ from ycsbpy.observe.timeline import (
     MAX_EVENTS,
     MAX_SAMPLES,
     REBALANCE_DONE_AFTER_IDLE_S,
-    Sample,
+    ClusterStateSample,
     Timeline,
     fetch_region_counts,
 )
@@ -30,7 +30,7 @@ class Told:
         self.at_s = at_s
         named = stores or {"s1": "Up"}
         facts = tuple(StoreFacts(int(name[1:]), f"h:{name[1:]}", state, 1) for name, state in named.items())
-        self.timeline.add(Sample(0.0, facts, regions, operators))
+        self.timeline.add(ClusterStateSample(0.0, facts, regions, operators))
 
     @property
     def events(self) -> list[tuple[float, str]]:
@@ -108,7 +108,9 @@ def test_moves_between_two_looks_are_a_balance_too() -> None:
     told = Told()
     for second, held in enumerate([(6, 0), (3, 3), *[(3, 3)] * 12]):
         told.at_s = second
-        told.timeline.add(Sample(0.0, tuple(StoreFacts(n, "h", regions=count) for n, count in enumerate(held)), 6, 0))
+        told.timeline.add(
+            ClusterStateSample(0.0, tuple(StoreFacts(n, "h", regions=count) for n, count in enumerate(held)), 6, 0)
+        )
     assert told.events == [(2, "PD has stopped moving Regions")]
 
 
@@ -116,7 +118,7 @@ def test_a_rest_with_empty_stores_is_no_balance() -> None:
     told, stores = Told(), tuple(StoreFacts(n, "h", regions=count) for n, count in enumerate([20, 20, 20, 0, 0]))
     for second, operators in enumerate([0, 1, *[0] * 12]):
         told.at_s = second
-        told.timeline.add(Sample(0.0, stores, 20, operators))
+        told.timeline.add(ClusterStateSample(0.0, stores, 20, operators))
     assert told.events == [(2, "PD has stopped moving Regions, with 2 stores still empty")]
 
 
@@ -142,7 +144,7 @@ def test_until_a_moment() -> None:
 
 
 def test_of_a_picture() -> None:
-    sample = Sample.from_snapshot(GOOD)
+    sample = ClusterStateSample.from_snapshot(GOOD)
     assert (sample.regions, sample.operators, [store.id for store in sample.stores]) == (1, 0, [1, 2, 3])
     assert sample.to_json()["stores"][0] == {
         "id": 1, "address": "127.0.0.1:20161", "state": "Up", "regions": 1, "leaders": 0, "size_mib": 0, "score": 0.0,

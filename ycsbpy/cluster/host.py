@@ -316,7 +316,7 @@ class Host:
             self._request_stop()
             return None
         if command == "benchmark":
-            return self._benchmarks.add(arguments)
+            return self._benchmarks.add_one_second_sample(arguments)
         if command == "display":
             return (await self._fetch_cluster_status()).to_json()
         if self._topology.phase is not Phase.RUNNING or self._backend is None:

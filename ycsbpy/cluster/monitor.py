@@ -73,13 +73,13 @@ async def serve_dashboard(
 ) -> AsyncIterator[str]:
     """Serve ``/dashboard`` and ``/topology``; yields the address of the dashboard."""
     from ycsbpy import webserver
-    from ycsbpy.observe.dashboard import open_dashboard_routes
+    from ycsbpy.observe.dashboard import create_dashboard_http_handlers
 
     try:
         listener = webserver.listen(host, port)
     except OSError as error:
         raise ClusterError(f"the dashboard cannot listen on {host}:{port}: {error.strerror}") from None
-    with open_dashboard_routes(topology().endpoints, topology().tag, benchmarks) as pages:
+    with create_dashboard_http_handlers(topology().endpoints, topology().tag, benchmarks) as pages:
         pages["/topology"] = lambda _: webserver.json_response(topology().to_json())
         async with webserver.serve_http(listener, webserver.page_router(pages), host):
             yield f"http://{host}:{port}/dashboard"

@@ -41,7 +41,7 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.measure.summary import TOTAL, LatencyStats
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.snapshot import take_snapshot
-from ycsbpy.observe.timeline import PdSampler, Sample, Timeline
+from ycsbpy.observe.timeline import ClusterStateSample, PdSampler, Timeline
 from ycsbpy.observe.verification import REST_S, STABLE_S, verify_balance, verify_replication
 from ycsbpy.processes.child import ProcessSupervisor, log_tail
 from ycsbpy.report.document import read_document
@@ -349,7 +349,7 @@ class _TutorialRunner:
 
     def _record_check_result(self, step: Step, result: VerificationResult) -> None:
         self.proof.timeline.add(
-            Sample.from_snapshot(result.snapshot)
+            ClusterStateSample.from_snapshot(result.snapshot)
         )  # so that the chart ends with the state that was checked
         step.facts |= {
             **_cluster_snapshot_to_json(result.snapshot),

@@ -24,11 +24,11 @@ BENCHMARK_IDLE_TIMEOUT_S = 3.0
 """A benchmark counts as finished if it has not reported for this long."""
 MAX_BENCHMARK_NAME_LENGTH = 40
 REQUIRED_SAMPLE_FIELDS = ("at", "rate", "p50_us", "p99_us")
-_MetricSample = tuple[float, float, float | None, float | None]
+_ThroughputAndLatencySample = tuple[float, float, float | None, float | None]
 
 
 @dataclass(slots=True)
-class _BenchmarkSeries:
+class _ThroughputAndLatencySeries:
     """The throughput and latency samples for one line of a dashboard chart.
 
     Runs with the same name share a line. Each sample carries the id of its run, so that the chart can leave a gap
@@ -36,7 +36,9 @@ class _BenchmarkSeries:
     """
 
     benchmark_id: str
-    samples: DownsampledList[tuple[str, _MetricSample]] = field(default_factory=lambda: DownsampledList(MAX_SAMPLES))
+    samples: DownsampledList[tuple[str, _ThroughputAndLatencySample]] = field(
+        default_factory=lambda: DownsampledList(MAX_SAMPLES)
+    )
 
     @property
     def last_report_time(self) -> float:
@@ -47,10 +49,10 @@ class BenchmarkMetrics:
     """Collects and charts the live metrics of benchmarks. One thread may add metrics while others read."""
 
     def __init__(self) -> None:
-        self._series: dict[str, _BenchmarkSeries] = {}
+        self._series: dict[str, _ThroughputAndLatencySeries] = {}
         self._lock = threading.Lock()
 
-    def add(self, report: Mapping[str, Any]) -> None:
+    def add_one_second_sample(self, report: Mapping[str, Any]) -> None:
         """Add the metrics that a benchmark has reported for one second.
 
         ``report`` has the keys ``id``, ``name``, ``at`` (Unix seconds), ``rate``, ``p50_us`` and ``p99_us``. A latency
@@ -67,12 +69,12 @@ class BenchmarkMetrics:
                 (benchmark, (at, rate, p50 or None, p99 or None))
             )
 
-    def _get_or_create_series(self, name: str, benchmark: str, at: float) -> _BenchmarkSeries:
+    def _get_or_create_series(self, name: str, benchmark: str, at: float) -> _ThroughputAndLatencySeries:
         """Return the chart line for a benchmark. Concurrent benchmarks get separate lines."""
         number = 1
         while True:
             title = f"{name} {number}" if number > 1 else name
-            line = self._series.setdefault(title, _BenchmarkSeries(benchmark))
+            line = self._series.setdefault(title, _ThroughputAndLatencySeries(benchmark))
             if line.benchmark_id == benchmark:
                 return line
             if at - line.last_report_time > BENCHMARK_IDLE_TIMEOUT_S:
@@ -80,7 +82,7 @@ class BenchmarkMetrics:
                 return line
             number += 1
 
-    def chart_panels(self, started_at: float, now_s: float) -> list[ChartPanel]:
+    def build_chart_panels(self, started_at: float, now_s: float) -> list[ChartPanel]:
         """Return the throughput and latency charts, whose time axis begins at ``started_at``. The list is empty until a
         benchmark has reported metrics."""
         with self._lock:
@@ -100,15 +102,17 @@ class BenchmarkMetrics:
         return [ChartPanel("Operations per second", rates), ChartPanel("Latency", latencies, unit="us", log_scale=True)]
 
 
-def _with_gaps_between_benchmarks(samples: Sequence[tuple[str, _MetricSample]]) -> list[_MetricSample | None]:
+def _with_gaps_between_benchmarks(
+    samples: Sequence[tuple[str, _ThroughputAndLatencySample]],
+) -> list[_ThroughputAndLatencySample | None]:
     """Return the per-second samples, with ``None`` inserted between benchmarks to break the chart line."""
-    values: list[_MetricSample | None] = []
+    values: list[_ThroughputAndLatencySample | None] = []
     for _, part in groupby(samples, key=itemgetter(0)):
         values += [None] * bool(values) + [second for _, second in part]
     return values
 
 
-def _sample_times(samples: Sequence[_MetricSample | None], started_at: float) -> list[float]:
+def _sample_times(samples: Sequence[_ThroughputAndLatencySample | None], started_at: float) -> list[float]:
     """Return each sample's position on the chart's time axis, in seconds since ``started_at``.
 
     A ``None`` in ``samples`` marks a gap in the line. It has no time, so it is placed 0.1 s after the preceding sample.

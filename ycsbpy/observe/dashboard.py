@@ -25,21 +25,21 @@ if TYPE_CHECKING:
     from ycsbpy.observe.benchmarks import BenchmarkMetrics
     from ycsbpy.webserver import Handler
 
-__all__ = ["open_dashboard_routes"]
+__all__ = ["create_dashboard_http_handlers"]
 
 POLL_INTERVAL_S = 2.0
 CONTENT_SECURITY_POLICY = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src data:"
 
 
 @contextmanager
-def open_dashboard_routes(
+def create_dashboard_http_handlers(
     endpoints: Sequence[str], name: str, benchmarks: BenchmarkMetrics
 ) -> Iterator[dict[str, Handler]]:
     """Yield the dashboard's HTTP handlers by path, and sample PD in the background within the context."""
     timeline = Timeline()
 
     def picture() -> str:
-        return render_region_overview(timeline, benchmarks.chart_panels(timeline.started_at, timeline.now_s()))
+        return render_region_overview(timeline, benchmarks.build_chart_panels(timeline.started_at, timeline.now_s()))
 
     sampling = PdSampler(PdHttp(endpoints, timeout_s=2.0), timeline, POLL_INTERVAL_S)
     sampling.start()

@@ -151,7 +151,7 @@ def _poll_pd(endpoints: Sequence[str], tls: TlsFiles | None, log: EventLog, ende
         try:
             if changes.max_replicas is None:
                 changes.max_replicas = wanted_voters(pd)
-            elif turn % 2 or changes.has_too_many_regions:  # stores first, because they give the Region count
+            elif turn % 2 or changes.has_too_many_regions_to_poll:  # stores first, because they give the Region count
                 log.add(changes.detect_store_changes(stores_of(pd.get("/stores")), time.time_ns()))
             else:
                 log.add(changes.detect_region_changes(regions_of(pd.get("/regions")), time.time_ns()))
@@ -173,7 +173,7 @@ class ClusterChangeDetector:
         self._pd_problem = ""
 
     @property
-    def has_too_many_regions(self) -> bool:
+    def has_too_many_regions_to_poll(self) -> bool:
         """Whether reading all Regions would cost PD too much."""
         return sum(store.leaders for store in (self._stores or {}).values()) > MAX_TRACKED_REGIONS
 
@@ -186,10 +186,10 @@ class ClusterChangeDetector:
 
     def detect_store_changes(self, stores: Iterable[StoreFacts], now_ns: int) -> list[ClusterEvent]:
         """Return events for the stores that have joined, left or changed state since the last poll."""
-        before, had_many = self._stores, self.has_too_many_regions
+        before, had_many = self._stores, self.has_too_many_regions_to_poll
         self._stores = now = {store.id: store for store in stores}
         events = []
-        if self.has_too_many_regions and not had_many:
+        if self.has_too_many_regions_to_poll and not had_many:
             leaders = sum(store.leaders for store in now.values())
             text = f"PD has {leaders:,} Regions, too many to record the changes of single ones"
             events.append(ClusterEvent(now_ns, "pd", text))
@@ -219,10 +219,10 @@ class ClusterChangeDetector:
         new, gone = now.keys() - before.keys(), before.keys() - now.keys()
         if new:
             text = f"{format_count(len(before), 'Region')} split into {len(before) + len(new)}"
-            events.append(ClusterEvent(now_ns, "split", text, region_id=_only_id_or_zero(new)))
+            events.append(ClusterEvent(now_ns, "split", text, region_id=_id_if_exactly_one_else_zero(new)))
         if gone:
             text = f"{format_count(len(gone), 'Region')} merged into others"
-            events.append(ClusterEvent(now_ns, "merge", text, region_id=_only_id_or_zero(gone)))
+            events.append(ClusterEvent(now_ns, "merge", text, region_id=_id_if_exactly_one_else_zero(gone)))
         moves = {new.id: (old.leader, new.leader) for old, new in pairs if new.leader and old.leader != new.leader}
         events += _leader_change_events(moves, now_ns)
         held = [
@@ -263,7 +263,7 @@ def _leader_change_events(moves: dict[int, tuple[int, int]], now_ns: int) -> lis
     """Return leader transfer events, one for each pair of old and new store."""
     events = []
     for (old, new), count in Counter(moves.values()).items():
-        region_id = _only_id_or_zero([region_id for region_id, move in moves.items() if move == (old, new)])
+        region_id = _id_if_exactly_one_else_zero([region_id for region_id, move in moves.items() if move == (old, new)])
         name = f"Region {region_id}" if region_id else f"{count} Regions"
         text = f"{name}: leader moved from store {old} to store {new}" if old else f"{name}: store {new} became leader"
         events.append(ClusterEvent(now_ns, "leader", text, new, region_id))
@@ -274,13 +274,13 @@ def _replica_change_events(changed: Sequence[tuple[int, int]], action: str, now_
     """Return events for added or removed replicas, one for each store."""
     events = []
     for store_id, count in Counter(store_id for _, store_id in changed).items():
-        region_id = _only_id_or_zero([region_id for region_id, store in changed if store == store_id])
+        region_id = _id_if_exactly_one_else_zero([region_id for region_id, store in changed if store == store_id])
         replicas = f"a replica of Region {region_id} was" if region_id else f"replicas of {count} Regions were"
         events.append(ClusterEvent(now_ns, "peer", f"{replicas} {action} store {store_id}", store_id, region_id))
     return events
 
 
-def _only_id_or_zero(ids: Iterable[int]) -> int:
+def _id_if_exactly_one_else_zero(ids: Iterable[int]) -> int:
     """Return the id if there is exactly one, and otherwise 0."""
     ids = list(ids)
     return ids[0] if len(ids) == 1 else 0

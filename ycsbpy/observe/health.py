@@ -35,11 +35,11 @@ if TYPE_CHECKING:
 __all__ = ["Finding", "LeaderReads", "Spread", "Verdict", "balance", "replication", "with_reads"]
 
 MAX_EMPTY_REGION_SIZE_MIB = 1
-MIN_REGIONS_FOR_PD_TO_SKIP_EMPTY = 100
+LARGE_CLUSTER_MIN_REGIONS = 100
 MIN_REGIONS_TO_BALANCE = 5
 """An empty store counts as an imbalance only if another store has at least this many Regions. With fewer, PD does not
 move any."""
-MAX_LISTED_IDS = 5
+MAX_IDS_SHOWN_PER_MESSAGE = 5
 SCHEDULING_HALTED_MESSAGE = "halt-scheduling is true, so PD does not move Regions"
 LATE_HEARTBEAT_S = 15.0
 """The age at which a heartbeat counts as late. Stores send one every 10 s, and stay Up until they have missed two."""
@@ -273,9 +273,7 @@ def _format_region_ids(ids: Sequence[int]) -> str:
     """Format Region ids as ``Region 7``, or ``12 Regions (7, 8, 9, 10, 11, …)``."""
     if len(ids) == 1:
         return f"Region {ids[0]}"
-    return (
-        f"{len(ids)} Regions ({', '.join(map(str, ids[:MAX_LISTED_IDS]))}{', …' if len(ids) > MAX_LISTED_IDS else ''})"
-    )
+    return f"{len(ids)} Regions ({', '.join(map(str, ids[:MAX_IDS_SHOWN_PER_MESSAGE]))}{', …' if len(ids) > MAX_IDS_SHOWN_PER_MESSAGE else ''})"
 
 
 def _region_problems(region: RegionFacts, snapshot: Snapshot) -> Iterator[tuple[str, str]]:
@@ -435,10 +433,10 @@ def _imbalance_hints(snapshot: Snapshot, stores: list[StoreFacts], tolerance: fl
     slow = [f"{store}: {rate['add-peer']:g}" for store, rate in limits.items() if 0 < rate.get("add-peer", 0) <= 15]
     limits_apply = snapshot.schedule.get("store-limit-version", "v1") == "v1"
     if slow and limits_apply and snapshot.operators:
-        yield f"store limits allow only a few new replicas per minute ({', '.join(slow[:MAX_LISTED_IDS])})"
+        yield f"store limits allow only a few new replicas per minute ({', '.join(slow[:MAX_IDS_SHOWN_PER_MESSAGE])})"
     empty = sum(region.size_mib <= MAX_EMPTY_REGION_SIZE_MIB for region in snapshot.regions)
-    if empty and len(snapshot.regions) >= MIN_REGIONS_FOR_PD_TO_SKIP_EMPTY:
-        rule = f"PD does not move empty Regions if a cluster has {MIN_REGIONS_FOR_PD_TO_SKIP_EMPTY} Regions or more"
+    if empty and len(snapshot.regions) >= LARGE_CLUSTER_MIN_REGIONS:
+        rule = f"PD does not move empty Regions if a cluster has {LARGE_CLUSTER_MIN_REGIONS} Regions or more"
         yield f"{empty} Regions are empty (at most 1 MiB); {rule}"
     if stores and len(snapshot.regions) * (snapshot.max_replicas or 1) < 2 * len(stores):
         count = len(snapshot.regions)

@@ -125,7 +125,7 @@ class _RegionLeaderProber:
         in parallel."""
         region_keys, api = self._group_by_leader(snapshot), self._api_version
         calls = [
-            _SingleStoreProber(store_id, some or [(snapshot.regions[0], b"\0")], self._api_version)
+            _StoreHealthProber(store_id, some or [(snapshot.regions[0], b"\0")], self._api_version)
             for store_id, some in region_keys.items()
         ]
         with ExitStack() as stack:
@@ -138,7 +138,7 @@ class _RegionLeaderProber:
         self.store_errors = {call.store_id: call.problem for call in calls if call.problem}
         for call in calls:
             if region_keys[call.store_id]:
-                self._record_outcomes(call.outcomes)
+                self._save_region_read_results(call.outcomes)
         if self._api_version != api and not self.store_errors:
             self.probe_remaining_regions(snapshot, timeout_s)
 
@@ -166,7 +166,7 @@ class _RegionLeaderProber:
                 self.region_errors[region.id] = "no leader"
         return region_keys
 
-    def _record_outcomes(self, outcomes: Mapping[int, str]) -> None:
+    def _save_region_read_results(self, outcomes: Mapping[int, str]) -> None:
         self.read_region_ids |= {region for region, problem in outcomes.items() if not problem}
         self.region_errors |= {region: problem for region, problem in outcomes.items() if problem}
         if any(API_MISMATCH_PATTERN.search(problem) for problem in self.region_errors.values()):
@@ -187,7 +187,7 @@ class _RegionLeaderProber:
         return None
 
 
-class _SingleStoreProber:
+class _StoreHealthProber:
     """Sends all reads for one store on one stream. ``outcomes`` maps each Region to its error, or an empty string."""
 
     def __init__(

@@ -12,12 +12,12 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Any, NamedTuple, TypeVar
 
-__all__ = ["CompressedRows", "CompressedSequence"]
+__all__ = ["CompressedSequence", "CompressedSequenceChunk"]
 
 ItemT = TypeVar("ItemT")
 
 
-class CompressedRows(NamedTuple):
+class CompressedSequenceChunk(NamedTuple):
     """A chunk of consecutive items of a ``CompressedSequence``, marshalled and compressed with zlib.
 
     ``marshal`` requires each item to consist only of built-in types.
@@ -27,12 +27,12 @@ class CompressedRows(NamedTuple):
     data: bytes
 
     @classmethod
-    def from_rows(cls, rows: list[Any]) -> CompressedRows:
+    def from_rows(cls, rows: list[Any]) -> CompressedSequenceChunk:
         return cls(len(rows), zlib.compress(marshal.dumps(rows, 2), 1))  # in version 2, equal rows give equal bytes
 
 
 @lru_cache(maxsize=1)
-def _decompress(page: CompressedRows) -> Any:
+def _decompress(page: CompressedSequenceChunk) -> Any:
     return marshal.loads(zlib.decompress(page.data))  # noqa: S302  this process wrote them
 
 
@@ -40,7 +40,7 @@ def _decompress(page: CompressedRows) -> Any:
 class CompressedSequence(Sequence[ItemT]):
     """A read-only sequence that is stored as compressed pages, and builds each item on access."""
 
-    pages: tuple[CompressedRows, ...] = field(repr=False)
+    pages: tuple[CompressedSequenceChunk, ...] = field(repr=False)
     build_item: Callable[[Any], ItemT]
 
     def __len__(self) -> int:

@@ -28,8 +28,8 @@ __all__ = [
 ]
 
 NORMAL_STORE_STATES = {"Up", "Tombstone"}
-STORE_JOINED_PATTERN = re.compile(r"store (\d+) joined")
-STORE_JOIN_GROUPING_WINDOW_S = 15.0
+NEW_STORE_MESSAGE_PATTERN = re.compile(r"store (\d+) joined")
+NEW_STORE_EVENT_DEBOUNCE_S = 15.0
 """Stores that join within this time are shown as one event."""
 
 
@@ -115,10 +115,10 @@ def event_markers(timeline: Timeline) -> list[EventMarker]:
     result: list[EventMarker] = []
     joined: list[tuple[float, str]] = []
     for event in timeline.events:
-        store = STORE_JOINED_PATTERN.match(event.text)
+        store = NEW_STORE_MESSAGE_PATTERN.match(event.text)
         if store is None:
             result.append(EventMarker(event.at_s, event.text))
-        elif joined and event.at_s - joined[-1][0] <= STORE_JOIN_GROUPING_WINDOW_S:
+        elif joined and event.at_s - joined[-1][0] <= NEW_STORE_EVENT_DEBOUNCE_S:
             joined[-1] = (joined[-1][0], f"{joined[-1][1]}, {store[1]}")
         else:
             joined.append((event.at_s, store[1]))

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import urlencode
 
 from ycsbpy.errors import ClusterError
-from ycsbpy.observe.packed import CompressedRows, CompressedSequence
+from ycsbpy.observe.packed import CompressedSequence, CompressedSequenceChunk
 from ycsbpy.observe.placement import PlacementRule, read_rules, required_voters_per_region
 
 if TYPE_CHECKING:
@@ -199,14 +199,14 @@ def take_snapshot(pd: PdHttp, *, notify: Callable[[str], None] = lambda _line: N
 
 
 @_wrap_parse_errors()
-def snapshot_of_range(pd: PdHttp, start: bytes, end: bytes) -> Snapshot:
+def fetch_topology_of_key_range(pd: PdHttp, start: bytes, end: bytes) -> Snapshot:
     """Fetch from PD the Regions of one key range, together with all stores and running scheduling operators."""
     return with_current_stores(pd, Snapshot({}, _scan_regions(pd, start, end, lambda _line: None)))
 
 
 def _scan_regions(pd: PdHttp, start: bytes, end: bytes, notify: Callable[[str], None]) -> Sequence[RegionFacts]:
     """Read the Regions of a key range in pages, in the order of their keys. An empty ``end`` is the end of all keys."""
-    pages: dict[bytes, CompressedRows] = {}
+    pages: dict[bytes, CompressedSequenceChunk] = {}
     rereads = 0
     while raw_regions := pd.get(
         f"/regions/key?{urlencode({'key': start, 'end_key': end, 'limit': REGIONS_PER_PAGE})}"
@@ -219,7 +219,7 @@ def _scan_regions(pd: PdHttp, start: bytes, end: bytes, notify: Callable[[str], 
             start, _ = pages.popitem()
             rereads += 1
             continue
-        pages[start] = CompressedRows.from_rows(rows)
+        pages[start] = CompressedSequenceChunk.from_rows(rows)
         if last.end <= start or b"" < end <= last.end:
             break
         start = last.end

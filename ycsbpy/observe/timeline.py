@@ -27,13 +27,13 @@ if TYPE_CHECKING:
     from ycsbpy.observe.pd_http import PdHttp
     from ycsbpy.observe.snapshot import Snapshot
 
-__all__ = ["Event", "PdSampler", "Sample", "Timeline", "fetch_region_counts"]
+__all__ = ["ClusterStateSample", "Event", "PdSampler", "Timeline", "fetch_region_counts"]
 
 MAX_SAMPLES = 1_800
 MAX_EVENTS = 200
 REBALANCE_DONE_AFTER_IDLE_S = 10.0
 """Balancing counts as finished once PD has moved nothing for this long."""
-SPLIT_GROUPING_WINDOW_S = 5.0
+REGION_SPLIT_EVENT_DEBOUNCE_S = 5.0
 """Splits that follow each other within this time are one event."""
 
 _monotonic_including_suspend = (
@@ -43,7 +43,7 @@ _monotonic_including_suspend = (
 
 
 @dataclass(frozen=True, slots=True)
-class Sample:
+class ClusterStateSample:
     """The state of a cluster ``at_s`` seconds after monitoring began.
 
     ``operators`` is the number of scheduling tasks that PD is running, such as Region moves.
@@ -55,7 +55,7 @@ class Sample:
     operators: int
 
     @classmethod
-    def from_snapshot(cls, snapshot: Snapshot, at_s: float = 0.0) -> Sample:
+    def from_snapshot(cls, snapshot: Snapshot, at_s: float = 0.0) -> ClusterStateSample:
         """Reduce a full snapshot of a TiKV cluster to the per-store statistics and totals that the timeline charts
         need."""
         stores = tuple(sorted(snapshot.stores.values(), key=lambda store: store.id))
@@ -81,7 +81,7 @@ class Event:
     text: str
 
 
-def fetch_region_counts(pd: PdHttp) -> Sample:
+def fetch_region_counts(pd: PdHttp) -> ClusterStateSample:
     """Fetch from PD the number of Regions, in total and per store, and the number of running scheduling operators.
 
     The Regions are not listed, so this is cheap even on a large cluster. Raises ``ClusterError`` if PD fails.
@@ -91,7 +91,7 @@ def fetch_region_counts(pd: PdHttp) -> Sample:
     operators = pd.get("/operators")
     if not isinstance(stats, dict):
         raise ClusterError("PD sent an unexpected response: /stats/region")
-    return Sample(0.0, stores, int(stats.get("count", 0)), len(operators or []))
+    return ClusterStateSample(0.0, stores, int(stats.get("count", 0)), len(operators or []))
 
 
 class Timeline:
@@ -104,7 +104,7 @@ class Timeline:
         self._began = now()
         self.started_at = wall()
         """The start of the timeline, in Unix seconds."""
-        self._samples = DownsampledList[Sample](MAX_SAMPLES)
+        self._samples = DownsampledList[ClusterStateSample](MAX_SAMPLES)
         self._events: list[Event] = []
         self._lock = threading.Lock()
         self._is_balancing = False
@@ -114,7 +114,7 @@ class Timeline:
         self._regions_before_splits = 0
 
     @property
-    def samples(self) -> tuple[Sample, ...]:
+    def samples(self) -> tuple[ClusterStateSample, ...]:
         with self._lock:
             return tuple(self._samples)
 
@@ -127,7 +127,7 @@ class Timeline:
         """Return the seconds since the timeline began."""
         return self._now() - self._began
 
-    def add(self, sample: Sample) -> None:
+    def add(self, sample: ClusterStateSample) -> None:
         """Add a sample that was taken now."""
         sample = replace(sample, at_s=self.now_s())
         with self._lock:
@@ -158,9 +158,9 @@ class Timeline:
 
     # ---- events from differences between samples ----
 
-    def _record_changes(self, before: Sample, after: Sample) -> None:
+    def _record_changes(self, before: ClusterStateSample, after: ClusterStateSample) -> None:
         if before.regions and after.regions > before.regions:
-            self._record_split(before.regions, after)
+            self._add_region_split_event(before.regions, after)
         elif after.regions and after.regions < before.regions:
             self._add_event(Event(after.at_s, "merge", f"{before.regions} Regions merged into {after.regions}"))
         previous = {store.id: store for store in before.stores}
@@ -175,11 +175,11 @@ class Timeline:
             self._add_event(Event(after.at_s, "store", f"store {gone.id} left the cluster"))
         self._record_rebalancing_end(before, after)
 
-    def _record_split(self, before: int, after: Sample) -> None:
+    def _add_region_split_event(self, before: int, after: ClusterStateSample) -> None:
         """Add a Region split to the timeline. Splits in quick succession are combined into one event, which shows the
         final number of Regions."""
         last = next((event for event in reversed(self._events) if event.kind == "split"), None)
-        if last is not None and after.at_s - self._last_split_s <= SPLIT_GROUPING_WINDOW_S:
+        if last is not None and after.at_s - self._last_split_s <= REGION_SPLIT_EVENT_DEBOUNCE_S:
             text = _format_split_event(self._regions_before_splits, after.regions)
             self._events[self._events.index(last)] = replace(last, text=text)
         else:
@@ -187,7 +187,7 @@ class Timeline:
             self._add_event(Event(after.at_s, "split", _format_split_event(before, after.regions)))
         self._last_split_s = after.at_s
 
-    def _record_rebalancing_end(self, before: Sample, after: Sample) -> None:
+    def _record_rebalancing_end(self, before: ClusterStateSample, after: ClusterStateSample) -> None:
         """Add a timeline event once PD has stopped moving Regions.
 
         PD counts as busy while it has scheduling operators, or while the stores' replica counts change. The counts

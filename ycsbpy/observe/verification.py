@@ -24,7 +24,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.observe.health import balance, replication, with_reads
 from ycsbpy.observe.leader_reads import probe_region_leaders
 from ycsbpy.observe.pd_http import PdHttp
-from ycsbpy.observe.snapshot import snapshot_of_range, take_snapshot, with_current_stores
+from ycsbpy.observe.snapshot import fetch_topology_of_key_range, take_snapshot, with_current_stores
 from ycsbpy.observe.waiting import wait_for
 
 if TYPE_CHECKING:
@@ -64,7 +64,7 @@ def verify_replication(
 
     def judge(snapshot: Snapshot) -> Verdict:
         verdict = replication(snapshot)
-        return _check_leader_reads(http, snapshot, verdict, notify) if verdict.good else verdict
+        return _check_leaders_serve_reads(http, snapshot, verdict, notify) if verdict.good else verdict
 
     return wait_for(fetch_snapshot, judge, timeout_s=timeout_s, progress=progress)
 
@@ -106,12 +106,16 @@ def verify_balance(
     )
     if not result.good:
         return result
-    return replace(result, verdict=_check_leader_reads(http, result.snapshot, result.verdict, notify))
+    return replace(result, verdict=_check_leaders_serve_reads(http, result.snapshot, result.verdict, notify))
 
 
-def _check_leader_reads(pd: PdHttp, snapshot: Snapshot, verdict: Verdict, notify: Callable[[str], None]) -> Verdict:
+def _check_leaders_serve_reads(
+    pd: PdHttp, snapshot: Snapshot, verdict: Verdict, notify: Callable[[str], None]
+) -> Verdict:
     return with_reads(
-        verdict, probe_region_leaders(snapshot, partial(snapshot_of_range, pd), pd.tls, notify=notify), snapshot
+        verdict,
+        probe_region_leaders(snapshot, partial(fetch_topology_of_key_range, pd), pd.tls, notify=notify),
+        snapshot,
     )
 
 

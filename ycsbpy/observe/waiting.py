@@ -28,7 +28,7 @@ POLL_INTERVAL_WHILE_REBALANCING_S = 15.0
 
 A balance check cannot pass until the moves end, so these snapshots only show progress and can be infrequent.
 """
-MIN_PAUSE_TO_FETCH_TIME_RATIO = 10
+PD_POLL_BACKOFF_FACTOR = 10
 """The minimum pause between two fetches of all Regions, as a multiple of the last fetch's duration. This limits the
 load on PD."""
 
@@ -135,7 +135,7 @@ class _ClusterStatePoller:
     """Polls PD, choosing between a full snapshot and a cheap refresh of the stores and operators."""
 
     fetch_full_snapshot: Callable[[], Snapshot]
-    refresh_stores: Callable[[Snapshot], Snapshot] | None
+    refresh_stores_callback: Callable[[Snapshot], Snapshot] | None
     now: Callable[[], float]
     fetched_at: float = 0.0
     fetch_duration_s: float = 0.0
@@ -147,16 +147,16 @@ class _ClusterStatePoller:
         Listing Regions is expensive, so the list may be reused from ``last``. Pass ``None`` to force a fresh list.
         """
         began = self.now()
-        if self.refresh_stores is not None and last is not None:
+        if self.refresh_stores_callback is not None and last is not None:
             pause = max(
                 POLL_INTERVAL_WHILE_REBALANCING_S if last.snapshot.operators else SNAPSHOT_INTERVAL_S,
-                MIN_PAUSE_TO_FETCH_TIME_RATIO * self.fetch_duration_s,
+                PD_POLL_BACKOFF_FACTOR * self.fetch_duration_s,
             )
             is_outdated = (
                 not last.verdict.good or _region_counts_per_store(last.snapshot) != self.region_counts_per_store
             )
             if not is_outdated or began - self.fetched_at < pause:
-                return self.refresh_stores(last.snapshot), False
+                return self.refresh_stores_callback(last.snapshot), False
         snapshot = self.fetch_full_snapshot()
         self.fetched_at = self.now()
         self.fetch_duration_s, self.region_counts_per_store = (

@@ -56,7 +56,9 @@ def test_pages_continue_at_binary_keys(pd, monkeypatch):
     assert result.good, result.why
     assert [region.start for region in result.snapshot.regions] == starts
     assert result.verdict.reads.read == len(starts)
-    assert [region.start for region in snapshot.snapshot_of_range(http, starts[1], starts[4]).regions] == starts[1:4]
+    assert [
+        region.start for region in snapshot.fetch_topology_of_key_range(http, starts[1], starts[4]).regions
+    ] == starts[1:4]
 
 
 def test_regions_are_dropped_at_the_same_time(table, monkeypatch):
