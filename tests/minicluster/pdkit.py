@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.processes.child import (
     PARENT_PIPE_FD_PLACEHOLDER,
-    READY_FD_PLACEHOLDER,
+    READINESS_PIPE_FD_PLACEHOLDER,
     ProcessSupervisor,
     python_environment,
 )
@@ -41,7 +41,7 @@ def running_pd(folder: Path) -> Iterator[str]:
     folder.mkdir(exist_ok=True)
     with ProcessSupervisor() as supervisor:
         command = [sys.executable, "-m", "ycsbpy.minicluster", "pd", "--dir", str(folder)]
-        command += ["--owner-fd", PARENT_PIPE_FD_PLACEHOLDER, "--ready-fd", READY_FD_PLACEHOLDER]
+        command += ["--owner-fd", PARENT_PIPE_FD_PLACEHOLDER, "--ready-fd", READINESS_PIPE_FD_PLACEHOLDER]
         child = supervisor.start("PD", command, folder / "log", environment=python_environment())
         yield child.wait_ready(20.0)["address"]
 

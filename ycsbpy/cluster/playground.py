@@ -25,7 +25,7 @@ from ycsbpy.cluster import control, statedir
 from ycsbpy.cluster.topology import Display, Instance, Spec, Topology
 from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.errors import ClusterError
-from ycsbpy.processes.child import PARENT_PIPE_FD_PLACEHOLDER, READY_FD_PLACEHOLDER, Child, python_environment
+from ycsbpy.processes.child import PARENT_PIPE_FD_PLACEHOLDER, READINESS_PIPE_FD_PLACEHOLDER, Child, python_environment
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -100,7 +100,7 @@ class Playground:
         home = statedir.create_playground_dir(spec)
         command = [
             *[sys.executable, "-P", "-m", "ycsbpy.cluster.host", "--tag", home.tag],
-            *["--owner-fd", PARENT_PIPE_FD_PLACEHOLDER, "--ready-fd", READY_FD_PLACEHOLDER],
+            *["--owner-fd", PARENT_PIPE_FD_PLACEHOLDER, "--ready-fd", READINESS_PIPE_FD_PLACEHOLDER],
             *["--spec", control.to_json_line(spec.to_json())],
             *(["--failure-logs", str(self._failure_logs)] if self._failure_logs else []),
         ]

@@ -24,7 +24,7 @@ from ycsbpy.measure.problems import (
 )
 from ycsbpy.measure.stalls import total_stall_ns
 from ycsbpy.ops import OpKind
-from ycsbpy.processes.memory_limit import RECORD_COPIES_PER_WRITE, memory_shortage_message
+from ycsbpy.processes.memory_limit import IN_MEMORY_COPIES_PER_WRITE, memory_shortage_message
 from ycsbpy.report.storage.overwrite_checks import label_files
 from ycsbpy.runner.phase_runner import PhaseRequest, run_in_process
 from ycsbpy.runner.run_problems import is_client_bound, missed_target_problem
@@ -159,7 +159,7 @@ def _validate_replay_options(config: Config, speed: float | None, *, keep_misses
 
 def _check_in_flight_values_fit_memory(store: DiskBackedTrace, config: Config) -> None:
     in_flight = min(store.max_value_bytes * config.integer("threadcount"), store.size)
-    if lack := memory_shortage_message("the values that so many clients send", in_flight * RECORD_COPIES_PER_WRITE):
+    if lack := memory_shortage_message("the values that so many clients send", in_flight * IN_MEMORY_COPIES_PER_WRITE):
         raise config.error("threadcount", lack)
 
 

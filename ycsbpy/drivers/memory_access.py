@@ -20,7 +20,7 @@ from ycsbpy.drivers.access import (
 )
 from ycsbpy.drivers.sorted_keys import SortedKeys
 from ycsbpy.ops import Outcome
-from ycsbpy.processes.memory_limit import MemoryGuard
+from ycsbpy.processes.memory_limit import MemoryLimitChecker
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping
@@ -32,7 +32,7 @@ __all__ = ["InMemoryKeyValueApi", "MemoryKeyValueStore", "track_memory_use"]
 _VALUE_AND_EXPIRY_IF_MISSING = (None, math.inf)
 _VALUE_OVERHEAD_BYTES = 150
 """The approximate Python object overhead per stored value, in bytes."""
-_out_of_memory_guard = MemoryGuard("the database memory")
+_out_of_memory_guard = MemoryLimitChecker("the database memory")
 
 
 def track_memory_use(key_bytes: int, values: Collection[bytes]) -> None:

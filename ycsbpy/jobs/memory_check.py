@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import conflicting_properties_error
 from ycsbpy.drivers.memory import MemoryDriver
-from ycsbpy.processes.memory_limit import RECORD_COPIES_PER_WRITE, available_memory_bytes, memory_shortage_message
+from ycsbpy.processes.memory_limit import IN_MEMORY_COPIES_PER_WRITE, available_memory_bytes, memory_shortage_message
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.registry import SelectedDriver
@@ -42,7 +42,7 @@ def check_records_fit_in_memory(job: Job, choice: SelectedDriver | None) -> None
         max(1, settings.shard.operations_in_shard(settings.threadcount)) * settings.batch,
         settings.operations or math.inf,
     )
-    if lack := memory_shortage_message("the records in flight", int(in_flight) * record * RECORD_COPIES_PER_WRITE):
+    if lack := memory_shortage_message("the records in flight", int(in_flight) * record * IN_MEMORY_COPIES_PER_WRITE):
         raise conflicting_properties_error(config, lack, "threadcount", "batch.size", "fieldlength", "fieldcount")
     _check_dataset_fits_in_memory(job, kept, record)
 

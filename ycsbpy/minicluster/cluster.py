@@ -26,7 +26,7 @@ from ycsbpy.minicluster.readiness import wait_replicated
 from ycsbpy.minicluster.store.engine_choice import check_data_folder
 from ycsbpy.processes.child import (
     PARENT_PIPE_FD_PLACEHOLDER,
-    READY_FD_PLACEHOLDER,
+    READINESS_PIPE_FD_PLACEHOLDER,
     Child,
     ProcessSupervisor,
     python_environment,
@@ -257,7 +257,7 @@ class MiniCluster:
     def _command(self, role: str, name: str, *more: str) -> list[str]:
         folder = self.folder / name
         folder.mkdir(exist_ok=True, mode=0o700)
-        pipes = ["--owner-fd", PARENT_PIPE_FD_PLACEHOLDER, "--ready-fd", READY_FD_PLACEHOLDER]
+        pipes = ["--owner-fd", PARENT_PIPE_FD_PLACEHOLDER, "--ready-fd", READINESS_PIPE_FD_PLACEHOLDER]
         return [sys.executable, "-P", "-m", "ycsbpy.minicluster", role, "--dir", str(folder), *pipes, *more]
 
     def _make_folder(self, supervisor: ProcessSupervisor) -> Path:

@@ -34,8 +34,8 @@ __all__ = ["Child", "ProcessSupervisor", "log_tail", "python_environment"]
 
 LOG_TAIL_LINES = 10
 PARENT_PIPE_FD_PLACEHOLDER = "{owner_fd}"
-READY_FD_PLACEHOLDER = "{ready_fd}"
-KEEP_RUNNING_MESSAGE = b"k"
+READINESS_PIPE_FD_PLACEHOLDER = "{ready_fd}"
+DETACH_FROM_PARENT_MESSAGE = b"k"
 """The byte that a parent sends to detach a child process. Without it, the child exits when the pipe from its parent
 closes."""
 
@@ -125,17 +125,19 @@ class ProcessSupervisor:
                 **(environment if environment is not None else python_environment()),
                 reaper.SUPERVISOR_ID_ENV_VAR: self._marker,
             }
-            self._notify_reaper_locked({"starting": True})  # this process may be killed before it can report the child
+            self._notify_reaper_with_lock_held(
+                {"starting": True}
+            )  # this process may be killed before it can report the child
             try:
                 child = Child(
                     name, command, log, environment=marked, pass_fds=pass_fds, stop_signal=stop_signal, group=group
                 )
                 self._children.append(child)
-                self._notify_reaper_locked(
+                self._notify_reaper_with_lock_held(
                     _reaper_registration_message(child.pid, stop_signal=stop_signal, group=group)
                 )
             finally:
-                self._notify_reaper_locked({"starting": False})
+                self._notify_reaper_with_lock_held({"starting": False})
         return child
 
     def watch(self, pid: int, *, session: bool = False) -> None:
@@ -177,7 +179,7 @@ class ProcessSupervisor:
         for child in children:
             child.stop(max(0.0, deadline - time.monotonic()))
         if self._reaper is not None:
-            reaper.kill_marked_processes(self._marker)  # processes that children have left behind
+            reaper.kill_processes_by_env_marker(self._marker)  # processes that children have left behind
         for path, identity in self._folders.items():
             reaper.remove_if_same_inode(path, identity)
         self._folders.clear()
@@ -191,9 +193,9 @@ class ProcessSupervisor:
 
     def _notify_reaper(self, message: dict[str, Any]) -> None:
         with self._lock:
-            self._notify_reaper_locked(message)
+            self._notify_reaper_with_lock_held(message)
 
-    def _notify_reaper_locked(self, message: dict[str, Any]) -> None:
+    def _notify_reaper_with_lock_held(self, message: dict[str, Any]) -> None:
         """Send a message to the reaper process, starting it if necessary. The caller must hold the lock."""
         if self._reaper is None:
             if "done" in message or self._closed:
@@ -264,7 +266,7 @@ class Child:
             owner_read, self._owner_fd = os.pipe()
             self._ready_fd, ready_write = os.pipe()
             pipes = [owner_read, ready_write]
-            numbers = {PARENT_PIPE_FD_PLACEHOLDER: str(owner_read), READY_FD_PLACEHOLDER: str(ready_write)}
+            numbers = {PARENT_PIPE_FD_PLACEHOLDER: str(owner_read), READINESS_PIPE_FD_PLACEHOLDER: str(ready_write)}
             command = [numbers.get(arg, arg) for arg in command]
         try:
             with log.open("ab") as output:
@@ -342,7 +344,7 @@ class Child:
         with self._lock:
             if self._owner_fd >= 0:
                 with contextlib.suppress(OSError):
-                    os.write(self._owner_fd, KEEP_RUNNING_MESSAGE)
+                    os.write(self._owner_fd, DETACH_FROM_PARENT_MESSAGE)
                 os.close(self._owner_fd)
                 self._owner_fd = -1
             self._process.returncode = (

@@ -31,7 +31,7 @@ def cut_connections(pid: int) -> int:
     try:
         process = _system_call(_PIDFD_OPEN, pid, 0)
         try:
-            return sum(_shut_down_connection(copy) for copy in _copy_descriptors(process, pid))
+            return sum(_shut_down_connection(copy) for copy in _duplicate_fds_of_process(process, pid))
         finally:
             os.close(process)
     except OSError as error:
@@ -46,12 +46,12 @@ def _system_call(number: int, *arguments: int) -> int:
     return result
 
 
-def _copy_descriptors(process: int, pid: int) -> list[int]:
+def _duplicate_fds_of_process(pidfd: int, pid: int) -> list[int]:
     """Copy all file descriptors of a process."""
     copies = []
     for number in list(Path(f"/proc/{pid}/fd").iterdir()):
         try:
-            copies.append(_system_call(_PIDFD_GETFD, process, int(number.name), 0))
+            copies.append(_system_call(_PIDFD_GETFD, pidfd, int(number.name), 0))
         except OSError as error:
             if error.errno != errno.EBADF:  # otherwise the process has closed this one meanwhile
                 raise

@@ -15,15 +15,15 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 __all__ = [
-    "RECORD_COPIES_PER_WRITE",
-    "MemoryGuard",
+    "IN_MEMORY_COPIES_PER_WRITE",
+    "MemoryLimitChecker",
     "available_memory_bytes",
     "memory_limit",
     "memory_shortage_message",
     "translate_memory_errors",
 ]
 
-RECORD_COPIES_PER_WRITE = 4
+IN_MEMORY_COPIES_PER_WRITE = 4
 """How many copies of a record are in memory during a write, for estimating memory use: the field values, the encoded
 row, the request and the send buffer."""
 
@@ -75,7 +75,7 @@ class _MemoryExhausted(BaseException):
     would count an ``Exception`` as one failed operation and continue."""
 
 
-class MemoryGuard:
+class MemoryLimitChecker:
     """Tracks a growing data structure, and aborts the job while enough memory remains for a clean shutdown."""
 
     def __init__(self, label: str) -> None:

@@ -41,8 +41,8 @@ from typing import Any
 __all__ = [
     "SUPERVISOR_ID_ENV_VAR",
     "OrphanProcessReaper",
-    "find_marked_processes",
-    "kill_marked_processes",
+    "find_processes_by_env_marker",
+    "kill_processes_by_env_marker",
     "main",
     "remove_if_same_inode",
     "session_processes",
@@ -94,7 +94,7 @@ def session_processes(leader: int) -> list[tuple[int, str]]:
     return members
 
 
-def find_marked_processes(marker: str) -> list[tuple[int, str]]:
+def find_processes_by_env_marker(marker: str) -> list[tuple[int, str]]:
     """Return the pid and start time of each process whose environment sets ``SUPERVISOR_ID_ENV_VAR`` to ``marker``;
     empty without ``/proc``."""
     processes = []
@@ -135,7 +135,9 @@ def signal_process(pid: int, expected_start_time: str, signum: int = signal.SIGK
             os.close(handle)
 
 
-def kill_marked_processes(marker: str, wait_s: float = EXIT_GRACE_PERIOD_S, *, wait_for_first: bool = False) -> None:
+def kill_processes_by_env_marker(
+    marker: str, wait_s: float = EXIT_GRACE_PERIOD_S, *, wait_for_first: bool = False
+) -> None:
     """Kill all processes that have ``marker`` in the environment variable ``SUPERVISOR_ID_ENV_VAR``.
 
     The search repeats for up to ``wait_s`` seconds until none is left, because they may start new processes.
@@ -144,7 +146,7 @@ def kill_marked_processes(marker: str, wait_s: float = EXIT_GRACE_PERIOD_S, *, w
     continues until at least one process has been found.
     """
     deadline = time.monotonic() + wait_s
-    while (found := find_marked_processes(marker)) or wait_for_first:
+    while (found := find_processes_by_env_marker(marker)) or wait_for_first:
         for pid, start in found:
             signal_process(pid, start)
         wait_for_first = wait_for_first and not found
@@ -209,7 +211,7 @@ class OrphanProcessReaper:
         for pid, start in self._live_children():
             signal_process(pid, start)
         if self.marker:
-            kill_marked_processes(self.marker, grace_s, wait_for_first=self.is_child_starting)
+            kill_processes_by_env_marker(self.marker, grace_s, wait_for_first=self.is_child_starting)
         deadline = time.monotonic() + grace_s
         while self._live_children() and time.monotonic() < deadline:
             time.sleep(POLL_INTERVAL_S)
@@ -233,7 +235,7 @@ class OrphanProcessReaper:
         return [(pid, start) for pid, start in self.children.items() if start_time(pid) == start]
 
 
-def wait_for_owner(reaper: OrphanProcessReaper, owner: int, owner_start: str) -> None:
+def wait_for_owner_process_to_finish(reaper: OrphanProcessReaper, owner: int, owner_start: str) -> None:
     """Handle messages from the monitored process, whose pid is ``owner``, until it sends "done" or exits.
 
     Messages that are still in the pipe when it exits are handled too.
@@ -268,7 +270,7 @@ def main() -> int:
     for signum in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(signum, signal.SIG_IGN)  # such signals are meant for the owner
     reaper = OrphanProcessReaper(arguments.mark)
-    wait_for_owner(reaper, arguments.owner, arguments.owner_start)
+    wait_for_owner_process_to_finish(reaper, arguments.owner, arguments.owner_start)
     if not reaper.is_owner_done:
         reaper.clean_up(arguments.grace)
     return 0

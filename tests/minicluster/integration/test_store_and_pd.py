@@ -20,7 +20,7 @@ from ycsbpy.minicluster.pd.streams import HeartbeatStreams
 from ycsbpy.minicluster.rpc import Router, server_options
 from ycsbpy.processes.child import (
     PARENT_PIPE_FD_PLACEHOLDER,
-    READY_FD_PLACEHOLDER,
+    READINESS_PIPE_FD_PLACEHOLDER,
     Child,
     ProcessSupervisor,
     python_environment,
@@ -78,7 +78,7 @@ def start_store(supervisor: ProcessSupervisor, pd: HeldPd, folder: Path, *more: 
         "--owner-fd",
         PARENT_PIPE_FD_PLACEHOLDER,
         "--ready-fd",
-        READY_FD_PLACEHOLDER,
+        READINESS_PIPE_FD_PLACEHOLDER,
         "--region-heartbeat",
         "0.1",
         *more,

@@ -18,7 +18,7 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.processes import reaper
 from ycsbpy.processes.child import (
     PARENT_PIPE_FD_PLACEHOLDER,
-    READY_FD_PLACEHOLDER,
+    READINESS_PIPE_FD_PLACEHOLDER,
     Child,
     ProcessSupervisor,
     log_tail,
@@ -43,7 +43,7 @@ time.sleep(1000)
 
 
 def start(supervisor: ProcessSupervisor, source: str, folder: Path, name: str = "child") -> Child:
-    command = [sys.executable, "-c", source, PARENT_PIPE_FD_PLACEHOLDER, READY_FD_PLACEHOLDER]
+    command = [sys.executable, "-c", source, PARENT_PIPE_FD_PLACEHOLDER, READINESS_PIPE_FD_PLACEHOLDER]
     return supervisor.start(name, command, folder / f"{name}.log", environment=dict(os.environ))
 
 

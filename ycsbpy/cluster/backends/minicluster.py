@@ -14,7 +14,7 @@ from ycsbpy.cluster.server_config import parse_region_size, read_toml
 from ycsbpy.cluster.topology import Role
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.minicluster import check_data_folder
-from ycsbpy.processes.child import PARENT_PIPE_FD_PLACEHOLDER, READY_FD_PLACEHOLDER, python_environment
+from ycsbpy.processes.child import PARENT_PIPE_FD_PLACEHOLDER, READINESS_PIPE_FD_PLACEHOLDER, python_environment
 
 if TYPE_CHECKING:
     from ycsbpy.cluster.backends.base import ClusterLaunchContext
@@ -58,7 +58,7 @@ class MiniClusterBackend(ProcessBackend):
                 "--owner-fd",
                 PARENT_PIPE_FD_PLACEHOLDER,
                 "--ready-fd",
-                READY_FD_PLACEHOLDER,
+                READINESS_PIPE_FD_PLACEHOLDER,
                 *extra_args,
             ],
         ]
