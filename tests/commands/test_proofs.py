@@ -11,7 +11,7 @@ from ycsbpy.errors import ClusterError, DataIntegrityError, UsageError
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.recovery import Recovery
 from ycsbpy.report.document import from_json, to_json
-from ycsbpy.report.formatting.details import describe_checks_and_run_context
+from ycsbpy.report.formatting.details import format_report_footer
 from ycsbpy.report.page.run_report import render_run_report
 
 
@@ -32,7 +32,7 @@ def test_what_was_proven_and_what_was_not() -> None:
     assert document.exit_code == 3
     assert str(document.headlines[0]) == "Not proven: a record is old"
     assert "Not proven: a store is missing" in map(str, document.headlines)
-    assert ("Proven", "after 1 fault, nothing is lost") in describe_checks_and_run_context(document)
+    assert ("Proven", "after 1 fault, nothing is lost") in format_report_footer(document)
     assert from_json(to_json(document)).proofs == ("after 1 fault, nothing is lost",)
     assert render_run_report(document).count("Proven: after 1 fault, nothing is lost") == 1
     assert run_consistency_checks(checks[:2], reportkit.document()).exit_code == 4

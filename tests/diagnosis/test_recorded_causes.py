@@ -13,7 +13,7 @@ from ycsbpy.measure.diagnosis import CLIENT_LATENCY_COMPONENTS, IN_STORES
 from ycsbpy.measure.server_info import DatabaseSetup
 from ycsbpy.measure.store_info import diff_stores
 from ycsbpy.measure.summary import Series
-from ycsbpy.report.compare_documents import compare_documents
+from ycsbpy.report.compare_documents import compare_run_reports
 from ycsbpy.report.document import from_json, to_json
 from ycsbpy.report.named_document import NamedReport
 from ycsbpy.report.page.run_report import render_run_report
@@ -164,6 +164,6 @@ def test_a_comparison_names_what_differs():
     stores = tuple(replace(store, cores=8) for store in old.diagnosis.stores)
     new = replace(old, started_wall_ns=1, diagnosis=replace(old.diagnosis, stores=stores))
     sides = ([NamedReport(name, replace(recorded("light"), phases=(run,)))] for name, run in (("a", old), ("b", new)))
-    assert [line for line in compare_documents(*sides).warnings if "clusters" in line] == [
+    assert [line for line in compare_run_reports(*sides).warnings if "clusters" in line] == [
         "the clusters differ in cores: 2 → 8"
     ]

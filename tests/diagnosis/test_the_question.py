@@ -17,7 +17,7 @@ from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.problems import Problem, ProblemCause
 from ycsbpy.measure.summary import Accounting
 from ycsbpy.ops import TOTAL, Phase
-from ycsbpy.report.compare_documents import compare_documents
+from ycsbpy.report.compare_documents import compare_run_reports
 from ycsbpy.report.formatting.capacity_curve import capacity_report_lines
 from ycsbpy.report.named_document import NamedReport
 from ycsbpy.runner.plan import PhasePlan
@@ -111,7 +111,7 @@ def test_searches_and_comparisons_of_embedded_stores_are_no_benchmarks():
     embedded = replace(real, cluster={"kind": "embedded"})
     capacity = CapacitySearchResult(77, 70, 90, CapacityLimitReason.CLUSTER, ("p99 < 5ms",), "p99 < 5ms", TOTAL, ())
     for document in (real, embedded):
-        comparison = compare_documents([NamedReport("a", real)], [NamedReport("b", document)])
+        comparison = compare_run_reports([NamedReport("a", real)], [NamedReport("b", document)])
         assert ("not a benchmark" in " ".join(comparison.warnings)) == (document is embedded)
         assert ("not a benchmark" in capacity_report_lines(replace(document, capacity=capacity))[0]) == (
             document is embedded

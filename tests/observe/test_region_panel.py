@@ -11,7 +11,7 @@ from ycsbpy.cli.terminal.cluster_view import SPARKLINE_WIDTH, live_cluster_view,
 from ycsbpy.observe.region_panel import render_region_overview
 from ycsbpy.observe.snapshot import StoreFacts
 from ycsbpy.observe.timeline import ClusterStateSample, Timeline
-from ycsbpy.report.page.template import page, render_standalone_page
+from ycsbpy.report.page.template import render_html_page, render_standalone_page
 
 
 def timeline(*counts: tuple[int, ...], address: str = "h:1", state: str = "Up") -> Timeline:
@@ -49,7 +49,7 @@ def test_what_pd_says_is_no_markup() -> None:
     html = render_region_overview(timeline((1,), (2,), address="<script>x</script>", state='"><b>'))
     assert "<script>x" not in html
     assert "&lt;script&gt;" in html
-    assert "<title>a &amp; b</title>" in page("a & b", "")
+    assert "<title>a &amp; b</title>" in render_html_page("a & b", "")
 
 
 def test_nothing_is_fetched_from_elsewhere() -> None:

@@ -22,7 +22,7 @@ def test_lines_with_the_same_times_store_them_once() -> None:
         ChartLine("c", [(1, 2)], "p99"),
         ChartLine("d", []),
     ]
-    data = data_of(render_chart("f", "F", [ChartPanel("P", lines, stepped=True)], begin=0, end=10))
+    data = data_of(render_chart("f", "F", [ChartPanel("P", lines, is_step_chart=True)], begin=0, end=10))
     assert data["axes"] == [[0, 1], [1]]
     assert [(line["x"], line["y"], line["colour"]) for line in data["panels"][0]["lines"]] == [
         (0, [1, 2], "c0"), (0, [5, None], "c1"), (1, [2], "p99"),

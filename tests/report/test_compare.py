@@ -21,7 +21,7 @@ from ycsbpy.measure.capacity import CapacityLimitReason, CapacitySearchResult
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.problems import Problem
 from ycsbpy.ops import Outcome, Phase, Result
-from ycsbpy.report.compare_documents import NamedReport, compare_documents
+from ycsbpy.report.compare_documents import NamedReport, compare_run_reports
 from ycsbpy.report.comparison.rows import format_confidence_interval, format_percent_change
 from ycsbpy.report.document import Document, read_document, write_document
 from ycsbpy.report.export.comparison_formats import comparison_json, comparison_markdown, format_comparison_text
@@ -92,7 +92,7 @@ def test_every_figure_has_the_right_direction(folder: Path, old: str, new: str, 
 
 
 def test_no_difference_has_its_bound() -> None:
-    found = compare_documents(*[[NamedReport("a", run(6, 1.0, 1))] * 30] * 2)
+    found = compare_run_reports(*[[NamedReport("a", run(6, 1.0, 1))] * 30] * 2)
     text = "\n".join([*format_comparison_text(found), comparison_markdown(found), comparison_junit(found)])
     assert text.count("no difference") == text.count("no difference above ") == 2
     assert comparison_json(found)["verdict"] == "no difference"
@@ -183,7 +183,7 @@ def test_records_that_are_not_found_do_not_lower_the_rate() -> None:
 def test_rates_are_those_of_records() -> None:
     old = run(40, 1.0, 1)
     new = replace(old, phases=(replace(old.phases[0], batch=2),))
-    rate = compare_documents([NamedReport("old", old)], [NamedReport("new", new)]).rows[0]
+    rate = compare_run_reports([NamedReport("old", old)], [NamedReport("new", new)]).rows[0]
     assert rate.change.change == pytest.approx(1.0)
 
 
@@ -221,7 +221,7 @@ def test_only_differences_that_matter_are_told() -> None:
             replace(document, everything=old, cluster={"kind": "playground", "cluster_id": "7"}),
             replace(document, everything=new, cluster=cluster),
         )
-        return compare_documents([NamedReport("old", runs[0])], [NamedReport("new", runs[1])]).warnings
+        return compare_run_reports([NamedReport("old", runs[0])], [NamedReport("new", runs[1])]).warnings
 
     threads = "the runs differ in threadcount: 2, 3"
     assert warnings(kind="given", cluster_id="7") == (threads,)

@@ -23,7 +23,7 @@ from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.drivers.server_names import SERVER_DRIVERS, aliases
 from ycsbpy.errors import UsageError
 from ycsbpy.jobs.job_files import input_files
-from ycsbpy.report.storage.overwrite_checks import check_no_overwrites, label_files
+from ycsbpy.report.storage.overwrite_checks import attach_description_to_paths, check_no_overwrites
 
 SCENARIO = """
 import ycsbpy
@@ -165,7 +165,7 @@ def test_each_property_that_names_an_input_is_known(database):
     names = [entry.name for entry in entries if names_a_file(entry)]
     assert names
     config = make_config({name: f"{number}" for number, name in enumerate(names)}, extra=extra)
-    assert {file.error_message_label for file in input_files(config)} >= {f"the file of {name}" for name in names}
+    assert {file.file_description for file in input_files(config)} >= {f"the file of {name}" for name in names}
 
 
 @pytest.mark.parametrize(
@@ -203,7 +203,9 @@ def test_the_library_refuses_too(folder):
 
 def test_the_message_names_both_files(folder):
     with pytest.raises(UsageError) as caught:
-        check_no_overwrites(label_files("the trace", "w"), label_files("the page", "soft"))
+        check_no_overwrites(
+            attach_description_to_paths("the trace", "w"), attach_description_to_paths("the page", "soft")
+        )
     assert str(caught.value) == "soft: this would replace the trace (w); write another name"
 
 

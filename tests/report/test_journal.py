@@ -14,7 +14,7 @@ from ycsbpy.measure.progress import PhaseProgress
 from ycsbpy.measure.sinks import MeasurementSinks
 from ycsbpy.measure.summary import Accounting
 from ycsbpy.ops import Phase
-from ycsbpy.report.storage.journal_folder import JournalFolder, _read_saved_run
+from ycsbpy.report.storage.journal_folder import ReportAutosaveFolder, _read_saved_run
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.testing import VirtualClock
 
@@ -22,7 +22,7 @@ from ycsbpy.testing import VirtualClock
 def test_a_killed_load_counts_the_records_that_it_has_written(tmp_path, monkeypatch):
     """Two of the large blocks were there already."""
     clock, saved = VirtualClock(), SimpleQueue()
-    monkeypatch.setattr(JournalFolder, "save", lambda _folder, document, _windows: saved.put(document))
+    monkeypatch.setattr(ReportAutosaveFolder, "save", lambda _folder, document, _windows: saved.put(document))
     five_blocks = go(clock, PhasePlan(Phase.RUN, 5), taking(clock, MS)).series["TOTAL"]
     series = {"small": five_blocks, "large": five_blocks, "TOTAL": five_blocks + five_blocks}
     plan = PhasePlan(Phase.LOAD, 2043, batch_size=200)

@@ -14,7 +14,7 @@ from ycsbpy.measure.call_counts import CallCounts, StatementCounts
 from ycsbpy.measure.problems import Problem, ProblemKind
 from ycsbpy.measure.statement_names import statement_name
 from ycsbpy.measure.summary import Accounting, ClientLoad
-from ycsbpy.report.compare_documents import RegressionThreshold, compare_documents
+from ycsbpy.report.compare_documents import RegressionThreshold, compare_run_reports
 from ycsbpy.report.comparison.unused_settings import unused_settings
 from ycsbpy.report.document import Document, from_json, to_json
 from ycsbpy.report.export.comparison_formats import comparison_json, format_comparison_text
@@ -67,13 +67,13 @@ def test_an_earlier_report_has_no_qps_and_is_compared_without_it():
     del phase["sql_scenario"]
     earlier = NamedReport("old.json", from_json(data))
     assert earlier.measured_phase.qps is None
-    comparison = compare_documents([earlier], [report()])
+    comparison = compare_run_reports([earlier], [report()])
     assert [row.name for row in comparison.overall] == ["mean", "p95"]
     assert [row.name for row in comparison.rows if row.rank is None] == ["rate"]
 
 
 def test_a_comparison_has_the_overall_figures_but_does_not_gate_them():
-    comparison = compare_documents([report()], [report(0.5)], [RegressionThreshold.parse("rate -5%")])
+    comparison = compare_run_reports([report()], [report(0.5)], [RegressionThreshold.parse("rate -5%")])
     figures = {each["name"]: each for each in comparison_json(comparison)["overall"]}
     assert (figures["qps"]["new"], figures["qps"]["verdict"]) == (
         pytest.approx(report(0.5).measured_phase.qps),
@@ -130,7 +130,7 @@ def test_a_sweep_of_one_row_and_a_comparison_have_the_same_interval():
         SweepVariant({"database": url}, tuple(map(SweepRunResult.from_report, runs)))
         for url, runs in ((OLD, old), (NEW, new))
     ]
-    assert compare_servers(variants)[0].metric_change == compare_documents(old, new).rows[0].change
+    assert compare_servers(variants)[0].metric_change == compare_run_reports(old, new).rows[0].change
 
 
 def test_tpcc_is_compared_by_tpmc_and_its_csv_by_the_rate():
@@ -186,7 +186,7 @@ def test_runs_that_miss_more_rows_do_different_work(old, new, is_fair):
     )
     result = one_row(SweepRunResult.from_report(old), SweepRunResult.from_report(new))
     assert records(result)[1]["rate_verdict"] == ("slower" if is_fair else "different work")
-    assert bool(result.best) == is_fair != ("different work" in str(compare_documents([old], [new]).warnings))
+    assert bool(result.best) == is_fair != ("different work" in str(compare_run_reports([old], [new]).warnings))
 
 
 @pytest.mark.parametrize(
@@ -270,7 +270,7 @@ def test_runs_with_the_earlier_statements_of_a_model_are_not_ranked():
     result = SweepResult((mixed, variant(new, database=NEW)))
     first, second = records(result)
     assert (result.best, first["qps"], second["rate_verdict"]) == ([], "", "different work")
-    assert first["warning"] in compare_documents([old], [new]).warnings
+    assert first["warning"] in compare_run_reports([old], [new]).warnings
     assert (result.problems[0].kind, result.problems[0].text) == (ProblemKind.UNEQUAL_RUNS, first["warning"])
 
 

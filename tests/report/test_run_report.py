@@ -12,7 +12,7 @@ from reportkit import data_of
 from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.summary import Accounting
 from ycsbpy.report.document import Document
-from ycsbpy.report.formatting.details import describe_checks_and_run_context
+from ycsbpy.report.formatting.details import format_report_footer
 from ycsbpy.report.page.run_report import render_run_report
 
 
@@ -83,8 +83,8 @@ def test_an_embedded_cluster_is_no_benchmark(document: Document) -> None:
         embedded = replace(document, cluster=cluster)
         assert "not a benchmark of TiKV" in render_run_report(embedded)
         assert "PD v8.5.0" not in render_run_report(embedded)
-        assert "not a benchmark" in dict(describe_checks_and_run_context(embedded))["Cluster"]
-    assert "not a benchmark" not in render_run_report(document) + str(describe_checks_and_run_context(document))
+        assert "not a benchmark" in dict(format_report_footer(embedded))["Cluster"]
+    assert "not a benchmark" not in render_run_report(document) + str(format_report_footer(document))
 
 
 def test_events_stores_and_the_recovery_are_shown(document: Document) -> None:

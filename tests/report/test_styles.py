@@ -11,7 +11,12 @@ import pytest
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.summary import LatencyStats, Series
-from ycsbpy.report.export.go_ycsb_styles import OperationStatsRow, as_go_ycsb_names, build_stats_rows, format_rows
+from ycsbpy.report.export.go_ycsb_styles import (
+    OperationStatsRow,
+    build_stats_rows,
+    format_rows,
+    regroup_by_go_ycsb_name,
+)
 
 SAMPLES = Path(__file__).parents[1] / "samples"
 RANKS = (50.0, 90.0, 95.0, 99.0, 99.9, 99.99)
@@ -111,7 +116,7 @@ def test_what_went_wrong_is_one_series_to_go_ycsb() -> None:
             "READ-NOT_FOUND": (6,),
         }.items()
     }
-    found = as_go_ycsb_names(series)
+    found = regroup_by_go_ycsb_name(series)
     assert {name: one.count for name, one in found.items()} == {"READ": 2, "UPDATE_ERROR": 3, "READ_NOT_FOUND": 1}
 
 

@@ -12,7 +12,7 @@ from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.summary import TOTAL, Accounting, Attempts, ClientLoad, ErrorCount, Interval, Series, Summary
 from ycsbpy.report.export.go_ycsb_output import (
-    finished_banner,
+    format_end_of_run_banner,
     format_interval_metrics,
     format_properties,
     summary_table,
@@ -73,7 +73,11 @@ def test_the_table_is_read_by_those_who_read_go_ycsb() -> None:
     assert [row["name"] for row in rows] == ["READ", "TOTAL", "UPDATE"]
     read = rows[0]
     assert (read["takes"], read["count"], read["ops"], read["avg"], read["min"]) == ("2.0", "3", "1.5", "200", "100")
-    assert finished_banner(summary())[1] == finished_banner(summary(phase="load"))[1] == "Run finished, takes 2s"
+    assert (
+        format_end_of_run_banner(summary())[1]
+        == format_end_of_run_banner(summary(phase="load"))[1]
+        == "Run finished, takes 2s"
+    )
 
 
 @pytest.mark.parametrize(

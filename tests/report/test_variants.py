@@ -12,13 +12,13 @@ from ycsbpy.measure.diagnosis import Diagnosis, Finding
 from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.server_info import DatabaseSetup
 from ycsbpy.measure.summary import ClientLoad, LoadGenerator
-from ycsbpy.report.compare_documents import compare_documents
+from ycsbpy.report.compare_documents import compare_run_reports
 from ycsbpy.report.document import Document
 from ycsbpy.report.formatting.details import phase_details
 from ycsbpy.report.named_document import NamedReport
 from ycsbpy.report.page.run_report import render_run_report
 from ycsbpy.report.page.sweep_report import sweep_report
-from ycsbpy.report.sweep.variants import SweepRunResult, group_into_variants
+from ycsbpy.report.sweep.variants import SweepRunResult, group_runs_by_settings
 from ycsbpy.report.sweep_result import SweepResult
 from ycsbpy.statistics.comparison import Estimate
 
@@ -29,7 +29,7 @@ def point(rate, p99=5e6, label="", day=1, **settings):
 
 
 def result(*points):
-    return SweepResult(group_into_variants(points), is_sweep=False)
+    return SweepResult(group_runs_by_settings(points), is_sweep=False)
 
 
 def test_the_best_variant_must_beat_all_others() -> None:
@@ -117,7 +117,7 @@ def measured(rate, name="threadcount", value=8, driver=None, environment=None, *
 
 
 def swept(*reports):
-    return SweepResult(group_into_variants([SweepRunResult.from_report(each) for each in reports]))
+    return SweepResult(group_runs_by_settings([SweepRunResult.from_report(each) for each in reports]))
 
 
 def words(text):
@@ -150,7 +150,7 @@ def test_no_variant_wins_against_one_that_the_client_has_limited(limit) -> None:
 
 
 def test_a_comparison_names_a_run_that_the_client_has_limited() -> None:
-    warnings = compare_documents([measured(1, value=8)], [measured(1, value=9, client_load=BUSY)]).warnings
+    warnings = compare_run_reports([measured(1, value=8)], [measured(1, value=9, client_load=BUSY)]).warnings
     assert any(text.startswith("the client limited 9.json:") for text in warnings)
 
 
@@ -158,7 +158,7 @@ def test_a_comparison_warns_if_the_same_clients_had_other_engine_threads() -> No
     def warnings(**changes):
         old = {"engine": "native", "clients": 16, "client_load": ClientLoad(1, 0.1, 0.0)}
         new = {**old, "client_load": ClientLoad(16, 0.1, 0.0), **changes}
-        comparison = compare_documents([measured(1, value=8, **old)], [measured(1, value=9, **new)])
+        comparison = compare_run_reports([measured(1, value=8, **old)], [measured(1, value=9, **new)])
         return [text for text in comparison.warnings if "engine threads" in text]
 
     assert warnings() == ["the runs had 1 and 16 engine threads (native.threads), so a change may be the client's"]
@@ -170,15 +170,15 @@ def test_a_comparison_warns_if_the_same_clients_had_other_engine_threads() -> No
 
 def test_a_comparison_says_if_the_number_of_load_generators_differs() -> None:
     two = measured(1, load_generators=(LoadGenerator("0/2", "host1", 1000.0, 0.1),) * 2)
-    assert "the runs had 1 and 2 processes" in str(compare_documents([measured(1)], [two]).warnings)
-    assert "processes" not in str(compare_documents([two], [two]).warnings)
+    assert "the runs had 1 and 2 processes" in str(compare_run_reports([measured(1)], [two]).warnings)
+    assert "processes" not in str(compare_run_reports([two], [two]).warnings)
 
 
 @pytest.mark.parametrize(("runs", "said"), [(1, "with one run"), (2, "with two runs"), (3, "")])
 def test_an_interval_says_that_it_rests_on_an_assumption(runs, said) -> None:
     few, many = measured(0.1, value=8), measured(1, value=32)
     sweep = swept(*[few] * runs, *[many] * 3)
-    comparison = "\n".join(compare_documents([few] * runs, [many] * 3).notes)
+    comparison = "\n".join(compare_run_reports([few] * runs, [many] * 3).notes)
     for text in (words(sweep), sweep_report(sweep), comparison):
         assert (f"{said}, the intervals rest" in text) == bool(said)
 
@@ -213,8 +213,8 @@ def test_different_paths_are_named() -> None:
     text = "threadcount=9 ran in Python (because the login is rare); threadcount=8 ran in the native engine"
     assert f"Different paths: {text}" in words(swept(native, python))
     assert text in sweep_report(swept(native, python))
-    assert "9.json ran in Python (because the login" in words(compare_documents([native], [python]).warnings)
-    assert "7.json ran in Python (because an earlier" in words(compare_documents([earlier], [native]).warnings)
+    assert "9.json ran in Python (because the login" in words(compare_run_reports([native], [python]).warnings)
+    assert "7.json ran in Python (because an earlier" in words(compare_run_reports([earlier], [native]).warnings)
     assert "paths" not in words(swept(earlier, python)) + words(swept(native, measured(1, value=6)))
 
 

@@ -14,7 +14,7 @@ from ycsbpy.cli.app import app
 from ycsbpy.drivers.memory_access import InMemoryKeyValueApi
 from ycsbpy.errors import RunError
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
-from ycsbpy.report.formatting.call_counts import describe_notable_calls
+from ycsbpy.report.formatting.call_counts import describe_database_call_outcomes
 from ycsbpy.scenario.config import load_config_with_scenario
 
 HEAD = 'import asyncio, ycsbpy\ns = ycsbpy.Scenario("s", recordcount=10)\n'
@@ -69,8 +69,8 @@ def test_each_kind_of_call_is_counted():
         lost_swaps=1,
         events={"sold": 4},
     )
-    assert describe_notable_calls(summary)[-1] == ("Events", "it: 4 x sold")
-    assert "it: 50% of 2 swaps found another value" in describe_notable_calls(summary)[0][1]
+    assert describe_database_call_outcomes(summary)[-1] == ("Events", "it: 4 x sold")
+    assert "it: 50% of 2 swaps found another value" in describe_database_call_outcomes(summary)[0][1]
 
 
 @pytest.mark.parametrize("is_nested", [False, True])
@@ -152,7 +152,7 @@ def test_events_cannot_fill_the_memory(transaction):
 
     summary = run_one(note, transaction=transaction, count=103)
     assert (len(summary.calls["it"].events), summary.accounting.failed) == (100, 3)
-    assert describe_notable_calls(summary)[-1][1].endswith("and 95 more")
+    assert describe_database_call_outcomes(summary)[-1][1].endswith("and 95 more")
 
 
 def test_counts_are_added_field_by_field():

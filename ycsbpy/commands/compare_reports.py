@@ -8,13 +8,17 @@ from dataclasses import fields
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.errors import UsageError
-from ycsbpy.report.compare_documents import Comparison, compare_documents
+from ycsbpy.report.compare_documents import Comparison, compare_run_reports
 from ycsbpy.report.comparison.run_selection import distinct_runs, parse_fail_on_conditions, select_baseline_runs
 from ycsbpy.report.export.comparison_formats import comparison_json, comparison_markdown, format_comparison_text
 from ycsbpy.report.export.junit import comparison_junit
 from ycsbpy.report.files import write_whole
 from ycsbpy.report.page.comparison_report import comparison_report
-from ycsbpy.report.storage.overwrite_checks import check_outputs_safe_to_write, label_files, list_report_files
+from ycsbpy.report.storage.overwrite_checks import (
+    attach_description_to_paths,
+    check_outputs_safe_to_write,
+    list_report_files,
+)
 from ycsbpy.report.storage.report_sources import read_reports
 
 if TYPE_CHECKING:
@@ -66,12 +70,12 @@ def compare(
     """
     conditions = parse_fail_on_conditions(fail_on)
     old_reports, new_reports = list(read_reports(old, "old")), list(read_reports(new, "new"))
-    documents = label_files("the JSON report", *(each.name for each in (*old_reports, *new_reports)))
+    documents = attach_description_to_paths("the JSON report", *(each.name for each in (*old_reports, *new_reports)))
     check_outputs_safe_to_write(documents, list_report_files(json_file, html_file, junit_file))
     if not old_reports or not new_reports:
         raise UsageError("a comparison needs an old run and a new one")
     old_reports, new_reports = select_baseline_runs(old_reports, new_reports, last), distinct_runs(new_reports)
-    found = compare_documents(old_reports, new_reports, conditions, fail_inconclusive=fail_inconclusive)
+    found = compare_run_reports(old_reports, new_reports, conditions, fail_inconclusive=fail_inconclusive)
     private = any(each.document.is_private for each in (*old_reports, *new_reports))
     if json_file:
         write_whole(os.fspath(json_file), [json.dumps(comparison_json(found), indent=1), "\n"], private=private)

@@ -11,10 +11,10 @@ from ycsbpy.report.files import write_file
 from ycsbpy.report.page.run_report import write_html_report
 from ycsbpy.report.page.sweep_report import sweep_report
 from ycsbpy.report.storage.journal_folder import recover_report
-from ycsbpy.report.storage.overwrite_checks import check_no_overwrites, label_files
+from ycsbpy.report.storage.overwrite_checks import attach_description_to_paths, check_no_overwrites
 from ycsbpy.report.storage.report_sources import read_reports
 from ycsbpy.report.sweep.state import HTML_REPORT_FILE, STATE_FILE, SweepState
-from ycsbpy.report.sweep.variants import SweepRunResult, group_into_variants
+from ycsbpy.report.sweep.variants import SweepRunResult, group_runs_by_settings
 from ycsbpy.report.sweep_result import SweepResult
 
 if TYPE_CHECKING:
@@ -38,17 +38,26 @@ def make_html_report(names: Sequence[str], output: str, csv_file: str, notify: N
     if len(names) == 1 and folder is None and not csv_file:
         document = read_document(names[0])
         output = output or str(Path(names[0]).with_suffix(".html"))
-        check_no_overwrites(label_files("the JSON report", *names), label_files("the HTML report", output))
+        check_no_overwrites(
+            attach_description_to_paths("the JSON report", *names),
+            attach_description_to_paths("the HTML report", output),
+        )
         write_html_report(document, output)
         return output
     if folder is not None and (folder / STATE_FILE).exists():
         result, output = SweepResult.read(folder, SweepState.read(folder)), output or str(folder / HTML_REPORT_FILE)
     else:
         result, output = _collect_reports(names, notify), output or str((folder or Path()) / "report.html")
-    documents = label_files(
+    documents = attach_description_to_paths(
         "the JSON report", *names, *(point.file for point in result.points), folder and folder / STATE_FILE
     )
-    check_no_overwrites(documents, [*label_files("the HTML report", output), *label_files("the CSV file", csv_file)])
+    check_no_overwrites(
+        documents,
+        [
+            *attach_description_to_paths("the HTML report", output),
+            *attach_description_to_paths("the CSV file", csv_file),
+        ],
+    )
     notify(str(result))
     write_sweep_reports(result, output, csv_file)
     return output
@@ -69,4 +78,4 @@ def _collect_reports(names: Sequence[str], notify: Notify) -> SweepResult:
         points[os.path.realpath(report.name)] = SweepRunResult.from_report(report)
         if not number % _LOG_PROGRESS_EVERY_N_FILES:
             notify(f"read {number:,} reports …")
-    return SweepResult(group_into_variants(list(points.values())), is_sweep=False)
+    return SweepResult(group_runs_by_settings(list(points.values())), is_sweep=False)

@@ -25,7 +25,7 @@ from ycsbpy.measure.problems import (
 from ycsbpy.measure.stalls import total_stall_ns
 from ycsbpy.ops import OpKind
 from ycsbpy.processes.memory_limit import IN_MEMORY_COPIES_PER_WRITE, memory_shortage_message
-from ycsbpy.report.storage.overwrite_checks import label_files
+from ycsbpy.report.storage.overwrite_checks import attach_description_to_paths
 from ycsbpy.runner.phase_runner import PhaseRequest, run_in_process
 from ycsbpy.runner.run_problems import is_client_bound, missed_target_problem
 from ycsbpy.runner.trace_schedule import TraceSchedule
@@ -135,7 +135,7 @@ def prepare_trace_replay(
             job,
             preload_record_count=records,
             phase_runner=runner,
-            extra_input_files=tuple(label_files("the trace", *files)),
+            extra_input_files=tuple(attach_description_to_paths("the trace", *files)),
         )
 
 

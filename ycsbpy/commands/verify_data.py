@@ -15,7 +15,7 @@ from ycsbpy.jobs.job import Job, Notify
 from ycsbpy.jobs.strict_checks import RecordMismatch, build_data_verification_workload, collect_verification_result
 from ycsbpy.jobs.table_queries import fetch_record_ranges_to_verify, fetch_table_config
 from ycsbpy.measure.problems import ProblemKind
-from ycsbpy.report.storage.overwrite_checks import label_files
+from ycsbpy.report.storage.overwrite_checks import attach_description_to_paths
 from ycsbpy.tables.actions.record_range import RecordsToVerify
 from ycsbpy.tables.checks.before_run import check_load_complete
 from ycsbpy.wording import format_count
@@ -170,7 +170,7 @@ def _verify_record_range(
         job,
         needs_existing_data=True,
         skipped_records=excluded,
-        extra_input_files=tuple(label_files("the log of writes", *logs)),
+        extra_input_files=tuple(attach_description_to_paths("the log of writes", *logs)),
     )
     document, count = execute_job(job), job.settings.shard.operations_in_shard(count)
     if workload is None or workload.strict_data is None:

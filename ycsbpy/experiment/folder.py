@@ -15,7 +15,11 @@ from ycsbpy.experiment.legacy import legacy_settings_checksums
 from ycsbpy.experiment.plan import SweepRun
 from ycsbpy.jobs.job_files import input_files, measurement_output_files
 from ycsbpy.report.files import check_writable
-from ycsbpy.report.storage.overwrite_checks import SWEEP_STATE_FILE_LABEL, check_no_overwrites, label_files
+from ycsbpy.report.storage.overwrite_checks import (
+    SWEEP_STATE_FILE_LABEL,
+    attach_description_to_paths,
+    check_no_overwrites,
+)
 from ycsbpy.report.sweep.state import CSV_FILE, HTML_REPORT_FILE, STATE_FILE, PlannedVariant, SweepState
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
 
@@ -105,8 +109,8 @@ def _check_no_file_collisions(path: Path, plan: SweepPlan) -> None:
     inputs = list(dict.fromkeys(file for case in plan.cases for file in input_files(case.config)))
     names = (CSV_FILE, HTML_REPORT_FILE, *(run.report_file_name for run in plan.runs))
     outputs = [
-        *label_files(SWEEP_STATE_FILE_LABEL, path / STATE_FILE),
-        *label_files("a result of the sweep", *(path / name for name in names)),
+        *attach_description_to_paths(SWEEP_STATE_FILE_LABEL, path / STATE_FILE),
+        *attach_description_to_paths("a result of the sweep", *(path / name for name in names)),
     ]
     for measurements in dict.fromkeys(tuple(measurement_output_files(case.job)) for case in plan.cases):
         check_no_overwrites(inputs, [*outputs, *measurements])

@@ -400,7 +400,7 @@ class SweepPlan:
             yield f"  {name}: {', '.join(dict.fromkeys(case.redacted_settings[name] for case in self.cases))}"
         writers = Counter(file for case in self.cases for file in measurement_output_files(case.job))
         if shared := dict.fromkeys(
-            file.error_message_label for file, count in writers.items() if count * self.options.repeat > 1
+            file.file_description for file, count in writers.items() if count * self.options.repeat > 1
         ):
             yield f"warning: each run replaces {' and '.join(shared)} of the one before; see each run's JSON report"
         if len(remaining) < total:

@@ -12,7 +12,7 @@ from ycsbpy.report.compare_documents import (
     NamedReport,
     RegressionThreshold,
     check_regression_thresholds,
-    compare_documents,
+    compare_run_reports,
 )
 from ycsbpy.report.comparison.run_selection import (
     parse_fail_on_conditions,
@@ -21,8 +21,8 @@ from ycsbpy.report.comparison.run_selection import (
 )
 from ycsbpy.report.document import replace_document_fields
 from ycsbpy.report.export.comparison_formats import format_comparison_text
-from ycsbpy.report.storage.overwrite_checks import PathWithDescription, is_same_file, label_files
-from ycsbpy.report.storage.report_sources import keep_only_folders, read_reports
+from ycsbpy.report.storage.overwrite_checks import PathWithDescription, attach_description_to_paths, is_same_file
+from ycsbpy.report.storage.report_sources import read_reports, select_folder_paths
 from ycsbpy.runner.run_problems import replace_client_count_advice
 from ycsbpy.statistics.comparison import PerformanceVerdict
 
@@ -53,11 +53,11 @@ class Baseline:
         ``fail_on`` is invalid."""
         reports = list(read_reports(paths, "baseline"))
         old, conditions = select_baseline_runs(reports), parse_fail_on_conditions(fail_on)
-        compare_documents(
+        compare_run_reports(
             old, old[-1:], conditions, fail_inconclusive=fail_inconclusive
         )  # validate the conditions before the run
-        files = label_files("the baseline", *(report.name for report in reports))
-        return cls(tuple(old), conditions, fail_inconclusive, tuple(files), keep_only_folders(paths))
+        files = attach_description_to_paths("the baseline", *(report.name for report in reports))
+        return cls(tuple(old), conditions, fail_inconclusive, tuple(files), select_folder_paths(paths))
 
     def compare(self, document: Document) -> tuple[Document, list[str]]:
         """Compare a run's report with the baseline.
@@ -67,7 +67,7 @@ class Baseline:
         """
         new = [NamedReport("this run", document)]
         try:
-            comparison = compare_documents(
+            comparison = compare_run_reports(
                 self.runs, new, self.fail_conditions, fail_inconclusive=self.fail_if_inconclusive
             )
         except UsageError as error:

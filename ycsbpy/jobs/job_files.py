@@ -13,7 +13,7 @@ from ycsbpy.drivers.registry import credential_files
 from ycsbpy.measure.summary import INTENDED
 from ycsbpy.ops import TOTAL, Outcome
 from ycsbpy.report.export.go_ycsb_styles import go_ycsb_name, to_java_ycsb_series_name
-from ycsbpy.report.storage.overwrite_checks import PathWithDescription, label_files
+from ycsbpy.report.storage.overwrite_checks import PathWithDescription, attach_description_to_paths
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -36,18 +36,20 @@ _CREDENTIAL_FILE_VARIABLES = (
 
 def input_files(config: Config) -> list[PathWithDescription]:
     """Return a job's input files: its property files, and the files named by properties or environment variables."""
-    files = label_files("the file of the settings", *config.files)
+    files = attach_description_to_paths("the file of the settings", *config.files)
     for role, path in credential_files():
-        files += label_files(role, path)
+        files += attach_description_to_paths(role, path)
     for variable in _CREDENTIAL_FILE_VARIABLES:
-        files += label_files(f"the file of {variable}", os.environ.get(variable, "").removeprefix("FILE:"))
+        files += attach_description_to_paths(
+            f"the file of {variable}", os.environ.get(variable, "").removeprefix("FILE:")
+        )
     for name, entry in config.properties.items():
         if (
             entry.kind is Kind.PATH
             and entry.section is not Section.MEASUREMENT
             and _is_path_property_in_use(config, name)
         ):
-            files += label_files(f"the file of {name}", config.text(name))
+            files += attach_description_to_paths(f"the file of {name}", config.text(name))
         elif entry.section is Section.DRIVER and isinstance(text := config.value(name), str):
             files += _guess_file_paths_in_setting(name, text)
     for name, text in config.unknown.items():  # such as those of another database
@@ -59,7 +61,7 @@ def _guess_file_paths_in_setting(name: str, text: str) -> list[PathWithDescripti
     """Return the possible file paths in a free-text property, including those in the options of a URL."""
     values = [(name, text), *((option, unquote(value)) for option, value in _URL_OPTION_PATTERN.findall(text))]
     paths = [value for key, value in values if _FILE_OPTION_PATTERN.search(key) or "." in value or "/" in value]
-    return label_files(f"the file of {name}", *(path for path in paths if path != "-"))
+    return attach_description_to_paths(f"the file of {name}", *(path for path in paths if path != "-"))
 
 
 def _is_path_property_in_use(config: Config, name: str) -> bool:
@@ -72,11 +74,13 @@ def playground_files(spec: Spec) -> list[PathWithDescription]:
     """Return the files that a local TiKV test cluster uses: its executables, configuration files and state file."""
     from ycsbpy.cluster.marker_file import TOPOLOGY_FILE_NAME
 
-    programs = label_files("a program", spec.pd_binpath, spec.kv_binpath, spec.tiup)
+    programs = attach_description_to_paths("a program", spec.pd_binpath, spec.kv_binpath, spec.tiup)
     if spec.bin_dir:
-        programs += label_files("a program", spec.bin_dir / "pd-server", spec.bin_dir / "tikv-server")
-    state = label_files("the state of the playground", spec.data_dir and spec.data_dir / TOPOLOGY_FILE_NAME)
-    return [*label_files("a server's configuration", spec.pd_config, spec.kv_config), *programs, *state]
+        programs += attach_description_to_paths("a program", spec.bin_dir / "pd-server", spec.bin_dir / "tikv-server")
+    state = attach_description_to_paths(
+        "the state of the playground", spec.data_dir and spec.data_dir / TOPOLOGY_FILE_NAME
+    )
+    return [*attach_description_to_paths("a server's configuration", spec.pd_config, spec.kv_config), *programs, *state]
 
 
 def measurement_output_files(job: Job) -> list[PathWithDescription]:
@@ -84,11 +88,11 @@ def measurement_output_files(job: Job) -> list[PathWithDescription]:
     prefix, list every file that could be created with that prefix."""
     outputs = job.outputs
     files = [
-        *label_files("the final results", outputs.tables_file),
-        *label_files("the raw lines", outputs.raw_file),
-        *label_files("the interval log", outputs.hlog),
-        *label_files("the history", outputs.history),
-        *label_files("the log of writes", outputs.write_log),
+        *attach_description_to_paths("the final results", outputs.tables_file),
+        *attach_description_to_paths("the raw lines", outputs.raw_file),
+        *attach_description_to_paths("the interval log", outputs.hlog),
+        *attach_description_to_paths("the history", outputs.history),
+        *attach_description_to_paths("the log of writes", outputs.write_log),
     ]
     for role, prefix, suffix in (
         ("a percentile file", outputs.percentile_files, "-percentiles.txt"),
@@ -96,7 +100,7 @@ def measurement_output_files(job: Job) -> list[PathWithDescription]:
         ("an interval log", outputs.logs, ".hdr"),
     ):
         if prefix is not None:
-            files += label_files(
+            files += attach_description_to_paths(
                 role, *(f"{prefix}{name}{suffix}" for name in _latency_series_names(job.workload.kind_names))
             )
     return files

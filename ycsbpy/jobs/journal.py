@@ -13,7 +13,7 @@ from ycsbpy.measure.problems import Problem, ProblemKind, make_problem, worst_fi
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.windows import added
 from ycsbpy.report.files import is_pipe_or_device
-from ycsbpy.report.storage.journal_folder import JournalFolder, journal_path_prefixes
+from ycsbpy.report.storage.journal_folder import ReportAutosaveFolder, report_autosave_path_prefixes
 from ycsbpy.runner.pacing import make_send_schedule
 from ycsbpy.runner.run_problems import PROBLEMS_DERIVED_FROM_SUMMARY, find_problems
 from ycsbpy.wording import format_seconds
@@ -52,8 +52,8 @@ class PartialResultsJournal(NullObserver):
 
     def __init__(self, report: str | None = None) -> None:
         file = report if report and not is_pipe_or_device(report) else ""
-        self._candidate_paths = [] if report is None else journal_path_prefixes(file)
-        self._folders: list[JournalFolder] = []
+        self._candidate_paths = [] if report is None else report_autosave_path_prefixes(file)
+        self._folders: list[ReportAutosaveFolder] = []
         self._is_open = False
         """Whether the current journal folder is writable."""
         self._thread: ThreadPoolExecutor | None = None
@@ -141,7 +141,7 @@ class PartialResultsJournal(NullObserver):
             self._thread.shutdown()
         if self._folders and document.phases:
             with suppress(RunError):
-                self._folders[-1].save_document(document)
+                self._folders[-1].save_report(document)
 
     def _save_partial_results(self, counts: PhaseCounts, events: tuple[ClusterEvent, ...]) -> str:
         """Write the results so far to disk, for crash recovery.
@@ -154,7 +154,7 @@ class PartialResultsJournal(NullObserver):
         while self._is_open or self._candidate_paths:
             try:
                 if not self._is_open:
-                    self._folders.append(JournalFolder(self._candidate_paths.pop(0)))
+                    self._folders.append(ReportAutosaveFolder(self._candidate_paths.pop(0)))
                     self._folders[-1].copy_time_series_from(self._folders[0])
                 self._folders[-1].save(document, counts.windows)
             except (OSError, RunError) as error:

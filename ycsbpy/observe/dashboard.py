@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.region_panel import render_region_overview
 from ycsbpy.observe.timeline import PdSampler, Timeline
-from ycsbpy.report.page.template import page, read_page_css, read_page_javascript
+from ycsbpy.report.page.template import read_page_css, read_page_javascript, render_html_page
 from ycsbpy.webserver import Response, json_response
 
 if TYPE_CHECKING:
@@ -67,7 +67,7 @@ def _render_page(name: str, panel_html: str) -> str:
         '<p id="away" role="status">The playground does not respond. This is its last known state.</p>\n'
         f'<main data-refresh="/dashboard/picture">{panel_html}</main>'
     )
-    return page(f"Playground {name}: benchmarks, Regions and leaders", body, head=head)
+    return render_html_page(f"Playground {name}: benchmarks, Regions and leaders", body, head=head)
 
 
 def _make_response(text: str, kind: str) -> Response:

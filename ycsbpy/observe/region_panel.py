@@ -107,7 +107,7 @@ def _per_store_panel(timeline: Timeline, title: str, value: Callable[[StoreFacts
         if past and past[-1][0] == samples[-1].at_s < end_s:  # the last known value still applies
             past.append((end_s, past[-1][1]))
     lines = [ChartLine(f"store {store}", points[store], colour) for store, colour in colours.items()]
-    return ChartPanel(title, lines, stepped=True)
+    return ChartPanel(title, lines, is_step_chart=True)
 
 
 def event_markers(timeline: Timeline) -> list[EventMarker]:

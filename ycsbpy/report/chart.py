@@ -80,7 +80,7 @@ class ChartPanel:
     """One plot within a chart, whose lines share a y axis.
 
     - ``unit``: ``count``, ``us`` (microseconds), ``change`` (percent) or ``factor``.
-    - ``stepped``: hold each value until the next one, as for counts.
+    - ``is_step_chart``: hold each value until the next one, as for counts.
     - ``log_scale``: use a logarithmic y axis.
     - ``show_point_markers``, ``bars``: draw each point as a dot or as a bar. The bars at one x value share
       ``BARS_WIDTH``.
@@ -92,7 +92,7 @@ class ChartPanel:
     title: str
     lines: Sequence[ChartLine]
     unit: Literal["count", "us", "change", "factor"] = "count"
-    stepped: bool = False
+    is_step_chart: bool = False
     log_scale: bool = False
     show_point_markers: bool = False
     fill_below_line: bool = False
@@ -126,15 +126,16 @@ class HighlightedXRange:
 
 
 @dataclass(slots=True)
-class _SharedXCoordinates:
+class _XAxisDeduplicator:
     """Deduplicates the lists of x positions in a chart, because many lines share the same list."""
 
-    decimal_places: int
-    index_by_x_values: dict[tuple[float, ...], int] = field(default_factory=dict)
+    round_to_decimals: int
+    axis_index_by_x_values: dict[tuple[float, ...], int] = field(default_factory=dict)
 
     def add_and_get_index(self, positions: Iterable[float]) -> int:
-        return self.index_by_x_values.setdefault(
-            tuple(_round_for_compact_json(at, self.decimal_places) for at in positions), len(self.index_by_x_values)
+        return self.axis_index_by_x_values.setdefault(
+            tuple(_round_for_compact_json(at, self.round_to_decimals) for at in positions),
+            len(self.axis_index_by_x_values),
         )
 
 
@@ -159,7 +160,7 @@ def render_chart(
     - ``wall_s``: the Unix time at x = 0. If it is given, the chart also shows the time of day.
     """
     digits = {"percentile": 5, "names": 2}.get(axis, 1)
-    axes = _SharedXCoordinates(digits)
+    axes = _XAxisDeduplicator(digits)
     data: dict[str, Any] = {
         "title": title,
         "x": axis,
@@ -172,7 +173,7 @@ def render_chart(
         ],
         "bands": [[band.begin, band.end, band.text] for band in bands],
         "wall": wall_s,
-        "axes": [list(positions) for positions in axes.index_by_x_values],
+        "axes": [list(positions) for positions in axes.axis_index_by_x_values],
     }
     if names:
         data["names"] = list(names)
@@ -183,10 +184,10 @@ def render_chart(
     )
 
 
-def _panel_to_json(panel: ChartPanel, axes: _SharedXCoordinates) -> dict[str, Any]:
+def _panel_to_json(panel: ChartPanel, axes: _XAxisDeduplicator) -> dict[str, Any]:
     data: dict[str, Any] = {"title": panel.title, "unit": panel.unit}
     flags = {
-        "stepped": panel.stepped,
+        "stepped": panel.is_step_chart,
         "log": panel.log_scale,
         "dots": panel.show_point_markers,
         "filled": panel.fill_below_line,
@@ -201,7 +202,7 @@ def _panel_to_json(panel: ChartPanel, axes: _SharedXCoordinates) -> dict[str, An
     return data
 
 
-def _line_to_json(line: ChartLine, panel: ChartPanel, axes: _SharedXCoordinates) -> dict[str, Any]:
+def _line_to_json(line: ChartLine, panel: ChartPanel, axes: _XAxisDeduplicator) -> dict[str, Any]:
     exact = panel.unit == "count"
     data: dict[str, Any] = {
         "name": line.name,
@@ -209,7 +210,7 @@ def _line_to_json(line: ChartLine, panel: ChartPanel, axes: _SharedXCoordinates)
         "x": axes.add_and_get_index(at for at, _ in line.points),
         "y": [_rounded_value(value, exact=exact) for value in line.values],
     }
-    whole = line.values[-1] if panel.stepped and line.legend_value is None else line.legend_value
+    whole = line.values[-1] if panel.is_step_chart and line.legend_value is None else line.legend_value
     if whole is not None:
         data["whole"] = round(whole, _SIGNIFICANT_DIGITS)
     if line.error_bars:

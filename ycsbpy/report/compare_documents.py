@@ -24,13 +24,13 @@ from ycsbpy.report.comparison.scenario_changes import changed_statement_warnings
 from ycsbpy.report.comparison.statement_changes import DatabaseCallTotals, describe_largest_change
 from ycsbpy.report.comparison.unused_settings import unused_settings
 from ycsbpy.report.formatting.caveats import (
-    ClientEngineInfo,
+    ClientImplementation,
     HitRatio,
     describe_min_detectable_regression,
-    engine_mismatch_warning,
     format_truncated_list,
     hit_ratio_mismatch_warning,
     is_limited_by_client,
+    native_vs_python_client_warning,
     thread_count_mismatch_warning,
     too_few_runs_warning,
 )
@@ -40,7 +40,7 @@ from ycsbpy.report.formatting.durability import (
     get_server_settings,
     has_writes,
 )
-from ycsbpy.report.legacy import legacy_redis_warnings
+from ycsbpy.report.legacy import warn_about_legacy_redis_writes
 from ycsbpy.report.named_document import NamedReport, differing_settings, fill_default_session_variables
 from ycsbpy.statistics.comparison import (
     EQUIVALENCE_MARGIN,
@@ -60,7 +60,7 @@ __all__ = [
     "NamedReport",
     "RegressionThreshold",
     "check_regression_thresholds",
-    "compare_documents",
+    "compare_run_reports",
 ]
 
 COMPARED_PERCENTILES = (50.0, 99.0, 99.9)
@@ -126,7 +126,7 @@ class Comparison:
         return max((problem.exit_code for problem in self.problems), default=0)
 
 
-def compare_documents(
+def compare_run_reports(
     old: Sequence[NamedReport],
     new: Sequence[NamedReport],
     conditions: Sequence[RegressionThreshold] = (),
@@ -162,7 +162,7 @@ def compare_documents(
     warnings += _client_side_warnings(runs)
     warnings += _server_differences(runs)
     warnings += _simulated_tikv_warnings(runs)
-    warnings += legacy_redis_warnings({each.name: each.document.driver for each in runs})
+    warnings += warn_about_legacy_redis_writes({each.name: each.document.driver for each in runs})
     old_label, new_label = _label_shared_by_runs(old), _label_shared_by_runs(new)
     repetitions = min(len(old), len(new))
     notes = [_describe_largest_query_time_change(old, new, rows)]
@@ -180,7 +180,7 @@ def compare_documents(
         warnings=(*warnings, *_setting_differences(runs), *_cluster_differences(old[-1], new[-1])),
         notes=tuple(filter(None, notes)),
         failed=failed,
-        behind=() if is_search else tuple(_missed_target_problems(old, new)),
+        behind=() if is_search else tuple(_find_target_rate_regressions(old, new)),
         labels=(old_label, new_label) if old_label != new_label else ("", ""),
         conditions=tuple(conditions),
         fail_inconclusive=fail_inconclusive,
@@ -336,7 +336,7 @@ def _worst_problem_of_run(named: NamedReport) -> Problem | None:
     return Problem(named.name, f"{failed:,} of {ended.done:,} operations failed", kind=ProblemKind.OPERATIONS_FAILED)
 
 
-def _missed_target_problems(old: Sequence[NamedReport], new: Sequence[NamedReport]) -> Iterator[Problem]:
+def _find_target_rate_regressions(old: Sequence[NamedReport], new: Sequence[NamedReport]) -> Iterator[Problem]:
     for each in new:
         target = each.measured_phase.target
         if target and each.has_missed_target_rate and all(run.has_sustained_rate(target) for run in old):
@@ -368,7 +368,7 @@ def _capacity_search_warnings(runs: Sequence[NamedReport]) -> Iterator[str]:
 def _client_side_warnings(runs: Sequence[NamedReport]) -> Iterator[str]:
     if names := format_truncated_list(each.name for each in runs if each.has_metrics and is_limited_by_client(each)):
         yield f"the client limited {names}: the database may do better, so a change may be the client's"
-    if paths := engine_mismatch_warning((each.name, ClientEngineInfo.from_report(each)) for each in runs):
+    if paths := native_vs_python_client_warning((each.name, ClientImplementation.from_report(each)) for each in runs):
         yield f"the runs took different paths: {paths}"
     generators = dict.fromkeys(max(1, len(each.measured_phase.load_generators)) for each in runs if each.has_metrics)
     if len(generators) > 1:

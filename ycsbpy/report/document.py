@@ -44,7 +44,7 @@ from ycsbpy.measure.summary import Summary
 from ycsbpy.measure.windows import added, window_json_lines
 from ycsbpy.processes.cpus import usable_cpus
 from ycsbpy.report.files import check_writable, has_restricted_read_access, write_whole
-from ycsbpy.report.legacy import reconstruct_problems
+from ycsbpy.report.legacy import infer_failures_in_legacy_report
 from ycsbpy.report.summary_json import summary_from_json, summary_to_json, validate_summary
 from ycsbpy.version import __version__
 
@@ -184,11 +184,11 @@ def _sanitize_fields(document: Document) -> dict[str, Any]:
     safe["proofs"] = tuple(map(sanitize_for_output, document.proofs))
     safe["unchecked"] = sanitize_for_output(document.unchecked)
     safe["events"] = tuple(replace(event, text=sanitize_for_output(event.text)) for event in document.events)
-    safe["phases"] = tuple(map(_sanitize_phase, document.phases))
+    safe["phases"] = tuple(map(_redact_phase_errors, document.phases))
     return safe
 
 
-def _sanitize_phase(phase: Summary) -> Summary:
+def _redact_phase_errors(phase: Summary) -> Summary:
     """Return a copy of a phase's result without secrets or control characters in its error messages."""
     errors = tuple(
         replace(one, error=sanitize_for_output(one.error), example=sanitize_for_output(one.example))
@@ -309,5 +309,5 @@ def from_json(data: Mapping[str, Any], where: str = "the JSON report") -> Docume
         raise InvalidFieldError(f"are too many; the limit is {_MAX_PHASES}", "phases")
     phases = tuple(from_json_value(summary_from_json, phase, "phases", index) for index, phase in enumerate(stored))
     return dataclass_from_json(
-        Document, data, **(reconstruct_problems(data, phases) if schema == 1 else {"phases": phases})
+        Document, data, **(infer_failures_in_legacy_report(data, phases) if schema == 1 else {"phases": phases})
     )

@@ -103,7 +103,7 @@ class StreamedOutputFiles:
     def __init__(self) -> None:
         self._files: dict[str, AtomicFile] = {}
 
-    def add_and_get_write_path(self, path: str) -> str:
+    def register_output_file(self, path: str) -> str:
         """Register an output file, and return the path to write to, which may be temporary. Raises ``UsageError``."""
         with _translate_write_errors(path):
             self._files[path] = AtomicFile(path, growing=True)

@@ -29,9 +29,9 @@ if TYPE_CHECKING:
 
 __all__ = [
     "classify_errors_in_legacy_report",
-    "legacy_redis_warnings",
-    "legacy_unused_settings",
-    "reconstruct_problems",
+    "infer_failures_in_legacy_report",
+    "unused_settings_in_legacy_report",
+    "warn_about_legacy_redis_writes",
 ]
 
 _OLD_REPORT_WARNING = make_problem(
@@ -43,7 +43,7 @@ _OLD_REPORT_WARNING = make_problem(
 _MAX_FRACTION_BEHIND_SCHEDULE, _MAX_SECONDS_BEHIND_SCHEDULE = 0.02, 0.1
 
 
-def reconstruct_problems(data: Mapping[str, Any], phases: Sequence[Summary]) -> dict[str, Any]:
+def infer_failures_in_legacy_report(data: Mapping[str, Any], phases: Sequence[Summary]) -> dict[str, Any]:
     """Rebuild the ``Problem`` objects that a report in the old JSON format (schema 1) lacks.
 
     They are needed to reproduce the run's exit code. Return two keyword arguments for ``Document``: ``phases``, each
@@ -58,13 +58,13 @@ def reconstruct_problems(data: Mapping[str, Any], phases: Sequence[Summary]) -> 
         problems.append(make_problem(ProblemKind.INTERRUPTED, "nothing was measured yet", Interrupted.exit_code))
     return {
         "phases": tuple(
-            replace(phase, problems=worst_first(_reconstruct_phase_problems(phase, allowed))) for phase in phases
+            replace(phase, problems=worst_first(_infer_failures_in_legacy_phase(phase, allowed))) for phase in phases
         ),
         "problems": (*problems, _OLD_REPORT_WARNING),
     }
 
 
-def _reconstruct_phase_problems(phase: Summary, allowed: AllowedErrors) -> Iterator[Problem]:
+def _infer_failures_in_legacy_phase(phase: Summary, allowed: AllowedErrors) -> Iterator[Problem]:
     ended = phase.accounting
     if phase.integrity_violations:
         text = f"{phase.integrity_violations:,} reads returned wrong data; the first: {phase.integrity_example}"
@@ -105,7 +105,7 @@ def classify_errors_in_legacy_report(summary: Summary) -> Summary:
     return replace(summary, errors=tuple(errors))
 
 
-def legacy_redis_warnings(drivers: Mapping[str, Mapping[str, str]]) -> Iterator[str]:
+def warn_about_legacy_redis_writes(drivers: Mapping[str, Mapping[str, str]]) -> Iterator[str]:
     """Yield a warning if the compared runs mix ycsbpy's old and current ways of writing to Redis.
 
     Earlier releases wrote with Lua scripts, so their results are not comparable. ``drivers`` maps each run's name to
@@ -120,7 +120,7 @@ def legacy_redis_warnings(drivers: Mapping[str, Mapping[str, str]]) -> Iterator[
         )
 
 
-def legacy_unused_settings(warnings: Sequence[str]) -> dict[str, str]:
+def unused_settings_in_legacy_report(warnings: Sequence[str]) -> dict[str, str]:
     """Parse an old report's "the scenario does not use …" warnings into a mapping of property name to reason.
 
     Reports from before ycsbpy 0.7.0 have no separate field for unused properties.

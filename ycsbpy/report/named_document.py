@@ -40,9 +40,9 @@ __all__ = ["NamedReport", "differing_settings", "fill_default_session_variables"
 
 _MIN_MEASUREMENT_INTERVAL_S = 0.9
 """Measurement intervals shorter than this many seconds are incomplete. Only a run's last interval can be."""
-_RATE_LIMITED_THROUGHPUT_STDDEV = 0.002
+_ASSUMED_STDDEV_OF_THROTTLED_RATE = 0.002
 """The assumed run-to-run variation in the throughput of rate-limited runs, as a relative standard deviation."""
-_POST_RUN_PROBLEM_KINDS = (
+_COMPARISON_AND_OUTPUT_PROBLEMS = (
     ProblemKind.GOT_SLOWER,
     ProblemKind.NOT_COMPARED,
     ProblemKind.INCONCLUSIVE,
@@ -121,7 +121,9 @@ class NamedReport:
         Problems from after the measurement are ignored: a failed baseline comparison, or an unwritable output file.
         """
         problems = self.document.headlines
-        return next((each for each in problems if each.exit_code and each.kind not in _POST_RUN_PROBLEM_KINDS), None)
+        return next(
+            (each for each in problems if each.exit_code and each.kind not in _COMPARISON_AND_OUTPUT_PROBLEMS), None
+        )
 
     @property
     def has_missed_target_rate(self) -> bool:
@@ -142,7 +144,7 @@ class NamedReport:
         return (self.measured_phase.target or 0.0) >= target and not self.has_missed_target_rate
 
     @cached_property
-    def time_segments(self) -> Sequence[Window]:
+    def downsampled_time_series(self) -> Sequence[Window]:
         """The run's time series, merged into up to 20 periods of equal length.
 
         Standard errors are estimated from the variation between these periods. Empty if the report has no per-second
@@ -175,7 +177,7 @@ class NamedReport:
         value = math.log(run.throughput * responses / run.accounting.ok)
         if run.target and (run.target_share or 0.0) > 0.98:
             is_random = self.document.everything.get("arrivals") == "poisson"
-            return Estimate(value, responses**-0.5 if is_random else 0.0, _RATE_LIMITED_THROUGHPUT_STDDEV)
+            return Estimate(value, responses**-0.5 if is_random else 0.0, _ASSUMED_STDDEV_OF_THROTTLED_RATE)
         return self.estimate_percentiles(TOTAL, (), 0.05)[THROUGHPUT_METRIC_KEY]._replace(value=value)
 
     def estimate_overall_metrics(self, significance_level: float, *, service: bool = False) -> dict[str, Estimate]:
@@ -193,7 +195,9 @@ class NamedReport:
                     metrics[name] = rate._replace(value=math.log(value), error=error)
         p95 = self.estimate_percentiles(TOTAL, [95.0], significance_level, service=service)[95.0]
         mean_ns = max(1, self.measured_phase.glance(service=service).mean_ns)
-        mean = estimate_mean([segment.glance(service=service).mean_ns for segment in self.time_segments] or [mean_ns])
+        mean = estimate_mean(
+            [segment.glance(service=service).mean_ns for segment in self.downsampled_time_series] or [mean_ns]
+        )
         if math.isinf(p95.error):  # the run has too few operations
             mean = mean._replace(error=math.inf)
         return {**metrics, "mean": mean._replace(value=math.log(mean_ns)), "p95": p95}
@@ -207,7 +211,7 @@ class NamedReport:
         def percentile_ns(percentile: float) -> int:
             return min(whole.value_at_percentile(percentile), whole.max_ns)
 
-        parts = [(segment.get(kind), segment.seconds) for segment in self.time_segments]
+        parts = [(segment.get(kind), segment.seconds) for segment in self.downsampled_time_series]
         if not any(part for part, _ in parts):
             return estimate_run_metrics(
                 BenchmarkTimeSeries([whole], [self.measured_phase.throughput], percentile_ns),

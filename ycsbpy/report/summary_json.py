@@ -47,8 +47,8 @@ def summary_to_json(summary: Summary, *, windows: bool = True) -> dict[str, Any]
     load = summary.client_load
     return dataclass_to_json(
         summary,
-        series={name: _series_to_json(series) for name, series in summary.series.items()},
-        inner={name: _series_to_json(series) for name, series in summary.inner.items()},
+        series={name: _latency_histograms_to_json(series) for name, series in summary.series.items()},
+        inner={name: _latency_histograms_to_json(series) for name, series in summary.inner.items()},
         objectives=[dataclass_to_json(verdict, objective=str(verdict.objective)) for verdict in summary.objectives],
         client_load=None if load is None else dataclass_to_json(load, is_limit=load.is_limit),
         windows=to_json_value(summary.windows) if windows else [],
@@ -119,7 +119,7 @@ def _parse_time_windows(data: list[Any]) -> Sequence[Window]:
     return tuple(each())
 
 
-def _series_to_json(series: Series) -> dict[str, Any]:
+def _latency_histograms_to_json(series: Series) -> dict[str, Any]:
     return {
         name: {
             **to_json_value(LatencyStats.of(counts)),

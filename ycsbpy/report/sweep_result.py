@@ -32,8 +32,8 @@ from ycsbpy.report.document import read_document
 from ycsbpy.report.formatting.call_counts import compute_hit_ratio_and_data_rates, format_hit_ratio_and_data_rates
 from ycsbpy.report.formatting.caveats import (
     describe_min_detectable_regression,
-    engine_mismatch_warning,
     format_truncated_list,
+    native_vs_python_client_warning,
     too_few_runs_warning,
 )
 from ycsbpy.report.formatting.durability import (
@@ -138,7 +138,7 @@ class SweepResult:
         """
         if self.is_trend:
             return list(self._compare_last_run_with_earlier())
-        counts = list(summarize_server_comparisons(self._server_comparisons))
+        counts = list(summarize_server_comparisons(self._changes_vs_baseline_server))
         is_in_table = (
             bool(counts) and len(self._winners_per_workload) > 1
         )  # the table already shows tests without a winner
@@ -177,7 +177,7 @@ class SweepResult:
         )
 
     @cached_property
-    def _server_comparisons(self) -> list[ServerComparison]:
+    def _changes_vs_baseline_server(self) -> list[ServerComparison]:
         return compare_servers(self.variants)
 
     @cached_property
@@ -193,7 +193,7 @@ class SweepResult:
 
     def to_pandas(self, *, runs: bool = False) -> Any:
         """Return a ``pandas.DataFrame`` with a row per tested configuration. Pass ``runs=True`` for a row per run."""
-        return notebook.to_data_frame(self._export_rows(runs=runs), None)
+        return notebook.to_data_frame(self._build_rows_for_export(runs=runs), None)
 
     def to_csv(self) -> str:
         """Return the results as CSV text, with a row for each tested configuration.
@@ -201,7 +201,7 @@ class SweepResult:
         If the result tracks a single configuration over time, there is a row per run. Text that a spreadsheet would
         evaluate is prefixed with an apostrophe.
         """
-        records, file = self._export_rows(runs=self.is_trend), io.StringIO()
+        records, file = self._build_rows_for_export(runs=self.is_trend), io.StringIO()
         names = list(dict.fromkeys(name for record in records for name in record))
         rows: list[Sequence[object]] = [names, *([record.get(name) for name in names] for record in records)]
         csv.writer(file, quoting=csv.QUOTE_NONNUMERIC).writerows(
@@ -217,7 +217,7 @@ class SweepResult:
         texts = [*(f"{'✗' if each.exit_code else '!'} {each}" for each in self.problems), *self.verdicts]
         texts += [f"note: {note}" for note in self.notes]
         parts = [[line for text in texts for line in wrap_text(text)]]
-        if changes := self._server_comparisons:
+        if changes := self._changes_vs_baseline_server:
             parts.append(
                 [
                     *wrap_text(server_comparison_title(changes)),
@@ -239,11 +239,13 @@ class SweepResult:
 
     def _describe_min_detectable_regression(self, runs: int) -> str:
         is_paced = ranking_metric(self.rows) != THROUGHPUT_METRIC_KEY  # then the throughput is just the target
-        if not self._server_comparisons:
+        if not self._changes_vs_baseline_server:
             changes = [change for each in self._winners_per_workload for change in each.inconclusive_comparisons]
             return describe_min_detectable_regression(changes, runs, "p99" if is_paced else "")
         rows = [
-            each for each in self._server_comparisons if each.is_shown_in_table and (each.metric == "p95") == is_paced
+            each
+            for each in self._changes_vs_baseline_server
+            if each.is_headline_metric and (each.metric == "p95") == is_paced
         ]
         return describe_min_detectable_regression(
             [each.metric_change for each in rows if each.metric_change], runs, "p95" if is_paced else ""
@@ -291,7 +293,7 @@ class SweepResult:
         if settings := differing_server_settings([each.server_settings for _, each in infos]):
             listed = "; ".join(f"{name} ({', '.join(values)})" for name, values in settings.items())
             yield make_problem(ProblemKind.UNEQUAL_SERVERS, f"they differ in {listed}")
-        yield from self._engine_mismatch_problems()
+        yield from self._native_vs_python_client_warnings()
         differing_names = differing_settings([point.settings for point in self.points]) if self.is_sweep else []
         for setting, variables in (
             ("recordcount", ["recordcount"]),
@@ -306,11 +308,11 @@ class SweepResult:
         if any(point.is_embedded for point in self.points):
             yield make_problem(ProblemKind.NOT_A_BENCHMARK, "the stores were embedded ones")
 
-    def _engine_mismatch_problems(self) -> Iterator[Problem]:
+    def _native_vs_python_client_warnings(self) -> Iterator[Problem]:
         """Yield a warning if some runs of a workload used the C++ client, and others the slower Python client."""
         for rivals in group_by_workload_and_size([row for row in self.rows if row.figures]):
-            if paths := engine_mismatch_warning(
-                (row.name, get_run_environment(point).client_engine) for row in rivals for point in row.points
+            if paths := native_vs_python_client_warning(
+                (row.name, get_run_environment(point).client_implementation) for row in rivals for point in row.points
             ):
                 yield make_problem(ProblemKind.DIFFERENT_PATHS, paths)
 
@@ -332,7 +334,7 @@ class SweepResult:
                 words.append(f"{change.speed.value} ({name} {format_percent_change(change.change)})")
         yield f"The last run against the {len(points) - 1} before it: {', '.join(words) or 'no change is proven'}"
 
-    def _export_rows(self, *, runs: bool) -> list[dict[str, object]]:
+    def _build_rows_for_export(self, *, runs: bool) -> list[dict[str, object]]:
         rows = self.variants
         if runs:
             rows = tuple(SweepVariant(variant.values, (point,)) for variant in rows for point in variant.points)
@@ -350,7 +352,7 @@ class SweepResult:
                     "started": _run_start_time(point).isoformat("T", "seconds"),
                 }
             records.append(record | _variant_to_export_row(row))
-        changes = [] if runs else [each for each in self._server_comparisons if each.metric != "tpmc"]
+        changes = [] if runs else [each for each in self._changes_vs_baseline_server if each.metric != "tpmc"]
         reasons, scenario_changes = find_equivalent_variants(self.variants), self._scenario_change_warnings()
         empty = dict.fromkeys(name for record in records for name in record)  # keeps the released column order
         for index, row in enumerate(rows):
@@ -433,7 +435,7 @@ def _summarize_bottlenecks(rows: Sequence[SweepVariant]) -> str:
 def _sum_database_calls(row: SweepVariant) -> DatabaseCallTotals:
     runs = [get_run_environment(point) for point in row.points if point.figures]
     calls, _ = _sum_calls_and_duration(row)
-    blocking = max((run.blocking_command for run in runs), default="")
+    blocking = max((run.bottleneck_command for run in runs), default="")
     return DatabaseCallTotals(f"with {row.name}", calls, sum(run.operation_count for run in runs), blocking)
 
 

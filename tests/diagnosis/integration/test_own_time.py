@@ -9,7 +9,7 @@ from phasekit import MS
 
 import ycsbpy
 from ycsbpy.ops import TOTAL
-from ycsbpy.report.formatting.call_counts import describe_notable_calls
+from ycsbpy.report.formatting.call_counts import describe_database_call_outcomes
 
 
 def test_a_scenarios_sleep_is_its_own_time():
@@ -31,11 +31,11 @@ def test_a_scenarios_sleep_is_its_own_time():
     assert "in the scenario's own code or sleep" in why(explained(summary))
     assert "No bottleneck" not in why(explained(summary))
     assert why(explained(summary, "look.max < 1ns")).startswith("look takes")
-    (remark,) = describe_notable_calls(explained(summary))
+    (remark,) = describe_database_call_outcomes(explained(summary))
     assert remark[1].startswith("think: ")
     about_think = explained(summary, "think.max < 1ns")
     assert "own code or sleep" in why(about_think).partition(". ")[0]
-    assert describe_notable_calls(about_think) == []
+    assert describe_database_call_outcomes(about_think) == []
 
 
 @pytest.mark.parametrize("sleeps_first", [False, True])

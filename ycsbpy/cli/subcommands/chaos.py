@@ -17,7 +17,11 @@ from ycsbpy.cluster.topology import Spec
 from ycsbpy.commands.chaos_plan import ChaosPlan
 from ycsbpy.errors import UsageError
 from ycsbpy.jobs.job_files import playground_files
-from ycsbpy.report.storage.overwrite_checks import check_outputs_safe_to_write, label_files, list_report_files
+from ycsbpy.report.storage.overwrite_checks import (
+    attach_description_to_paths,
+    check_outputs_safe_to_write,
+    list_report_files,
+)
 
 __all__ = ["chaos"]
 
@@ -65,8 +69,8 @@ def chaos(
     """
     spec = Spec(**{field.name: flags.pop(field.name) for field in fields(Spec) if field.name in flags})
     check_outputs_safe_to_write(
-        [*label_files("the scenario", scenario), *playground_files(spec)],
-        [*list_report_files(json_file, html_file), *label_files("the history", history)],
+        [*attach_description_to_paths("the scenario", scenario), *playground_files(spec)],
+        [*list_report_files(json_file, html_file), *attach_description_to_paths("the history", history)],
     )
     plan = ChaosPlan(spec, seconds, threads, seed, transactions, records, history)
     outputs = BenchArguments(json_file=json_file or "", html_file=html_file or "")

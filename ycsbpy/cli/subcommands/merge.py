@@ -26,17 +26,19 @@ def merge(files: tuple[str, ...], output: str | None) -> None:
     """
     from ycsbpy.fleet.merge_files import merge_files
     from ycsbpy.report.document import deduplicated_warnings, write_document
-    from ycsbpy.report.formatting.details import describe_checks_and_run_context
-    from ycsbpy.report.storage.overwrite_checks import check_outputs_safe_to_write, label_files
+    from ycsbpy.report.formatting.details import format_report_footer
+    from ycsbpy.report.storage.overwrite_checks import attach_description_to_paths, check_outputs_safe_to_write
     from ycsbpy.report.terminal.result_view import ResultView, render_notices, show
 
-    check_outputs_safe_to_write(label_files("the JSON report", *files), label_files("the merged report", output))
+    check_outputs_safe_to_write(
+        attach_description_to_paths("the JSON report", *files), attach_description_to_paths("the merged report", output)
+    )
     document = merge_files(files)
     if output:
         write_document(document, output)
     problems, warnings = document.headlines, deduplicated_warnings(document)
     for phase in document.phases:
-        show(ResultView(phase, problems, warnings, describe_checks_and_run_context(document)))
+        show(ResultView(phase, problems, warnings, format_report_footer(document)))
     if not document.phases:
         show(render_notices(problems, warnings))
     raise click.exceptions.Exit(document.exit_code)

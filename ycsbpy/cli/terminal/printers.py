@@ -19,10 +19,10 @@ from ycsbpy.measure.problems import (
     ProblemKind,
 )
 from ycsbpy.report.document import deduplicated_warnings
-from ycsbpy.report.export.go_ycsb_output import finished_banner, format_interval_metrics, format_properties
+from ycsbpy.report.export.go_ycsb_output import format_end_of_run_banner, format_interval_metrics, format_properties
 from ycsbpy.report.export.measurement_writers import format_final_metrics
 from ycsbpy.report.formatting.capacity_curve import capacity_report_lines
-from ycsbpy.report.formatting.details import describe_checks_and_run_context, phase_details
+from ycsbpy.report.formatting.details import format_report_footer, phase_details
 from ycsbpy.report.formatting.diagnosis import format_diagnosis
 from ycsbpy.report.formatting.stages import format_rate_stage_table
 from ycsbpy.runner.run_problems import mention_too_few_clients_warning
@@ -207,7 +207,7 @@ class HumanReadablePrinter(ResultPrinter):
                     phase,
                     problems,
                     warnings,
-                    describe_checks_and_run_context(document),
+                    format_report_footer(document),
                     self._job.settings.shown_latency,
                 )
             )
@@ -271,14 +271,14 @@ class MachineReadablePrinter(ResultPrinter):
             self._print_metrics(phase)
             for line in format_rate_stage_table(phase, service=show is Latency.OP):
                 click.echo(line, err=True)
-            for title, text in [*phase_details(phase, show), *describe_checks_and_run_context(document)]:
+            for title, text in [*phase_details(phase, show), *format_report_footer(document)]:
                 click.echo(wrap_for_terminal(f"{title}: {text}", sys.stderr), err=True)
             for index, (title, text) in enumerate(format_diagnosis(phase)):
                 label = f"{title}:" if index == 0 else ""
                 click.echo(wrap_for_terminal(f"{label:{len(title) + 1}} {text}", sys.stderr), err=True)
 
     def _print_metrics(self, phase: Summary) -> None:
-        self._print_info_lines(finished_banner(phase))
+        self._print_info_lines(format_end_of_run_banner(phase))
         if self._outputs.summary and not self._outputs.tables_file:
             click.echo(format_final_metrics(self._outputs, phase, self._job.settings.shown_latency), nl=False)
 

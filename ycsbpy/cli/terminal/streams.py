@@ -102,10 +102,10 @@ class _BackgroundWriter(WritingThread):
                 self._queue.get_nowait()
         self._queue.put(text)
 
-    def finish(self) -> bool:
+    def try_join(self) -> bool:
         """Wait for the queue to drain, and return whether everything was written."""
         self._queue.put(None)
-        return super().finish()
+        return super().try_join()
 
 
 def _detect_broken_pipe(output: FailSafeOutputBuffer) -> OSError | None:
@@ -201,10 +201,10 @@ def _use_background_writer(*outputs: FailSafeOutputBuffer) -> Iterator[None]:
         raise
     finally:
         try:
-            complete = writer.finish()
+            complete = writer.try_join()
         except KeyboardInterrupt:
             writer.abandon_blocked_writes()
-            complete = writer.finish()  # a paused terminal shows the rest after Ctrl-C
+            complete = writer.try_join()  # a paused terminal shows the rest after Ctrl-C
             raise
         finally:
             for output in outputs:

@@ -22,7 +22,7 @@ __all__ = [
     "RegressionThreshold",
     "format_change_verdict",
     "format_confidence_interval",
-    "format_largest_confidence_bound",
+    "format_max_plausible_change",
     "format_percent_change",
 ]
 
@@ -40,7 +40,7 @@ _UNIT_BY_METRIC = {
     "qps": "1/s",
     "tpmc": "1/min",
 }
-_MAX_CONFIDENCE_BOUNDS_RATIO = 100
+_MAX_SHOWN_UPPER_TO_LOWER_RATIO = 100
 """A confidence interval is too wide to show if its upper bound is more than this many times its lower bound."""
 
 
@@ -142,7 +142,7 @@ def format_percent_change(change: float) -> str:
 def format_confidence_interval(change: MetricChange) -> str:
     """Format a metric change's confidence interval, such as ``-4% to +2%``; empty if it is too wide to be useful."""
     low, high = change.low, change.high
-    if 1 + high > _MAX_CONFIDENCE_BOUNDS_RATIO * (1 + low):
+    if 1 + high > _MAX_SHOWN_UPPER_TO_LOWER_RATIO * (1 + low):
         if low > 0:
             return f"{format_percent_change(low)} or more"
         return f"{format_percent_change(high)} or less" if high < 0 else ""
@@ -152,7 +152,7 @@ def format_confidence_interval(change: MetricChange) -> str:
     )
 
 
-def format_largest_confidence_bound(*changes: MetricChange) -> str:
+def format_max_plausible_change(*changes: MetricChange) -> str:
     """Format the largest change, up or down, that any of the confidence intervals allows.
 
     For example, an interval from -4 % to +2 % gives ``4%``.
@@ -167,7 +167,7 @@ def format_change_verdict(change: MetricChange) -> str:
     may still exist.
     """
     return (
-        f"within ±{format_largest_confidence_bound(change)}"
+        f"within ±{format_max_plausible_change(change)}"
         if change.speed is PerformanceVerdict.SAME
         else change.speed.value
     )

@@ -13,10 +13,10 @@ if TYPE_CHECKING:
 
     from ycsbpy.report.document import Document
 
-__all__ = ["changed_statement_warnings", "dataset_mismatch_warnings", "workload_defining_parameters"]
+__all__ = ["changed_statement_warnings", "dataset_mismatch_warnings", "list_params_affecting_workload"]
 
 
-def workload_defining_parameters(document: Document) -> tuple[str, ...]:
+def list_params_affecting_workload(document: Document) -> tuple[str, ...]:
     """Return the names of the script parameters that determine which test runs, or on how much data.
 
     Runs with different values for these parameters did different work, so neither can be declared faster. Other

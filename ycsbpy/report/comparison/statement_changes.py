@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.call_counts import StatementCounts
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["DatabaseCallTotals", "describe_largest_change", "find_most_expensive_command"]
+__all__ = ["DatabaseCallTotals", "describe_largest_change", "find_bottleneck_command"]
 
 _MIN_REPORTED_CHANGE_FRACTION = 0.1
 """A change in a statement's time is reported only if it is at least this fraction of the total time in database
@@ -29,14 +29,14 @@ _MAX_STATEMENT_CHARS = 160
 class DatabaseCallTotals(NamedTuple):
     """The database call statistics of a group of compared runs, such as all old runs or all new runs.
 
-    ``name`` labels the group in messages, such as ``before`` or ``now``. ``blocking_command`` is the command on which
+    ``name`` labels the group in messages, such as ``before`` or ``now``. ``bottleneck_command`` is the command on which
     the server spent the most time, if known.
     """
 
     name: str
     call_counts: CallCounts
     workload_operation_count: int
-    blocking_command: str = ""
+    bottleneck_command: str = ""
 
     @classmethod
     def from_runs(cls, name: str, runs: Iterable[Summary]) -> DatabaseCallTotals:
@@ -44,7 +44,7 @@ class DatabaseCallTotals(NamedTuple):
         for run in runs:
             calls = sum(run.calls.values(), calls)
             operations += run.accounting.done
-            blocking = blocking or find_most_expensive_command(run)
+            blocking = blocking or find_bottleneck_command(run)
         return cls(name, calls, operations, blocking)
 
     @property
@@ -59,14 +59,14 @@ class DatabaseCallTotals(NamedTuple):
             added({to_legacy_statement_name(text): each} for text, each in timed), keep_slow=False
         )
 
-    def statement_ns_per_operation(self) -> dict[str, float]:
+    def ns_per_operation_by_statement(self) -> dict[str, float]:
         """Return each statement's mean time per operation."""
         return {
             text: counts.sum_ns / self.workload_operation_count for text, counts in self.timings_by_statement.items()
         }
 
 
-def find_most_expensive_command(run: Summary) -> str:
+def find_bottleneck_command(run: Summary) -> str:
     """Return the command that server-side timing identified as the bottleneck; empty if there is none."""
     subject = get_most_time_consuming_call(run.diagnosis) if run.diagnosis else None
     return subject.text if subject and subject.server_share else ""
@@ -80,9 +80,9 @@ def describe_largest_change(sides: Sequence[DatabaseCallTotals], *, min_factor: 
     sides = [side for side in sides if side.workload_operation_count and side.timings_by_statement]
     if len(sides) < 2:
         return ""
-    times_by_side = [side.statement_ns_per_operation() for side in sides]
+    times_by_side = [side.ns_per_operation_by_statement() for side in sides]
     times = {text: [each.get(text, 0.0) for each in times_by_side] for known in times_by_side for text in known}
-    blocking = [side.blocking_command for side in sides if side.blocking_command in times]
+    blocking = [side.bottleneck_command for side in sides if side.bottleneck_command in times]
     changed = [text for text, ns in times.items() if max(ns) >= min_factor * min(ns)]
     if not changed:
         return ""

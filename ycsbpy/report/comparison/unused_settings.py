@@ -5,7 +5,7 @@ from __future__ import annotations
 from fnmatch import filter as matching
 from typing import TYPE_CHECKING
 
-from ycsbpy.report.legacy import legacy_unused_settings
+from ycsbpy.report.legacy import unused_settings_in_legacy_report
 from ycsbpy.workload.registry import CORE_WORKLOAD_NAMES
 
 if TYPE_CHECKING:
@@ -22,7 +22,7 @@ def unused_settings(document: Document) -> dict[str, str]:
     for patterns, reason in _inapplicable_properties(document):
         for pattern in patterns.split():
             unused |= dict.fromkeys(matching(document.everything, pattern), reason)
-    unused |= legacy_unused_settings(document.warnings)
+    unused |= unused_settings_in_legacy_report(document.warnings)
     unused |= document.environment.get("unused_settings", {})
     parameters = document.environment.get("unused_parameters", ())
     return unused | dict.fromkeys(parameters, "no operation of this run uses it")

@@ -12,7 +12,7 @@ from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.report.comparison.rows import (
     format_change_verdict,
     format_confidence_interval,
-    format_largest_confidence_bound,
+    format_max_plausible_change,
     format_percent_change,
 )
 from ycsbpy.report.formatting.text_table import format_text_table, wrap_text
@@ -151,7 +151,7 @@ def comparison_conclusions(comparison: Comparison) -> Iterator[ComparisonConclus
         )
     else:
         yield ComparisonConclusion(
-            f"{names}: no difference above {format_largest_confidence_bound(*(row.change for row in comparison.rows))}",
+            f"{names}: no difference above {format_max_plausible_change(*(row.change for row in comparison.rows))}",
             PerformanceVerdict.SAME,
         )
 

@@ -13,7 +13,7 @@ from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.load_steps import mean_batch_sizes
 from ycsbpy.measure.summary import with_inner
-from ycsbpy.report.export.go_ycsb_styles import as_go_ycsb_names, build_stats_rows, format_rows
+from ycsbpy.report.export.go_ycsb_styles import build_stats_rows, format_rows, regroup_by_go_ycsb_name
 from ycsbpy.wording import format_go_duration
 
 if TYPE_CHECKING:
@@ -21,7 +21,13 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.summary import Interval, Series, Summary
 
-__all__ = ["SEPARATOR_LINE", "finished_banner", "format_interval_metrics", "format_properties", "summary_table"]
+__all__ = [
+    "SEPARATOR_LINE",
+    "format_end_of_run_banner",
+    "format_interval_metrics",
+    "format_properties",
+    "summary_table",
+]
 
 SEPARATOR_LINE = "*" * 46
 _DEFAULT_SETTINGS = OutputSettings()
@@ -51,7 +57,7 @@ def format_interval_metrics(
     return _format_metrics_table(series, seconds, show, settings, batch_sizes)
 
 
-def finished_banner(summary: Summary) -> list[str]:
+def format_end_of_run_banner(summary: Summary) -> list[str]:
     """Return go-ycsb's closing banner, ``Run finished, takes …``. As in go-ycsb, a load is also called a run."""
     word = "Warm-up" if summary.phase == "warmup" else "Run"
     return [SEPARATOR_LINE, f"{word} finished, takes {format_go_duration(summary.elapsed_ns)}"]
@@ -72,7 +78,7 @@ def _format_metrics_table(
     batch_sizes: Mapping[str, float],
 ) -> list[str]:
     if settings.as_go_ycsb:
-        series = as_go_ycsb_names(series)
+        series = regroup_by_go_ycsb_name(series)
         if show is Latency.BOTH:  # go-ycsb has one row for each operation, and scripts add them up
             show = Latency.OP
     ranks = settings.percentiles

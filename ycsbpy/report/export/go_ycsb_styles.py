@@ -22,13 +22,13 @@ if TYPE_CHECKING:
 
 __all__ = [
     "OperationStatsRow",
-    "as_go_ycsb_names",
     "build_stats_rows",
     "column_titles",
     "count_records",
     "format_cells",
     "format_rows",
     "go_ycsb_name",
+    "regroup_by_go_ycsb_name",
     "to_java_ycsb_series_name",
 ]
 
@@ -84,7 +84,7 @@ def count_records(name: str, series: Mapping[str, Series], batch_sizes: Mapping[
     return round(series[name].count * batch_sizes.get(name, 1))
 
 
-def as_go_ycsb_names(series: Mapping[str, Series]) -> dict[str, Series]:
+def regroup_by_go_ycsb_name(series: Mapping[str, Series]) -> dict[str, Series]:
     """Return latency histograms under go-ycsb's names.
 
     For example, ``READ-FAILED`` and ``READ-UNKNOWN`` are merged into ``READ_ERROR``.

@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 __all__ = ["CombinedHdrLog", "PerSeriesHdrLogs"]
 
 _LOG_FORMAT_VERSION = "1.3"
-_MAX_LATENCY_COLUMN_DIVISOR = 1_000_000
+_DIVISOR_FOR_INTERVAL_MAX_COLUMN = 1_000_000
 _TIME_UNIT_NAMES = {"ns": "nanoseconds", "us": "microseconds"}
 _NO_SERIES: Mapping[str, Series] = {}
 _COLUMN_HEADER = '"StartTimestamp","Interval_Length","Interval_Max","Interval_Compressed_Histogram"'
@@ -174,4 +174,4 @@ def _format_interval(start_ns: int, end_ns: int, counts: LatencyCounts, unit: st
         largest, encoded = counts.max_ns // 1000, encode_histogram_in_us(counts)
     else:
         largest, encoded = counts.max_ns, encode_histogram_base64(counts)
-    return f"{start:.3f},{length:.3f},{largest / _MAX_LATENCY_COLUMN_DIVISOR:.3f},{encoded}"
+    return f"{start:.3f},{length:.3f},{largest / _DIVISOR_FOR_INTERVAL_MAX_COLUMN:.3f},{encoded}"

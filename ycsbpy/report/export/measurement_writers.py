@@ -14,7 +14,7 @@ from ycsbpy.measure.sinks import MeasurementSinks
 from ycsbpy.measure.summary import with_inner
 from ycsbpy.ops import KIND_NAMES
 from ycsbpy.report.export.go_ycsb_output import summary_table
-from ycsbpy.report.export.go_ycsb_styles import as_go_ycsb_names
+from ycsbpy.report.export.go_ycsb_styles import regroup_by_go_ycsb_name
 from ycsbpy.report.export.hdrlog import CombinedHdrLog, PerSeriesHdrLogs
 from ycsbpy.report.export.java_ycsb import export_summary
 from ycsbpy.report.export.percentile_files import format_go_ycsb_percentiles, format_hgrm, write_percentile_files
@@ -80,23 +80,23 @@ class MeasurementWriters:
             if settings.hlog:
                 sinks.append(
                     self._open_writer(
-                        lambda files: CombinedHdrLog(files.add_and_get_write_path(settings.hlog), settings.log_unit)
+                        lambda files: CombinedHdrLog(files.register_output_file(settings.hlog), settings.log_unit)
                     )
                 )
             if (prefix := settings.logs) is not None:
                 sinks.append(
                     self._open_writer(
-                        lambda files: PerSeriesHdrLogs(prefix, files.add_and_get_write_path, settings.log_unit)
+                        lambda files: PerSeriesHdrLogs(prefix, files.register_output_file, settings.log_unit)
                     )
                 )
             if path := settings.history:
                 self.history = self._open_writer(
-                    lambda files: HistoryFile(path, open_for_writing(files.add_and_get_write_path(path)))
+                    lambda files: HistoryFile(path, open_for_writing(files.register_output_file(path)))
                 )
             if settings.raw:
                 lines = partial(RawLatencyWriter, as_go_ycsb=settings.as_go_ycsb, names=names)
                 self._raw = self._open_writer(
-                    lambda files: lines(settings.raw_file and files.add_and_get_write_path(settings.raw_file))
+                    lambda files: lines(settings.raw_file and files.register_output_file(settings.raw_file))
                 )
         except BaseException:
             self.close()
@@ -126,8 +126,8 @@ class MeasurementWriters:
                 write(summary, messages)
             except RunError as error:
                 messages.problems.append(str(error))
-        if self._raw is not None and self._raw.blocked_ns > _SLOW_OUTPUT_THRESHOLD_NS:
-            seconds = self._raw.blocked_ns / NS_PER_SECOND
+        if self._raw is not None and self._raw.clients_blocked_ns > _SLOW_OUTPUT_THRESHOLD_NS:
+            seconds = self._raw.clients_blocked_ns / NS_PER_SECOND
             messages.warnings.append(
                 f"clients waited {seconds:.1f} s for raw lines to be written, which is included in the results"
             )
@@ -166,7 +166,7 @@ class MeasurementWriters:
 
     def _series_for_export(self, summary: Summary) -> dict[str, Series]:
         series = with_inner(summary.series, summary.inner)
-        return as_go_ycsb_names(series) if self._settings.as_go_ycsb else dict(series)
+        return regroup_by_go_ycsb_name(series) if self._settings.as_go_ycsb else dict(series)
 
 
 @contextmanager

@@ -55,7 +55,7 @@ class RawLatencyWriter:
         self._thread = WritingThread(chain([self.queue.csv_header.encode()], lines), self._file)
 
     @property
-    def blocked_ns(self) -> int:
+    def clients_blocked_ns(self) -> int:
         """The total time that clients were blocked because the output was too slow."""
         return self.queue.producer_wait_ns
 
@@ -66,7 +66,7 @@ class RawLatencyWriter:
     def close(self) -> None:
         """Write the remaining lines. Raises ``RunError`` if the output is incomplete."""
         self.queue.close()
-        if not self._thread.finish():
+        if not self._thread.try_join():
             reason = "the program that reads them has stopped reading"
             raise RunError(f"{self._path or 'stdout'}: some lines were not written, because {reason}")
         if self._path:

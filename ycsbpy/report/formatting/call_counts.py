@@ -9,7 +9,7 @@ from ycsbpy.measure.call_counts import OTHER_STATEMENTS, first_attempts, reads_r
 from ycsbpy.measure.series_names import operation_name_of
 from ycsbpy.measure.statement_groups import sum_across_numbered_tables
 from ycsbpy.report.formatting.detail_titles import ReportLineTitle
-from ycsbpy.report.formatting.diagnosis import select_breakdowns_to_show
+from ycsbpy.report.formatting.diagnosis import select_latency_breakdowns
 from ycsbpy.wording import format_count, format_latency, format_rate
 
 if TYPE_CHECKING:
@@ -19,20 +19,20 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
 
 __all__ = [
-    "call_statistics_table",
     "compute_hit_ratio_and_data_rates",
+    "describe_database_call_outcomes",
     "describe_hit_ratios_and_data_rates",
-    "describe_notable_calls",
+    "format_custom_counter_table",
+    "format_database_calls_table",
     "format_hit_ratio_and_data_rates",
-    "format_scenario_event_table",
     "format_statement_table",
 ]
 
 _MIN_SHOWN_CONFLICT_FRACTION = 0.05
 """Failed compare-and-swaps and transaction retries are reported only if they exceed this fraction of all
 compare-and-swaps or transactions."""
-_MIN_SHOWN_SCENARIO_TIME_FRACTION = 0.2
-_MIN_SHOWN_SCENARIO_TIME_NS = 1_000_000
+_MIN_SHOWN_FRACTION_IN_USER_CODE = 0.2
+_MIN_SHOWN_NS_IN_USER_CODE = 1_000_000
 _MIN_SHOWN_MB_PER_S = 1.0
 """Data rates below this many MB/s are not shown, because they limit neither a network nor a disk."""
 _MAX_EVENTS_SHOWN = 5
@@ -40,15 +40,15 @@ _HIT_RATIO_TITLE = "hit ratio"
 _TRAFFIC_COLUMN_TITLES = {"hit_ratio": _HIT_RATIO_TITLE, "read_mb_s": "MB/s read", "written_mb_s": "MB/s written"}
 
 
-def describe_notable_calls(summary: Summary) -> list[tuple[str, str]]:
+def describe_database_call_outcomes(summary: Summary) -> list[tuple[str, str]]:
     """Return (title, sentence) pairs that describe anything notable in a scenario's database calls.
 
     Examples are frequent retries, expected errors and the scenario's custom counters. Most runs have none.
     """
     lines: list[tuple[str, str]] = []
     for name, counts in sorted(summary.calls.items()):
-        if remarks := "; ".join(_describe_call_anomalies(summary, name, counts)):
-            lines.append((ReportLineTitle.DATABASE_CALLS, f"{name}: {remarks}"))
+        if remarks := "; ".join(_describe_database_call_anomalies(summary, name, counts)):
+            lines.append((ReportLineTitle.QUERY_ANOMALIES, f"{name}: {remarks}"))
     for name, counts in sorted(summary.calls.items()):
         if outcomes := ", ".join(f"{count:,} x {outcome}" for outcome, count in sorted(counts.expected.items())):
             operations = format_count(summary.by_kind[name].done if name in summary.by_kind else 0, "operation")
@@ -62,7 +62,7 @@ def describe_notable_calls(summary: Summary) -> list[tuple[str, str]]:
     return lines
 
 
-def call_statistics_table(summary: Summary) -> list[list[str]]:
+def format_database_calls_table(summary: Summary) -> list[list[str]]:
     """Return the table of call statistics: a header, and a row per operation. All-zero columns are omitted."""
     names = sorted(summary.calls)
     counts = [summary.calls[name] for name in names]
@@ -91,7 +91,7 @@ def call_statistics_table(summary: Summary) -> list[list[str]]:
     return [list(columns), *map(list, zip(*columns.values(), strict=True))]
 
 
-def format_scenario_event_table(summary: Summary) -> list[list[str]]:
+def format_custom_counter_table(summary: Summary) -> list[list[str]]:
     """Return an (operation, counter name, value) row for each custom counter that the scenario incremented."""
     return [
         [name, event, f"{count:,}"]
@@ -126,7 +126,7 @@ def describe_hit_ratios_and_data_rates(summary: Summary) -> list[tuple[str, str]
         if not counts.keys_absent:
             cells.pop(_HIT_RATIO_TITLE, None)
         if cells:
-            lines.append((ReportLineTitle.DATA, f"{name}: {_join_labelled_values(cells)}"))
+            lines.append((ReportLineTitle.HIT_RATIO_AND_BANDWIDTH, f"{name}: {_join_labelled_values(cells)}"))
     return lines
 
 
@@ -165,7 +165,7 @@ def _hit_ratio_and_data_rate_cells(counts: CallCounts, seconds: float) -> dict[s
     return cells
 
 
-def _describe_call_anomalies(summary: Summary, name: str, counts: CallCounts) -> Iterator[str]:
+def _describe_database_call_anomalies(summary: Summary, name: str, counts: CallCounts) -> Iterator[str]:
     if counts.finds_nothing and counts.bytes_written and summary.phase != "load":  # without writes, it is a problem
         yield "no query returned a row" if reads_rows(counts) else "no read found its key"
     if counts.lost_swaps > _MIN_SHOWN_CONFLICT_FRACTION * counts.swaps > 0:
@@ -177,10 +177,10 @@ def _describe_call_anomalies(summary: Summary, name: str, counts: CallCounts) ->
         yield "hundreds of different statements; pass values as parameters ($1), not with an f-string"
     service_ns = sum(one.service.sum_ns for key, one in summary.series.items() if operation_name_of(key) == name)
     scenario_ns = _mean_ns_outside_database_calls(summary, name)
-    is_explained = any(each.operation == name and each.of("scenario") for each in select_breakdowns_to_show(summary))
+    is_explained = any(each.operation == name and each.of("scenario") for each in select_latency_breakdowns(summary))
     if (
-        scenario_ns >= _MIN_SHOWN_SCENARIO_TIME_NS
-        and counts.own_ns >= _MIN_SHOWN_SCENARIO_TIME_FRACTION * service_ns
+        scenario_ns >= _MIN_SHOWN_NS_IN_USER_CODE
+        and counts.own_ns >= _MIN_SHOWN_FRACTION_IN_USER_CODE * service_ns
         and not is_explained
     ):
         yield f"{format_latency(scenario_ns)} of each are the scenario's own code or sleep"

@@ -20,13 +20,13 @@ if TYPE_CHECKING:
     from ycsbpy.statistics.comparison import MetricChange
 
 __all__ = [
-    "ClientEngineInfo",
+    "ClientImplementation",
     "HitRatio",
     "describe_min_detectable_regression",
-    "engine_mismatch_warning",
     "format_truncated_list",
     "hit_ratio_mismatch_warning",
     "is_limited_by_client",
+    "native_vs_python_client_warning",
     "thread_count_mismatch_warning",
     "too_few_runs_warning",
 ]
@@ -38,17 +38,17 @@ size."""
 _MAX_ADVISED_RUNS = 30
 _MAX_HIT_RATIO_DIFFERENCE = 0.02
 _MAX_NAMES_SHOWN = 4
-_ENGINE_PHRASES = {"native": "in the native engine", "python": "in Python", "mixed": "partly in Python"}
+_CLIENT_IMPLEMENTATION_LABELS = {"native": "in the native engine", "python": "in Python", "mixed": "partly in Python"}
 
 
-class ClientEngineInfo(NamedTuple):
+class ClientImplementation(NamedTuple):
     """Whether a run's clients ran in the native engine or in Python, and why. ``engine`` is empty if unknown."""
 
     engine: str = ""
     python_fallback_reason: str = ""
 
     @classmethod
-    def from_report(cls, named: NamedReport) -> ClientEngineInfo:
+    def from_report(cls, named: NamedReport) -> ClientImplementation:
         document = named.document
         if not document.phases:
             return cls()
@@ -58,15 +58,15 @@ class ClientEngineInfo(NamedTuple):
         return cls(run.engine, printable(run.why_python, 200))
 
     def __str__(self) -> str:
-        phrase = _ENGINE_PHRASES[self.engine]
+        phrase = _CLIENT_IMPLEMENTATION_LABELS[self.engine]
         return f"{phrase} (because {self.python_fallback_reason})" if self.python_fallback_reason else phrase
 
 
-def engine_mismatch_warning(runs: Iterable[tuple[str, ClientEngineInfo]]) -> str:
+def native_vs_python_client_warning(runs: Iterable[tuple[str, ClientImplementation]]) -> str:
     """Return a warning if some runs used the native engine and others Python; otherwise an empty string."""
-    names: dict[ClientEngineInfo, list[str]] = {}
+    names: dict[ClientImplementation, list[str]] = {}
     for name, path in runs:
-        if path.engine in _ENGINE_PHRASES:
+        if path.engine in _CLIENT_IMPLEMENTATION_LABELS:
             names.setdefault(path, []).append(name)
     if len({path.engine for path in names}) < 2:
         return ""

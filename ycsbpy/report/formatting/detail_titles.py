@@ -11,10 +11,10 @@ __all__ = ["ReportLineTitle"]
 
 
 class ReportLineTitle(StrEnum):
-    DATABASE_CALLS = "Calls"
+    QUERY_ANOMALIES = "Calls"
     EXPECTED_ERRORS = "Expected"
     EVENTS = "Events"
-    DATA = "Data"
+    HIT_RATIO_AND_BANDWIDTH = "Data"
     ERRORS = "Errors"
     SLOS = "SLOs"
     PLAN_CACHE = "Plan cache"

@@ -12,7 +12,7 @@ from ycsbpy.measure.count_types import format_client_load
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.measure.summary import TOTAL, LatencyStats, compute_tps_qps_tpmc, error_text
-from ycsbpy.report.formatting.call_counts import describe_hit_ratios_and_data_rates, describe_notable_calls
+from ycsbpy.report.formatting.call_counts import describe_database_call_outcomes, describe_hit_ratios_and_data_rates
 from ycsbpy.report.formatting.detail_titles import ReportLineTitle
 from ycsbpy.report.formatting.diagnosis import is_too_short_to_diagnose
 from ycsbpy.report.formatting.durability import (
@@ -30,10 +30,10 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
 
 __all__ = [
-    "describe_checks_and_run_context",
+    "describe_benchmark_setup",
     "describe_measured_server",
-    "describe_run_context",
     "format_overall_metrics",
+    "format_report_footer",
     "phase_details",
     "stop_reason",
 ]
@@ -58,7 +58,7 @@ def phase_details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[
         wrong = format_count(summary.integrity_violations, "read")
         lines.append(("Wrong data", f"{wrong} returned wrong data, first: {summary.integrity_example}"))
     lines += describe_hit_ratios_and_data_rates(summary)
-    lines += describe_notable_calls(summary)
+    lines += describe_database_call_outcomes(summary)
     lines.append(("Latency", _describe_latency_definition(summary, show)))
     lines += [(ReportLineTitle.SLOS, f"{'✓' if verdict.met else '✗'} {verdict.text}") for verdict in summary.objectives]
     if summary.attempts is not None and summary.attempts.failed:
@@ -109,12 +109,12 @@ def format_overall_metrics(summary: Summary, show: Latency = Latency.BOTH) -> st
     return ", ".join([*parts, f"mean {format_latency(glance.mean_ns)}", f"p95 {format_latency(glance.p95_ns)}"])
 
 
-def describe_checks_and_run_context(document: Document) -> list[tuple[str, str]]:
+def format_report_footer(document: Document) -> list[tuple[str, str]]:
     """Return (title, text) pairs for the end of a result: the data checks, the measured server and the seed."""
-    return [*(("Proven", proof) for proof in document.proofs), *describe_run_context(document)]
+    return [*(("Proven", proof) for proof in document.proofs), *describe_benchmark_setup(document)]
 
 
-def describe_run_context(document: Document) -> list[tuple[str, str]]:
+def describe_benchmark_setup(document: Document) -> list[tuple[str, str]]:
     """Return (title, text) pairs on skipped checks, the measured server, and how to reproduce the run."""
     pairs = [
         ("Checks", document.unchecked),

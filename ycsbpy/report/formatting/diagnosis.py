@@ -37,8 +37,8 @@ __all__ = [
     "describe_missing_diagnosis_data",
     "format_diagnosis",
     "is_too_short_to_diagnose",
-    "select_breakdowns_to_show",
     "select_findings_to_show",
+    "select_latency_breakdowns",
 ]
 
 _LATENCY_CATEGORIES = {
@@ -72,10 +72,10 @@ _WAIT_DESCRIPTIONS = {
 _UNATTRIBUTED_LATENCY_COMPONENTS = (*UNEXPLAINED_LATENCY_COMPONENTS, "rest", "calls")
 _MIN_SHOWN_LATENCY_FRACTION = 0.1
 _MAX_LATENCY_CATEGORIES_SHOWN = 3
-_MIN_SHOWN_UNATTRIBUTED_NS = 2_000_000
+_MIN_SHOWN_UNEXPLAINED_LATENCY_NS = 2_000_000
 _EXECUTION_TIME_COMPONENTS, _LONG_SERVER_WORK_NS = ("running", "tidb"), 2_000_000
-_NON_QUERY_BOTTLENECKS = (FEW_CLIENTS, "client_cpu", "other_programs", "other_traffic", "ddl_job")
-_INCONCLUSIVE_DIAGNOSES = (*_NON_QUERY_BOTTLENECKS, UNEXPLAINED_TIME_RULE_ID, SLOW_STORES_RULE_ID)
+_BOTTLENECKS_NOT_CAUSED_BY_QUERY = (FEW_CLIENTS, "client_cpu", "other_programs", "other_traffic", "ddl_job")
+_INCONCLUSIVE_DIAGNOSES = (*_BOTTLENECKS_NOT_CAUSED_BY_QUERY, UNEXPLAINED_TIME_RULE_ID, SLOW_STORES_RULE_ID)
 _MAX_STATEMENT_CHARS = 220
 _MAX_SOURCE_LOCATIONS = 3
 
@@ -87,9 +87,9 @@ class DiagnosisIntro(NamedTuple):
     that the query can be shown on its own line.
     """
 
-    opening_text: str
+    text_before_query: str
     slowest_query: str = ""
-    closing_text: str = ""
+    text_after_query: str = ""
 
 
 def format_diagnosis(summary: Summary) -> list[tuple[str, str]]:
@@ -112,7 +112,7 @@ def describe_missing_diagnosis_data(summary: Summary) -> str:
     if diagnosis is None or any(each.rule not in _INCONCLUSIVE_DIAGNOSES for each in diagnosis.findings):
         return ""
     times = diagnosis.missed or diagnosis.breakdowns
-    min_ns = 0 if get_server_counters(diagnosis) is None else _MIN_SHOWN_UNATTRIBUTED_NS
+    min_ns = 0 if get_server_counters(diagnosis) is None else _MIN_SHOWN_UNEXPLAINED_LATENCY_NS
     unknown = (
         (
             _sum_latency_components_ns(
@@ -148,7 +148,7 @@ def select_findings_to_show(summary: Summary) -> list[Finding]:
     return [finding for finding in summary.findings if finding.rule not in reported]
 
 
-def select_breakdowns_to_show(summary: Summary) -> list[Breakdown]:
+def select_latency_breakdowns(summary: Summary) -> list[Breakdown]:
     """Select the latency breakdowns to show in a phase's result; none if the phase was too short.
 
     The first of these choices that exists is used:
@@ -169,7 +169,7 @@ def select_breakdowns_to_show(summary: Summary) -> list[Breakdown]:
 
 def describe_latency_breakdown(summary: Summary) -> DiagnosisIntro:
     """Describe where the main operations spent their time, or state that the phase was too short for that."""
-    diagnosis, shown = summary.diagnosis, select_breakdowns_to_show(summary)
+    diagnosis, shown = summary.diagnosis, select_latency_breakdowns(summary)
     if diagnosis is not None and diagnosis.is_short and summary.accounting.ok:
         return DiagnosisIntro(_run_too_short_message(summary))
     if diagnosis is None or not shown:
@@ -186,7 +186,7 @@ def describe_latency_breakdown(summary: Summary) -> DiagnosisIntro:
     works_long = any(
         _sum_latency_components_ns(each, _EXECUTION_TIME_COMPONENTS) >= _LONG_SERVER_WORK_NS for each in shown
     )
-    is_about_call = works_long or any(each.rule not in _NON_QUERY_BOTTLENECKS for each in diagnosis.findings)
+    is_about_call = works_long or any(each.rule not in _BOTTLENECKS_NOT_CAUSED_BY_QUERY for each in diagnosis.findings)
     if call is None or (is_only_call and not is_about_call):
         return DiagnosisIntro(f"{times}. {ending}".strip())
     is_one_word = " " not in call.text

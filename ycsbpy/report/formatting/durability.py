@@ -96,7 +96,7 @@ def durability_mismatch_warning(runs: Iterable[tuple[str, DatabaseSetup | None]]
     return f"a write is acknowledged {'; '.join(parts)}"
 
 
-def _quote_table_description(layout: str) -> str:
+def _quote_table_layout_for_message(layout: str) -> str:
     """Put quotes around a description of a table's sharding or indexes, so that it can be in a comma-separated list."""
     return f'"{layout}"' if layout else "none named"
 
@@ -111,5 +111,7 @@ def differing_server_settings(setups: Sequence[DatabaseSetup | None]) -> dict[st
         for name, value in {**setup.write_settings, **setup.settings}.items():
             values.setdefault(name, {})[value] = None
         if setup.layout is not None:
-            values.setdefault("the table's layout", {})[_quote_table_description(describe_table_layout(setup))] = None
+            values.setdefault("the table's layout", {})[
+                _quote_table_layout_for_message(describe_table_layout(setup))
+            ] = None
     return {name: list(found) for name, found in values.items() if len(found) > 1}

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 __all__ = ["ReportTitle", "format_report_title", "join_names"]
 
 _MAX_NAMES_SHOWN = 6
-_MAX_NAME_CHARS = 60
+_MAX_CHARS_PER_TITLE_PART = 60
 _OPERATION_KINDS = ("read", "update", "insert", "scan", "readmodifywrite", "delete")
 _YCSB_WORKLOADS = {
     "A": ("zipfian", {"read": "0.5", "update": "0.5"}),
@@ -44,7 +44,7 @@ class ReportTitle(NamedTuple):
     @classmethod
     def from_document(cls, document: Document) -> ReportTitle:
         texts = (*_describe_workload(document), _describe_database(document))
-        work, workload_name, database = (printable(text, _MAX_NAME_CHARS) for text in texts)
+        work, workload_name, database = (printable(text, _MAX_CHARS_PER_TITLE_PART) for text in texts)
         clients = document.everything.get("threadcount", "")
         if document.capacity is not None or not clients.isdecimal():  # a capacity search varies the clients
             return cls(work, database, "", workload_name)

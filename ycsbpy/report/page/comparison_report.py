@@ -15,7 +15,7 @@ from ycsbpy.report.export.comparison_formats import (
 )
 from ycsbpy.report.formatting.report_title import ReportTitle, format_report_title
 from ycsbpy.report.page.capacity_chart import render_capacity_curves
-from ycsbpy.report.page.elements import page_title, render_heading, render_table, render_verdict_list
+from ycsbpy.report.page.elements import format_browser_tab_title, render_heading, render_table, render_verdict_list
 from ycsbpy.report.page.spectrum_chart import percentile_points
 from ycsbpy.report.page.template import render_standalone_page
 from ycsbpy.statistics.comparison import PerformanceVerdict
@@ -34,7 +34,7 @@ _CSS_CLASS_BY_RESULT = {"failed": "bad", "inconclusive": "warn", "passed": "good
 _CHANGE_CHART_CAPTION = (
     "New against old, with its interval. If an interval crosses the bold line, there may be no change."
 )
-_MAX_CHARTED_RUNS_PER_BUILD = 10
+_MAX_OLD_OR_NEW_RUNS_IN_CHART = 10
 _MAX_HEADLINE_CHARS = 70
 
 
@@ -64,7 +64,7 @@ def comparison_report(comparison: Comparison, old: Sequence[NamedReport] = (), n
         parts.append(f"<h2>Latencies of each run</h2>\n{chart}")
     if chart := _render_percentile_change_chart(comparison):
         parts.append(f'<h2>Change of each percentile</h2>\n<p class="soft">{_CHANGE_CHART_CAPTION}</p>\n{chart}')
-    return render_standalone_page(page_title(subject, title, kind), "\n".join(parts))
+    return render_standalone_page(format_browser_tab_title(subject, title, kind), "\n".join(parts))
 
 
 def _render_comparison_cells(row: ComparisonRow) -> list[str]:
@@ -83,7 +83,7 @@ def _render_latency_chart(comparison: Comparison, old: Sequence[NamedReport], ne
     runs = [
         (f"{title} ({number})" if len(side) > 1 else title, colour, each)
         for colour, (title, side) in enumerate(((old_title, old), (new_title, new)))
-        for number, each in list(enumerate(side, 1))[-_MAX_CHARTED_RUNS_PER_BUILD:]
+        for number, each in list(enumerate(side, 1))[-_MAX_OLD_OR_NEW_RUNS_IN_CHART:]
     ]
     searches = [(name, colour, found) for name, colour, each in runs if (found := each.document.capacity)]
     if searches or not runs:

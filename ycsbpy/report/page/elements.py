@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Sequence
 
-__all__ = ["page_title", "render_heading", "render_table", "render_verdict_list"]
+__all__ = ["format_browser_tab_title", "render_heading", "render_table", "render_verdict_list"]
 
 
 def render_heading(subject: str, result: str, css_class: str) -> str:
@@ -17,7 +17,7 @@ def render_heading(subject: str, result: str, css_class: str) -> str:
     return f'{above}<h1 class="{css_class}">{escape(result)}</h1>'
 
 
-def page_title(subject: str, result: str, css_class: str) -> str:
+def format_browser_tab_title(subject: str, result: str, css_class: str) -> str:
     """Return the title for a browser tab. A bad result comes first, because a tab shows only the beginning."""
     parts = (result, subject) if css_class == "bad" else (subject, result)
     return " · ".join(filter(None, dict.fromkeys(parts)))

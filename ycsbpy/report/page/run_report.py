@@ -12,14 +12,14 @@ from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.report.document import deduplicated_warnings, write_whole
 from ycsbpy.report.formatting.call_counts import (
-    call_statistics_table,
-    describe_notable_calls,
-    format_scenario_event_table,
+    describe_database_call_outcomes,
+    format_custom_counter_table,
+    format_database_calls_table,
     format_statement_table,
 )
 from ycsbpy.report.formatting.capacity_curve import describe_capacity
 from ycsbpy.report.formatting.detail_titles import ReportLineTitle
-from ycsbpy.report.formatting.details import describe_run_context, format_overall_metrics, phase_details
+from ycsbpy.report.formatting.details import describe_benchmark_setup, format_overall_metrics, phase_details
 from ycsbpy.report.formatting.durability import format_settings, get_server_settings
 from ycsbpy.report.formatting.report_title import ReportTitle, format_report_title
 from ycsbpy.report.formatting.stages import build_rate_stage_table
@@ -30,7 +30,7 @@ from ycsbpy.report.page.diagnosis_sections import (
     render_session_activity_section,
     render_tikv_settings_section,
 )
-from ycsbpy.report.page.elements import page_title, render_heading, render_table, render_verdict_list
+from ycsbpy.report.page.elements import format_browser_tab_title, render_heading, render_table, render_verdict_list
 from ycsbpy.report.page.setup_section import setup_section
 from ycsbpy.report.page.spectrum_chart import percentile_chart
 from ycsbpy.report.page.template import render_standalone_page
@@ -51,13 +51,13 @@ __all__ = ["render_run_report", "write_html_report"]
 _MAX_HEADLINE_CHARS = 110
 _MAX_CLUSTER_EVENTS_SHOWN = 1000
 """Above this number of cluster events, the page shows only the important ones."""
-_MAX_EXPANDED_EVENTS = 12
+_EVENT_LIST_COLLAPSE_THRESHOLD = 12
 """A list with more events than this is collapsed by default."""
 _TITLES_WITH_SEPARATE_SECTION = (
-    ReportLineTitle.DATABASE_CALLS,
+    ReportLineTitle.QUERY_ANOMALIES,
     ReportLineTitle.EXPECTED_ERRORS,
     ReportLineTitle.EVENTS,
-    ReportLineTitle.DATA,
+    ReportLineTitle.HIT_RATIO_AND_BANDWIDTH,
     ReportLineTitle.ERRORS,
     ReportLineTitle.SLOS,
     ReportLineTitle.PLAN_CACHE,
@@ -92,7 +92,7 @@ def render_run_report(document: Document) -> str:
         events = tuple(event for event in events if event.kind in IMPORTANT_EVENT_KINDS)[:_MAX_CLUSTER_EVENTS_SHOWN]
     parts += [_render_phase_section(summary, events, number) for number, summary in enumerate(document.phases)]
     parts += [environment_section(document)]
-    return render_standalone_page(page_title(subject, title, kind), "\n".join(parts))
+    return render_standalone_page(format_browser_tab_title(subject, title, kind), "\n".join(parts))
 
 
 def write_html_report(document: Document, path: str) -> None:
@@ -200,18 +200,18 @@ def _render_operations_table(overall_metrics: Glance, metrics_per_operation: Seq
 def _render_database_calls_section(summary: Summary) -> str:
     if not summary.calls:
         return ""
-    cells = [[escape(cell) for cell in row] for row in call_statistics_table(summary)]
+    cells = [[escape(cell) for cell in row] for row in format_database_calls_table(summary)]
     if len(cells) < len(cells[0]):  # a column for each operation fits a phone better
         cells = [list(column) for column in zip(*cells, strict=True)]
     head, *rows = cells
     remarks = [
         f"<p>{escape(text)}.</p>"
-        for title, text in describe_notable_calls(summary)
-        if title is ReportLineTitle.DATABASE_CALLS
+        for title, text in describe_database_call_outcomes(summary)
+        if title is ReportLineTitle.QUERY_ANOMALIES
     ]
     remarks += [
         f"<p>{title} in {escape(text)}.</p>"
-        for title, text in describe_notable_calls(summary)
+        for title, text in describe_database_call_outcomes(summary)
         if title is ReportLineTitle.EXPECTED_ERRORS
     ]
     parts = [
@@ -220,7 +220,7 @@ def _render_database_calls_section(summary: Summary) -> str:
         *remarks,
         render_table(head, rows, css_class="operations"),
     ]
-    if events := [[escape(cell) for cell in row] for row in format_scenario_event_table(summary)]:
+    if events := [[escape(cell) for cell in row] for row in format_custom_counter_table(summary)]:
         parts.append("<p class=soft>The scenario has counted these events itself.</p>")
         parts.append(render_table(["Operation", "Event", "Count"], events, text_columns=2))
     return "\n".join(parts)
@@ -296,7 +296,7 @@ def _render_cluster_events(summary: Summary, events: Sequence[ClusterEvent]) -> 
     ]
     count = format_count(len(entries), "event")
     listed = f'<ul class="events">{"".join(entries)}</ul>'
-    tag = "<details open>" if len(entries) <= _MAX_EXPANDED_EVENTS else "<details>"
+    tag = "<details open>" if len(entries) <= _EVENT_LIST_COLLAPSE_THRESHOLD else "<details>"
     return f"{tag}<summary>{count} in the cluster</summary>\n{listed}</details>"
 
 
@@ -308,7 +308,7 @@ def environment_section(document: Document) -> str:
         for title, text in phase_details(phase)
         if title not in _TITLES_WITH_SEPARATE_SECTION
     ]
-    pairs += describe_run_context(document)
+    pairs += describe_benchmark_setup(document)
     setups = [setup for summary in document.phases if (setup := get_server_settings(summary)) is not None]
     pairs += [("Server settings", text) for text in dict.fromkeys(format_settings(setup.settings) for setup in setups)]
     stores = "".join(dict.fromkeys(map(render_tikv_settings_section, document.phases)))

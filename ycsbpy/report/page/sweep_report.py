@@ -19,7 +19,7 @@ from ycsbpy.report.formatting.durability import (
 )
 from ycsbpy.report.formatting.report_title import format_report_title, join_names
 from ycsbpy.report.page.capacity_chart import render_capacity_curves
-from ycsbpy.report.page.elements import page_title, render_heading, render_table, render_verdict_list
+from ycsbpy.report.page.elements import format_browser_tab_title, render_heading, render_table, render_verdict_list
 from ycsbpy.report.page.setup_section import setup_section
 from ycsbpy.report.page.template import render_standalone_page
 from ycsbpy.report.sweep.server_comparison import compare_servers, server_comparison_table, server_comparison_title
@@ -44,7 +44,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.report.sweep_result import SweepResult
 
-    _ChartPointsByLine = Mapping[str, Sequence["_VariantChartPoint"]]
+    _ChartPointsByLine = Mapping[str, Sequence["_SweepChartPoint"]]
     """The points of each chart line, by the line's name."""
 
 __all__ = ["sweep_report"]
@@ -63,7 +63,7 @@ _LINE_COLOUR_INDEXES = (0, 1, 2, 3, 4, 6, 7, 5)
 """The palette indexes of successive chart lines. The palette has two blues, so one of them is used last."""
 
 
-class _VariantChartPoint(NamedTuple):
+class _SweepChartPoint(NamedTuple):
     """One point in a sweep's chart: the results of one tested configuration, and their x coordinate."""
 
     x_coordinate: float
@@ -122,7 +122,7 @@ def sweep_report(result: SweepResult) -> str:
         if not result.is_sweep:
             parts.append(_render_trend_section(result.variants))
     parts.append(_render_environment_section(result))
-    return render_standalone_page(page_title(subject, headline, kind), "\n".join(filter(None, parts)))
+    return render_standalone_page(format_browser_tab_title(subject, headline, kind), "\n".join(filter(None, parts)))
 
 
 def _render_text_table(cells: Sequence[Sequence[str]], kind: str, optional_columns: Sequence[int] = ()) -> str:
@@ -165,7 +165,7 @@ def _render_metric_vs_setting_charts(variants: Sequence[SweepVariant]) -> list[s
     step = BARS_WIDTH / len(groups) if has_bars else min(0.02 * len(names), 0.5 / len(groups))  # side by side
     series = {
         name: [
-            _VariantChartPoint(names.index(each.values[axis]) + step * (at - (len(groups) - 1) / 2), each)
+            _SweepChartPoint(names.index(each.values[axis]) + step * (at - (len(groups) - 1) / 2), each)
             for each in group
         ]
         for at, (name, group) in enumerate(groups.items())
@@ -202,7 +202,7 @@ def _latency_throughput_chart(groups: Mapping[str, Sequence[SweepVariant]]) -> s
     if len(searches) == len(variants):
         return render_capacity_curves([(name, colour, found) for colour, (name, found) in enumerate(searches.items())])
     series = {
-        name: [_VariantChartPoint(each.figures[THROUGHPUT_METRIC_KEY].value, each) for each in group if each.figures]
+        name: [_SweepChartPoint(each.figures[THROUGHPUT_METRIC_KEY].value, each) for each in group if each.figures]
         for name, group in groups.items()
     }
     panel = ChartPanel(
@@ -224,7 +224,7 @@ def _render_trend_section(variants: Sequence[SweepVariant]) -> str:
         if len(variant.points) > 1 and variant.figures:
             title = variant.name if variant.values else ""
             series[title] = [
-                _VariantChartPoint(run.started_s, SweepVariant({}, (run,))) for run in variant.points if run.started_s
+                _SweepChartPoint(run.started_s, SweepVariant({}, (run,))) for run in variant.points if run.started_s
             ]
     dates = [dot.x_coordinate for dots in series.values() for dot in dots]
     if not dates:
@@ -319,7 +319,7 @@ def _render_environment_section(result: SweepResult) -> str:
                 found[ReportLineTitle.SERVER][f"TiKV: {text}"] = None
             elif (
                 title in (ReportLineTitle.DRIVER, ReportLineTitle.CLIENT_LIBRARY)
-                and get_run_environment(point).client_engine.engine == "native"
+                and get_run_environment(point).client_implementation.engine == "native"
             ):
                 # The library only prepared the table.
                 found.setdefault(ReportLineTitle.DRIVER, {})["ycsbpy's native engine"] = None

@@ -8,7 +8,7 @@ from functools import cache
 from html import escape
 from importlib.resources import files
 
-__all__ = ["page", "read_page_css", "read_page_javascript", "render_standalone_page"]
+__all__ = ["read_page_css", "read_page_javascript", "render_html_page", "render_standalone_page"]
 
 
 @cache
@@ -23,7 +23,7 @@ def read_page_javascript() -> str:
     return files("ycsbpy.report.page").joinpath("page.js").read_text(encoding="utf-8")
 
 
-def page(title: str, body: str, *, head: str = "") -> str:
+def render_html_page(title: str, body: str, *, head: str = "") -> str:
     """Wrap a title and a body in a complete HTML document."""
     return (
         f'<!doctype html>\n<html lang="en">\n<head>\n<meta charset="utf-8">\n<title>{escape(title)}</title>\n'
@@ -43,7 +43,7 @@ def render_standalone_page(title: str, body: str) -> str:
         f"script-src {_csp_hash(read_page_javascript())}; img-src data:"
     )
     head = f'<meta http-equiv="Content-Security-Policy" content="{policy}">\n<style>{read_page_css()}</style>'
-    return page(title, f"{body}\n<script>{read_page_javascript()}</script>", head=head)
+    return render_html_page(title, f"{body}\n<script>{read_page_javascript()}</script>", head=head)
 
 
 def _csp_hash(text: str) -> str:

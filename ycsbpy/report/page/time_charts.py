@@ -42,7 +42,11 @@ def time_series_chart(name: str, summary: Summary, events: Sequence[ClusterEvent
     panels = [_throughput_panel(summary, windows), *(_latency_panel(kind, summary, windows) for kind in kinds)]
     panels += [
         panel
-        for panel in (_errors_panel(windows), _store_latency_panel(windows), *_store_metrics_panels(summary, windows))
+        for panel in (
+            _errors_panel(windows),
+            _plot_latency_per_tikv_store(windows),
+            *_plot_metrics_per_tikv_store(summary, windows),
+        )
         if panel.lines
     ]
     return render_chart(
@@ -123,7 +127,7 @@ def _errors_panel(windows: Sequence[Window]) -> ChartPanel:
     return ChartPanel("Errors per second", lines)
 
 
-def _store_latency_panel(windows: Sequence[Window]) -> ChartPanel:
+def _plot_latency_per_tikv_store(windows: Sequence[Window]) -> ChartPanel:
     """Return the panel with each store's p99 service time for the Regions that it leads."""
     lines = []
     for colour, store in enumerate(sorted({store for window in windows for store in window.stores})):
@@ -134,7 +138,7 @@ def _store_latency_panel(windows: Sequence[Window]) -> ChartPanel:
     return ChartPanel("p99 of each leader store", lines, unit="us", log_scale=True)
 
 
-def _store_metrics_panels(summary: Summary, windows: Sequence[Window]) -> list[ChartPanel]:
+def _plot_metrics_per_tikv_store(summary: Summary, windows: Sequence[Window]) -> list[ChartPanel]:
     """Return charts of each TiKV store's Region counts, CPU use and Raft log sync time, with one colour per store."""
     if summary.diagnosis is None or summary.diagnosis.rate != summary.throughput:  # from another search step
         return []
@@ -159,8 +163,8 @@ def _store_metrics_panels(summary: Summary, windows: Sequence[Window]) -> list[C
         held.append(ChartLine(name, [(at, each.replicas.get(store_id, 0)) for at, each in steps], colour))
         led.append(ChartLine(name, [(at, each.leaders.get(store_id, 0)) for at, each in steps], colour))
     return [
-        ChartPanel("Regions of the tables on each store", held, stepped=True),
-        ChartPanel("Regions that each store leads", led, stepped=True),
+        ChartPanel("Regions of the tables on each store", held, is_step_chart=True),
+        ChartPanel("Regions that each store leads", led, is_step_chart=True),
         ChartPanel("CPU of each store, in % of a core", cpu, show_point_markers=dots),
         ChartPanel("Mean sync of the Raft log", syncs, unit="us", show_point_markers=dots),
     ]

@@ -38,12 +38,12 @@ if TYPE_CHECKING:
 
     from ycsbpy.report.document import Document
 
-__all__ = ["JournalFolder", "journal_path_prefixes", "recover_report"]
+__all__ = ["ReportAutosaveFolder", "recover_report", "report_autosave_path_prefixes"]
 
 _JOURNAL_NAME_INFIX = ".unfinished-"
 
 
-class JournalFolder:
+class ReportAutosaveFolder:
     """A folder in which a running job regularly saves its results, so that they survive a crash.
 
     The folder's path is ``prefix`` plus a random suffix. Raises ``OSError`` if it cannot be created.
@@ -67,10 +67,10 @@ class JournalFolder:
             file.writelines(f"{text}\n" for text in window_json_lines(windows))
             file.flush()
             os.fsync(file.fileno())
-        self.save_document(document)
+        self.save_report(document)
         self._saved_bytes = os.fstat(self._fd).st_size
 
-    def copy_time_series_from(self, earlier: JournalFolder) -> None:
+    def copy_time_series_from(self, earlier: ReportAutosaveFolder) -> None:
         """Copy the saved per-second metrics from ``earlier``, a folder that can no longer be written to.
 
         The data is read through an open file descriptor, so this works even if that folder was deleted.
@@ -79,7 +79,7 @@ class JournalFolder:
             for offset in range(0, earlier._saved_bytes, MIB):
                 file.write(os.pread(earlier._fd, min(MIB, earlier._saved_bytes - offset), offset))
 
-    def save_document(self, document: Document) -> None:
+    def save_report(self, document: Document) -> None:
         """Overwrite the copy of the report that is kept for crash recovery. Raises ``RunError``.
 
         The report of a finished run must include its time series. A partial report need not, because it is completed
@@ -93,7 +93,7 @@ class JournalFolder:
         shutil.rmtree(self._folder, ignore_errors=True)
 
 
-def journal_path_prefixes(report: str) -> list[Path]:
+def report_autosave_path_prefixes(report: str) -> list[Path]:
     """Return the locations where a run can save its partial results, as path prefixes, the preferred one first.
 
     ``report`` is the path of the run's report, or empty if the run writes none.
@@ -124,7 +124,9 @@ def recover_report(name: str, notify: Callable[[str], None]) -> str:
         report_name, _, _ = path.name.rpartition(_JOURNAL_NAME_INFIX)
         folders, path = [path], path.with_name(report_name or "run")
     else:
-        folders = [one for destination in journal_path_prefixes(name) for one in _folders_beginning_with(destination)]
+        folders = [
+            one for destination in report_autosave_path_prefixes(name) for one in _folders_beginning_with(destination)
+        ]
     folders = sorted(
         (one for one in folders if _mtime_ns(one / "document")), key=lambda one: _mtime_ns(one / "document")
     )

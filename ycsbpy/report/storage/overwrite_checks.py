@@ -22,10 +22,10 @@ if TYPE_CHECKING:
 __all__ = [
     "SWEEP_STATE_FILE_LABEL",
     "PathWithDescription",
+    "attach_description_to_paths",
     "check_no_overwrites",
     "check_outputs_safe_to_write",
     "is_same_file",
-    "label_files",
     "list_report_files",
 ]
 
@@ -50,11 +50,11 @@ class PathWithDescription(NamedTuple):
     For a file that is read, the path ``-`` means standard input.
     """
 
-    error_message_label: str
+    file_description: str
     path: str
 
 
-def label_files(label: str, *paths: FileName) -> list[PathWithDescription]:
+def attach_description_to_paths(label: str, *paths: FileName) -> list[PathWithDescription]:
     """Pair each non-empty path with a label for error messages, such as ``the JSON report``."""
     return [PathWithDescription(label, os.fspath(path)) for path in paths if path]
 
@@ -64,9 +64,9 @@ def list_report_files(
 ) -> list[PathWithDescription]:
     """Return a command's JSON, HTML and JUnit output files, each with a label for error messages."""
     return [
-        *label_files("the JSON report", json_file),
-        *label_files("the HTML report", html_file),
-        *label_files("the JUnit file", junit_file),
+        *attach_description_to_paths("the JSON report", json_file),
+        *attach_description_to_paths("the HTML report", html_file),
+        *attach_description_to_paths("the JUnit file", junit_file),
     ]
 
 
@@ -91,18 +91,16 @@ def check_no_overwrites(inputs: Iterable[PathWithDescription], outputs: Iterable
             raise UsageError(
                 f"{name}: this would replace {_describe_file_for_error(read[identity], output)}; write another name"
             )
-        if (content := _describe_protected_content(output.path)) not in (None, output.error_message_label):
+        if (content := _describe_if_unsafe_to_overwrite(output.path)) not in (None, output.file_description):
             raise UsageError(f"{name}: this would replace {content}; write another name")
         other = written.setdefault(identity, output)
         if other is not output:
             raise UsageError(
-                f"{name}: {output.error_message_label} would replace {_describe_file_for_error(other, output)}; "
+                f"{name}: {output.file_description} would replace {_describe_file_for_error(other, output)}; "
                 "write another name"
             )
         if identity in printed and not is_pipe_or_device(output.path):
-            raise UsageError(
-                f"{name}: {output.error_message_label} would replace {printed[identity]}; write another name"
-            )
+            raise UsageError(f"{name}: {output.file_description} would replace {printed[identity]}; write another name")
 
 
 def is_same_file(read: str, written: str) -> bool:
@@ -113,8 +111,8 @@ def is_same_file(read: str, written: str) -> bool:
 
 def _describe_file_for_error(file: PathWithDescription, output: PathWithDescription) -> str:
     if file.path in (output.path, "-"):
-        return file.error_message_label
-    return f"{file.error_message_label} ({printable(file.path)})"
+        return file.file_description
+    return f"{file.file_description} ({printable(file.path)})"
 
 
 def _resolve_input_path(path: str) -> str:
@@ -148,7 +146,7 @@ def _output_file_id(path: str) -> Hashable | None:
     return None
 
 
-def _describe_protected_content(path: str) -> str | None:
+def _describe_if_unsafe_to_overwrite(path: str) -> str | None:
     """Describe a file's content if it must never be overwritten, such as a key or Python code; otherwise ``None``."""
     real = os.path.realpath(_expand_home(path))
     if _existing_file_id(real) is None:

@@ -17,7 +17,7 @@ from ycsbpy.report.named_document import NamedReport
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-__all__ = ["ReportSource", "ReportSources", "keep_only_folders", "read_reports"]
+__all__ = ["ReportSource", "ReportSources", "read_reports", "select_folder_paths"]
 
 ReportSource = str | os.PathLike[str] | Document | Summary
 ReportSources = ReportSource | Sequence[ReportSource]
@@ -34,7 +34,7 @@ def read_reports(sources: ReportSources, name: str = "run") -> Iterator[NamedRep
     for number, source in enumerate(items, 1):
         label = f"{name} {number}" if len(items) > 1 else name
         if isinstance(source, Summary):
-            yield NamedReport(label, _wrap_in_document(source))
+            yield NamedReport(label, _build_minimal_report(source))
         elif isinstance(source, Document):
             yield NamedReport(label, source)
         elif not isinstance(source, str | os.PathLike):
@@ -45,13 +45,13 @@ def read_reports(sources: ReportSources, name: str = "run") -> Iterator[NamedRep
             yield NamedReport(os.fspath(source), read_document(os.fspath(source)))
 
 
-def keep_only_folders(sources: ReportSources) -> tuple[str, ...]:
+def select_folder_paths(sources: ReportSources) -> tuple[str, ...]:
     """Return the folder paths in ``sources``, skipping files and in-memory results."""
     paths = [os.fspath(source) for source in _as_sequence(sources) if isinstance(source, str | os.PathLike)]
     return tuple(filter(os.path.isdir, paths))
 
 
-def _wrap_in_document(summary: Summary) -> Document:
+def _build_minimal_report(summary: Summary) -> Document:
     """Build a minimal report around one phase's results. The configuration and cluster fields are left empty."""
     return Document(
         command=summary.phase,

@@ -14,7 +14,7 @@ __all__ = ["WritingThread"]
 _FINAL_JOIN_TIMEOUT_S = 1.0
 """The grace period for the writer thread at a forced shutdown, in case it is blocked on a full output pipe."""
 _SIGNAL_POLL_S = 0.2
-"""How often ``finish`` wakes up so that Python can handle signals such as Ctrl-C.
+"""How often ``try_join`` wakes up so that Python can handle signals such as Ctrl-C.
 
 Without a timeout, a signal that arrived just before the wait began would not be handled until the wait ended.
 """
@@ -35,10 +35,10 @@ class WritingThread:
         self._thread.start()
 
     def abandon_blocked_writes(self) -> None:
-        """Make ``finish`` return even if writes are blocked, as when the output is a pipe that nobody reads."""
+        """Make ``try_join`` return even if writes are blocked, as when the output is a pipe that nobody reads."""
         self._done.set()
 
-    def finish(self) -> bool:
+    def try_join(self) -> bool:
         """Wait until all chunks are written or ``abandon_blocked_writes`` is called. Return whether the thread
         finished."""
         while not self._done.wait(_SIGNAL_POLL_S):

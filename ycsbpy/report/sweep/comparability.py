@@ -53,7 +53,7 @@ def group_by_workload_and_size(variants: Sequence[SweepVariant]) -> list[list[Sw
     """Group the tested configurations, so that each group ran the same workload on the same amount of data."""
     points = [variant.points[-1] for variant in variants]
     defining = _WORKLOAD_DEFINING_PROPERTIES.union(
-        DATA_SIZE_PROPERTIES, *(get_run_environment(point).workload_defining_parameters for point in points)
+        DATA_SIZE_PROPERTIES, *(get_run_environment(point).params_affecting_workload for point in points)
     )
     names = differing_settings([point.settings for point in points])
     names = [name for name in names if name in defining or name.startswith("weight.")]

@@ -7,10 +7,10 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.call_counts import CallCounts
-from ycsbpy.report.comparison.scenario_changes import workload_defining_parameters
-from ycsbpy.report.comparison.statement_changes import find_most_expensive_command
+from ycsbpy.report.comparison.scenario_changes import list_params_affecting_workload
+from ycsbpy.report.comparison.statement_changes import find_bottleneck_command
 from ycsbpy.report.comparison.unused_settings import unused_settings
-from ycsbpy.report.formatting.caveats import ClientEngineInfo, HitRatio, is_limited_by_client
+from ycsbpy.report.formatting.caveats import ClientImplementation, HitRatio, is_limited_by_client
 from ycsbpy.report.formatting.detail_titles import ReportLineTitle
 from ycsbpy.report.formatting.details import describe_measured_server
 from ycsbpy.report.formatting.diagnosis import describe_missing_diagnosis_data
@@ -24,14 +24,14 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.report.named_document import NamedReport
 
-__all__ = ["RunInfo", "describe_client_environment"]
+__all__ = ["RunEnvironment", "describe_client_environment"]
 
 
 @dataclass(frozen=True, slots=True)
-class RunInfo:
+class RunEnvironment:
     """The environment and settings of one run, used to check that a sweep's runs are comparable."""
 
-    client_engine: ClientEngineInfo = field(default_factory=ClientEngineInfo)
+    client_implementation: ClientImplementation = field(default_factory=ClientImplementation)
     is_limited_by_client: bool = False
     environment_details: tuple[tuple[str, str], ...] = ()
     """The server, the client's machine and the command, as pairs of a title and a text."""
@@ -42,7 +42,7 @@ class RunInfo:
     duration_s: float = 0.0
     operation_count: int = 0
     hit_ratio: HitRatio = field(default_factory=HitRatio)
-    blocking_command: str = ""
+    bottleneck_command: str = ""
     server_settings: DatabaseSetup | None = None
     """The settings of the database."""
     has_writes: bool = False
@@ -50,18 +50,18 @@ class RunInfo:
     """A description of the data that the diagnosis could not collect."""
     unused_settings: Mapping[str, str] = field(default_factory=dict)
     """Maps each setting that had no effect on the run to the reason."""
-    workload_defining_parameters: tuple[str, ...] = ()
+    params_affecting_workload: tuple[str, ...] = ()
     """The names of the scenario parameters that determine which operations run, or on how much data."""
 
     @classmethod
-    def from_report(cls, named: NamedReport) -> RunInfo:
+    def from_report(cls, named: NamedReport) -> RunEnvironment:
         document = named.document
         setup = (*describe_measured_server(document), *describe_client_environment(document))
         if not named.has_metrics:
-            return cls(ClientEngineInfo.from_report(named), environment_details=setup, properties=document.config)
+            return cls(ClientImplementation.from_report(named), environment_details=setup, properties=document.config)
         run = named.measured_phase
         return cls(
-            client_engine=ClientEngineInfo.from_report(named),
+            client_implementation=ClientImplementation.from_report(named),
             is_limited_by_client=is_limited_by_client(named),
             environment_details=setup,
             properties=document.config,
@@ -69,12 +69,12 @@ class RunInfo:
             duration_s=run.seconds,
             operation_count=run.accounting.done,
             hit_ratio=HitRatio.from_summary(run),
-            blocking_command=find_most_expensive_command(run),
+            bottleneck_command=find_bottleneck_command(run),
             server_settings=get_server_settings(run),
             has_writes=has_writes(run),
             incomplete_diagnosis_reason=describe_missing_diagnosis_data(run),
             unused_settings=unused_settings(document),
-            workload_defining_parameters=workload_defining_parameters(document),
+            params_affecting_workload=list_params_affecting_workload(document),
         )
 
 

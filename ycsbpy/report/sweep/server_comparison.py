@@ -10,7 +10,7 @@ from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.report.comparison.rows import (
     format_change_verdict,
     format_confidence_interval,
-    format_largest_confidence_bound,
+    format_max_plausible_change,
     format_percent_change,
 )
 from ycsbpy.report.named_document import differing_settings
@@ -63,7 +63,7 @@ class ServerComparison(NamedTuple):
     verdict: str
 
     @property
-    def is_shown_in_table(self) -> bool:
+    def is_headline_metric(self) -> bool:
         """Whether the server comparison table shows this metric. It shows p95, and either tpmC or operations per
         second."""
         return self.metric in (throughput_metric_name([self.old_server_results, self.new_server_results]), "p95")
@@ -133,7 +133,7 @@ def summarize_server_comparisons(changes: Sequence[ServerComparison]) -> Iterato
             if same := [
                 row.metric_change for row in rows if row.metric_change and row.verdict == PerformanceVerdict.SAME.value
             ]:
-                counts[f"within ±{format_largest_confidence_bound(*same)}"] = counts.pop(PerformanceVerdict.SAME.value)
+                counts[f"within ±{format_max_plausible_change(*same)}"] = counts.pop(PerformanceVerdict.SAME.value)
             worst_first = sorted(
                 counts, key=lambda verdict: (verdict != "failed", verdict != PerformanceVerdict.SLOWER.value)
             )
@@ -185,6 +185,6 @@ def _group_by_metric(changes: Sequence[ServerComparison]) -> dict[str, list[Serv
     }
     groups: dict[str, list[ServerComparison]] = {}
     for row in changes:
-        if row.is_shown_in_table:
+        if row.is_headline_metric:
             groups.setdefault(titles.get(row.metric, row.metric), []).append(row)
     return groups

@@ -18,7 +18,7 @@ from ycsbpy.report.formatting.caveats import is_limited_by_client
 from ycsbpy.report.formatting.diagnosis import is_too_short_to_diagnose
 from ycsbpy.report.formatting.report_title import ReportTitle
 from ycsbpy.report.named_document import differing_settings
-from ycsbpy.report.sweep.run_info import RunInfo
+from ycsbpy.report.sweep.run_info import RunEnvironment
 from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, combine_estimates
 from ycsbpy.wording import format_latency, format_rate
 
@@ -38,7 +38,7 @@ __all__ = [
     "SweepVariant",
     "format_metric",
     "get_run_environment",
-    "group_into_variants",
+    "group_runs_by_settings",
     "has_sql_changed_between_runs",
     "variant_name",
 ]
@@ -48,7 +48,10 @@ SERVER_COLUMN_NAME = "server"
 """The heading of the column that lists server names, such as ``MariaDB 10.11``, in a sweep over several databases."""
 _PERCENTILES = (50.0, 99.0, 99.9)
 SIGNIFICANCE_LEVEL = 0.05
-_CAPACITY_LIMIT_LABELS = {CapacityLimitReason.CLIENT: "This client", CapacityLimitReason.MAX_RATE: "--max-rate"}
+_BOTTLENECK_LABEL_BY_STOP_REASON = {
+    CapacityLimitReason.CLIENT: "This client",
+    CapacityLimitReason.MAX_RATE: "--max-rate",
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,7 +89,7 @@ class SweepRunResult:
 
     The names are included because two builds with the same version can have different properties.
     """
-    _run_info: RunInfo = field(default_factory=RunInfo, repr=False)
+    _run_info: RunEnvironment = field(default_factory=RunEnvironment, repr=False)
     limit_rule: str = field(default="", repr=False)
     """The diagnosis rule that found the bottleneck, if any."""
 
@@ -110,7 +113,7 @@ class SweepRunResult:
             is_private=document.is_private,
             subject=ReportTitle.from_document(document),
             _ycsbpy_build_id=_identify_ycsbpy_build(document),
-            _run_info=RunInfo.from_report(named),
+            _run_info=RunEnvironment.from_report(named),
         )
         if not named.has_metrics or (failure and failure.exit_code != ObjectiveMissed.exit_code):
             return point
@@ -134,7 +137,7 @@ class SweepRunResult:
         )
 
 
-def get_run_environment(run: SweepRunResult) -> RunInfo:
+def get_run_environment(run: SweepRunResult) -> RunEnvironment:
     """Return a run's client environment and server settings."""
     return run._run_info  # noqa: SLF001
 
@@ -147,8 +150,8 @@ def _identify_ycsbpy_build(document: Document) -> tuple[str, ...]:
 def _find_bottleneck(named: NamedReport) -> tuple[str, str]:
     """Return a run's bottleneck in a few words, and the diagnosis rule that found it, if any."""
     run, capacity = named.measured_phase, named.document.capacity
-    if capacity is not None and capacity.limit in _CAPACITY_LIMIT_LABELS:
-        return _CAPACITY_LIMIT_LABELS[capacity.limit], ""
+    if capacity is not None and capacity.limit in _BOTTLENECK_LABEL_BY_STOP_REASON:
+        return _BOTTLENECK_LABEL_BY_STOP_REASON[capacity.limit], ""
     if is_limited_by_client(named):
         return next((each.title for each in run.findings if each.rule == "client_cpu"), "This client"), ""
     if run.findings:
@@ -228,7 +231,7 @@ def variant_name(values: Mapping[str, str]) -> str:
     return " ".join(words) or "all runs"
 
 
-def group_into_variants(points: Sequence[SweepRunResult]) -> tuple[SweepVariant, ...]:
+def group_runs_by_settings(points: Sequence[SweepRunResult]) -> tuple[SweepVariant, ...]:
     """Group the runs that have equal settings.
 
     If every run label is used at least twice, as with three ``before`` and three ``after`` runs, the groups are also

@@ -136,7 +136,9 @@ def _pick_fastest_variant(
         for each in others
     ]
     best = name(first)
-    if _disk_sync_settings(first) == {False} and any(True in _disk_sync_settings(each) for each in others):
+    if _distinct_fsync_enabled_values(first) == {False} and any(
+        True in _distinct_fsync_enabled_values(each) for each in others
+    ):
         best += ", which does not wait for syncs"
     if select_client_limited_variants([first]):
         best += f"; the client limited it, so its {title} is {bound}"
@@ -153,7 +155,7 @@ def _metric_title(metric: str) -> str:
     return metric if metric == "p99" else "throughput"
 
 
-def _disk_sync_settings(variant: SweepVariant) -> set[bool | None]:
+def _distinct_fsync_enabled_values(variant: SweepVariant) -> set[bool | None]:
     """Return the distinct disk sync modes of a configuration's runs.
 
     ``True`` means that writes waited for a sync, ``False`` that they did not, and ``None`` that the mode is unknown.

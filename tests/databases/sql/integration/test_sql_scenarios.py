@@ -13,7 +13,7 @@ from servers import MariaDB, PostgreSQL
 from shared_servers import on
 
 import ycsbpy
-from ycsbpy.report.formatting.call_counts import describe_notable_calls
+from ycsbpy.report.formatting.call_counts import describe_database_call_outcomes
 
 pytestmark = on(MariaDB, PostgreSQL)
 
@@ -264,7 +264,7 @@ def test_values_in_the_text_get_a_warning(server):
     summary, _ = perform(server, pasted)
     assert summary.accounting.ok == 1
     assert len(summary.calls["single"].statements) == 201
-    assert "not with an f-string" in describe_notable_calls(summary)[0][1]
+    assert "not with an f-string" in describe_database_call_outcomes(summary)[0][1]
 
 
 def test_a_result_has_a_limit(server, monkeypatch):
