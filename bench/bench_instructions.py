@@ -48,9 +48,9 @@ def tell_callgrind(*command: str) -> None:
 
 def count_only_phases() -> None:
     """Let Callgrind work only while the engine runs. It would slow the start of a job beyond its time limits."""
-    from ycsbpy.runner.engine import ConnectedEngine
+    from ycsbpy.runner.engine import NativeEngineRunner
 
-    run = ConnectedEngine.run
+    run = NativeEngineRunner.run
 
     async def counted_run(*arguments: Any) -> Any:
         tell_callgrind("instrumentation", "on")
@@ -59,7 +59,7 @@ def count_only_phases() -> None:
         tell_callgrind("instrumentation", "off")
         return ended
 
-    ConnectedEngine.run = counted_run  # type: ignore[method-assign, assignment]
+    NativeEngineRunner.run = counted_run  # type: ignore[method-assign, assignment]
 
 
 def run_phases(databases: Databases, build: Path) -> None:

@@ -44,7 +44,7 @@ from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.measure.windows import StoreWindow, Window
 from ycsbpy.ops import Phase
 from ycsbpy.report.terminal.result_view import ResultView, as_text
-from ycsbpy.runner.phase_runner import PhaseRequest
+from ycsbpy.runner.phase_runner import RunPhaseArguments
 from ycsbpy.runner.stop import StopSignal
 
 KINDS = ("READ", "UPDATE")
@@ -94,7 +94,7 @@ def _timeouts(seconds: int = 1) -> dict[str, Series]:
     return {"READ-FAILED": _series(20e9, 1, seconds)}
 
 
-def _merged_window(crew: WorkerPool, order: PhaseRequest, stores: int, *, is_outage: bool) -> Window:
+def _merged_window(crew: WorkerPool, order: RunPhaseArguments, stores: int, *, is_outage: bool) -> Window:
     live = CombinedProgress(order, crew._workers)
     for member in crew._workers:
         series = _timeouts() if is_outage else _successes()
@@ -135,7 +135,7 @@ def _simulate(folder: str, workers: int, seconds: int, stores: int) -> Cost:
     job = with_report_files(Job.from_config("run", "tikv", make_config({**values, "threadcount": 16 * workers})))
     running, plan = RunningJob(job, NullObserver(), print, StopSignal()), phase_plans(job, load_first=False)[-1]
     crew = WorkerPool([_NoLink("worker", "host") for _ in range(workers)], running, print)
-    order = PhaseRequest(plan, job.workload, None, SystemClock())
+    order = RunPhaseArguments(plan, job.workload, None, SystemClock())
     usual, failing = (_merged_window(crew, order, stores, is_outage=is_outage) for is_outage in (False, True))
     live = crew._progress = CombinedProgress(order, crew._workers)
     job.recovery_journal.attach_to_phase(MeasurementSinks(), plan, running.build_report(), print)

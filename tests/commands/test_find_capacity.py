@@ -25,7 +25,7 @@ from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.summary import ClientLoad
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.report.formatting.capacity_curve import describe_capacity, format_capacity_result
-from ycsbpy.runner.phase_runner import PhaseRequest, run_in_process
+from ycsbpy.runner.phase_runner import RunPhaseArguments, run_in_process
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.testing import VirtualClock
@@ -76,7 +76,9 @@ def search(
 
         interruption = asyncio.ensure_future(interrupt(interrupt_after or 1000))
         driver = Scripted(each)
-        summary = await found(run_in_process, PhaseRequest(PhasePlan(Phase.RUN, None), Numbered(), driver, clock, stop))
+        summary = await found(
+            run_in_process, RunPhaseArguments(PhasePlan(Phase.RUN, None), Numbered(), driver, clock, stop)
+        )
         interruption.cancel()
         return summary
 
@@ -147,7 +149,7 @@ def test_the_run_of_the_result_has_the_figures_that_were_judged() -> None:
 
     began_ns = clock.now_ns() + SECOND
     summary = clock.run(
-        found(run_in_process, PhaseRequest(PhasePlan(Phase.RUN, None), Numbered(), Scripted(each), clock))
+        found(run_in_process, RunPhaseArguments(PhasePlan(Phase.RUN, None), Numbered(), Scripted(each), clock))
     )
     assert found.capacity is not None
     point = found.capacity.points[-1]
@@ -189,7 +191,7 @@ def test_a_rate_that_the_client_cannot_reach_is_no_limit_of_the_cluster() -> Non
 
     found = RateSearch([Objective.parse("p99 < 100ms")], 180, lambda _: None)
     plan, driver = PhasePlan(Phase.RUN, None), Scripted(one_at_a_time(clock, highest))
-    clock.run(found(run, PhaseRequest(plan, Numbered(), driver, clock)))
+    clock.run(found(run, RunPhaseArguments(plan, Numbered(), driver, clock)))
     assert len(too_fast) == 2
     assert (found.capacity.limit, found.capacity.high) == (CapacityLimitReason.CLIENT, None)
     assert all(point.met for point in found.capacity.points)
@@ -297,6 +299,6 @@ def test_a_search_stays_within_the_connections_of_the_server():
     clock, lines = VirtualClock(), []
     found = RateSearch([Objective.parse("p99<500ms")], 60, lines.append)
     plan, driver = PhasePlan(Phase.RUN, None, clients=10), Limited(one_at_a_time(clock))
-    clock.run(found(run_in_process, PhaseRequest(plan, Numbered(), driver, clock)))
+    clock.run(found(run_in_process, RunPhaseArguments(plan, Numbered(), driver, clock)))
     assert lines[0] == "warning: too many clients; the search goes on with 10 clients (--threads)"
     assert (found.capacity.clients, found.capacity.rate > 0) == (10, True)

@@ -21,7 +21,7 @@ from ycsbpy.report.compare_documents import compare_run_reports
 from ycsbpy.report.formatting.capacity_curve import capacity_report_lines
 from ycsbpy.report.named_document import NamedReport
 from ycsbpy.runner.plan import PhasePlan
-from ycsbpy.runner.run_problems import missed_target_problem
+from ycsbpy.runner.run_problems import target_rate_missed_warning
 from ycsbpy.testing import VirtualClock
 
 
@@ -96,7 +96,7 @@ def test_the_result_neither_repeats_nor_contradicts_the_early_warning(cause, rea
     printer.problem(Problem("Too few clients", "need 9"))
     document = recorded("light")
     phase = replace(document.phases[-1], target=2, accounting=Accounting(ok=1), elapsed_ns=10**9, client_load=None)
-    missed = missed_target_problem(phase, cause, reason)
+    missed = target_rate_missed_warning(phase, cause, reason)
     printer.print_warnings(
         replace(document, phases=(replace(phase, problems=(missed,)),), problems=(), warnings=(str(missed),))
     )

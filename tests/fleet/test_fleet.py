@@ -30,7 +30,7 @@ from ycsbpy.measure.progress import PhaseProgress
 from ycsbpy.measure.summary import TOTAL, Accounting, Series
 from ycsbpy.ops import Phase
 from ycsbpy.report.export.go_ycsb_output import format_interval_metrics
-from ycsbpy.runner.phase_runner import PhaseRequest
+from ycsbpy.runner.phase_runner import RunPhaseArguments
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.stop import MISSED_OBJECTIVE, StopSignal
 
@@ -70,7 +70,7 @@ def tick(end_ns, ended=1, begun=1, *, last=False, phase=Phase.RUN, records=(), *
 def two_workers(**plan):
     """The workers, their sum, and the order whose observer gets that."""
     members = [WorkerState(Shard(index, 2), Mute(f"worker {index}", "host"), 0.0) for index in range(2)]
-    order = PhaseRequest(PhasePlan(Phase.RUN, None, **plan), None, None, None, observer=Seen())
+    order = RunPhaseArguments(PhasePlan(Phase.RUN, None, **plan), None, None, None, observer=Seen())
     return members, CombinedProgress(order, members), order
 
 

@@ -7,13 +7,13 @@ import threading
 
 import pytest
 
-from ycsbpy.runner.blocking import run_to_completion
+from ycsbpy.runner.blocking import run_in_thread_until_done
 
 
 def test_the_answer_and_the_error_of_a_call() -> None:
-    assert asyncio.run(run_to_completion(lambda: 7)) == 7
+    assert asyncio.run(run_in_thread_until_done(lambda: 7)) == 7
     with pytest.raises(ZeroDivisionError):
-        asyncio.run(run_to_completion(lambda: 1 // 0))
+        asyncio.run(run_in_thread_until_done(lambda: 1 // 0))
 
 
 def test_a_cancelled_call_is_asked_to_end_and_awaited() -> None:
@@ -25,7 +25,7 @@ def test_a_cancelled_call_is_asked_to_end_and_awaited() -> None:
         ended.set()
 
     async def main() -> None:
-        waiting = asyncio.create_task(run_to_completion(call, cancel=asked.set))
+        waiting = asyncio.create_task(run_in_thread_until_done(call, cancel=asked.set))
         await asyncio.to_thread(began.wait)
         waiting.cancel()
         with pytest.raises(asyncio.CancelledError):

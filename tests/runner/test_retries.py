@@ -120,7 +120,7 @@ def test_a_stop_ends_the_pauses() -> None:
             retries.stopped.set()
         return Result(Outcome.FAILED, error="no")
 
-    method = retries.wrap_async(tuple(insert for _ in OpKind))[OpKind.INSERT]
+    method = retries.add_retries_to_async_handlers(tuple(insert for _ in OpKind))[OpKind.INSERT]
     assert clock.run(method(NOTHING)).outcome is Outcome.FAILED
     assert len(calls) == 3
 
@@ -135,14 +135,14 @@ def test_retries_without_pauses_leave_room_for_others() -> None:
         asyncio.get_running_loop().call_soon(retries.stopped.set)
         return Result(Outcome.FAILED, error="no")
 
-    method = retries.wrap_async(tuple(insert for _ in OpKind))[OpKind.INSERT]
+    method = retries.add_retries_to_async_handlers(tuple(insert for _ in OpKind))[OpKind.INSERT]
     clock.run(method(NOTHING))
     assert len(calls) == 1
 
 
 def test_only_inserts_are_wrapped() -> None:
     methods = tuple(lambda _op, kind=kind: kind for kind in OpKind)
-    wrapped = retries_of_load(InsertRetryPolicy(1, 0), VirtualClock()).wrap_async(methods)
+    wrapped = retries_of_load(InsertRetryPolicy(1, 0), VirtualClock()).add_retries_to_async_handlers(methods)
     for kind in OpKind:
         assert (wrapped[kind] is methods[kind]) == (kind not in (OpKind.INSERT, OpKind.BATCH_INSERT))
 
@@ -150,7 +150,7 @@ def test_only_inserts_are_wrapped() -> None:
 def test_threads_try_again_too() -> None:
     retries = retries_of_load(InsertRetryPolicy(2, 0), VirtualClock())
     answers = iter([Result(Outcome.FAILED, error="no"), Result(Outcome.OK)])
-    method = retries.wrap_sync(tuple(lambda _op: next(answers) for _ in OpKind))[OpKind.INSERT]
+    method = retries.add_retries_to_blocking_handlers(tuple(lambda _op: next(answers) for _ in OpKind))[OpKind.INSERT]
     assert method(NOTHING).outcome is Outcome.OK
     assert retries.count_requests_and_retries(1, None) == Attempts(2, {"no": 1})
     retries.stopped.set()

@@ -335,7 +335,7 @@ def test_a_running_phase_tells_its_counts_once_and_leaves_the_advice_to_the_resu
     for second in (1, 2):
         ended = Accounting(200 * second, ok=100 * second, not_found=90 * second, failed=10 * second)
         errors = [ErrorCount("READ", "FAILED", "timeout", ended.failed)]
-        watch.poll(second * SECOND, {"READ": ended}, ended.done, errors)
+        watch.check_for_stalls_and_errors(second * SECOND, {"READ": ended}, ended.done, errors)
     assert told.lines == [
         "Records not found: 90 of 200 operations so far; is the table loaded?",
         "Operations failed: 10 of 200 so far; the most frequent error: timeout",
@@ -347,7 +347,7 @@ def test_a_store_that_cannot_be_reached_is_reported_at_once_and_in_the_end() -> 
     watch = PhaseMonitor(PhasePlan(Phase.RUN, 1000), StopSignal(), told, 0)
 
     def look(second: int, *lost: LostStore) -> None:
-        watch.poll(second * SECOND, {"READ": Accounting(second, ok=second)}, second, (), lost)
+        watch.check_for_stalls_and_errors(second * SECOND, {"READ": Accounting(second, ok=second)}, second, (), lost)
 
     look(2, LostStore(4, "127.0.0.1:20161", SECOND, 16))
     look(3, LostStore(4, "127.0.0.1:20161", SECOND, 20))
@@ -371,11 +371,11 @@ def test_stores_are_looked_at_when_nothing_succeeds_any_more() -> None:
         return [(5, "127.0.0.1:20162")]
 
     watch = PhaseMonitor(PhasePlan(Phase.RUN, 1000), StopSignal(), told, 0, unreachable)
-    watch.poll(SECOND, {"READ": Accounting(10, ok=10)}, 26, ())
+    watch.check_for_stalls_and_errors(SECOND, {"READ": Accounting(10, ok=10)}, 26, ())
     assert not asked.is_set()
     second = 3
     while not told.lines:  # the question is asked on a thread, which may take its time
-        watch.poll(second * SECOND, {"READ": Accounting(10, ok=10)}, 26, ())
+        watch.check_for_stalls_and_errors(second * SECOND, {"READ": Accounting(10, ok=10)}, 26, ())
         second += 1
         asked.wait()
     assert "store 5 at 127.0.0.1:20162 has been unreachable for" in told.lines[0]

@@ -18,7 +18,7 @@ from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.run_problems import (
     advice_for_cpu_bound_client,
     find_problems,
-    mention_too_few_clients_warning,
+    reword_to_cite_earlier_warning,
     with_diagnosis,
 )
 from ycsbpy.testing import VirtualClock
@@ -152,7 +152,7 @@ def test_a_busy_machine_is_shown_beside_too_few_clients():
         summary = replace(summary, client_load=ClientLoad(1, 0.1, waiting))
         (missed,) = find_problems(plan, summary)
         assert (missed.kind, missed.cause) == ("target_missed", "few_clients")
-        for text in (missed.text, mention_too_few_clients_warning(missed, summary).text):
+        for text in (missed.text, reword_to_cite_earlier_warning(missed, summary).text):
             assert ("Busy machine: the client waited for a core 40% of the time" in text) == is_shown
 
 

@@ -67,7 +67,9 @@ def test_which_failures_stop_a_phase(views, buys, message, seconds, plan, stops)
     watch = PhaseMonitor(PhasePlan(**{"phase": Phase.RUN, "max_operations": None, **plan}), stop, NullObserver(), 0)
     errors = [ErrorCount("buy", "FAILED", "any", buys.failed + buys.unknown, message, is_mistake=message == TYPO)]
     for _ in range(2):
-        watch.poll(seconds * 10**9, {"view": Accounting(ok=views), "buy": buys}, views + buys.done, errors)
+        watch.check_for_stalls_and_errors(
+            seconds * 10**9, {"view": Accounting(ok=views), "buy": buys}, views + buys.done, errors
+        )
     assert (stop.reason, stop.forced) == (MISTAKE if stops else "", False)
 
 

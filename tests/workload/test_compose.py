@@ -13,7 +13,7 @@ import ycsbpy
 from ycsbpy.config import make_config
 from ycsbpy.errors import PropertyError
 from ycsbpy.ops import Phase
-from ycsbpy.runner.engine_choice import engine_unsupported_reason
+from ycsbpy.runner.engine_choice import why_native_engine_cannot_run
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.workload import compose as parts
 from ycsbpy.workload.core import CoreWorkload
@@ -59,7 +59,9 @@ def test_what_is_composed_is_what_the_properties_say() -> None:
 def test_what_is_composed_runs_in_the_engine() -> None:
     config = make_config({**parts.compose(mix=parts.Mix(read=1)), "recordcount": 10, "tikv.pd": "x:1"})
     native = pytest.importorskip("ycsbpy.databases.tikv.native_driver").TikvNativeDriver
-    assert not engine_unsupported_reason(native.from_config(config), make_workload(config, 1), PhasePlan(Phase.RUN, 10))
+    assert not why_native_engine_cannot_run(
+        native.from_config(config), make_workload(config, 1), PhasePlan(Phase.RUN, 10)
+    )
 
 
 def test_it_loads_and_runs() -> None:

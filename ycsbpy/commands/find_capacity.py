@@ -35,7 +35,7 @@ from ycsbpy.measure.summary import TOTAL, summary_from_counts, to_raw_phase_coun
 from ycsbpy.measure.windows import added
 from ycsbpy.runner.client_estimate import clients_needed
 from ycsbpy.runner.run_problems import (
-    PROBLEMS_DERIVED_FROM_SUMMARY,
+    PROBLEM_KINDS_FROM_FINAL_RESULTS,
     advice_for_cpu_bound_client,
     describe_top_error,
     find_problems,
@@ -60,7 +60,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.progress import PhaseProgress, ProgressObserver
     from ycsbpy.measure.summary import Series, Summary
     from ycsbpy.report.document import Document
-    from ycsbpy.runner.phase_runner import PhaseRequest, PhaseRunner
+    from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.statistics.capacity_search import SearchResult, SearchStep
     from ycsbpy.workload.base import Workload
@@ -342,7 +342,7 @@ class _ProgressOnlyObserver(NullObserver):
 class _RateTrialRunner:
     """Runs the workload for a capacity search: briefly at full speed, then once at each target rate to try."""
 
-    def __init__(self, run: PhaseRunner, request: PhaseRequest, notify: Notify) -> None:
+    def __init__(self, run: PhaseRunner, request: RunPhaseArguments, notify: Notify) -> None:
         plan, driver = request.plan, request.driver
         self.stop = request.stop
         self._notify = notify
@@ -423,7 +423,7 @@ class _RateTrialRunner:
         is_fast = total.service.sum_ns / total.service.total < _MAX_SLOWDOWN_RATIO * self._min_service_ns
         return is_fast and total.service.sum_ns > _SATURATED_CLIENT_BUSY_FRACTION * self.clients * summary.elapsed_ns
 
-    async def _run_phase(self, request: PhaseRequest) -> Summary:
+    async def _run_phase(self, request: RunPhaseArguments) -> Summary:
         plan = request.plan
         try:
             summary = await self._run(request)
@@ -479,7 +479,7 @@ class RateSearch:
         self._max_rate = max_rate
         self._completed_steps: list[tuple[_RateTrialMeasurements, Summary]] = []
 
-    async def __call__(self, run: PhaseRunner, order: PhaseRequest) -> Summary:
+    async def __call__(self, run: PhaseRunner, order: RunPhaseArguments) -> Summary:
         plan, stop = order.plan, order.stop
         steps = _RateTrialRunner(run, order, self._notify)
         summary = _mark_failed_if_script_errors(await steps.probe_peak_rate(self._max_rate), plan)
@@ -647,7 +647,7 @@ class RateSearch:
             summary = replace(summary, diagnosis=diagnose_from_recorded_metrics(summary, known))
         if any(slo.figure == "errors" for slo in self._slos):
             plan = replace(plan, allowed_errors=AllowedErrors(percent=100))
-        seen = [problem for problem in full_summary.problems if problem.kind not in PROBLEMS_DERIVED_FROM_SUMMARY]
+        seen = [problem for problem in full_summary.problems if problem.kind not in PROBLEM_KINDS_FROM_FINAL_RESULTS]
         return replace(summary, problems=find_problems(plan, summary, seen))
 
 

@@ -26,8 +26,8 @@ from ycsbpy.measure.stalls import total_stall_ns
 from ycsbpy.ops import OpKind
 from ycsbpy.processes.memory_limit import IN_MEMORY_COPIES_PER_WRITE, memory_shortage_message
 from ycsbpy.report.storage.overwrite_checks import attach_description_to_paths
-from ycsbpy.runner.phase_runner import PhaseRequest, run_in_process
-from ycsbpy.runner.run_problems import is_client_bound, missed_target_problem
+from ycsbpy.runner.phase_runner import RunPhaseArguments, run_in_process
+from ycsbpy.runner.run_problems import is_client_bound, target_rate_missed_warning
 from ycsbpy.runner.trace_schedule import TraceSchedule
 from ycsbpy.wording import format_count, format_seconds
 from ycsbpy.workload.trace import ReplayWorkload
@@ -275,7 +275,7 @@ async def _run_replay(
     stream: TraceStream,
     truncated_at: int | None,
     not_found_explanation: str,
-    phase_request: PhaseRequest,
+    phase_request: RunPhaseArguments,
 ) -> Summary:
     """Replay a trace, and return the run's summary with replay-specific warnings added.
 
@@ -294,7 +294,7 @@ async def _run_replay(
         missed = next((problem for problem in problems if problem.kind == ProblemKind.TARGET_MISSED), None)
         has_cause = is_client_bound(summary) or total_stall_ns(summary)
         if missed is not None and not has_cause:  # the generic reason mistakes waiting clients for slow ones
-            problems[problems.index(missed)] = missed_target_problem(summary, ProblemCause.POPULAR_KEYS, waited)
+            problems[problems.index(missed)] = target_rate_missed_warning(summary, ProblemCause.POPULAR_KEYS, waited)
         elif waits >= _MIN_KEY_CONFLICTS_TO_WARN:
             problems.append(
                 make_problem(ProblemKind.POPULAR_KEYS, f"{waited}, so fewer were in flight than there are clients")

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.server_info import DatabaseSetup
     from ycsbpy.measure.store_info import Store
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.runner.phase_runner import PhaseRequest, PhaseRunner
+    from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
 
 __all__ = ["ScrapeResult", "StoreWatcher", "run_phase_with_diagnosis"]
 
@@ -42,7 +42,7 @@ _SCRAPER_TIMEOUT_S = 5.0
 
 
 async def run_phase_with_diagnosis(
-    run: PhaseRunner, pd: Sequence[str], tls: TlsFiles | None, request: PhaseRequest
+    run: PhaseRunner, pd: Sequence[str], tls: TlsFiles | None, request: RunPhaseArguments
 ) -> Summary:
     """Run a phase while scraping the TiKV stores, and return its summary with a diagnosis."""
     watcher = StoreWatcher(pd, tls)

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.progress import PhaseProgress
     from ycsbpy.measure.summary import Series
     from ycsbpy.measure.windows import StoreWindow
-    from ycsbpy.runner.phase_runner import PhaseRequest
+    from ycsbpy.runner.phase_runner import RunPhaseArguments
 
 __all__ = ["CombinedProgress"]
 
@@ -39,7 +39,7 @@ class CombinedProgress:
     """Merges the per-second measurements of all workers for the live progress display, the output files and the SLO
     checks."""
 
-    def __init__(self, request: PhaseRequest, workers: Sequence[WorkerState]) -> None:
+    def __init__(self, request: RunPhaseArguments, workers: Sequence[WorkerState]) -> None:
         self.slos = SloMonitor(request.plan, request.stop, lambda _: self._target_rate)
         self.windows = WindowLog()
         """The per-second timeline of the measured phase. Workers omit their timelines from their reports."""

@@ -17,7 +17,7 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.worker_limits import error_if_job_cannot_use_workers
 from ycsbpy.ops import Phase
 from ycsbpy.report.document import deduplicated_warnings, replace_document_fields
-from ycsbpy.runner.engine_choice import engine_unsupported_reason
+from ycsbpy.runner.engine_choice import why_native_engine_cannot_run
 from ycsbpy.runner.process_count import choose_process_count, max_auto_processes
 from ycsbpy.scenario.workers_property import AUTO_WORKERS, WORKERS_PROPERTY, workers_setting
 from ycsbpy.wording import format_count
@@ -181,7 +181,7 @@ def _max_useful_workers(job: Job, database: DatabaseUnderTest) -> int:
     if not sys.executable or not database.capabilities.keeps_data:  # each process would have a database of its own
         return 1
     plan, driver = phase_plans(job, load_first=False)[-1], database.driver()
-    if job.workload.native_source is not None and not engine_unsupported_reason(driver, job.workload, plan):
+    if job.workload.native_source is not None and not why_native_engine_cannot_run(driver, job.workload, plan):
         return 1  # the engine uses all cores by itself
     if job.capacity_search is not None:  # a search chooses its own clients and rates
         return max_auto_processes(driver)

@@ -28,7 +28,7 @@ from ycsbpy.observe.events import with_recovery_stats
 from ycsbpy.ops import Phase
 from ycsbpy.report.document import deduplicated_warnings, replace_document_fields
 from ycsbpy.runner.plan import PhasePlan
-from ycsbpy.runner.run_problems import PROBLEMS_DERIVED_FROM_SUMMARY, find_problems
+from ycsbpy.runner.run_problems import PROBLEM_KINDS_FROM_FINAL_RESULTS, find_problems
 from ycsbpy.runner.stop import INTERRUPT, MISTAKE, NO_PROGRESS
 from ycsbpy.wording import format_count
 
@@ -243,7 +243,7 @@ def _problems_for_merged_report(problems: Sequence[Problem]) -> list[Problem]:
 
     Those that are based on metrics are excluded, because they are recomputed from the combined metrics.
     """
-    return [problem for problem in problems if problem.kind not in PROBLEMS_DERIVED_FROM_SUMMARY]
+    return [problem for problem in problems if problem.kind not in PROBLEM_KINDS_FROM_FINAL_RESULTS]
 
 
 def problem_group_key(problem: Problem) -> str:

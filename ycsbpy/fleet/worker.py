@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import Series, Summary
     from ycsbpy.report.document import Document
-    from ycsbpy.runner.phase_runner import PhaseRequest, PhaseRunner
+    from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.workload.base import Workload
 
@@ -134,7 +134,7 @@ class Worker:
             job, observer=self._reporter, notify=self._send_status_line, stop=self.stop, start=self._barrier
         )
 
-    async def _run_capacity_search_steps(self, job: Job, run: PhaseRunner, request: PhaseRequest) -> Summary:
+    async def _run_capacity_search_steps(self, job: Job, run: PhaseRunner, request: RunPhaseArguments) -> Summary:
         """Run this worker's part of a search for the maximum throughput.
 
         The coordinating process requests one trial at a time, each at a rate that it chooses. The driver stays open
@@ -164,7 +164,7 @@ class Worker:
         return summary
 
     async def _workload_for_search_step(
-        self, request: PhaseRequest, last: Workload, step: messages.RunCapacitySearchStep
+        self, request: RunPhaseArguments, last: Workload, step: messages.RunCapacitySearchStep
     ) -> Workload:
         """Return the workload for the next step of a capacity search.
 
@@ -253,7 +253,7 @@ class _CrossWorkerBarrier(PhaseStartBarrier):
         )
         return response.payloads_from_all_workers
 
-    async def all_workers_ok(self, is_ok: bool) -> bool:
+    async def wait_and_check_all_workers_ok(self, is_ok: bool) -> bool:
         """Wait for all workers to call this method, and return whether all of them reported success."""
         return all(await self.all_gather(is_ok))
 
@@ -284,7 +284,7 @@ class _ProgressSender(NullObserver):
         self._histograms: messages.OneSecondLatencyHistograms | None = None
         self._offset_ns = self._late_ns = 0
 
-    async def run_phase_and_send_metrics(self, request: PhaseRequest) -> Summary:
+    async def run_phase_and_send_metrics(self, request: RunPhaseArguments) -> Summary:
         """Run a measured phase, then send the measurements of its final, partial second."""
         plan = request.plan
         sinks = replace(

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
-    from ycsbpy.runner.phase_runner import PhaseRequest
+    from ycsbpy.runner.phase_runner import RunPhaseArguments
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.stop import StopSignal
 
@@ -87,7 +87,7 @@ class WorkerPool:
         if failure := self._startup_error():
             raise failure
 
-    async def run_phase(self, request: PhaseRequest) -> Summary:
+    async def run_phase(self, request: RunPhaseArguments) -> Summary:
         """Run one phase on all workers and return the merged summary. Implements ``PhaseRunner``.
 
         Raises the error of a worker that cannot start, or ``Interrupted`` if the job was stopped before any phase.
@@ -137,7 +137,7 @@ class WorkerPool:
 
     # ---- running a phase
 
-    def _start_capacity_search_step(self, request: PhaseRequest) -> None:
+    def _start_capacity_search_step(self, request: RunPhaseArguments) -> None:
         for worker in self._workers:
             worker.metrics, worker.unsent_resume_message = WorkerMetrics(), None
             if worker.lost_contact_reason:
@@ -149,7 +149,7 @@ class WorkerPool:
                     messages.RunCapacitySearchStep(_plan_for_shard(request.plan, worker.shard), request.workload.seed),
                 )
 
-    async def _wait_for_results(self, request: PhaseRequest, progress: CombinedProgress) -> None:
+    async def _wait_for_results(self, request: RunPhaseArguments, progress: CombinedProgress) -> None:
         """Wait until every worker has finished the current benchmark phase or has failed, and show live progress
         meanwhile."""
 
@@ -380,5 +380,9 @@ def _plan_for_shard(plan: PhasePlan, shard: Shard) -> PhasePlan:
     The SLOs are removed, because they are checked against the combined results of all workers.
     """
     return replace(
-        plan, shard=shard, clients=shard.operations_in_shard(plan.clients), total_client_count=plan.clients, slos=()
+        plan,
+        shard=shard,
+        clients=shard.operations_in_shard(plan.clients),
+        clients_in_all_processes=plan.clients,
+        slos=(),
     )

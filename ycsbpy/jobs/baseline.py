@@ -23,7 +23,7 @@ from ycsbpy.report.document import replace_document_fields
 from ycsbpy.report.export.comparison_formats import format_comparison_text
 from ycsbpy.report.storage.overwrite_checks import PathWithDescription, attach_description_to_paths, is_same_file
 from ycsbpy.report.storage.report_sources import read_reports, select_folder_paths
-from ycsbpy.runner.run_problems import replace_client_count_advice
+from ycsbpy.runner.run_problems import without_advice_to_add_clients
 from ycsbpy.statistics.comparison import PerformanceVerdict
 
 if TYPE_CHECKING:
@@ -105,7 +105,7 @@ class Baseline:
         if not is_slower or any(each.measured_phase.clients > document.phases[-1].clients for each in self.runs):
             return document
         *earlier, run = document.phases
-        run = replace_client_count_advice(run, "the baseline was faster without more clients")
+        run = without_advice_to_add_clients(run, "the baseline was faster without more clients")
         return replace_document_fields(document, phases=(*earlier, run))
 
     def _is_baseline_path(self, path: str) -> bool:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of, get_underlying_driver
-from ycsbpy.runner.blocking import run_to_completion
+from ycsbpy.runner.blocking import run_in_thread_until_done
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable
@@ -31,7 +31,7 @@ async def open_driver(driver: Driver | SyncDriver, notify: Notify, warn: Notify 
         set_wait_notifier(driver, notify)
     try:
         if isinstance(driver, SyncDriver):
-            await run_to_completion(driver.open)
+            await run_in_thread_until_done(driver.open)
         else:
             await driver.open()
         yield

@@ -19,7 +19,7 @@ from ycsbpy.jobs.journal import PartialResultsJournal
 from ycsbpy.measure.objectives import Objective, parse_slos, resolve_slo_operations
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.document import Document, environment
-from ycsbpy.runner.phase_runner import CapacitySearchRunner, PhaseRequest, PhaseRunner, run_in_process
+from ycsbpy.runner.phase_runner import CapacitySearchFunction, PhaseRunner, RunPhaseArguments, run_in_process
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
 from ycsbpy.workload.gaps import MissingRecordRanges
 from ycsbpy.workload.legacy import adapt_legacy_workload_plugin, settings_of
@@ -107,7 +107,7 @@ class Job:
     needs_existing_data: bool = False
     phase_runner: PhaseRunner = run_in_process
     """The function that runs each measured phase, in this process or on workers."""
-    capacity_search: CapacitySearchRunner | None = None
+    capacity_search: CapacitySearchFunction | None = None
     """A search for the highest throughput that meets the SLOs. If set, its trials replace the single measured phase."""
     json_file: str = ""
     html_file: str = ""
@@ -182,7 +182,7 @@ class Job:
             is_workload_user_supplied=is_object,
         )
 
-    async def run_measured_phase(self, request: PhaseRequest) -> Summary:
+    async def run_measured_phase(self, request: RunPhaseArguments) -> Summary:
         """Run the measured phase, or the capacity search if the job has one."""
         if self.capacity_search is None:
             return await self.phase_runner(request)

@@ -24,7 +24,7 @@ from ycsbpy.measure.problems import ProblemKind, has_problem, make_problem
 from ycsbpy.measure.progress import CompositeProgressObserver
 from ycsbpy.measure.script_errors import ScriptError, select_user_script_errors
 from ycsbpy.ops import Phase
-from ycsbpy.runner.phase_runner import PhaseRequest
+from ycsbpy.runner.phase_runner import RunPhaseArguments
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.run_problems import commonest_error
 from ycsbpy.runner.stop import INCOMPLETE_STEP, MISTAKE
@@ -96,7 +96,7 @@ async def run_phases(
             sinks = job.recovery_journal.attach_to_phase(files.sinks, measured, running.build_report(), running.notify)
             async with enforce_load_step_order(running, workload):
                 summary = await job.run_measured_phase(
-                    PhaseRequest(
+                    RunPhaseArguments(
                         measured,
                         workload,
                         client,

@@ -15,7 +15,7 @@ from ycsbpy.measure.windows import added
 from ycsbpy.report.files import is_pipe_or_device
 from ycsbpy.report.storage.journal_folder import ReportAutosaveFolder, report_autosave_path_prefixes
 from ycsbpy.runner.pacing import make_send_schedule
-from ycsbpy.runner.run_problems import PROBLEMS_DERIVED_FROM_SUMMARY, find_problems
+from ycsbpy.runner.run_problems import PROBLEM_KINDS_FROM_FINAL_RESULTS, find_problems
 from ycsbpy.wording import format_seconds
 
 if TYPE_CHECKING:
@@ -121,7 +121,9 @@ class PartialResultsJournal(NullObserver):
             series=self._total_series,
             inner=self._inner_series,
             windows=windows,
-            problems=tuple(problem for problem in self._problems if problem.kind not in PROBLEMS_DERIVED_FROM_SUMMARY),
+            problems=tuple(
+                problem for problem in self._problems if problem.kind not in PROBLEM_KINDS_FROM_FINAL_RESULTS
+            ),
         )
         self._pending_save = self._thread.submit(self._save_partial_results, counts, tuple(self._events))
 

@@ -17,7 +17,11 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.workload_checks import ensure_consistency_checks_can_run
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.batches import check_batch_support
-from ycsbpy.runner.engine_choice import check_python_fallback_allowed, engine_unsupported_reason, phase_operation_names
+from ycsbpy.runner.engine_choice import (
+    check_python_fallback_allowed,
+    phase_operation_names,
+    why_native_engine_cannot_run,
+)
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
 from ycsbpy.workload.legacy import settings_of
 
@@ -85,7 +89,7 @@ def check_driver_supports_job(job: Job, driver: DriverBase, intent: JobToValidat
     if job.outputs.history:
         require_async_driver(driver)
     plan = phase_plans(job, load_first=False)[-1]
-    if reason := engine_unsupported_reason(driver, workload, plan):
+    if reason := why_native_engine_cannot_run(driver, workload, plan):
         if workload.strict_data is not None:
             raise job.config.error("dataintegrity", f"strict needs the driver native, but {reason}")
         check_python_fallback_allowed(reason, workload, plan)

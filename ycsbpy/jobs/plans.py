@@ -28,7 +28,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         phase=Phase.LOAD if job.command == "load" else Phase.RUN,
         max_operations=settings.operations,
         clients=shard.operations_in_shard(settings.threadcount),
-        total_client_count=0 if shard.is_unsharded else settings.threadcount,
+        clients_in_all_processes=0 if shard.is_unsharded else settings.threadcount,
         can_split_across_processes=error_if_job_cannot_use_workers(job) is None
         and job.preload_record_count is None,  # replay has no --workers
         target_rate=settings.target,

@@ -75,7 +75,7 @@ class RunningJob:
         """
         if not self.is_worker or self.start_barrier is None:
             return is_ok
-        return bool(await self.stop.unless_requested(self.start_barrier.all_workers_ok(is_ok)))
+        return bool(await self.stop.unless_requested(self.start_barrier.wait_and_check_all_workers_ok(is_ok)))
 
     def warn(self, line: str) -> None:
         """Show a warning now, and keep it for the report."""

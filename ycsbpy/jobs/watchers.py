@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.diagnosis import Diagnosis
     from ycsbpy.measure.server_info import LivenessProbe
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.runner.phase_runner import PhaseRequest
+    from ycsbpy.runner.phase_runner import RunPhaseArguments
 
 __all__ = ["serve_live_metrics_over_http", "with_server_monitoring"]
 
@@ -59,7 +59,7 @@ def with_server_monitoring(job: Job, database: DatabaseUnderTest, driver: Driver
     if new_watcher is None or job.settings.shard.index:
         return job
 
-    async def run_watched(request: PhaseRequest) -> Summary:
+    async def run_watched(request: RunPhaseArguments) -> Summary:
         watcher = database.add_storage_monitoring(new_watcher(driver), job)
         prober = LivenessProber(watcher, database.create_additional_driver if database.user_driver is None else None)
         if job.config.boolean("diagnosis"):
@@ -79,7 +79,7 @@ def with_server_monitoring(job: Job, database: DatabaseUnderTest, driver: Driver
     return replace(job, phase_runner=run_watched)
 
 
-async def _start_watcher_and_run(watcher: ServerStatsWatcher, job: Job, request: PhaseRequest) -> Summary:
+async def _start_watcher_and_run(watcher: ServerStatsWatcher, job: Job, request: RunPhaseArguments) -> Summary:
     """Start the server monitoring and run the phase. If ``--start-at`` delays the phase, monitoring starts shortly
     before that time."""
     begin = partial(watcher.read_baseline_stats, reads=job.config.boolean("diagnosis"))

@@ -18,7 +18,7 @@ from ycsbpy.jobs.prepare_table import drop_data
 from ycsbpy.jobs.server_checks import connect_job_to_database, validate_job_against_server
 from ycsbpy.jobs.table_queries import add_unreadable_manifest_warning
 from ycsbpy.report.document import deduplicated_warnings
-from ycsbpy.runner.phase_runner import PhaseRequest
+from ycsbpy.runner.phase_runner import RunPhaseArguments
 from ycsbpy.runner.phases import check_clients_connect
 
 if TYPE_CHECKING:
@@ -59,7 +59,7 @@ class WorkerLauncher(Protocol):
 class WorkerPoolProtocol(Protocol):
     """The interface through which the parent process controls its running worker processes."""
 
-    async def run_phase(self, order: PhaseRequest) -> Summary:
+    async def run_phase(self, order: RunPhaseArguments) -> Summary:
         """Run one phase on the workers. Raises ``Interrupted`` if the job was stopped before any phase."""
 
     async def finish(self) -> Document:
@@ -119,7 +119,7 @@ async def run_on_workers(running: RunningJob, workers: WorkerPoolProtocol, files
         files.sinks, plan, replace(running.build_report(), driver={}), running.notify
     )
     with closing(SystemClock()) as clock, suppress(Interrupted):
-        request = PhaseRequest(plan, job.workload, None, clock, running.stop, running.observer, sinks)
+        request = RunPhaseArguments(plan, job.workload, None, clock, running.stop, running.observer, sinks)
         running.phase_summaries.append(await job.run_measured_phase(request))
         running.has_run_measured_phase = True
     shards = await workers.finish()

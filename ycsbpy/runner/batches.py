@@ -80,7 +80,7 @@ class BatchedWorkload(Workload):
         """Return the single-record operations in a batch."""
         return self._rows[operation.number]
 
-    def save_and_combine_results(self, operation: Operation, results: Sequence[Result]) -> Result:
+    def collect_batch_results(self, operation: Operation, results: Sequence[Result]) -> Result:
         """Combine a batch's per-record results into one result. The individual results are saved, to be passed to the
         wrapped workload later."""
         self._results[operation.number] = results

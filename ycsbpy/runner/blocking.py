@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING, TypeVar
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-__all__ = ["run_to_completion"]
+__all__ = ["run_in_thread_until_done"]
 
 ResultT = TypeVar("ResultT")
 
 
-async def run_to_completion(call: Callable[[], ResultT], cancel: Callable[[], object] = lambda: None) -> ResultT:
+async def run_in_thread_until_done(call: Callable[[], ResultT], cancel: Callable[[], object] = lambda: None) -> ResultT:
     """Run a blocking call on a thread and wait until it ends, even if the caller is cancelled.
 
     A cancelled ``asyncio.to_thread`` returns at once, so its call could go on using objects that the caller closes. On

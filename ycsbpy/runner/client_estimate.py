@@ -42,37 +42,37 @@ __all__ = [
     "TooFewClientsDetector",
     "clients_needed",
     "diagnose_too_few_clients",
-    "has_slow_writes",
     "has_stall_or_slowdown",
+    "is_latency_dominated_by_writes",
     "records_per_call",
 ]
 
-_MIN_WINDOW_OPERATIONS = 20
+_MIN_OPS_FOR_RELIABLE_MEAN = 20
 """The number of operations that a measurement window needs for its mean latency to be reliable."""
-_MAX_WINDOWS_TO_FIND_BASELINE = 60
+_MAX_WINDOWS_FOR_INITIAL_LATENCY = 60
 _MIN_STALL_LATENCY_NS = NS_PER_SECOND
 """A latency this high counts as a stall, which makes the mean unrepresentative."""
-_MAX_LATENCY_GROWTH_FACTOR = 1.5
+_MAX_SLOWDOWN_SINCE_START = 1.5
 """The cluster has slowed down if the mean service time exceeds its initial value by this factor."""
 _FAILED_SERIES_SUFFIXES = ("-FAILED", "-UNKNOWN")
 _HIGH_CLIENT_UTILIZATION = 0.8
 _MAX_SERVER_DOWNTIME_FRACTION = 0.1
 """The fraction of a phase for which the server may be unresponsive. Beyond it, the mean latency is too distorted to
 recommend a client count."""
-_HIGH_USER_CODE_TIME_FRACTION = 0.75
+_SCRIPT_BOTTLENECK_THRESHOLD = 0.75
 """If a scenario's own code and sleeps take this fraction of its operation time, the script counts as the bottleneck,
 rather than the database."""
 _SLOW_WRITE_THRESHOLD_NS = 4_000_000
 """Writes are classified as slow if their median latency exceeds that of reads by this much. That suggests a slow disk
 or replica."""
-_MAX_TIME_FRACTION_IN_SLOW_WRITES = 0.4
+_WRITE_BOTTLENECK_THRESHOLD = 0.4
 """The fraction of the total latency above which slow writes are suspected to be the bottleneck. Adding clients may not
 help in that case."""
-_MANY_DB_CALLS_PER_OPERATION = 20
+_EXPENSIVE_OP_MIN_DB_CALLS = 20
 """An operation counts as large if it makes this many database calls, or reads this many keys. Large operations are
 inherently slow, so they trigger no "too few clients" warning during a run."""
 _MAX_MEAN_SEND_DELAY_NS = 100_000_000
-_MAX_MEDIAN_TO_MIN_LATENCY, _MAX_MEDIAN_TO_MIN_LATENCY_IF_IDLE = 2, 6
+_LATENCY_RATIO_IMPLYING_QUEUEING, _LATENCY_RATIO_IMPLYING_QUEUEING_IF_IDLE = 2, 6
 """The ratios of median to minimum latency that indicate queueing in the database.
 
 The threshold is normally 2. It is 6 if the server's metrics show spare capacity.
@@ -119,10 +119,10 @@ def diagnose_too_few_clients(
     if busy < _HIGH_CLIENT_UTILIZATION * summary.clients:
         return None
     if not _is_limited_by_user_code(summary) and (
-        has_stall_or_slowdown(summary) or _may_be_queueing_in_cluster(summary, stores, has_headroom=has_headroom)
+        has_stall_or_slowdown(summary) or _may_database_be_saturated(summary, stores, has_headroom=has_headroom)
     ):
         return None
-    if has_slow_writes(summary) and not has_write_metrics:
+    if is_latency_dominated_by_writes(summary) and not has_write_metrics:
         return None
     if total_stall_ns(summary) >= _MAX_SERVER_DOWNTIME_FRACTION * summary.elapsed_ns > 0:
         return None
@@ -135,23 +135,23 @@ def diagnose_too_few_clients(
     return Finding(FEW_CLIENTS, TOO_FEW_CLIENTS, evidence, f"Try --threads {enough}")
 
 
-def has_slow_writes(summary: Summary) -> bool:
+def is_latency_dominated_by_writes(summary: Summary) -> bool:
     """Whether slow writes account for much of the total latency, which suggests a slow disk or replica.
 
     A write counts as slow if it takes much longer than a read, whose latency approximates the network round trip.
     """
     completed = {kind: summary.series[kind].service for kind in summary.by_kind if kind in summary.series}
     median_ns = {kind: counts.value_at_percentile(50) for kind, counts in completed.items() if counts.total}
-    writes = [kind for kind in median_ns if _is_write(summary, kind)]
+    writes = [kind for kind in median_ns if _did_operation_write_data(summary, kind)]
     read_ns = min((ns for kind, ns in median_ns.items() if kind not in writes), default=0)
     slow = [kind for kind in writes if median_ns[kind] - read_ns >= _SLOW_WRITE_THRESHOLD_NS]
     waited_ns = sum((median_ns[kind] - read_ns) * completed[kind].total for kind in slow)
-    return not _is_limited_by_user_code(summary) and waited_ns > _MAX_TIME_FRACTION_IN_SLOW_WRITES * _total_service_ns(
+    return not _is_limited_by_user_code(summary) and waited_ns > _WRITE_BOTTLENECK_THRESHOLD * _total_service_ns(
         summary
     )
 
 
-def _is_write(summary: Summary, kind: str) -> bool:
+def _did_operation_write_data(summary: Summary, kind: str) -> bool:
     if kind in summary.calls:
         return summary.calls[kind].bytes_written > 0
     return kind not in READING_KINDS
@@ -176,10 +176,10 @@ def has_stall_or_slowdown(summary: Summary) -> bool:
     if summary.phase == "load" and len(summary.by_kind) > 1:  # a later step does other work than the first
         return False
     early_ns = next(
-        filter(None, map(_steady_state_mean_latency_ns, islice(summary.windows, _MAX_WINDOWS_TO_FIND_BASELINE))),
+        filter(None, map(_steady_state_mean_latency_ns, islice(summary.windows, _MAX_WINDOWS_FOR_INITIAL_LATENCY))),
         math.inf,
     )
-    return mean_ns > _MAX_LATENCY_GROWTH_FACTOR * early_ns
+    return mean_ns > _MAX_SLOWDOWN_SINCE_START * early_ns
 
 
 class TooFewClientsDetector:
@@ -243,12 +243,12 @@ def _may_have_expensive_operations(summary: Summary) -> bool:
     A live "too few clients" warning could be wrong for such operations, so that judgement is left to the final report.
     """
     counts = sum(summary.calls.values(), CallCounts())
-    if counts.own_ns - counts.own_in_transactions_ns >= _HIGH_USER_CODE_TIME_FRACTION * _total_service_ns(summary):
+    if counts.own_ns - counts.own_in_transactions_ns >= _SCRIPT_BOTTLENECK_THRESHOLD * _total_service_ns(summary):
         return False
     has_custom_statements = bool(counts.statements) and not counts.key_calls
     return (
         has_custom_statements
-        or max(counts.calls, counts.keys_found) >= _MANY_DB_CALLS_PER_OPERATION * summary.accounting.done
+        or max(counts.calls, counts.keys_found) >= _EXPENSIVE_OP_MIN_DB_CALLS * summary.accounting.done
     )
 
 
@@ -258,7 +258,7 @@ def _format_max_rate(clients: int, service_ns: float, batch: float) -> str:
     return f"{format_count(clients, 'client')} at {format_latency(service_ns)} {unit} can reach {max_rate} per second"
 
 
-def _may_be_queueing_in_cluster(summary: Summary, stores: int, *, has_headroom: bool | None) -> bool:
+def _may_database_be_saturated(summary: Summary, stores: int, *, has_headroom: bool | None) -> bool:
     """Whether requests may be queueing in the database, judging by how far the median latency exceeds the minimum.
 
     The minimum approximates the latency without queueing, because the queues are empty when a phase starts.
@@ -269,7 +269,7 @@ def _may_be_queueing_in_cluster(summary: Summary, stores: int, *, has_headroom: 
     successful = [summary.series[name].service for name in summary.by_kind if name in summary.series]
     if not successful or has_headroom is False:
         return True
-    spread = _MAX_MEDIAN_TO_MIN_LATENCY_IF_IDLE if has_headroom else _MAX_MEDIAN_TO_MIN_LATENCY
+    spread = _LATENCY_RATIO_IMPLYING_QUEUEING_IF_IDLE if has_headroom else _LATENCY_RATIO_IMPLYING_QUEUEING
     return any(counts.value_at_percentile(50) >= spread * counts.min_ns for counts in successful if counts.total)
 
 
@@ -277,7 +277,7 @@ def _steady_state_mean_latency_ns(window: Window) -> float:
     """Return a window's mean service time, or 0 if it is unreliable: few operations, a stall, or the first window (cold
     caches)."""
     total = window.get() if window.start_ns and window.has_histograms else None
-    if total is None or total.count < _MIN_WINDOW_OPERATIONS or total.service.max_ns >= _MIN_STALL_LATENCY_NS:
+    if total is None or total.count < _MIN_OPS_FOR_RELIABLE_MEAN or total.service.max_ns >= _MIN_STALL_LATENCY_NS:
         return 0.0
     return max(1.0, total.service.sum_ns / total.count)
 
@@ -299,7 +299,7 @@ def _mean_in_flight(summary: Summary) -> float:
 
 
 def _is_limited_by_user_code(summary: Summary) -> bool:
-    return sum(counts.own_ns for counts in summary.calls.values()) >= _HIGH_USER_CODE_TIME_FRACTION * _total_service_ns(
+    return sum(counts.own_ns for counts in summary.calls.values()) >= _SCRIPT_BOTTLENECK_THRESHOLD * _total_service_ns(
         summary
     )
 

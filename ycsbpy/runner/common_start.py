@@ -50,7 +50,7 @@ class PhaseStartBarrier:
 
         return cls(first)
 
-    async def all_workers_ok(self, is_ok: bool) -> bool:
+    async def wait_and_check_all_workers_ok(self, is_ok: bool) -> bool:
         """Return whether all worker processes report success. ``is_ok`` is this process's own status.
 
         By default there is no connection to other processes, so the result is ``is_ok``. Subclasses override this to
@@ -62,13 +62,13 @@ class PhaseStartBarrier:
         """Wait for all workers, and return the first worker's ``value``, or ``None`` if that worker has ended."""
         return value
 
-    async def wait_to_connect(self) -> None:
+    async def wait_for_all_workers_ready(self) -> None:
         """Wait until all worker processes have finished their setup and are ready to connect their clients.
 
         A round-robin load balancer spreads the clients evenly only if no process opens unrelated connections at the
         same time.
         """
-        await self.all_workers_ok(is_ok=True)
+        await self.wait_and_check_all_workers_ok(is_ok=True)
 
     async def wait_for_start_time(self, plan: PhasePlan, clock: Clock) -> int:
         """Wait for the phase's scheduled start, and return that scheduled time."""

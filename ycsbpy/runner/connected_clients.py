@@ -12,8 +12,8 @@ from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of, get_underlying_driver
 from ycsbpy.drivers.engine_adapter import UnsupportedByNativeEngineError
 from ycsbpy.measure.statement_progress import report_elapsed_time
-from ycsbpy.runner.blocking import run_to_completion
-from ycsbpy.runner.engine_choice import check_python_fallback_allowed, engine_unsupported_reason
+from ycsbpy.runner.blocking import run_in_thread_until_done
+from ycsbpy.runner.engine_choice import check_python_fallback_allowed, why_native_engine_cannot_run
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -22,15 +22,15 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver
     from ycsbpy.drivers.engine_adapter import NativeEngineAdapter
     from ycsbpy.measure.sinks import MeasurementSinks
-    from ycsbpy.runner.engine import ConnectedEngine, EngineStatsReader
+    from ycsbpy.runner.engine import NativeEngineRunner, NativeEngineStatsReader
     from ycsbpy.runner.look_ahead import OperationPregenerator
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.workload.base import Workload
 
-__all__ = ["ConnectedClients", "connected_clients"]
+__all__ = ["ConnectedClients", "open_client_connections"]
 
-_FIRST_PROGRESS_DELAY_S = 5.0
+_SHOW_PROGRESS_AFTER_S = 5.0
 
 
 @dataclass(slots=True)
@@ -43,8 +43,8 @@ class ConnectedClients:
     driver: Driver | SyncDriver
     engine_adapter: NativeEngineAdapter | None
     stop_signal: StopSignal
-    engine: ConnectedEngine | None = None
-    pregenerator: OperationPregenerator | None = None
+    native_engine: NativeEngineRunner | None = None
+    operation_pregenerator: OperationPregenerator | None = None
     """Generates operations in Python for the native engine; ``None`` if the engine generates them itself."""
     python_fallback_reason: str = ""
 
@@ -53,8 +53,8 @@ class ConnectedClients:
         Raises ``NotSupportedError`` if the settings require the native engine."""
         check_python_fallback_allowed(reason, self.workload, self.plan)
         self.python_fallback_reason = reason
-        if self.pregenerator is not None:
-            self.workload = self.pregenerator.workload_for_rest_of_phase()
+        if self.operation_pregenerator is not None:
+            self.workload = self.operation_pregenerator.workload_for_rest_of_phase()
         driver = get_underlying_driver(self.driver)
         connect = self.workload._ycsbpy_maybe_connect_clients(  # noqa: SLF001
             self.driver, self.plan.phase, self.plan.active_client_count
@@ -64,7 +64,7 @@ class ConnectedClients:
                 _notify_driver_of_client_count(driver, self.plan.active_client_count)
             )
 
-    async def start_engine_for_python_clients(self) -> EngineStatsReader | None:
+    async def start_native_network_layer(self) -> NativeEngineStatsReader | None:
         """Start the C++ engine as the network layer for clients whose logic runs in Python. Return ``None`` if the
         driver does its own networking."""
         if self.engine_adapter is None:
@@ -77,7 +77,7 @@ class ConnectedClients:
 
 
 @asynccontextmanager
-async def connected_clients(
+async def open_client_connections(
     plan: PhasePlan,
     workload: Workload,
     driver: Driver | SyncDriver,
@@ -94,21 +94,21 @@ async def connected_clients(
     you only want to test the connections.
     """
     clients = ConnectedClients(plan, workload, driver, adapter, stop)
-    reason = engine_unsupported_reason(driver, workload, plan)
+    reason = why_native_engine_cannot_run(driver, workload, plan)
     async with AsyncExitStack() as stack:
         with report_elapsed_time(
             notify,
-            f"connecting {format_count(plan.total_client_count or plan.clients, 'client')}:",
-            _FIRST_PROGRESS_DELAY_S,
+            f"connecting {format_count(plan.clients_in_all_processes or plan.clients, 'client')}:",
+            _SHOW_PROGRESS_AFTER_S,
         ):
             if adapter is not None and not reason:
-                reason = await _connect_engine(clients, adapter, sinks, stack, prefill=prefill)
-            if clients.engine is None:
+                reason = await _try_connect_native_engine(clients, adapter, sinks, stack, prefill=prefill)
+            if clients.native_engine is None:
                 await clients.connect_python_clients(reason)
         yield clients
 
 
-async def _connect_engine(
+async def _try_connect_native_engine(
     clients: ConnectedClients,
     adapter: NativeEngineAdapter,
     sinks: MeasurementSinks,
@@ -127,12 +127,14 @@ async def _connect_engine(
     if workload.native_source is None:
         from ycsbpy.runner.look_ahead import OperationPregenerator
 
-        ahead = clients.pregenerator = OperationPregenerator(plan, workload, clients.driver, adapter, statements)
-        if prefill and (unsupported_reason := ahead.why_engine_cannot_start()):
+        ahead = clients.operation_pregenerator = OperationPregenerator(
+            plan, workload, clients.driver, adapter, statements
+        )
+        if prefill and (unsupported_reason := ahead.why_native_engine_cannot_start()):
             return unsupported_reason
     queue = None if ahead is None else ahead.queue
     try:
-        clients.engine = await stack.enter_async_context(
+        clients.native_engine = await stack.enter_async_context(
             connect_native_engine(plan, workload, adapter, clients.stop_signal, sinks, queue)
         )
     except UnsupportedByNativeEngineError as error:
@@ -146,6 +148,6 @@ async def _connect_engine(
 
 async def _notify_driver_of_client_count(driver: Any, count: int) -> None:
     expect = partial(driver.expect_clients, count)
-    result = await run_to_completion(expect) if isinstance(driver, SyncDriver) else expect()
+    result = await run_in_thread_until_done(expect) if isinstance(driver, SyncDriver) else expect()
     if isawaitable(result):
         await result

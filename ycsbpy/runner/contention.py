@@ -23,9 +23,9 @@ __all__ = [
     "time_lost_to_conflicts",
 ]
 
-_MIN_CONFLICT_FRACTION = 0.1
+_MIN_CONFLICT_FRACTION_TO_REPORT = 0.1
 _MIN_CONFLICTS_TO_REPORT = 5
-_MIN_WASTED_TIME_FRACTION = 0.01
+_MIN_LOST_TIME_FRACTION_TO_REPORT = 0.01
 """The fraction of the total operation time that conflicts must waste to be reported as a bottleneck."""
 _CONFLICT_ERRORS = CONFLICT_ERRORS | {"locked"}
 
@@ -45,13 +45,13 @@ def describe_contention(summary: Summary) -> str:
         return ""
     all_ns = sum(part.service.sum_ns for name, part in summary.series.items() if name != TOTAL)
     for lost in time_lost_to_conflicts(summary):
-        if lost.wasted_ns >= _MIN_WASTED_TIME_FRACTION * all_ns:
+        if lost.wasted_ns >= _MIN_LOST_TIME_FRACTION_TO_REPORT * all_ns:
             return lost.report_message
     conflicts, done = count_conflicts(summary), summary.accounting.done
-    if conflicts >= max(_MIN_CONFLICTS_TO_REPORT, _MIN_CONFLICT_FRACTION * done):
+    if conflicts >= max(_MIN_CONFLICTS_TO_REPORT, _MIN_CONFLICT_FRACTION_TO_REPORT * done):
         return f"{done:,} operations met {conflicts:,} locks and conflicts"
     locks_ns = sum(sums.get("locks_ns", 0) for sums in summary.times.values())
-    if locks_ns > _MIN_CONFLICT_FRACTION * all_ns > 0:
+    if locks_ns > _MIN_CONFLICT_FRACTION_TO_REPORT * all_ns > 0:
         return f"locks and conflicts took {min(1.0, locks_ns / all_ns):.0%} of the time"
     return ""
 
@@ -69,7 +69,7 @@ def time_lost_to_conflicts(summary: Summary) -> list[TimeLostToConflicts]:
             (counts.lost_swaps, counts.swaps, "swap", "were lost"),
             (counts.repeated_transactions, attempts, "transaction attempt", "had a conflict and were retried"),
         ):
-            if lost >= max(_MIN_CONFLICTS_TO_REPORT, _MIN_CONFLICT_FRACTION * tried):
+            if lost >= max(_MIN_CONFLICTS_TO_REPORT, _MIN_CONFLICT_FRACTION_TO_REPORT * tried):
                 text = f"{lost / tried:.0%} of {name}'s {format_count(tried, what)} {ending}"
                 found.append(TimeLostToConflicts(name, calls_ns * lost / tried, text))
     return sorted(found, key=lambda lost: -lost.wasted_ns)

@@ -12,15 +12,15 @@ from typing import TYPE_CHECKING
 
 from ycsbpy._native.workload import ClientLoop, FastCoroutineWrapper, ScenarioFunctionCaller
 from ycsbpy.runner.driver_calls import (
-    interrupted_result,
+    check_driver_return_type,
     make_dispatch_table,
-    require_result,
+    result_for_interrupted_op,
     result_from_exception,
     with_custom_operation_handlers,
 )
 from ycsbpy.runner.phase_state import NOT_STARTED_RESULT, FinalClientStats
 from ycsbpy.runner.python_delays import EventLoopDelayDetector
-from ycsbpy.runner.read_modify_write import with_read_update_timing
+from ycsbpy.runner.read_modify_write import time_read_and_update_separately
 from ycsbpy.scenario.client_count import override_client_count
 from ycsbpy.scenario.db import CLIENT_NUMBER
 from ycsbpy.scenario.missing_awaits import detect_missing_awaits
@@ -29,31 +29,31 @@ from ycsbpy.workload.base import Workload
 if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver
     from ycsbpy.ops import Result
-    from ycsbpy.runner.driver_calls import DispatchTable
+    from ycsbpy.runner.driver_calls import HandlersByOperationType
     from ycsbpy.runner.phase_state import PhaseState
 
-__all__ = ["run_coroutines"]
+__all__ = ["run_clients_as_coroutines"]
 
 _ASYNCIO_PRIVATE_FUNCTIONS = ("_enter_task", "_leave_task")
 """The private asyncio functions needed for an optimization: resuming a coroutine without a trip through the event loop.
 If this Python version lacks them, each database call takes slightly more CPU time."""
 
 
-async def run_coroutines(phase: PhaseState, driver: Driver) -> FinalClientStats:
+async def run_clients_as_coroutines(phase: PhaseState, driver: Driver) -> FinalClientStats:
     """Run a phase's clients as asyncio tasks, and return when all have ended.
 
     The first stop request, such as Ctrl-C, lets the operations in flight finish. A second request cancels them.
     """
     plan = phase.plan
-    driver_methods = with_read_update_timing(make_dispatch_table(driver, phase.workload), phase)
-    with override_client_count(plan.total_client_count or plan.clients):
+    driver_methods = time_read_and_update_separately(make_dispatch_table(driver, phase.workload), phase)
+    with override_client_count(plan.clients_in_all_processes or plan.clients):
         methods = with_custom_operation_handlers(driver_methods, driver, phase.workload, plan.phase)
     for kind, method in enumerate(methods):
         if isinstance(step := getattr(method, "__self__", None), ScenarioFunctionCaller):
             phase.call_counters[phase.workload.kind_names[kind]] = step.call_counters
     if phase.retries is not None:
         custom_kinds = {kind for kind, method in enumerate(methods) if method not in driver_methods}
-        methods = phase.retries.wrap_async(methods, custom_kinds)
+        methods = phase.retries.add_retries_to_async_handlers(methods, custom_kinds)
     clients = _CoroutineClients(phase, methods)
     tasks = [
         clients.start_client_task(number)
@@ -83,14 +83,16 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> FinalClientStats:
 class _CoroutineClients(ClientLoop):
     """Runs the clients of one phase as asyncio tasks."""
 
-    def __init__(self, phase: PhaseState, methods: DispatchTable) -> None:
+    def __init__(self, phase: PhaseState, methods: HandlersByOperationType) -> None:
         self._phase = phase
         self._is_aborted = False
         self._cancelled_by_others: set[object] = set()
         """The tasks of the clients whose last operation was cancelled by a driver or by the user's code."""
         completed = phase.workload.completed
         does_nothing = getattr(completed, "__func__", None) is Workload.completed
-        super().__init__(phase, methods, None if does_nothing else completed, phase.checks.check, NOT_STARTED_RESULT)
+        super().__init__(
+            phase, methods, None if does_nothing else completed, phase.checks.verify_and_log_errors, NOT_STARTED_RESULT
+        )
 
     async def stop_at_deadline(self) -> None:
         """Stop the phase at its time limit, and wake the sleeping clients. At a low target rate, they could otherwise
@@ -132,7 +134,7 @@ class _CoroutineClients(ClientLoop):
                             await asyncio.sleep(0)
                         await self.run(slot)
                     except asyncio.CancelledError:  # between two operations
-                        if self._phase.stop.reason or not self._try_uncancel():
+                        if self._phase.stop.reason or not self._try_uncancel_current_task():
                             raise
                     if task not in self._cancelled_by_others:
                         break
@@ -142,15 +144,15 @@ class _CoroutineClients(ClientLoop):
 
     def _validate_result(self, returned: object) -> Result:
         """Raise ``TypeError`` unless a driver's return value is a ``Result``. Called from the Cython client loop."""
-        return require_result(returned)
+        return check_driver_return_type(returned)
 
     def _result_of_error(self, kind: int, error: Exception | asyncio.CancelledError) -> Result:
         """Convert an exception or cancellation of a driver call to a result. Called from the Cython client loop."""
-        if isinstance(error, asyncio.CancelledError) and not self._try_uncancel():
-            return interrupted_result(kind)
+        if isinstance(error, asyncio.CancelledError) and not self._try_uncancel_current_task():
+            return result_for_interrupted_op(kind)
         return result_from_exception(kind, error)
 
-    def _try_uncancel(self) -> bool:
+    def _try_uncancel_current_task(self) -> bool:
         """Undo the cancellation of the current client's task, and return whether the client may continue.
 
         A cancellation by a driver or by user code is undone. A cancellation by ycsbpy, to stop the phase, is not.

@@ -18,11 +18,11 @@ if TYPE_CHECKING:
 
 __all__ = [
     "INTERRUPTED_ERROR_NAME",
-    "DispatchTable",
+    "HandlersByOperationType",
+    "check_driver_return_type",
     "get_custom_operation_handlers",
-    "interrupted_result",
     "make_dispatch_table",
-    "require_result",
+    "result_for_interrupted_op",
     "result_from_exception",
     "with_custom_operation_handlers",
 ]
@@ -30,14 +30,14 @@ __all__ = [
 INTERRUPTED_ERROR_NAME = "interrupted"
 """The error name of operations that were interrupted in flight."""
 
-DispatchTable = tuple["Callable[[Operation], Any]", ...]
+HandlersByOperationType = tuple["Callable[[Operation], Any]", ...]
 """The function that calls the driver for each operation kind, indexed by ``OpKind``. Each returns a coroutine or a
 ``Result``."""
 
 _READ_KINDS = (OpKind.READ, OpKind.SCAN, OpKind.BATCH_READ)
 
 
-def make_dispatch_table(driver: Driver | SyncDriver, workload: Workload) -> DispatchTable:
+def make_dispatch_table(driver: Driver | SyncDriver, workload: Workload) -> HandlersByOperationType:
     """Return a dispatch table with one function per operation kind, which calls the matching driver method."""
     if isinstance(workload, BatchedWorkload):
         return _make_batch_dispatch_table(driver, workload)
@@ -52,8 +52,8 @@ def make_dispatch_table(driver: Driver | SyncDriver, workload: Workload) -> Disp
 
 
 def with_custom_operation_handlers(
-    methods: DispatchTable, driver: Driver | SyncDriver, workload: Workload, phase: Phase
-) -> DispatchTable:
+    methods: HandlersByOperationType, driver: Driver | SyncDriver, workload: Workload, phase: Phase
+) -> HandlersByOperationType:
     """Return the dispatch table, extended with the handlers for the operation types that the workload implements
     itself."""
     by_kind = {**dict(enumerate(methods)), **get_custom_operation_handlers(driver, workload, phase)}
@@ -88,7 +88,7 @@ def _not_found_if_empty(result: Result) -> Result:
     return result
 
 
-def _make_batch_dispatch_table(driver: Driver | SyncDriver, workload: BatchedWorkload) -> DispatchTable:
+def _make_batch_dispatch_table(driver: Driver | SyncDriver, workload: BatchedWorkload) -> HandlersByOperationType:
     calls = {
         OpKind.BATCH_READ: driver.batch_read,
         OpKind.BATCH_UPDATE: driver.batch_insert if workload.blind_updates else driver.batch_update,
@@ -99,10 +99,10 @@ def _make_batch_dispatch_table(driver: Driver | SyncDriver, workload: BatchedWor
     table = workload.table
 
     async def call_async(op: Operation, call: Callable[..., Awaitable[Sequence[Result]]]) -> Result:
-        return workload.save_and_combine_results(op, await call(table, workload.operations_in_batch(op)))
+        return workload.collect_batch_results(op, await call(table, workload.operations_in_batch(op)))
 
     def blocking(op: Operation, call: Callable[..., Sequence[Result]]) -> Result:
-        return workload.save_and_combine_results(op, call(table, workload.operations_in_batch(op)))
+        return workload.collect_batch_results(op, call(table, workload.operations_in_batch(op)))
 
     finish: Callable[..., Any] = call_async if isinstance(driver, Driver) else blocking
 
@@ -116,14 +116,14 @@ def _raise_unhandled_kind(op: Operation) -> Any:
     raise AssertionError(f"no call does operations of kind {op.kind}")
 
 
-def require_result(returned: object) -> Result:
+def check_driver_return_type(returned: object) -> Result:
     """Return a driver's return value unchanged, or raise ``TypeError`` if it is not a ``Result``."""
     if not isinstance(returned, Result):
         raise TypeError(f"the driver returned {returned!r:.80}, not a Result")
     return returned
 
 
-def interrupted_result(kind: int) -> Result:
+def result_for_interrupted_op(kind: int) -> Result:
     """Return the result for an operation interrupted in flight: failed for a read, unknown for a write."""
     return Result(Outcome.FAILED if kind in _READ_KINDS else Outcome.UNKNOWN, error=INTERRUPTED_ERROR_NAME)
 

@@ -22,7 +22,7 @@ from ycsbpy.errors import RunError
 from ycsbpy.measure.summary import Attempts, ClientLoad, LostStore
 from ycsbpy.measure.windows import StoreWindow
 from ycsbpy.ops import OpKind, Phase
-from ycsbpy.runner.blocking import run_to_completion
+from ycsbpy.runner.blocking import run_in_thread_until_done
 from ycsbpy.runner.pacing import CATCH_UP_POLICIES, make_send_schedule
 from ycsbpy.runner.phase_state import FinalClientStats
 
@@ -38,13 +38,13 @@ if TYPE_CHECKING:
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.workload.base import Workload
 
-__all__ = ["ConnectedEngine", "EngineStatsReader", "connect_native_engine", "start_engine_for_network_io"]
+__all__ = ["NativeEngineRunner", "NativeEngineStatsReader", "connect_native_engine", "start_engine_for_network_io"]
 
 _CONNECT_TIMEOUT_S = 2.0
 """The longest wait for connections to open before a phase. After it, the phase starts even if some are not ready
 yet."""
 
-_PING_POLL_INTERVAL_S = 1.0
+_KEEPALIVE_INTERVAL_S = 1.0
 """The interval for polling idle connections before a phase starts. A TiKV store closes a connection if its HTTP/2 PING
 gets no response within three seconds."""
 
@@ -57,7 +57,7 @@ async def connect_native_engine(
     stop: StopSignal,
     sinks: MeasurementSinks,
     queue: OperationQueue | None = None,
-) -> AsyncIterator[ConnectedEngine]:
+) -> AsyncIterator[NativeEngineRunner]:
     """Create a native engine for a phase, and connect it to the database servers.
 
     The engine takes its operations from ``queue``, if given. If ``stop`` is requested, connecting is cancelled and the
@@ -66,14 +66,14 @@ async def connect_native_engine(
     native = _make_engine(plan, adapter, workload, sinks, queue)
     try:
         await _connect_unless_stopped(native, stop)
-        yield ConnectedEngine(native, stop)
+        yield NativeEngineRunner(native, stop)
     finally:
         _cancel_engine(native)
 
 
 async def start_engine_for_network_io(
     adapter: NativeEngineAdapter, table: str, stop: StopSignal, clients: int = 1
-) -> EngineStatsReader | None:
+) -> NativeEngineStatsReader | None:
     """Start the C++ engine as a network layer for clients whose logic runs in Python.
 
     Return ``None`` if the driver does its own networking, or if the benchmark was stopped.
@@ -84,13 +84,13 @@ async def start_engine_for_network_io(
     if stop.reason:
         return None
     await adapter.route_driver_requests_through(native)
-    return EngineStatsReader(native.engine)
+    return NativeEngineStatsReader(native.engine)
 
 
 async def _connect_unless_stopped(native: NativeLoadGenerator, stop: StopSignal) -> None:
     cancel = partial(_cancel_engine, native)
     with stop.listening(cancel):
-        await run_to_completion(partial(native.connect, _CONNECT_TIMEOUT_S), cancel=cancel)
+        await run_in_thread_until_done(partial(native.connect, _CONNECT_TIMEOUT_S), cancel=cancel)
 
 
 def _cancel_engine(native: NativeLoadGenerator) -> None:
@@ -105,15 +105,15 @@ class EngineStatsSnapshot(NamedTuple):
     started_operations: int
     integrity_violations: int
     first_integrity_error: str
-    errors: Sequence[tuple[int, int, str, int, str]]
+    error_counts_with_examples: Sequence[tuple[int, int, str, int, str]]
     """The operation kind, outcome, name, count and an example message of each error."""
     unreachable_stores: Sequence[LostStore]
-    store_metrics: Mapping[int, StoreWindow]
+    metrics_by_tikv_store: Mapping[int, StoreWindow]
     """The latencies and failures of the requests to each TiKV store since the previous snapshot, by store id."""
     latency_breakdown: Sequence[tuple[int, str, int]] = ()
     """Where operations spent their time since the previous snapshot, as (operation kind, component such as lock waits,
     total time)."""
-    sampled_keys: Sequence[tuple[bytes, int, int]] = ()
+    key_samples_with_region_and_store: Sequence[tuple[bytes, int, int]] = ()
     """A sample of the keys requested since the previous snapshot, as (key, TiKV Region id, store id)."""
 
 
@@ -131,7 +131,7 @@ class EngineResult(NamedTuple):
     stopped_at_ns: int
 
 
-class EngineStatsReader:
+class NativeEngineStatsReader:
     """Reads the C++ engine's statistics while a benchmark runs.
 
     When the clients run in Python, these statistics cover only network requests, not whole operations.
@@ -174,7 +174,7 @@ class EngineStatsReader:
         return self._engine.store_addresses()
 
 
-class ConnectedEngine(EngineStatsReader):
+class NativeEngineRunner(NativeEngineStatsReader):
     """A native engine that is connected to the database and ready to run a phase. Created by
     ``connect_native_engine``."""
 
@@ -189,16 +189,16 @@ class ConnectedEngine(EngineStatsReader):
         waiting = asyncio.create_task(wait_for_start())
         try:
             while True:
-                done, _ = await asyncio.wait([waiting], timeout=_PING_POLL_INTERVAL_S)
+                done, _ = await asyncio.wait([waiting], timeout=_KEEPALIVE_INTERVAL_S)
                 if done:
                     return waiting.result()
-                await run_to_completion(partial(self._engine.connect, 0))
+                await run_in_thread_until_done(partial(self._engine.connect, 0))
         finally:
             waiting.cancel()
 
     async def close(self) -> None:
         """Close the connections. This is only needed if ``run`` is not called."""
-        await run_to_completion(self._native.close)
+        await run_in_thread_until_done(self._native.close)
 
     async def run(self, origin_ns: int, deadline_ns: int | None, clock: Clock) -> EngineResult:
         """Run the phase from ``origin_ns`` on and return when its last operation has ended."""
@@ -214,7 +214,7 @@ class ConnectedEngine(EngineStatsReader):
         self._native.start()
         try:
             with stop.listening(on_stop):
-                await run_to_completion(engine.join, cancel=partial(engine.stop, at_once=True))
+                await run_in_thread_until_done(engine.join, cancel=partial(engine.stop, at_once=True))
         finally:
             await self.close()
         if engine.thread_error:
@@ -230,7 +230,7 @@ class ConnectedEngine(EngineStatsReader):
 def _collect_client_stats(engine: LoadGeneratorBase, origin_ns: int) -> FinalClientStats:
     return FinalClientStats(
         ended_ns=int(engine.operation_totals()["ended_ns"]) or origin_ns,
-        request_attempts=EngineStatsReader(engine).request_counts(),
+        request_attempts=NativeEngineStatsReader(engine).request_counts(),
         client_cpu_usage=ClientLoad.of(engine.thread_cpu_times()),
     )
 

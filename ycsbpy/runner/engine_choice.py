@@ -14,17 +14,17 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.runner.plan import PhasePlan
 
-__all__ = ["check_python_fallback_allowed", "engine_unsupported_reason", "phase_operation_names"]
+__all__ = ["check_python_fallback_allowed", "phase_operation_names", "why_native_engine_cannot_run"]
 
 
-def engine_unsupported_reason(driver: DriverBase, workload: Workload, plan: PhasePlan) -> str:
+def why_native_engine_cannot_run(driver: DriverBase, workload: Workload, plan: PhasePlan) -> str:
     """Return why the native engine cannot run a phase, or an empty string if it can. The driver need not be open."""
     if plan.engine == "python":
         return "engine=python is set"
     statements = workload._ycsbpy_as_single_sql_statement(driver, plan.phase)  # noqa: SLF001  ours
     is_generated_in_python = workload.native_source is None and statements is None
     if is_generated_in_python and (
-        reason := _why_workload_needs_responses(workload) or _why_cannot_pregenerate_ops(workload, plan)
+        reason := _why_workload_needs_db_results(workload) or _why_cannot_pregenerate_ops(workload, plan)
     ):
         return reason
     if plan.insert_retries.max_retries:
@@ -38,7 +38,7 @@ def engine_unsupported_reason(driver: DriverBase, workload: Workload, plan: Phas
     )
 
 
-def _why_workload_needs_responses(workload: Workload) -> str:
+def _why_workload_needs_db_results(workload: Workload) -> str:
     """Return why a workload needs each operation's result, which the native engine cannot provide; empty if it does
     not."""
     if (own_calls := _underlying_function(workload.own_calls)) is not Workload.own_calls:

@@ -42,7 +42,7 @@ __all__ = ["OperationPregenerator"]
 
 MAX_QUEUE_BYTES = 4 << 20
 """The capacity of the queue of pregenerated operations: about 40,000 reads, or 3,000 YCSB inserts."""
-_OPERATIONS_TO_PRECHECK = 1000
+_OPS_TO_CHECK_FOR_NATIVE_SUPPORT = 1000
 """The number of operations inspected before a phase. If the native engine cannot send one of them, the whole phase runs
 in Python."""
 _INITIAL_QUEUE_FILL_TIMEOUT_S = 0.2
@@ -87,7 +87,7 @@ class OperationPregenerator:
         if statements is not None:
             self._generate = statements.generate_sql_call
         elif plan.time_limit_s is not None and plan.engine != "native" and not is_trace:
-            self._generate = self._generate_until_first_insert
+            self._generate = self._generate_op_and_check_determinism
         self._order_dependent_inserts: list[Any] = []
         """Both versions of the first insert, if generating it twice gave different keys; otherwise empty."""
         self._is_generation_done = False
@@ -119,7 +119,7 @@ class OperationPregenerator:
 
     # -- generating
 
-    def _generate_until_first_insert(self, phase: Phase, number: int) -> Any:
+    def _generate_op_and_check_determinism(self, phase: Phase, number: int) -> Any:
         """Generate an operation. Raises ``_NondeterministicInsertKeyError`` if the workload uses auto-incremented keys.
 
         To detect such keys, the workload's first insert is requested twice, and the two keys are compared.
@@ -128,14 +128,14 @@ class OperationPregenerator:
         if self._generate is self._generate_once or not (keys := _inserted_keys(generated)):
             return generated
         self._generate = self._generate_once
-        first = _copy_operations(generated)
+        first = _clone_operation_or_batch(generated)
         second = self._generate_once(phase, number)
         if _inserted_keys(second) == keys:
             return first
         self._order_dependent_inserts = [first, second]
         raise _NondeterministicInsertKeyError
 
-    def why_engine_cannot_start(self) -> str:
+    def why_native_engine_cannot_start(self) -> str:
         """Generate the workload's first operations, and test whether the C++ engine supports them. Return the reason if
         it does not, or else an empty string.
 
@@ -144,10 +144,10 @@ class OperationPregenerator:
 
         def generate_and_keep(phase: Phase, number: int) -> Any:
             generated = self._generate(phase, number)
-            self._unsent_operations.append(_copy_operations(generated))
+            self._unsent_operations.append(_clone_operation_or_batch(generated))
             return generated
 
-        self._enqueue_initial_operations(generate_and_keep, min(_OPERATIONS_TO_PRECHECK, self._count))
+        self._enqueue_initial_operations(generate_and_keep, min(_OPS_TO_CHECK_FOR_NATIVE_SUPPORT, self._count))
         return self._unsupported_reason()
 
     def prefill_queue(self) -> None:
@@ -191,7 +191,7 @@ class OperationPregenerator:
                     continue
                 first = self.queue.operations_added
                 if waiting_since_ns := self._generate_and_enqueue(self._generate, self._count):
-                    self._record_generation_lag(state, first, waiting_since_ns)
+                    self._add_time_waited_for_generator(state, first, waiting_since_ns)
                 await asyncio.sleep(0)
         finally:
             self.queue.close()
@@ -220,7 +220,7 @@ class OperationPregenerator:
         )
         return queue.submit_buffered_operations()
 
-    def _record_generation_lag(self, state: PhaseState, index: int, waiting_since_ns: int) -> None:
+    def _add_time_waited_for_generator(self, state: PhaseState, index: int, waiting_since_ns: int) -> None:
         """Record how long a client waited for the operation at this queue index to be generated."""
         schedule, deadline_ns = state.dispenser.schedule, state.dispenser.deadline_ns
         due_ns = 0 if schedule is None else schedule.due_ns(self._operation_number_at(index))
@@ -301,10 +301,10 @@ def _inserted_keys(generated: Any) -> list[bytes]:
     return [row.key for row in rows if isinstance(row, Operation) and row.kind == OpKind.INSERT]
 
 
-def _copy_operations(generated: Any) -> Any:
+def _clone_operation_or_batch(generated: Any) -> Any:
     """Copy an operation or a batch, because the workload may reuse its objects for the next operation."""
     if type(generated) is list:
-        return [_copy_operations(row) for row in generated]
+        return [_clone_operation_or_batch(row) for row in generated]
     if type(generated) is not Operation or generated.key is None:
         return generated
     return Operation(

@@ -38,15 +38,15 @@ _MAX_WAIT_TIME_BUCKETS = 1000
 _INT64_LIMIT = 2**63
 
 
-def make_send_schedule(plan: PhasePlan) -> native.Schedule | _MixedBatchSizeSchedule | None:
+def make_send_schedule(plan: PhasePlan) -> native.Schedule | _BatchSendSchedule | None:
     """Return when the operations of a phase are due, counted from its start; ``None`` without a target rate."""
     if len(plan.load_step_sizes) > 1 and plan.batch_size > 1:
-        record_schedule = _native_schedule(replace(plan, batch_size=1))
-        return None if record_schedule is None else _MixedBatchSizeSchedule(record_schedule, plan)
-    return _native_schedule(plan)
+        record_schedule = _make_schedule_for_target_rate(replace(plan, batch_size=1))
+        return None if record_schedule is None else _BatchSendSchedule(record_schedule, plan)
+    return _make_schedule_for_target_rate(plan)
 
 
-def _native_schedule(plan: PhasePlan) -> native.Schedule | None:
+def _make_schedule_for_target_rate(plan: PhasePlan) -> native.Schedule | None:
     if plan.stages:
         stages = [(stage.seconds, stage.start / plan.batch_size, stage.end / plan.batch_size) for stage in plan.stages]
         return native.Schedule(stages=stages, seed=plan.arrival_seed)
@@ -61,7 +61,7 @@ def _native_schedule(plan: PhasePlan) -> native.Schedule | None:
     return native.Schedule(period=(period.numerator, period.denominator), seed=plan.arrival_seed)
 
 
-class _MixedBatchSizeSchedule:
+class _BatchSendSchedule:
     """Computes the send times of a rate-limited load whose batches differ in size. Each batch is sent at the scheduled
     time of its first record. The methods match those of the C++ ``Schedule``."""
 
@@ -69,8 +69,8 @@ class _MixedBatchSizeSchedule:
         self._record_schedule, self._plan = record_schedule, plan
         self.end_ns = record_schedule.end_ns
 
-    def due_ns(self, number: int) -> int:
-        return self._record_schedule.due_ns(batch_count_to_record_count(self._plan.load_step_sizes, number))
+    def due_ns(self, batch_index: int) -> int:
+        return self._record_schedule.due_ns(batch_count_to_record_count(self._plan.load_step_sizes, batch_index))
 
     def count_operations_due_before(self, offset_ns: int) -> int:
         return record_count_to_batch_count(
@@ -90,7 +90,7 @@ class Schedule:
 
     __slots__ = ("start_ns", "times")
 
-    def __init__(self, times: native.Schedule | _MixedBatchSizeSchedule | TraceSchedule, start_ns: int) -> None:
+    def __init__(self, times: native.Schedule | _BatchSendSchedule | TraceSchedule, start_ns: int) -> None:
         self.times = times
         self.start_ns = start_ns
 

@@ -23,11 +23,11 @@ if TYPE_CHECKING:
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.workload.base import Workload
 
-__all__ = ["CapacitySearchRunner", "PhaseRequest", "PhaseRunner", "run_in_process"]
+__all__ = ["CapacitySearchFunction", "PhaseRunner", "RunPhaseArguments", "run_in_process"]
 
 
 @dataclass(frozen=True, slots=True)
-class PhaseRequest:
+class RunPhaseArguments:
     """A request to run a phase. The fields are the arguments of ``run_phase``."""
 
     plan: PhasePlan
@@ -41,21 +41,21 @@ class PhaseRequest:
     start_barrier: PhaseStartBarrier | None = None
     notify: Callable[[str], None] = lambda _: None
 
-    def with_observer(self, observer: ProgressObserver) -> PhaseRequest:
+    def with_observer(self, observer: ProgressObserver) -> RunPhaseArguments:
         """Return a copy with an additional observer."""
         return replace(self, observer=CompositeProgressObserver(self.observer, observer))
 
 
-PhaseRunner = Callable[[PhaseRequest], Awaitable[Summary]]
+PhaseRunner = Callable[[RunPhaseArguments], Awaitable[Summary]]
 """A function that runs a phase and returns its summary. Failed operations and early stops are reported in the summary,
 not raised."""
 
-CapacitySearchRunner = Callable[[PhaseRunner, PhaseRequest], Awaitable[Summary]]
+CapacitySearchFunction = Callable[[PhaseRunner, RunPhaseArguments], Awaitable[Summary]]
 """A function that runs a phase repeatedly with different settings, such as rising rates in a capacity search, and
 returns the summary to report."""
 
 
-async def run_in_process(request: PhaseRequest) -> Summary:
+async def run_in_process(request: RunPhaseArguments) -> Summary:
     """Run a phase in this process."""
     assert request.driver is not None
     return await run_phase(

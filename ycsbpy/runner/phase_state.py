@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.workload.base import Workload
 
-__all__ = ["NOT_STARTED_RESULT", "FinalClientStats", "PhaseState", "ResultChecker"]
+__all__ = ["NOT_STARTED_RESULT", "DbResponseVerifier", "FinalClientStats", "PhaseState"]
 
 NOT_STARTED_RESULT = Result(Outcome.FAILED, error="not_started")
 """The result of an operation that was generated but not started, because the phase ended first."""
@@ -99,7 +99,7 @@ class PhaseState:
         )
         """Records the reads and updates inside of read-modify-writes."""
         self.errors = ErrorLog(self.workload.kind_names)
-        self.checks = ResultChecker(self.errors)
+        self.checks = DbResponseVerifier(self.errors)
         self.call_counters: dict[str, CallCounters] = {}
         """The database call statistics of each scenario operation, by operation name."""
         self.scenario_clients: list[ClientContext] = []
@@ -171,7 +171,7 @@ def _snapshot_statement_counts(counts: Any, locations: Iterable[str]) -> Stateme
     return StatementCounts(counts.count, counts.failed, counts.sum_ns, counts.max_ns, tuple(sorted(locations)))
 
 
-class ResultChecker:
+class DbResponseVerifier:
     """Verifies the data that operations return, and logs their errors.
 
     ``violations`` is the number of responses with wrong data. If the C++ engine does the verification instead, its
@@ -183,7 +183,7 @@ class ResultChecker:
         self.violations = 0
         self.violation_example = ""
 
-    def check(self, workload: Workload, operation: Operation, result: Result) -> Result:
+    def verify_and_log_errors(self, workload: Workload, operation: Operation, result: Result) -> Result:
         """Verify an operation's result, and log any error. Return the result, or a failure if the data is wrong.
 
         Some workloads read nonexistent keys on purpose. For those reads, "not found" counts as a success. Their

@@ -28,15 +28,15 @@ from ycsbpy.measure.stage_metrics import mean_target_rate
 from ycsbpy.measure.summary import Accounting, Attempts
 from ycsbpy.ops import TOTAL
 from ycsbpy.runner.client_estimate import TooFewClientsDetector
-from ycsbpy.runner.connected_clients import connected_clients
-from ycsbpy.runner.coroutines import run_coroutines
+from ycsbpy.runner.connected_clients import open_client_connections
+from ycsbpy.runner.coroutines import run_clients_as_coroutines
 from ycsbpy.runner.phase_state import PhaseState
 from ycsbpy.runner.process_count import python_bottleneck_advice
 from ycsbpy.runner.run_monitor import PhaseMonitor
 from ycsbpy.runner.run_problems import find_problems, late_start_problem
 from ycsbpy.runner.slo_monitor import SloMonitor
 from ycsbpy.runner.stop import StopSignal
-from ycsbpy.runner.threads import run_threads
+from ycsbpy.runner.threads import run_clients_on_threads
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -48,7 +48,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.windows import StoreWindow
     from ycsbpy.runner.common_start import PhaseStartBarrier
     from ycsbpy.runner.connected_clients import ConnectedClients
-    from ycsbpy.runner.engine import ConnectedEngine, EngineStatsReader
+    from ycsbpy.runner.engine import NativeEngineRunner, NativeEngineStatsReader
     from ycsbpy.runner.phase_state import FinalClientStats
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.workload.base import Workload
@@ -87,23 +87,23 @@ async def run_phase(
         # a retry could duplicate a record
         plan = replace(plan, insert_retries=replace(plan.insert_retries, backoff_delays_s=()))
     if start is not None:
-        await stop.unless_requested(start.wait_to_connect())
+        await stop.unless_requested(start.wait_for_all_workers_ready())
     async with AsyncExitStack() as stack:
         connections = stack.enter_context(use_connection_log(current_connection_log()))
         adapter = engine_adapter_of(get_underlying_driver(driver))
         clients = await stack.enter_async_context(
-            connected_clients(plan, workload, driver, adapter, stop, sinks, notify)
+            open_client_connections(plan, workload, driver, adapter, stop, sinks, notify)
         )
         if connections.cache_warning is not None:
             observer.problem(connections.cache_warning)
-        engine = clients.engine
-        counting_engine = engine or await clients.start_engine_for_python_clients()
+        engine = clients.native_engine
+        counting_engine = engine or await clients.start_native_network_layer()
         restore_gc_threshold()
         origin_ns, late_ns = await _wait_for_start(start, plan, clock, stop, engine)
         in_engine = engine is not None
         state = PhaseState(plan, clients.workload, driver, clock, stop, sinks, in_engine=in_engine, origin_ns=origin_ns)
         connections.clear()
-        summary = await _PhaseRun(state, observer, sinks, clients, counting_engine).run()
+        summary = await _BenchmarkPhaseExecutor(state, observer, sinks, clients, counting_engine).run()
     if late_ns:
         summary = replace(summary, problems=worst_first((*summary.problems, late_start_problem(late_ns))))
     return summary
@@ -114,15 +114,15 @@ async def check_clients_connect(
 ) -> None:
     """Test that a phase's clients can connect, without running any operation. Connection and setup errors propagate."""
     adapter = engine_adapter_of(get_underlying_driver(driver))
-    async with connected_clients(
+    async with open_client_connections(
         plan, workload, driver, adapter, stop, MeasurementSinks(), notify, prefill=False
     ) as clients:
-        if clients.engine is not None:
-            await clients.engine.close()
+        if clients.native_engine is not None:
+            await clients.native_engine.close()
 
 
 async def _wait_for_start(
-    start: PhaseStartBarrier | None, plan: PhasePlan, clock: Clock, stop: StopSignal, engine: ConnectedEngine | None
+    start: PhaseStartBarrier | None, plan: PhasePlan, clock: Clock, stop: StopSignal, engine: NativeEngineRunner | None
 ) -> tuple[int | None, int]:
     """Wait for the start time that all load generators share, and return ``(start_ns, late_ns)``.
 
@@ -145,7 +145,7 @@ async def _wait_for_start(
     return start_ns, 0
 
 
-class _PhaseRun:
+class _BenchmarkPhaseExecutor:
     """Runs the clients of a phase, reports its progress, and creates its summary."""
 
     def __init__(
@@ -154,7 +154,7 @@ class _PhaseRun:
         observer: ProgressObserver,
         sinks: MeasurementSinks,
         clients: ConnectedClients,
-        counting_engine: EngineStatsReader | None,
+        counting_engine: NativeEngineStatsReader | None,
     ) -> None:
         """Set up the monitoring and latency collection for a phase. ``counting_engine`` reads the native engine's
         counters; it is ``None`` if no native engine is used."""
@@ -163,8 +163,8 @@ class _PhaseRun:
         self._dispenser = state.dispenser
         self._observer = observer
         self._connected = clients
-        self._engine = clients.engine
-        self._engine_name = "python" if clients.engine is None else "native"
+        self._engine = clients.native_engine
+        self._engine_name = "python" if clients.native_engine is None else "native"
         self._counting_engine = counting_engine
         driver = get_underlying_driver(state.driver)
         unreachable = driver.unreachable_stores if capabilities_of(driver).can_list_unreachable_stores else None
@@ -210,7 +210,7 @@ class _PhaseRun:
     async def _run_clients(self) -> FinalClientStats:
         if self._engine is None:
             return await self._run_in_python()
-        state, look_ahead = self._state, self._connected.pregenerator
+        state, look_ahead = self._state, self._connected.operation_pregenerator
         running = partial(self._engine.run, state.origin_ns, state.dispenser.deadline_ns, state.clock)
         ended = await (running() if look_ahead is None else look_ahead.run_engine_and_refill_queue(running, state))
         state.dispenser.operations_begun, state.dispenser.late_operations_dropped = (
@@ -231,7 +231,7 @@ class _PhaseRun:
             self._dispenser.operations_begun + self._dispenser.late_operations_dropped
         )
         await self._connected.connect_python_clients(reason)
-        self._counting_engine = await self._connected.start_engine_for_python_clients()
+        self._counting_engine = await self._connected.start_native_network_layer()
         self._state.set_python_workload(self._connected.workload)
         begun_in_engine = self._dispenser.operations_begun
         rest = await self._run_in_python()
@@ -242,8 +242,8 @@ class _PhaseRun:
     async def _run_in_python(self) -> FinalClientStats:
         state = self._state
         if isinstance(state.driver, SyncDriver):
-            return await run_threads(state)
-        result = await run_coroutines(state, state.driver)
+            return await run_clients_on_threads(state)
+        result = await run_clients_as_coroutines(state, state.driver)
         return (
             result
             if self._counting_engine is None
@@ -261,13 +261,13 @@ class _PhaseRun:
             checks.violations, checks.violation_example = counts.integrity_violations, counts.first_integrity_error
         adapter = self._connected.engine_adapter
         assert adapter is not None
-        for kind, outcome, name, count, example in counts.errors:
+        for kind, outcome, name, count, example in counts.error_counts_with_examples:
             self._state.errors.set_count(
                 kind, outcome, name, count, example, is_script_error=adapter.is_bug_in_user_script(name)
             )
         self._calls_in_engine = adapter.sql_call_counts_by_operation()
-        self._lost_stores, self._stores = counts.unreachable_stores, counts.store_metrics
-        self._sampled_keys = counts.sampled_keys
+        self._lost_stores, self._stores = counts.unreachable_stores, counts.metrics_by_tikv_store
+        self._sampled_keys = counts.key_samples_with_region_and_store
         for kind, name, more in counts.latency_breakdown:
             sums = self._latency_breakdown.setdefault(self._state.workload.kind_names[kind], {})
             sums[name] = sums.get(name, 0) + more
@@ -292,7 +292,7 @@ class _PhaseRun:
                 next_window += (1 + (now - next_window) // window) * window
 
     def _finish_report_interval(self) -> Interval:
-        interval, records = self._collector.close_interval(), self._loaded_record_counts()
+        interval, records = self._collector.close_interval(), self._record_counts_by_load_function()
         sizes = mean_batch_sizes(self._interval_records.count_newly_loaded_records(records), interval.window)
         target = mean_target_rate(self._plan.target_rate_curve, interval.start_ns, interval.end_ns)
         return replace(interval, target=target, block_sizes=sizes, records_by_kind=records)
@@ -305,7 +305,9 @@ class _PhaseRun:
         if self._dispenser.schedule:
             self._client_count_check.warn_if_too_few_clients(window)
         counts = self._snapshot_counters()
-        self._monitor.poll(now, counts.by_kind, counts.begun, counts.errors, self._lost_stores, counts.attempts)
+        self._monitor.check_for_stalls_and_errors(
+            now, counts.by_kind, counts.begun, counts.errors, self._lost_stores, counts.attempts
+        )
         middle = now - self._state.origin_ns if window is None else (window.start_ns + window.end_ns) // 2
         self._observer.progress(
             PhaseProgress(
@@ -327,7 +329,7 @@ class _PhaseRun:
             )
         )
 
-    def _loaded_record_counts(self) -> Mapping[str, int]:
+    def _record_counts_by_load_function(self) -> Mapping[str, int]:
         return self._state.workload._ycsbpy_loaded_record_counts()  # noqa: SLF001  ours
 
     def _target_rate_at(self, offset_ns: int) -> float | None:
@@ -366,7 +368,7 @@ class _PhaseRun:
         plan = self._plan
         return bool(plan.stages) or plan.arrival_seed is not None or plan.trace_schedule is not None
 
-    def _unused_slots_in_last_batch(self) -> int:
+    def _unused_capacity_of_last_batch(self) -> int:
         """Return the number of unused slots in the phase's last batch, or 0 if this process did not send that batch.
 
         For example, 97 records in batches of 10 leave 3 slots unused.
@@ -397,7 +399,7 @@ class _PhaseRun:
             else state.retries.count_requests_and_retries(ended.done, attempts),
             times={kind: dict(sums) for kind, sums in self._latency_breakdown.items()},
             calls={**state.call_counts(), **self._calls_in_engine},
-            records_by_kind=self._loaded_record_counts(),
+            records_by_kind=self._record_counts_by_load_function(),
             sql_scenario=state.workload._ycsbpy_sql_scenario_name,  # noqa: SLF001  ours
             tpmc_operation=state.workload._ycsbpy_tpmc_operation,  # noqa: SLF001  ours
             engine=self._engine_name,
@@ -428,7 +430,7 @@ class _PhaseRun:
             if retries is None
             else retries.count_requests_and_retries(accounting.done, result.request_attempts),
             client_load=result.client_cpu_usage,
-            short_batch=self._unused_slots_in_last_batch(),
+            short_batch=self._unused_capacity_of_last_batch(),
             stores={} if self._counting_engine is None else self._counting_engine.store_addresses(),
         )
         summary = self._plan.build_summary(counts)

@@ -90,7 +90,7 @@ class PhasePlan:
     can_split_across_processes: bool = True
     """Whether this phase could be split with ``--workers``. Used only to choose the advice when the client is the
     bottleneck."""
-    total_client_count: int = 0
+    clients_in_all_processes: int = 0
     """The total client count of all shards; 0 if the phase is not sharded."""
     load_step_sizes: tuple[DataLoadStepPlan, ...] = ()
     """The record count and batch size of each data-loading function in the user's workload script. Empty unless such a

@@ -25,7 +25,7 @@ _ESTIMATED_OPS_PER_S_PER_PROCESS = 1000
 """A conservative estimate of one Python process's throughput, used to choose the number of processes for a target rate.
 It allows for several database calls per operation."""
 _MIN_OPERATIONS_PER_PROCESS = 10_000
-_MIN_BATCHED_RECORDS_PER_PROCESS = 100_000
+_MIN_ROWS_PER_PROCESS_IF_BATCHING = 100_000
 _MIN_MULTIPROCESS_DURATION_S = 3.0
 """The minimum phase duration for ``--workers auto`` to use several processes. With less work, starting the processes
 takes more time than they save."""
@@ -68,7 +68,7 @@ def _upper_bounds_on_process_count(plan: PhasePlan) -> Iterator[int]:
             seconds = min(seconds, plan.max_operations / highest_rate)
     elif plan.max_operations is not None:
         yield plan.max_operations // (
-            _MIN_OPERATIONS_PER_PROCESS if plan.batch_size == 1 else _MIN_BATCHED_RECORDS_PER_PROCESS
+            _MIN_OPERATIONS_PER_PROCESS if plan.batch_size == 1 else _MIN_ROWS_PER_PROCESS_IF_BATCHING
         )
     if seconds < _MIN_MULTIPROCESS_DURATION_S:
         yield 1

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 __all__ = ["EventLoopDelayDetector", "GilContentionWatch", "SlowOpGenerationDetector", "detect_thread_saturation"]
 
 _SAMPLE_INTERVAL_S = 0.02
-_MIN_REPORTED_DELAY_NS = 200_000_000
+_MIN_PYTHON_DELAY_TO_WARN_NS = 200_000_000
 _MAX_BLOCKED_TIME_FRACTION = 0.1
 _MAX_STALLED_TIME_FRACTION = 0.01
 """The tolerated fraction of the run time in which Python blocks all clients. More than 1% would distort the p99
@@ -42,10 +42,10 @@ latency."""
 _SATURATED_CPU_UTILIZATION = 0.75
 """The CPU utilization at which the Python thread counts as saturated. By queueing theory, waiting time is then three
 times the processing time: 0.75 / (1 - 0.75)."""
-_HIGH_PYTHON_SHARE_OF_LATENCY = 0.2
+_EXCESSIVE_PYTHON_DELAY_FRACTION = 0.2
 """The fraction of the latency that responses may spend waiting for the Python thread. Beyond it, the client is reported
 as overloaded, even if its CPU use is only moderate."""
-_LOW_PYTHON_SHARE_OF_LATENCY = 0.05
+_NEGLIGIBLE_PYTHON_DELAY_FRACTION = 0.05
 """The fraction of the latency below which delays inside the Python client are negligible. No overload warning is shown
 then, however busy the client's CPU is."""
 _MAX_CORES_USABLE_UNDER_GIL = 1.5
@@ -77,7 +77,7 @@ class EventLoopDelayDetector:
 
     def __enter__(self) -> Self:
         self._before = _read_thread_times_ns()
-        self._response_wait_ns = -_response_wait_ns(self._adapter)
+        self._response_wait_ns = -_total_response_queue_time_ns(self._adapter)
         self._thread = threading.Thread(target=self._sample_stacks, args=(threading.get_ident(),), daemon=True)
         self._thread.start()
         return self
@@ -87,7 +87,7 @@ class EventLoopDelayDetector:
             now - then for now, then in zip(_read_thread_times_ns(), self._before, strict=True)
         )
         self._asleep_ns = self._elapsed_ns - cpu - waited
-        self._response_wait_ns += _response_wait_ns(self._adapter)
+        self._response_wait_ns += _total_response_queue_time_ns(self._adapter)
         if self._has_server:  # otherwise the database itself may be what keeps the thread busy
             self.load = ClientLoad.of([(self._elapsed_ns, cpu, waited)])
         self._stopped.set()
@@ -101,7 +101,7 @@ class EventLoopDelayDetector:
         if (
             (blocked := self._detect_blocking_user_code(advice))
             or self.load is None
-            or self.load.cpu * self._elapsed_ns < _MIN_REPORTED_DELAY_NS
+            or self.load.cpu * self._elapsed_ns < _MIN_PYTHON_DELAY_TO_WARN_NS
         ):
             return blocked
         return detect_thread_saturation(self.load, self._response_wait_ns / max(1, service_ns), advice)
@@ -111,8 +111,8 @@ class EventLoopDelayDetector:
         elapsed, blocked = self._elapsed_ns, self._blocked_ns.total()
         # A database in this thread keeps it busy all the time, so even the lightest code has a notable share of it.
         harmful = blocked if self._has_server else min(blocked, self._asleep_ns)
-        often = harmful >= max(_MIN_REPORTED_DELAY_NS, _MAX_BLOCKED_TIME_FRACTION * elapsed)
-        if not often and self._stalled_ns < max(_MIN_REPORTED_DELAY_NS, _MAX_STALLED_TIME_FRACTION * elapsed):
+        often = harmful >= max(_MIN_PYTHON_DELAY_TO_WARN_NS, _MAX_BLOCKED_TIME_FRACTION * elapsed)
+        if not often and self._stalled_ns < max(_MIN_PYTHON_DELAY_TO_WARN_NS, _MAX_STALLED_TIME_FRACTION * elapsed):
             return None
         return make_problem(
             ProblemKind.DELAYED_BY_PYTHON,
@@ -158,7 +158,7 @@ class GilContentionWatch:
     def detect_client_bottleneck(self, service_ns: int, advice: str) -> Problem | None:
         """Return a warning if GIL contention delayed the operations, or else ``None``."""
         cpu_ns = sum(cpu for _, cpu, _ in self._exit_times)
-        if not self._has_server or cpu_ns < _MIN_REPORTED_DELAY_NS:
+        if not self._has_server or cpu_ns < _MIN_PYTHON_DELAY_TO_WARN_NS:
             return None
         busy = cpu_ns / (max(self._exit_times)[0] - self._began_ns)
         if busy > _MAX_CORES_USABLE_UNDER_GIL:
@@ -201,7 +201,9 @@ class SlowOpGenerationDetector:
         thread was waiting for a free core do not count."""
         elapsed = max(1, self._elapsed_ns)
         max_fraction = _MAX_STALLED_TIME_FRACTION if self._is_paced else _MAX_BLOCKED_TIME_FRACTION
-        if self.late_ns * (1 - self._without_cpu_ns / elapsed) < max(_MIN_REPORTED_DELAY_NS, max_fraction * elapsed):
+        if self.late_ns * (1 - self._without_cpu_ns / elapsed) < max(
+            _MIN_PYTHON_DELAY_TO_WARN_NS, max_fraction * elapsed
+        ):
             return None
         effect = "response times include that wait" if self._is_paced else "the throughput is not the database's"
         return make_problem(
@@ -219,8 +221,8 @@ def detect_thread_saturation(
     ``wait_fraction`` is the fraction of the latency that responses spent waiting for the thread, or 0 if unknown. If
     the thread mostly waited for a CPU, the warning blames the busy machine.
     """
-    waited = wait_fraction >= _HIGH_PYTHON_SHARE_OF_LATENCY and load.cpu >= load.waiting / 2
-    if 0 < wait_fraction < _LOW_PYTHON_SHARE_OF_LATENCY or load.cpu < (
+    waited = wait_fraction >= _EXCESSIVE_PYTHON_DELAY_FRACTION and load.cpu >= load.waiting / 2
+    if 0 < wait_fraction < _NEGLIGIBLE_PYTHON_DELAY_FRACTION or load.cpu < (
         _SATURATED_CPU_UTILIZATION / 2 if waited else _SATURATED_CPU_UTILIZATION
     ) * (1 - load.waiting):
         return None
@@ -234,7 +236,7 @@ def detect_thread_saturation(
     )
 
 
-def _response_wait_ns(adapter: NativeEngineAdapter | None) -> int:
+def _total_response_queue_time_ns(adapter: NativeEngineAdapter | None) -> int:
     return 0 if adapter is None else adapter.total_response_pickup_delay_ns()
 
 

@@ -16,13 +16,13 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ycsbpy.drivers.base import SyncDriver
-    from ycsbpy.runner.driver_calls import DispatchTable
+    from ycsbpy.runner.driver_calls import HandlersByOperationType
     from ycsbpy.runner.phase_state import PhaseState
 
-__all__ = ["with_read_update_timing"]
+__all__ = ["time_read_and_update_separately"]
 
 
-def with_read_update_timing(methods: DispatchTable, phase: PhaseState) -> DispatchTable:
+def time_read_and_update_separately(methods: HandlersByOperationType, phase: PhaseState) -> HandlersByOperationType:
     """Return the operation handlers ``methods``, changed so that a read-modify-write also records separate latencies
     for its read and its update.
 
@@ -32,14 +32,14 @@ def with_read_update_timing(methods: DispatchTable, phase: PhaseState) -> Dispat
     if not splits_read_modify_write(driver) or phase.plan.batch_size > 1:
         return methods
     modify = (
-        _async_read_modify_write(driver, phase)
+        _make_async_rmw_handler(driver, phase)
         if isinstance(driver, Driver)
-        else _sync_read_modify_write(driver, phase)
+        else _make_blocking_rmw_handler(driver, phase)
     )
     return tuple(modify if kind == OpKind.READ_MODIFY_WRITE else method for kind, method in enumerate(methods))
 
 
-def _async_read_modify_write(driver: Driver, phase: PhaseState) -> Callable[[Operation], Any]:
+def _make_async_rmw_handler(driver: Driver, phase: PhaseState) -> Callable[[Operation], Any]:
     table, now_ns, record = phase.workload.table, phase.clock.now_ns, _make_latency_recorder(phase)
 
     async def modify(op: Operation) -> Result:
@@ -56,7 +56,7 @@ def _async_read_modify_write(driver: Driver, phase: PhaseState) -> Callable[[Ope
     return modify
 
 
-def _sync_read_modify_write(driver: SyncDriver, phase: PhaseState) -> Callable[[Operation], Any]:
+def _make_blocking_rmw_handler(driver: SyncDriver, phase: PhaseState) -> Callable[[Operation], Any]:
     table, now_ns, record = phase.workload.table, phase.clock.now_ns, _make_latency_recorder(phase)
 
     def modify(op: Operation) -> Result:

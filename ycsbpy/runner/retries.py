@@ -22,13 +22,13 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers.transient_errors import ALWAYS_RETRIED_ERRORS, TRANSIENT_ERRORS
 from ycsbpy.measure.summary import Attempts
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
-from ycsbpy.runner.driver_calls import require_result
+from ycsbpy.runner.driver_calls import check_driver_return_type
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection
 
     from ycsbpy.clock import Clock
-    from ycsbpy.runner.driver_calls import DispatchTable
+    from ycsbpy.runner.driver_calls import HandlersByOperationType
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.workload.base import Workload
 
@@ -63,17 +63,21 @@ class InsertRetrier:
             return engine_attempts
         return (engine_attempts or Attempts(operations + self._retry_count)) + Attempts(0, dict(self._failed))
 
-    def wrap_async(self, methods: DispatchTable, custom_kinds: Collection[int] = ()) -> DispatchTable:
+    def add_retries_to_async_handlers(
+        self, methods: HandlersByOperationType, custom_kinds: Collection[int] = ()
+    ) -> HandlersByOperationType:
         """Wrap async driver methods with retries. ``custom_kinds`` are the operation kinds that the workload implements
         itself."""
         self._custom_kinds = custom_kinds
-        return self._wrap_methods(methods, self._add_retries_to_async_call)
+        return self._add_retries_to_handlers(methods, self._add_retries_to_async_call)
 
-    def wrap_sync(self, methods: DispatchTable) -> DispatchTable:
+    def add_retries_to_blocking_handlers(self, methods: HandlersByOperationType) -> HandlersByOperationType:
         """Wrap blocking driver methods with retries."""
-        return self._wrap_methods(methods, self._add_retries_to_blocking_call)
+        return self._add_retries_to_handlers(methods, self._add_retries_to_blocking_call)
 
-    def _wrap_methods(self, methods: DispatchTable, wrap: Callable[[Callable[[Operation], Any]], Any]) -> DispatchTable:
+    def _add_retries_to_handlers(
+        self, methods: HandlersByOperationType, wrap: Callable[[Callable[[Operation], Any]], Any]
+    ) -> HandlersByOperationType:
         if not self._limit:
             return tuple(map(wrap, methods))
         inserts = (
@@ -83,7 +87,7 @@ class InsertRetrier:
 
     def _add_retries_to_async_call(self, insert: Callable[[Operation], Any]) -> Callable[[Operation], Any]:
         async def insert_with_retries(op: Operation) -> Result:
-            result, retries, had_unknown_outcome = require_result(await insert(op)), 0, False
+            result, retries, had_unknown_outcome = check_driver_return_type(await insert(op)), 0, False
             while self._should_retry(op, result, retries):
                 await asyncio.sleep(0)  # other tasks get their turn even without a pause
                 await self._clock.sleep_until_ns(
@@ -92,7 +96,7 @@ class InsertRetrier:
                 if self.stopped.is_set():
                     break
                 retries, had_unknown_outcome = retries + 1, had_unknown_outcome or result.outcome is Outcome.UNKNOWN
-                result = require_result(await insert(op))
+                result = check_driver_return_type(await insert(op))
                 self._count_retry()
             return _result_after_retries(result, had_unknown_outcome=had_unknown_outcome)
 
@@ -100,10 +104,10 @@ class InsertRetrier:
 
     def _add_retries_to_blocking_call(self, insert: Callable[[Operation], Any]) -> Callable[[Operation], Any]:
         def insert_with_retries(op: Operation) -> Result:
-            result, retries, had_unknown_outcome = require_result(insert(op)), 0, False
+            result, retries, had_unknown_outcome = check_driver_return_type(insert(op)), 0, False
             while self._should_retry(op, result, retries) and not self.stopped.wait(self._retry_delay_s(retries)):
                 retries, had_unknown_outcome = retries + 1, had_unknown_outcome or result.outcome is Outcome.UNKNOWN
-                result = require_result(insert(op))
+                result = check_driver_return_type(insert(op))
                 self._count_retry()
             return _result_after_retries(result, had_unknown_outcome=had_unknown_outcome)
 

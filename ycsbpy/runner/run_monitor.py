@@ -13,14 +13,14 @@ from ycsbpy.measure.summary import Accounting, LostStore
 from ycsbpy.ops import Phase
 from ycsbpy.runner.run_problems import (
     MIN_FAILURES_TO_ASSUME_SCRIPT_BUG,
-    count_misses_if_table_seems_empty,
+    count_lookups_on_empty_table,
     describe_top_retried_error,
     failed_operations_problem,
     missing_records_problem,
     stall_timeout_s,
     suspected_script_errors,
 )
-from ycsbpy.runner.script_error_watch import BrokenScriptDetector
+from ycsbpy.runner.script_error_watch import UserScriptBugDetector
 from ycsbpy.runner.stop import INTERRUPT, MISSING_RECORDS, MISTAKE, NO_PROGRESS
 from ycsbpy.wording import format_count
 
@@ -37,13 +37,17 @@ if TYPE_CHECKING:
 
 __all__ = ["PhaseMonitor"]
 
-MIN_OPERATIONS_FOR_MISS_CHECK = 100
+MIN_OPS_TO_DETECT_MISSING_DATA = 100
 """The number of operations after which the fraction of missing records is checked."""
 
 STALL_THRESHOLD_NS = 2 * NS_PER_SECOND
 """How long a phase may go without a successful operation before ycsbpy checks for unreachable TiKV stores."""
 
-SCRIPT_ERROR_LIMIT_AT_LOW_RATE, NOT_FOUND_LIMIT_AT_LOW_RATE, LOWER_STOP_THRESHOLDS_AFTER_NS = 3, 10, 3 * NS_PER_SECOND
+SCRIPT_ERRORS_TO_ABORT_SLOW_RUN, MISSING_ROWS_TO_ABORT_SLOW_RUN, LOWER_STOP_THRESHOLDS_AFTER_NS = (
+    3,
+    10,
+    3 * NS_PER_SECOND,
+)
 """Thresholds for aborting a broken benchmark promptly, even if it sends few requests. Once it has run for 3 seconds, 3
 script errors (normally 10) or 10 missing records (normally 100) are enough."""
 
@@ -53,7 +57,7 @@ the report is written before a container is killed."""
 
 
 class PhaseMonitor:
-    """Monitors one phase for stalls, errors and missing records. Call ``poll`` once per window, with monotonic
+    """Monitors one phase for stalls, errors and missing records. Call ``check_for_stalls_and_errors`` once per window, with monotonic
     times."""
 
     def __init__(
@@ -70,14 +74,14 @@ class PhaseMonitor:
         self._stop = stop
         self._observer = observer
         self._reported_kinds: set[str] = set()
-        self._script_errors = BrokenScriptDetector(in_flight, is_load=plan.phase == Phase.LOAD)
+        self._script_errors = UserScriptBugDetector(in_flight, is_load=plan.phase == Phase.LOAD)
         self._stores = _StoreOutages(observer)
         self._probe = None if unreachable is None else _ReachabilityProbe(unreachable)
         self._began_ns = self._last_success_ns = self._last_poll_ns = now_ns
         self._succeeded = self._errors = self._affected = 0
         self._stalled_ns = 0
 
-    def poll(
+    def check_for_stalls_and_errors(
         self,
         now_ns: int,
         by_kind: Mapping[str, Accounting],
@@ -93,18 +97,18 @@ class PhaseMonitor:
         """
         ended = sum(by_kind.values(), Accounting())
         use_low_rate_limits = now_ns - self._began_ns >= LOWER_STOP_THRESHOLDS_AFTER_NS
-        if self._plan.aborts_if_table_empty and self._is_table_empty(
+        if self._plan.aborts_if_table_empty and self._do_results_suggest_empty_table(
             by_kind, started_operations - ended.done, use_low_rate_limits=use_low_rate_limits
         ):
             self._stop_once(MISSING_RECORDS)
-        elif ended.done >= MIN_OPERATIONS_FOR_MISS_CHECK:
+        elif ended.done >= MIN_OPS_TO_DETECT_MISSING_DATA:
             self._report_once(missing_records_problem(self._plan, by_kind, is_running=True))
         if failing := suspected_script_errors(self._plan, by_kind, errors):
             failures = {name: by_kind[name].done for name in failing}
             if self._script_errors.should_stop(
                 failures,
                 started_operations,
-                SCRIPT_ERROR_LIMIT_AT_LOW_RATE if use_low_rate_limits else MIN_FAILURES_TO_ASSUME_SCRIPT_BUG,
+                SCRIPT_ERRORS_TO_ABORT_SLOW_RUN if use_low_rate_limits else MIN_FAILURES_TO_ASSUME_SCRIPT_BUG,
             ):
                 self._stop_once(MISTAKE)
         else:
@@ -138,12 +142,14 @@ class PhaseMonitor:
         """Return a warning for each period in which a TiKV store was unreachable during the phase."""
         return self._stores.problems(now_ns)
 
-    def _is_table_empty(self, by_kind: Mapping[str, Accounting], in_flight: int, *, use_low_rate_limits: bool) -> bool:
+    def _do_results_suggest_empty_table(
+        self, by_kind: Mapping[str, Accounting], in_flight: int, *, use_low_rate_limits: bool
+    ) -> bool:
         min_misses = max(
-            in_flight, NOT_FOUND_LIMIT_AT_LOW_RATE if use_low_rate_limits else MIN_OPERATIONS_FOR_MISS_CHECK
+            in_flight, MISSING_ROWS_TO_ABORT_SLOW_RUN if use_low_rate_limits else MIN_OPS_TO_DETECT_MISSING_DATA
         )  # a hit may take longer than a miss
         return (
-            count_misses_if_table_seems_empty(self._plan, by_kind) >= min_misses
+            count_lookups_on_empty_table(self._plan, by_kind) >= min_misses
             and missing_records_problem(self._plan, by_kind) is not None
         )
 

@@ -38,8 +38,8 @@ from ycsbpy.ops import OpKind, Phase, is_error_from_python_exception
 from ycsbpy.processes.cpus import usable_cores
 from ycsbpy.runner.client_estimate import (
     diagnose_too_few_clients,
-    has_slow_writes,
     has_stall_or_slowdown,
+    is_latency_dominated_by_writes,
     records_per_call,
 )
 from ycsbpy.runner.contention import describe_contention
@@ -59,10 +59,10 @@ if TYPE_CHECKING:
 __all__ = [
     "CACHE_MISSES_HINT",
     "MIN_FAILURES_TO_ASSUME_SCRIPT_BUG",
-    "PROBLEMS_DERIVED_FROM_SUMMARY",
+    "PROBLEM_KINDS_FROM_FINAL_RESULTS",
     "advice_for_cpu_bound_client",
     "commonest_error",
-    "count_misses_if_table_seems_empty",
+    "count_lookups_on_empty_table",
     "describe_top_error",
     "describe_top_retried_error",
     "failed_operations_problem",
@@ -70,17 +70,17 @@ __all__ = [
     "find_script_errors",
     "is_client_bound",
     "late_start_problem",
-    "mention_too_few_clients_warning",
-    "missed_target_problem",
     "missing_records_problem",
-    "non_insert_counts",
-    "replace_client_count_advice",
+    "reword_to_cite_earlier_warning",
     "stall_timeout_s",
+    "sum_outcomes_except_inserts",
     "suspected_script_errors",
+    "target_rate_missed_warning",
     "with_diagnosis",
+    "without_advice_to_add_clients",
 ]
 
-PROBLEMS_DERIVED_FROM_SUMMARY = (
+PROBLEM_KINDS_FROM_FINAL_RESULTS = (
     ProblemKind.WRONG_DATA,
     ProblemKind.INTERRUPTED,
     ProblemKind.GAVE_UP,
@@ -185,7 +185,7 @@ def _op_counts_without_lost_workers(summary: Summary) -> Accounting:
     return replace(summary.accounting, unknown=sum(outcomes.unknown for outcomes in summary.by_kind.values()))
 
 
-def non_insert_counts(by_kind: Mapping[str, Accounting]) -> Accounting:
+def sum_outcomes_except_inserts(by_kind: Mapping[str, Accounting]) -> Accounting:
     """Sum the counts of the operations that need an existing record, which is all but inserts."""
     return sum((outcomes for kind, outcomes in by_kind.items() if kind not in _INSERT_KIND_NAMES), Accounting())
 
@@ -195,7 +195,7 @@ def missing_records_problem(
 ) -> Problem | None:
     """Return a problem if too many reads found no record. ``is_running`` gives the short text for a phase that is
     still running."""
-    lookups = non_insert_counts(by_kind)
+    lookups = sum_outcomes_except_inserts(by_kind)
     if not plan.missing_records_are_errors or plan.allowed_not_found_results.allows(lookups.not_found, lookups.done):
         return None
     counts = f"{lookups.not_found:,} of {lookups.done:,} operations"
@@ -204,7 +204,7 @@ def missing_records_problem(
     missed = {kind.removeprefix("BATCH_") for kind, outcomes in by_kind.items() if outcomes.not_found}
     on_purpose = _NOT_FOUND_HINT_BY_OPERATION.get(missed.pop(), "") if len(missed) == 1 else ""
     other_keys = "recordcount is too large, or it was loaded with another insertorder, keyprefix or profile"
-    if count_misses_if_table_seems_empty(plan, by_kind):
+    if count_lookups_on_empty_table(plan, by_kind):
         reason = f"load the table first, with ycsbpy load; if it has records, perhaps {other_keys}"
     else:
         reason = (
@@ -215,7 +215,7 @@ def missing_records_problem(
     return make_problem(ProblemKind.RECORDS_NOT_FOUND, text, RunError.exit_code)
 
 
-def count_misses_if_table_seems_empty(plan: PhasePlan, by_kind: Mapping[str, Accounting]) -> int:
+def count_lookups_on_empty_table(plan: PhasePlan, by_kind: Mapping[str, Accounting]) -> int:
     """Return the number of "not found" results if the table seems not to have been loaded, and otherwise 0.
 
     The table seems not loaded if every lookup missed, or if it is known to have been empty when the run began.
@@ -417,11 +417,11 @@ def with_diagnosis(summary: Summary, diagnosis: Diagnosis) -> Summary:
     return replace(diagnosed, problems=problems)
 
 
-def replace_client_count_advice(summary: Summary, reason: str) -> Summary:
+def without_advice_to_add_clients(summary: Summary, reason: str) -> Summary:
     """Return the summary without its "too few clients" advice. If the target rate was missed, ``reason`` becomes the
     explanation instead."""
     problems = tuple(
-        missed_target_problem(summary, ProblemCause.CLUSTER, reason)
+        target_rate_missed_warning(summary, ProblemCause.CLUSTER, reason)
         if one.cause == ProblemCause.TOO_FEW_CLIENTS
         else one
         for one in summary.problems
@@ -432,15 +432,15 @@ def replace_client_count_advice(summary: Summary, reason: str) -> Summary:
     return replace(summary, problems=problems, diagnosis=diagnosis)
 
 
-def mention_too_few_clients_warning(missed: Problem, summary: Summary) -> Problem:
+def reword_to_cite_earlier_warning(missed: Problem, summary: Summary) -> Problem:
     """Reword a "target missed" problem so that it refers to the earlier warning about too few clients."""
     if missed.cause == ProblemCause.TOO_FEW_CLIENTS:
         reason = f"see the warning about the clients above{_format_cpu_wait_notice(summary)}"
-        return missed_target_problem(summary, ProblemCause.TOO_FEW_CLIENTS, reason)
+        return target_rate_missed_warning(summary, ProblemCause.TOO_FEW_CLIENTS, reason)
     return replace(missed, text=f"{missed.text}; this replaces the warning about the clients above")
 
 
-def missed_target_problem(summary: Summary, cause: ProblemCause, reason: str) -> Problem:
+def target_rate_missed_warning(summary: Summary, cause: ProblemCause, reason: str) -> Problem:
     """Build the warning that the target rate was not reached. ``reason`` is the explanation shown to the user."""
     unsuccessful = _op_counts_without_lost_workers(summary).done - summary.accounting.ok
     reached = (summary.records + unsuccessful * records_per_call(summary)) / summary.seconds
@@ -470,8 +470,8 @@ def _detect_missed_target_rate(summary: Summary, live_problems: Sequence[Problem
         ),
         "",
     ):
-        return missed_target_problem(summary, ProblemCause.LOAD_GENERATOR, absent)
-    return missed_target_problem(summary, *_explain_missed_target(summary, late_ns))
+        return target_rate_missed_warning(summary, ProblemCause.LOAD_GENERATOR, absent)
+    return target_rate_missed_warning(summary, *_explain_missed_target(summary, late_ns))
 
 
 def is_client_bound(summary: Summary) -> bool:
@@ -564,7 +564,7 @@ def _diagnose_low_throughput(summary: Summary, latencies: Sequence[LatencyCounts
             ProblemCause.CLUSTER,
             f"the cluster was the bottleneck: operations took {mean} on average and up to {slowest}",
         )
-    if has_slow_writes(summary):
+    if is_latency_dominated_by_writes(summary):
         reason = f"operations took {mean} on average, mostly in writes, and it is not known what these waited for"
         return ProblemCause.UNKNOWN, reason
     fastest = format_latency(min(counts.min_ns for counts in latencies if counts.total))

@@ -16,10 +16,10 @@ if TYPE_CHECKING:
 
     InFlightOperationsGetter = Callable[[], Mapping[object, str]]
 
-__all__ = ["BrokenScriptDetector"]
+__all__ = ["UserScriptBugDetector"]
 
 
-class BrokenScriptDetector:
+class UserScriptBugDetector:
     """Decides whether to abort a phase because a bug in the user's script makes operations fail. The callback
     ``in_flight`` returns the running operations and their names."""
 

@@ -14,15 +14,15 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError
 from ycsbpy.runner.driver_calls import (
-    interrupted_result,
+    check_driver_return_type,
     make_dispatch_table,
-    require_result,
+    result_for_interrupted_op,
     result_from_exception,
     with_custom_operation_handlers,
 )
 from ycsbpy.runner.phase_state import NOT_STARTED_RESULT, FinalClientStats
 from ycsbpy.runner.python_delays import GilContentionWatch
-from ycsbpy.runner.read_modify_write import with_read_update_timing
+from ycsbpy.runner.read_modify_write import time_read_and_update_separately
 from ycsbpy.runner.stop import INTERRUPT
 from ycsbpy.workload.table_override import copy_user_chosen_table_name
 
@@ -30,14 +30,14 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ycsbpy.ops import Operation, Result
-    from ycsbpy.runner.driver_calls import DispatchTable
+    from ycsbpy.runner.driver_calls import HandlersByOperationType
     from ycsbpy.runner.phase_state import PhaseState
     from ycsbpy.workload.base import Workload
 
-__all__ = ["run_threads"]
+__all__ = ["run_clients_on_threads"]
 
 
-async def run_threads(phase: PhaseState) -> FinalClientStats:
+async def run_clients_on_threads(phase: PhaseState) -> FinalClientStats:
     """Run each client of a phase on its own thread, and return when all have ended.
 
     A forced stop (a second Ctrl-C) does not wait for driver calls in flight, and counts them as interrupted. Blocking
@@ -54,8 +54,8 @@ async def run_threads(phase: PhaseState) -> FinalClientStats:
         copy_user_chosen_table_name(phase.workload, phase.workload.for_thread())
         for _ in range(phase.plan.active_client_count)
     )
-    clients = [_ThreadClient(phase, workload) for workload in copies]
-    shared = _SharedThreadState(phase, len(clients), all_ended)
+    clients = [_BlockingBenchmarkClient(phase, workload) for workload in copies]
+    shared = _ClientThreadCoordinator(phase, len(clients), all_ended)
     threads = [threading.Thread(target=client.run, args=(shared,), daemon=True) for client in clients]
 
     def end(reason: str, *, at_once: bool) -> None:
@@ -94,7 +94,7 @@ class _CallAbandonedError(Exception):
     """Ends a client thread whose call was abandoned by a forced stop."""
 
 
-class _SharedThreadState:
+class _ClientThreadCoordinator:
     """The state that all client threads of a phase share."""
 
     def __init__(self, phase: PhaseState, running: int, all_ended: Callable[[], object]) -> None:
@@ -118,7 +118,7 @@ class _SharedThreadState:
             self._all_ended()
 
 
-class _ThreadClient:
+class _BlockingBenchmarkClient:
     """One client on its own thread."""
 
     def __init__(self, phase: PhaseState, workload: Workload) -> None:
@@ -128,7 +128,7 @@ class _ThreadClient:
         self._in_flight: list[_InFlightCall] = []
         """The call in flight, if any. Whoever pops it, this thread or ``abandon_call``, records its result."""
 
-    def run(self, shared: _SharedThreadState) -> None:
+    def run(self, shared: _ClientThreadCoordinator) -> None:
         error: BaseException | None = None
         try:
             self._run(shared)
@@ -143,22 +143,22 @@ class _ThreadClient:
         shared.delays.on_thread_exit()
         shared.on_thread_exit(error)
 
-    def abandon_call(self, shared: _SharedThreadState) -> None:
+    def abandon_call(self, shared: _ClientThreadCoordinator) -> None:
         """Record the call in flight, if any, as interrupted. Its eventual response is ignored."""
         try:
             call = self._in_flight.pop()
         except IndexError:
             return
-        self._record_result(shared, call, interrupted_result(call.operation.kind))
+        self._record_result(shared, call, result_for_interrupted_op(call.operation.kind))
         shared.on_thread_exit(None)
 
-    def _run(self, shared: _SharedThreadState) -> None:
+    def _run(self, shared: _ClientThreadCoordinator) -> None:
         phase, workload = self.phase, self.workload
         dispenser, now_ns, phase_kind = phase.dispenser, phase.clock.now_ns, phase.plan.phase
-        methods = with_read_update_timing(make_dispatch_table(phase.driver, workload), phase)
+        methods = time_read_and_update_separately(make_dispatch_table(phase.driver, workload), phase)
         methods = with_custom_operation_handlers(methods, phase.driver, workload, phase_kind)
         if phase.retries is not None:
-            methods = phase.retries.wrap_sync(methods)
+            methods = phase.retries.add_retries_to_blocking_handlers(methods)
         while True:
             with shared.lock:
                 number = None if shared.first_error else dispenser.next_operation_number()
@@ -188,7 +188,7 @@ class _ThreadClient:
                 return
             self._call_driver(shared, methods, _InFlightCall(operation, intended, start))
 
-    def _sleep_until(self, shared: _SharedThreadState, deadline_ns: int) -> None:
+    def _sleep_until(self, shared: _ClientThreadCoordinator, deadline_ns: int) -> None:
         limit = self.phase.dispenser.deadline_ns
         if limit is not None:
             deadline_ns = min(deadline_ns, limit)
@@ -196,11 +196,13 @@ class _ThreadClient:
             if shared.stopped.wait(left / NS_PER_SECOND):
                 return
 
-    def _call_driver(self, shared: _SharedThreadState, methods: DispatchTable, call: _InFlightCall) -> None:
+    def _call_driver(
+        self, shared: _ClientThreadCoordinator, methods: HandlersByOperationType, call: _InFlightCall
+    ) -> None:
         operation = call.operation
         self._in_flight.append(call)
         try:
-            result = require_result(methods[operation.kind](operation))
+            result = check_driver_return_type(methods[operation.kind](operation))
         except Exception as error:  # noqa: BLE001  an error in a driver must not end the run
             result = result_from_exception(operation.kind, error)
         finally:
@@ -210,12 +212,12 @@ class _ThreadClient:
                 raise _CallAbandonedError from None
         self._record_result(shared, call, result)
 
-    def _record_result(self, shared: _SharedThreadState, call: _InFlightCall, result: Result) -> None:
+    def _record_result(self, shared: _ClientThreadCoordinator, call: _InFlightCall, result: Result) -> None:
         phase, operation = self.phase, call.operation
         end = phase.clock.now_ns()
         with shared.lock:
             if result.outcome or self.workload.checks:
-                result = shared.checks.check(self.workload, operation, result)
+                result = shared.checks.verify_and_log_errors(self.workload, operation, result)
             shared.ended_ns = max(shared.ended_ns, end)
         phase.recorder.record(operation.kind, result.outcome, call.scheduled_start_ns, call.start_ns, end)
         self.workload.completed(phase.plan.phase, operation, result)

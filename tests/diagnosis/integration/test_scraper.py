@@ -13,7 +13,7 @@ from ycsbpy.config.tls import TlsFiles
 from ycsbpy.diagnosis.phases import run_phase_with_diagnosis
 from ycsbpy.measure.progress import PhaseProgress
 from ycsbpy.ops import Phase
-from ycsbpy.runner.phase_runner import PhaseRequest
+from ycsbpy.runner.phase_runner import RunPhaseArguments
 from ycsbpy.runner.plan import PhasePlan
 
 
@@ -32,7 +32,7 @@ def diagnosis_of(name, answers, config=b"{}", context=None, tls=None):
         return recorded(name).phases[0]
 
     with status_ports({"/metrics": metrics, "/config": lambda: config}, context=context) as address:
-        order = PhaseRequest(PhasePlan(Phase.RUN, None), None, None, None)
+        order = RunPhaseArguments(PhasePlan(Phase.RUN, None), None, None, None)
         return asyncio.run(run_phase_with_diagnosis(phase, [address], tls, order)).diagnosis
 
 

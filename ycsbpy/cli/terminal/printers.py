@@ -25,7 +25,7 @@ from ycsbpy.report.formatting.capacity_curve import capacity_report_lines
 from ycsbpy.report.formatting.details import format_report_footer, phase_details
 from ycsbpy.report.formatting.diagnosis import format_diagnosis
 from ycsbpy.report.formatting.stages import format_rate_stage_table
-from ycsbpy.runner.run_problems import mention_too_few_clients_warning
+from ycsbpy.runner.run_problems import reword_to_cite_earlier_warning
 from ycsbpy.runner.stop import MISTAKE
 from ycsbpy.wording import format_rate
 
@@ -140,7 +140,7 @@ class ResultPrinter(ABC):
             return problem
         for phase in document.phases:
             if problem.kind == ProblemKind.TARGET_MISSED and problem in phase.problems:
-                return mention_too_few_clients_warning(problem, phase)
+                return reword_to_cite_earlier_warning(problem, phase)
         return problem
 
     def _was_recently_printed(self, warning: object) -> bool:

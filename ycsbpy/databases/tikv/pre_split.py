@@ -16,7 +16,7 @@ from ycsbpy.drivers.rowcodec import record_key
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.observe.pd_http import PdHttp, answer_or
 from ycsbpy.observe.snapshot import wanted_voters
-from ycsbpy.runner.blocking import run_to_completion
+from ycsbpy.runner.blocking import run_in_thread_until_done
 from ycsbpy.wording import format_count
 from ycsbpy.workload.region_boundaries import (
     SCATTER_TIMEOUT_S,
@@ -68,7 +68,7 @@ async def pre_split(workload: Workload, driver: TikvPythonDriver, regions: int) 
         return split_and_scatter(directory, first, boundaries)
 
     try:
-        return await run_to_completion(split, cancel=directory.close)
+        return await run_in_thread_until_done(split, cancel=directory.close)
     finally:
         directory.close()
 

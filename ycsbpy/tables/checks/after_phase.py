@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.errors import ClusterError, RunError
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.ops import OpKind
-from ycsbpy.runner.run_problems import non_insert_counts
+from ycsbpy.runner.run_problems import sum_outcomes_except_inserts
 from ycsbpy.tables.checks.before_run import are_misses_allowed
 from ycsbpy.tables.progress.deletes import has_deletes
 from ycsbpy.tables.records.lookup import estimate_missing_fraction, first_unused_record
@@ -103,7 +103,7 @@ async def _unexplained_not_found_problem(
     Some are normal: each delete can race with one read from every other client. Data loss is reported if such races
     cannot explain them all, or if a sampled record is missing although it was never deleted.
     """
-    ended = non_insert_counts(summary.by_kind)
+    ended = sum_outcomes_except_inserts(summary.by_kind)
     misses = ended.not_found - _count_ops_on_uninserted_records(workload)
     if are_misses_allowed(job, misses, ended.done):
         return None

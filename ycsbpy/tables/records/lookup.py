@@ -20,7 +20,7 @@ from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.ops import Outcome
-from ycsbpy.runner.blocking import run_to_completion
+from ycsbpy.runner.blocking import run_in_thread_until_done
 from ycsbpy.workload.core import CoreWorkload, insert_tracker, possibly_missing_records
 from ycsbpy.workload.gaps import MissingRecordRanges
 
@@ -179,7 +179,7 @@ async def records_exist(driver: Driver | SyncDriver, workload: Workload, numbers
             results = await asyncio.gather(*(driver.read(workload.table, key, fields) for key in keys))
     else:
         given_up = threading.Event()
-        results = await run_to_completion(
+        results = await run_in_thread_until_done(
             lambda: [driver.read(workload.table, key, None) for key in keys if not given_up.is_set()],
             cancel=given_up.set,
         )

@@ -29,7 +29,7 @@ CONFIGURED = ["field0", "field1", "field2"]
 @pytest.fixture(autouse=True)
 def _trial_of_20(monkeypatch):
     """However busy the machine is, the trial has 20 operations."""
-    monkeypatch.setattr(look_ahead, "_OPERATIONS_TO_PRECHECK", 20)
+    monkeypatch.setattr(look_ahead, "_OPS_TO_CHECK_FOR_NATIVE_SUPPORT", 20)
     monkeypatch.setattr(look_ahead, "_INITIAL_QUEUE_FILL_TIMEOUT_S", 60)
 
 
