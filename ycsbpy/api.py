@@ -50,7 +50,7 @@ from ycsbpy.report.storage.file_messages import wrong_extension_warning
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.scenario.config import load_config_with_scenario
 from ycsbpy.scenario.definition import Scenario
-from ycsbpy.scenario.workers_property import AUTO_WORKERS
+from ycsbpy.scenario.workers_property import AUTO_WORKERS_KEYWORD
 from ycsbpy.workload.base import Workload
 from ycsbpy.workload.table_override import override_table
 
@@ -292,7 +292,7 @@ def verify_data(
         call.run,
         logs=names,
         driver=driver,
-        on_workers=workers not in (None, 1, AUTO_WORKERS),
+        on_workers=workers not in (None, 1, AUTO_WORKERS_KEYWORD),
     )
     if result.error is not None:
         raise result.error

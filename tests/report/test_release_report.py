@@ -263,8 +263,8 @@ def test_an_earlier_report_names_unused_settings_in_a_warning():
 def test_runs_with_the_earlier_statements_of_a_model_are_not_ranked():
     tpcc = BUILTIN_SCENARIO_VERSIONS["tpcc"]
     old, new = (
-        report(1, {CHECKSUM_PROPERTY: tpcc.legacy_checksum_v0_6}, sql_scenario=""),
-        report(2, {CHECKSUM_PROPERTY: tpcc.checksum}),
+        report(1, {CHECKSUM_PROPERTY: tpcc.legacy_script_checksum_v0_6}, sql_scenario=""),
+        report(2, {CHECKSUM_PROPERTY: tpcc.script_checksum}),
     )
     mixed = SweepVariant({"database": OLD}, (SweepRunResult.from_report(old), SweepRunResult.from_report(new)))
     result = SweepResult((mixed, variant(new, database=NEW)))
@@ -275,7 +275,7 @@ def test_runs_with_the_earlier_statements_of_a_model_are_not_ranked():
 
 
 def test_a_sweep_warns_of_tables_that_an_earlier_release_has_loaded():
-    old = {CHECKSUM_PROPERTY: BUILTIN_SCENARIO_VERSIONS["oltp"].checksum}
+    old = {CHECKSUM_PROPERTY: BUILTIN_SCENARIO_VERSIONS["oltp"].script_checksum}
     runs = variant(report(1, old), database=OLD), variant(report(1, old | {"index_first": "false"}), database=NEW)
     (problem,) = SweepResult(runs).problems
     assert (problem.kind, problem.text.split()[-1]) == (ProblemKind.UNEQUAL_RUNS, "index_first")

@@ -8,7 +8,7 @@ from ycsbpy.cli.app import app
 from ycsbpy.config.builtin_workloads import OLTP_TEST_BY_SYSBENCH_NAME
 from ycsbpy.ops import Phase
 from ycsbpy.scenario.config import load_config_with_scenario
-from ycsbpy.scenario.simulation import DryRun
+from ycsbpy.scenario.simulation import DryRunSimulator
 from ycsbpy.scenario.step_executor import call_with_scenario_parameters
 
 ZIPF = [rank**-0.8 for rank in range(1, 1001)]
@@ -60,7 +60,7 @@ def test_the_order_of_the_load(parallel_tables, rows):
     config = load_config_with_scenario(
         ["oltp"], ["tables=2", "recordcount=1002", "rows_in_turn=1000", f"parallel_tables={parallel_tables}"]
     )
-    rehearsal = DryRun(config.scenario, config, seed=1)
+    rehearsal = DryRunSimulator(config.scenario, config, seed=1)
     for number, (suffix, row) in zip([0, 999, 1000, *range(1999, 2004)], rows, strict=True):
         [done] = rehearsal.simulate(config.scenario.load_step, Phase.LOAD, [number])
         statement, values = done.calls[0].arguments

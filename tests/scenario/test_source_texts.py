@@ -3,7 +3,7 @@
 import pytest
 
 from ycsbpy.scenario.script import ScenarioSourceFile
-from ycsbpy.scenario.source_literals import checksum_of_source_literals
+from ycsbpy.scenario.source_literals import checksum_of_sql_in_functions
 
 FILES = {
     "shop.py": '''
@@ -36,7 +36,7 @@ def checksum(folder, old="", new=""):
     folder.mkdir()
     for name, text in FILES.items():
         (folder / name).write_text(text.replace(old, new))
-    return checksum_of_source_literals(
+    return checksum_of_sql_in_functions(
         ScenarioSourceFile.read(str(folder / "shop.py")).load_fresh_copy().schema_steps.values()
     )
 

@@ -36,7 +36,7 @@ def test_a_copy_is_planned_like_the_original(tmp_path, model, command, propertie
         return (
             settings,
             config.warnings,
-            config.has_sequential_steps,
+            config.loads_data_in_stages,
             lifecycle_for(config).declared_tables,
             lifecycle_for(config).max_primary_key_by_table(),
         )

@@ -5,7 +5,7 @@ import pytest
 import ycsbpy
 from ycsbpy.ops import Phase
 from ycsbpy.scenario.config import load_config_with_scenario
-from ycsbpy.scenario.simulation import DryRun
+from ycsbpy.scenario.simulation import DryRunSimulator
 from ycsbpy.tables.scenarios.key_patterns import make_scenario_key_matcher
 
 FOREIGN = [b"abc", b"9f:meta", b"flag", b"Alice", b"id:1", b"result", b"session:9f", b"accounts"]
@@ -14,11 +14,15 @@ FOREIGN = [b"abc", b"9f:meta", b"flag", b"Alice", b"id:1", b"result", b"session:
 @pytest.mark.parametrize("model", ["economy", "filesystem", "indexed", "sessions"])
 def test_a_model_has_all_its_keys_and_no_others(model):
     config = load_config_with_scenario([model])
-    owns, rehearsal, scenario = make_scenario_key_matcher(config), DryRun(config.scenario, config, 7), config.scenario
+    owns, rehearsal, scenario = (
+        make_scenario_key_matcher(config),
+        DryRunSimulator(config.scenario, config, 7),
+        config.scenario,
+    )
     done = rehearsal.simulate(scenario.load_step, Phase.LOAD, range(500, 700))
     for step in scenario.operations.values():
         done += rehearsal.simulate(step, Phase.RUN, range(30))
-    keys = {key for operation in done for key in operation.written_pairs}
+    keys = {key for operation in done for key in operation.written_values_by_key}
     assert keys
     assert all(map(owns, keys))
     assert not any(map(owns, FOREIGN))

@@ -12,7 +12,7 @@ from ycsbpy.config import Rank
 from ycsbpy.errors import RunError, UsageError
 from ycsbpy.jobs.job import Job
 from ycsbpy.ops import is_error_from_python_exception
-from ycsbpy.scenario.workers_property import AUTO_WORKERS, WORKERS_PROPERTY, workers_setting
+from ycsbpy.scenario.workers_property import AUTO_WORKERS_KEYWORD, WORKERS_PROPERTY, workers_setting
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -25,7 +25,10 @@ __all__ = ["run_checks_after_recovery", "validate_chaos_scenario"]
 
 def validate_chaos_scenario(config: Config) -> None:
     """Raise ``UsageError`` if the workload cannot run under ``ycsbpy chaos``, or defines no data check."""
-    if workers_setting(config) not in (None, "1", AUTO_WORKERS) and config.rank(WORKERS_PROPERTY) >= Rank.OPTION:
+    if (
+        workers_setting(config) not in (None, "1", AUTO_WORKERS_KEYWORD)
+        and config.rank(WORKERS_PROPERTY) >= Rank.OPTION
+    ):
         raise config.error(WORKERS_PROPERTY, "chaos runs in one process; leave it out")
     if not Job.from_config("run", "tikv", config).workload.checks_table:
         raise UsageError("this workload has no check of its data; name a scenario that has a function with @NAME.check")

@@ -60,10 +60,10 @@ def default_output_folder(plan: SweepPlan) -> Path:
 def _settings_checksum_v0_6(plan: SweepPlan, case: SweepCase) -> str:
     """Hash a run's settings and benchmark script as ycsbpy 0.6 did, so that results saved by that version are
     recognised."""
-    if case.builtin_scenario_version is None or not case.builtin_scenario_version.legacy_checksum_v0_6:
+    if case.builtin_scenario_version is None or not case.builtin_scenario_version.legacy_script_checksum_v0_6:
         return plan.hash_case_settings(case)
     return plan.hash_settings_and_script(
-        case, case.non_default_settings, case.builtin_scenario_version.legacy_checksum_v0_6
+        case, case.non_default_settings, case.builtin_scenario_version.legacy_script_checksum_v0_6
     )
 
 
@@ -76,16 +76,16 @@ def _settings_checksum_v0_5(plan: SweepPlan, case: SweepCase) -> str:
     if case.builtin_scenario_version is None or size is None or is_set_by_user(config, "batch.size"):
         return plan.hash_case_settings(case)
     settings = config.with_value("batch.size", size, "version 0.5.0").non_default()
-    return plan.hash_settings_and_script(case, settings, case.builtin_scenario_version.checksum)
+    return plan.hash_settings_and_script(case, settings, case.builtin_scenario_version.script_checksum)
 
 
 def _settings_checksum_v0_4(plan: SweepPlan, case: SweepCase) -> str:
     """Hash a run's settings and benchmark script as ycsbpy 0.4 did, so that results saved by that version are
     recognised."""
-    if case.builtin_scenario_version is None or not case.builtin_scenario_version.legacy_checksum_v0_4:
+    if case.builtin_scenario_version is None or not case.builtin_scenario_version.legacy_script_checksum_v0_4:
         return plan.hash_case_settings(case)
     return plan.hash_settings_and_script(
-        case, case.non_default_settings, case.builtin_scenario_version.legacy_checksum_v0_4
+        case, case.non_default_settings, case.builtin_scenario_version.legacy_script_checksum_v0_4
     )
 
 
@@ -96,7 +96,7 @@ def _settings_checksum_before_v0_4(plan: SweepPlan, case: SweepCase) -> str:
     """
     config, scenario_checksum = case.config, None
     if case.builtin_scenario_version is not None:
-        scenario_checksum = case.builtin_scenario_version.checksum
+        scenario_checksum = case.builtin_scenario_version.script_checksum
     elif isinstance(config, ScenarioConfig) and isinstance(config.source, ScenarioSourceFile):
         scenario_checksum = replace(config.source, modules_checksum="").checksum
     settings = {name: mask_secrets_by_legacy_rules(name, text) for name, text in case.non_default_settings.items()}

@@ -19,7 +19,7 @@ from ycsbpy.ops import Phase
 from ycsbpy.report.document import deduplicated_warnings, replace_document_fields
 from ycsbpy.runner.engine_choice import why_native_engine_cannot_run
 from ycsbpy.runner.process_count import choose_process_count, max_auto_processes
-from ycsbpy.scenario.workers_property import AUTO_WORKERS, WORKERS_PROPERTY, workers_setting
+from ycsbpy.scenario.workers_property import AUTO_WORKERS_KEYWORD, WORKERS_PROPERTY, workers_setting
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -55,7 +55,7 @@ def make_worker_executor(workers_spec: str | None) -> JobExecutor:
             return await run_job_async(job, notify=notify_and_record, workers=workers, **options)
         except ClusterError as error:  # such as a server that has no connections to spare for further processes
             if (
-                workers.worker_count_or_address != AUTO_WORKERS
+                workers.worker_count_or_address != AUTO_WORKERS_KEYWORD
                 or job.command != "run"
                 or workers.pool is None
                 or workers.pool.has_started
@@ -74,7 +74,7 @@ def make_launcher(job: Job, workers_spec: str | None) -> _WorkerLauncher:
     workers."""
     workers = _WorkerLauncher((workers_setting(job.config) or "1") if workers_spec is None else workers_spec)
     workers_spec = workers.worker_count_or_address
-    if workers_spec != AUTO_WORKERS and not workers.uses_remote_workers:
+    if workers_spec != AUTO_WORKERS_KEYWORD and not workers.uses_remote_workers:
         if not (workers_spec.isascii() and workers_spec.isdecimal()):
             raise UsageError(
                 f"--workers {workers_spec}: write a number, auto, or a scheduler's address like tcp://10.0.0.1:8786"
@@ -82,7 +82,7 @@ def make_launcher(job: Job, workers_spec: str | None) -> _WorkerLauncher:
         if len(workers_spec) > len(str(MAX_SHARDS)) or not 1 <= int(workers_spec) <= MAX_SHARDS:
             raise UsageError(f"--workers {workers_spec}: there can be 1 to {MAX_SHARDS}")
     if (
-        workers_spec not in (AUTO_WORKERS, "1")
+        workers_spec not in (AUTO_WORKERS_KEYWORD, "1")
         and (unsupported_reason := error_if_job_cannot_use_workers(job)) is not None
     ):
         raise unsupported_reason
@@ -117,7 +117,7 @@ class _WorkerLauncher:
 
             links = await stack.enter_async_context(connect_to_dask_workers(self.worker_count_or_address))
             count = self._limit_worker_count(running, len(links))
-        elif self.worker_count_or_address == AUTO_WORKERS:
+        elif self.worker_count_or_address == AUTO_WORKERS_KEYWORD:
             count = _auto_worker_count(running, database)
         else:
             count = self._limit_worker_count(running, int(self.worker_count_or_address))
@@ -195,7 +195,9 @@ def _adjust_job_for_workers(job: Job, count: int, workers_spec: str) -> Job:
         config = config.with_value("threadcount", str(clients), Origin.WORKERS_FLAG)
     if workers_setting(config) not in (None, workers_spec):
         config = config.with_value(
-            WORKERS_PROPERTY, AUTO_WORKERS if workers_spec == AUTO_WORKERS else str(count), Origin.WORKERS_FLAG
+            WORKERS_PROPERTY,
+            AUTO_WORKERS_KEYWORD if workers_spec == AUTO_WORKERS_KEYWORD else str(count),
+            Origin.WORKERS_FLAG,
         )
     return replace(job, config=config, settings=replace(job.settings, threadcount=clients))
 

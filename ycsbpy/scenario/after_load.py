@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.scenario.definition import RegisteredFunction
-    from ycsbpy.scenario.load_config import LoadConfig
+    from ycsbpy.scenario.load_config import DataLoadingConfig
 
 __all__ = ["run_post_load_hooks"]
 
@@ -23,7 +23,7 @@ _FIRST_PROGRESS_DELAY_S = 5.0
 """How long a user's ``after_load`` function, such as an index build, runs before the first progress message appears."""
 
 
-async def run_post_load_hooks(config: LoadConfig, driver: DriverBase, notify: Callable[[str], None]) -> None:
+async def run_post_load_hooks(config: DataLoadingConfig, driver: DriverBase, notify: Callable[[str], None]) -> None:
     """Run the scenario's ``after_load`` hooks. Raises ``RunError`` for a script error, and ``ClusterError`` if the
     database fails."""
     scenario = config.scenario

@@ -22,7 +22,7 @@ from ycsbpy.measure.skipped_records import SKIPPED_RECORDS_COUNTER_NAME
 from ycsbpy.ops import Outcome, Phase
 from ycsbpy.scenario.db import raise_unhandled_errors
 from ycsbpy.scenario.expected import match_expected_error
-from ycsbpy.scenario.step_executor import UserFunctionExecutor
+from ycsbpy.scenario.step_executor import ScriptedOperationExecutor
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterator
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.db import Db, TableHandle
     from ycsbpy.scenario.definition import AsyncUserFunction, RegisteredFunction
 
-__all__ = ["BatchLoader", "batch_size_for"]
+__all__ = ["BatchLoader", "default_records_per_batch"]
 
 _MAX_BATCH_RECORDS = 1000
 _MIN_BATCHES_PER_LOAD = 256
@@ -45,7 +45,7 @@ _MAX_TXN_SIZE_HALVINGS = 4
 likely to time out."""
 
 
-def batch_size_for(recordcount: int) -> int:
+def default_records_per_batch(recordcount: int) -> int:
     """Return the default number of records per batch for a load of ``recordcount`` records.
 
     A load with few records gets small batches, for two reasons: every client should have work, and one "record" may be
@@ -63,7 +63,7 @@ class _BulkInsertSession(Protocol):
     async def flush_buffered_inserts(self) -> None: ...
 
 
-def _with_merged_inserts(load_batch: AsyncUserFunction) -> AsyncUserFunction:
+def _with_insert_buffering(load_batch: AsyncUserFunction) -> AsyncUserFunction:
     """Wrap a batch-loading function so that its inserts are combined, if the session supports that."""
 
     async def with_merged_inserts(db: Db, draw: Draw) -> None:
@@ -112,9 +112,9 @@ class BatchLoader:
     def __post_init__(self) -> None:
         self.max_transaction_records = self.batch_size
 
-    def make_executor(
+    def make_batch_insert_executor(
         self, step: RegisteredFunction, function: AsyncUserFunction, table: TableHandle
-    ) -> UserFunctionExecutor:
+    ) -> ScriptedOperationExecutor:
         """Return an executor that loads one batch per operation. It calls the user's ``function`` once for each record
         in the batch."""
         source = OperationRngFactory(self.seed, Phase.LOAD)
@@ -133,7 +133,7 @@ class BatchLoader:
             )
             if retries and log is not None:
                 log = await db._measure_db_request(
-                    self._wait_and_read_committed_batches(db._session, log, attempts.first_record_of_last_txn)
+                    self._reread_progress_after_txn_ends(db._session, log, attempts.first_record_of_last_txn)
                 )
                 max_records = max(1, self.batch_size >> min(retries, _MAX_TXN_SIZE_HALVINGS))
             for missing in self._uncommitted_ranges(batch, log):
@@ -163,8 +163,8 @@ class BatchLoader:
             mode = {**table.transaction_options(step.transaction or True), "is_bulk_load": True}
             load_batch: AsyncUserFunction = in_transactions
         else:
-            load_batch = _with_merged_inserts(one_by_one)
-        return UserFunctionExecutor(replace(step, transaction=False), load_batch, table, self.seed, Phase.LOAD)
+            load_batch = _with_insert_buffering(one_by_one)
+        return ScriptedOperationExecutor(replace(step, transaction=False), load_batch, table, self.seed, Phase.LOAD)
 
     async def _attempt_transaction(
         self,
@@ -210,7 +210,7 @@ class BatchLoader:
     def _records_in_batch(self, first_record: int) -> range:
         return range(first_record, min(first_record + self.batch_size, self.record_range.stop))
 
-    async def _wait_and_read_committed_batches(
+    async def _reread_progress_after_txn_ends(
         self, session: Any, log: CommittedBatchLog, first_record: int
     ) -> CommittedBatchLog:
         """Wait for a failed transaction to end on the server, and then read which batches are committed.

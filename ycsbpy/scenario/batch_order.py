@@ -10,13 +10,13 @@ from __future__ import annotations
 import itertools
 import math
 
-__all__ = ["RoundRobinBatchOrder"]
+__all__ = ["RoundRobinOverKeyRanges"]
 
 _MAX_KEY_SPACE_PARTITIONS = 512
 _GOLDEN_RATIO = 0.618
 
 
-class RoundRobinBatchOrder:
+class RoundRobinOverKeyRanges:
     """Reorders the batches of a data load, so that concurrent writes are spread over the key space.
 
     The key space is cut into contiguous ranges, and batches are taken from them round-robin.

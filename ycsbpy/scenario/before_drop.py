@@ -66,12 +66,12 @@ class _DbForBeforeDropHooks(Db):
         self.split_script: Callable[[tuple[object, ...]], list[str] | None] = lambda _: None
 
     def sql(self, text: str, /, *values: object) -> Coroutine[Any, Any, Rows]:
-        return self._wrap_with_error_tracking(self._send_script(text, values), 0)
+        return self._wrap_with_error_tracking(self._send_sql_statements(text, values), 0)
 
     def command(self, *words: object) -> Coroutine[Any, Any, Any]:
         return self._wrap_with_error_tracking(self._send_command(words), 0)
 
-    async def _send_script(self, text: str, values: tuple[object, ...]) -> Rows:
+    async def _send_sql_statements(self, text: str, values: tuple[object, ...]) -> Rows:
         """Send the statements of an SQL script one by one, so that each can be retried alone.
 
         The script's earlier ``SET`` and ``USE`` statements are resent with each statement, so that a retry has the same
@@ -120,7 +120,7 @@ class _DbForBeforeDropHooks(Db):
         self.skipped.append(error.result.detail)
 
 
-async def _resend_blocked_statements(blocked: list[_StatementToRetry], db: Db) -> None:
+async def _retry_failed_drop_statements(blocked: list[_StatementToRetry], db: Db) -> None:
     for statement in blocked:
         await db.sql(statement.text, *statement.bind_values)
 
@@ -149,7 +149,7 @@ async def drop_with_hooks(
         async def retry_blocked() -> bool:
             """Retry the statements that a dependency blocked, and return whether any succeeded."""
             blocked, db.blocked = db.blocked, []
-            again = replace(step, function=partial(_resend_blocked_statements, blocked), arguments=())
+            again = replace(step, function=partial(_retry_failed_drop_statements, blocked), arguments=())
             skipped_before = len(db.skipped)
             await call_hook_with_db(db, again, scenario, config)
             del db.skipped[skipped_before:]  # the drop itself has removed those

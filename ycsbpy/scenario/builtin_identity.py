@@ -22,8 +22,8 @@ __all__ = [
     "BUILTIN_SCENARIO_VERSIONS",
     "CHECKSUM_PROPERTY",
     "BuiltinScenarioVersion",
+    "benchmark_name_for_checksum",
     "builtin_scenario_version",
-    "find_builtin_by_checksum",
 ]
 
 CHECKSUM_PROPERTY = "scenario.checksum"
@@ -34,22 +34,22 @@ class BuiltinScenarioVersion(NamedTuple):
     """Version information for a built-in scenario, used to recognise its saved results and loaded tables across ycsbpy
     releases."""
 
-    checksum: str
+    script_checksum: str
     """A hand-maintained version id that is saved with this benchmark's results. Change it when the benchmark starts to
     send different requests. Until 0.5.0, it was the source file's checksum, hence the name."""
-    params_in_all_ycsbpy_versions: tuple[str, ...] = ()
+    params_saved_since_first_release: tuple[str, ...] = ()
     """The names of the parameters, such as ``warehouses``, that every ycsbpy release saves in a loaded table's
     metadata.
 
     Do not add new parameters here, because tables loaded by older releases lack them.
     """
-    legacy_checksum_v0_4: str = ""
+    legacy_script_checksum_v0_4: str = ""
     """The checksum of this benchmark's source file in ycsbpy 0.4.0, so that results from that release are recognised as
     comparable. Empty if no such alias is needed."""
-    defaults_in_legacy_releases: tuple[tuple[str, str], ...] = ()
+    legacy_parameter_defaults: tuple[tuple[str, str], ...] = ()
     """The ``(parameter, value)`` pairs to assume for tables and results from older ycsbpy releases, which did not have
     these parameters yet."""
-    legacy_checksum_v0_6: str = ""
+    legacy_script_checksum_v0_6: str = ""
     """This benchmark's checksum in ycsbpy 0.6.0; empty if unchanged. Needed to resume, with a warning, a ``ycsbpy
     sweep`` started under that version."""
 
@@ -62,8 +62,8 @@ BUILTIN_SCENARIO_VERSIONS = {
     "oltp": BuiltinScenarioVersion(
         "e0d34c9f",
         ("tables",),
-        legacy_checksum_v0_4="8fcf0ee2",
-        defaults_in_legacy_releases=(
+        legacy_script_checksum_v0_4="8fcf0ee2",
+        legacy_parameter_defaults=(
             ("auto_inc", "false"),
             ("index_first", "true"),
             ("parallel_tables", "false"),
@@ -72,9 +72,11 @@ BUILTIN_SCENARIO_VERSIONS = {
     ),
     "sessions": BuiltinScenarioVersion("afee23d9", ("lifetime", "size")),
     "tpcb": BuiltinScenarioVersion(
-        "8f6f8ff2", legacy_checksum_v0_4="c1bbaeab", defaults_in_legacy_releases=(("index_first", "true"),)
+        "8f6f8ff2", legacy_script_checksum_v0_4="c1bbaeab", legacy_parameter_defaults=(("index_first", "true"),)
     ),
-    "tpcc": BuiltinScenarioVersion("c3a9e517", ("customers", "items", "warehouses"), legacy_checksum_v0_6="7451d53a"),
+    "tpcc": BuiltinScenarioVersion(
+        "c3a9e517", ("customers", "items", "warehouses"), legacy_script_checksum_v0_6="7451d53a"
+    ),
 }
 
 
@@ -87,12 +89,12 @@ def builtin_scenario_version(source: ScenarioSourceFile | Scenario) -> BuiltinSc
     return None
 
 
-def find_builtin_by_checksum(checksum: str) -> str | None:
+def benchmark_name_for_checksum(checksum: str) -> str | None:
     """Return the name of the built-in benchmark script with this checksum, such as ``tpcc``, or ``None`` if there is
     none."""
     names = (
         name
         for name, each in BUILTIN_SCENARIO_VERSIONS.items()
-        if checksum in (each.checksum, each.legacy_checksum_v0_4)
+        if checksum in (each.script_checksum, each.legacy_script_checksum_v0_4)
     )
     return next(names, None) if checksum else None

@@ -18,8 +18,8 @@ from ycsbpy.scenario import traits
 from ycsbpy.scenario.builtin_identity import (
     BUILTIN_SCENARIO_VERSIONS,
     CHECKSUM_PROPERTY,
+    benchmark_name_for_checksum,
     builtin_scenario_version,
-    find_builtin_by_checksum,
 )
 from ycsbpy.scenario.definition import (
     DEFAULT_TXN_RETRIES,
@@ -27,11 +27,16 @@ from ycsbpy.scenario.definition import (
     validate_transaction_mode,
     validate_weight,
 )
-from ycsbpy.scenario.load_config import LoadConfig
-from ycsbpy.scenario.script import ScenarioSourceFile, check_no_script_is_loading, load_scenario
+from ycsbpy.scenario.load_config import DataLoadingConfig
+from ycsbpy.scenario.script import ScenarioSourceFile, load_scenario, raise_if_importing_user_script
 from ycsbpy.scenario.signatures import check_signature
 from ycsbpy.scenario.step_executor import bind_parameters, call_with_scenario_parameters
-from ycsbpy.scenario.workers_property import AUTO_WORKERS, WORKERS_PROPERTY, make_worker_count_property, workers_setting
+from ycsbpy.scenario.workers_property import (
+    AUTO_WORKERS_KEYWORD,
+    WORKERS_PROPERTY,
+    make_worker_count_property,
+    workers_setting,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -59,7 +64,7 @@ Setting any other workload property causes a warning, unless one of the script's
 
 
 @dataclass(frozen=True, kw_only=True)
-class ScenarioConfig(LoadConfig):
+class ScenarioConfig(DataLoadingConfig):
     """The configuration for running a scenario (a workload scripted in Python).
 
     Besides the standard settings, it holds the script, the values of the script's parameters, and the relative
@@ -68,22 +73,22 @@ class ScenarioConfig(LoadConfig):
 
     @property
     def scenario(self) -> Scenario:
-        return self.apply_settings_to_scenario(self._declared_scenario)
+        return self.adapt_scenario_to_this_config(self._unmodified_scenario)
 
     @property
-    def _declared_scenario(self) -> Scenario:
+    def _unmodified_scenario(self) -> Scenario:
         return load_scenario(self.source) if isinstance(self.source, ScenarioSourceFile) else self.source
 
-    def _hook_argument_providers(self) -> list[RegisteredFunction]:
+    def _post_load_item_callbacks(self) -> list[RegisteredFunction]:
         """Return the ``for_each=`` callbacks of all ``after_load`` functions that the script declares.
 
         Such a callback lists items, such as table names, and the ``after_load`` function runs once per item.
         """
-        steps = self._declared_scenario._after_load_steps.values()  # noqa: SLF001
+        steps = self._unmodified_scenario._after_load_steps.values()  # noqa: SLF001
         return [step._argument_values_callback for step in steps if step._argument_values_callback]  # noqa: SLF001
 
-    def apply_settings_to_scenario(self, scenario: Scenario) -> Scenario:
-        return _with_computed_transaction_modes(traits.without_unused_load_functions(scenario, self), self)
+    def adapt_scenario_to_this_config(self, scenario: Scenario) -> Scenario:
+        return _decide_which_ops_use_transactions(traits.without_unused_load_functions(scenario, self), self)
 
     def is_example(self, name: str) -> bool:
         """Whether a setting's value is a default from the workload script or from the data size, rather than the user's
@@ -95,9 +100,9 @@ class ScenarioConfig(LoadConfig):
         hooks = (
             *scenario.schema_steps.values(),
             *scenario._after_load_steps.values(),  # noqa: SLF001  ours
-            *self._hook_argument_providers(),
+            *self._post_load_item_callbacks(),
         )
-        names = scenario._argument_names([*scenario.load_steps, *_row_count_and_table_callbacks(scenario), *hooks])  # noqa: SLF001  ours
+        names = scenario._argument_names([*scenario.load_steps, *_data_size_callbacks(scenario), *hooks])  # noqa: SLF001  ours
         return [name for name in names if name in scenario.parameters]
 
     def params_affecting_only_ddl(self) -> Sequence[str]:
@@ -110,19 +115,21 @@ class ScenarioConfig(LoadConfig):
         if (identity := builtin_scenario_version(self.source)) is None:
             return {}
         added = (
-            name for name in self.params_affecting_loaded_data() if name not in identity.params_in_all_ycsbpy_versions
+            name
+            for name in self.params_affecting_loaded_data()
+            if name not in identity.params_saved_since_first_release
         )
-        earlier = dict(identity.defaults_in_legacy_releases)
+        earlier = dict(identity.legacy_parameter_defaults)
         return {name: earlier.get(name, self.properties[name].default or "") for name in added}
 
     def group_params_by_usage(self) -> Mapping[str, list[str]]:
         scenario = self.scenario
         operations = scenario.operations.values()
         idle = [*scenario.checks.values(), *(step for step in operations if not self.number(f"weight.{step.name}"))]
-        steps = [step for step in (*scenario.steps, *_row_count_and_table_callbacks(scenario)) if step not in idle]
+        steps = [step for step in (*scenario.steps, *_data_size_callbacks(scenario)) if step not in idle]
         choices = [*(step.weight_function for step in operations), *(step._transaction_mode_callback for step in steps)]  # noqa: SLF001  ours
-        used = scenario._argument_names([*steps, *filter(None, choices), *self._hook_argument_providers()])  # noqa: SLF001  ours
-        load_inputs = scenario._argument_names([*scenario.load_steps, *_row_count_and_table_callbacks(scenario)])  # noqa: SLF001  ours
+        used = scenario._argument_names([*steps, *filter(None, choices), *self._post_load_item_callbacks()])  # noqa: SLF001  ours
+        load_inputs = scenario._argument_names([*scenario.load_steps, *_data_size_callbacks(scenario)])  # noqa: SLF001  ours
         return {
             "load_parameters": [name for name in scenario.parameters if name in load_inputs],
             "unused_parameters": [name for name in scenario.parameters if name not in used],
@@ -132,19 +139,19 @@ class ScenarioConfig(LoadConfig):
         return self.scenario._subset_parameters  # noqa: SLF001  ours
 
     def check_drop_allowed(self) -> None:
-        if name := traits.find_external_table_param(self.scenario, self):
+        if name := traits.param_selecting_existing_tables(self.scenario, self):
             raise self.error(name, "ycsbpy never drops tables that another tool has prepared; use that tool's cleanup")
 
     def with_defaults_for_command(self, command: Command) -> Config:
         """Return the configuration with the defaults and warnings for ``ycsbpy load`` or ``ycsbpy run`` added."""
-        if command == "load" and (name := traits.find_external_table_param(self.scenario, self)):
+        if command == "load" and (name := traits.param_selecting_existing_tables(self.scenario, self)):
             raise self.error(name, "is for tables that another tool has prepared; leave it out to load ycsbpy's own")
-        config = traits.adjust_for_partial_load(self) if command == "load" else self
+        config = traits.config_for_loading_subset(self) if command == "load" else self
         assert isinstance(config, ScenarioConfig)
         warnings = [*config.warnings, *traits.validation_warnings(config, command)]
         if command != "load":
             warnings += self._unused_parameter_warnings()
-        return replace(config, warnings=tuple(dict.fromkeys(warnings)))._with_batch_size(command)  # noqa: SLF001  of the same class
+        return replace(config, warnings=tuple(dict.fromkeys(warnings)))._with_batch_size_if_loading(command)  # noqa: SLF001  of the same class
 
     def _unused_parameter_warnings(self) -> list[str]:
         """Return a warning for each parameter that the user set but that the workload script will not use."""
@@ -156,11 +163,11 @@ class ScenarioConfig(LoadConfig):
             if self.was_set(name) and not self.is_example(name) and name not in check_inputs
         ]
 
-    def _with_batch_size(self, command: Command) -> Config:
-        config = replace(self, is_load=command == "load")
+    def _with_batch_size_if_loading(self, command: Command) -> Config:
+        config = replace(self, is_load_command=command == "load")
         if command == "load":
             self.validate_load_settings()
-        if not self._declared_scenario.loads_in_blocks:
+        if not self._unmodified_scenario.loads_in_blocks:
             return config
         if command != "load" and not self.is_default("batch.size"):
             if self.is_example("batch.size"):
@@ -176,11 +183,11 @@ class ScenarioConfig(LoadConfig):
         from ycsbpy.scenario.load import ScenarioDataLoader
         from ycsbpy.scenario.workload import ScenarioWorkload
 
-        kind = ScenarioDataLoader if self.is_load else ScenarioWorkload
+        kind = ScenarioDataLoader if self.is_load_command else ScenarioWorkload
         return kind(self.scenario, self, seed)
 
 
-def _row_count_and_table_callbacks(scenario: Scenario) -> list[RegisteredFunction]:
+def _data_size_callbacks(scenario: Scenario) -> list[RegisteredFunction]:
     """Return the scenario's callbacks that compute record counts (``count=``) and table names (``tables=``) from its
     parameters."""
     functions = [*(step.count for step in scenario.load_steps), scenario._tables_function]  # noqa: SLF001  ours
@@ -199,19 +206,19 @@ def load_config_with_scenario(
     named = [file for file in files if file not in others]
     if not named:
         return load_config(others, *more, extra=extra, **options)
-    check_no_script_is_loading()
+    raise_if_importing_user_script()
     if len(named) > 1:
         raise UsageError(f"a command runs one scenario, not {' and '.join(map(str, named))}")
     source = ScenarioSourceFile.read(named[0]) if isinstance(named[0], str) else named[0]
     scenario = load_scenario(source) if isinstance(source, ScenarioSourceFile) else source
     extra = [*extra, *_scenario_properties(scenario, _checksum_of(source))]
     if all(entry.name != WORKERS_PROPERTY for entry in extra):
-        extra.append(make_worker_count_property(is_stateless=scenario._traits.has_stateless_operations))  # noqa: SLF001  ours
+        extra.append(make_worker_count_property(is_stateless=scenario._traits.uses_no_global_state))  # noqa: SLF001  ours
     config = _with_scenario_defaults(load_config(others, *more, extra=extra, **options), scenario, extra)
     if named[0] in OLTP_TEST_BY_SYSBENCH_NAME and config.rank("test") < Rank.OPTION:
         test = Setting(OLTP_TEST_BY_SYSBENCH_NAME[str(named[0])], f"-P {named[0]}", Rank.OPTION)
         config = replace(config, settings={**config.settings, "test": test})
-    if name := traits.find_external_table_param(scenario, config):
+    if name := traits.param_selecting_existing_tables(scenario, config):
         config = config.with_value("ignoremanifest", "true", name)
     _validate_config(config, scenario)
     config = _with_computed_operation_mix(config, scenario)
@@ -230,16 +237,16 @@ def upgrade_legacy_settings(settings: Mapping[str, str]) -> dict[str, str]:
     - The checksum that identifies the benchmark's script is replaced by the current one.
     - Settings that did not exist yet are filled in.
     """
-    if (builtin := find_builtin_by_checksum(settings.get(CHECKSUM_PROPERTY, ""))) is None:
+    if (builtin := benchmark_name_for_checksum(settings.get(CHECKSUM_PROPERTY, ""))) is None:
         return dict(settings)
-    checksum = BUILTIN_SCENARIO_VERSIONS[builtin].checksum
+    checksum = BUILTIN_SCENARIO_VERSIONS[builtin].script_checksum
     defaults = {
         entry.name: entry.default or ""
         for entry in _scenario_properties(load_scenario(ScenarioSourceFile.read(builtin)), checksum)
     }
     return {
         **defaults,
-        **dict(BUILTIN_SCENARIO_VERSIONS[builtin].defaults_in_legacy_releases),
+        **dict(BUILTIN_SCENARIO_VERSIONS[builtin].legacy_parameter_defaults),
         **settings,
         CHECKSUM_PROPERTY: checksum,
     }
@@ -247,7 +254,7 @@ def upgrade_legacy_settings(settings: Mapping[str, str]) -> dict[str, str]:
 
 def _checksum_of(source: ScenarioSourceFile | Scenario) -> str | None:
     if (identity := builtin_scenario_version(source)) is not None:
-        return identity.checksum
+        return identity.script_checksum
     return source.checksum if isinstance(source, ScenarioSourceFile) else None
 
 
@@ -311,7 +318,7 @@ def _with_computed_operation_mix(config: Config, scenario: Scenario) -> Config:
     return replace(config, settings={**config.settings, **weights})
 
 
-def _with_computed_transaction_modes(scenario: Scenario, config: Config) -> Scenario:
+def _decide_which_ops_use_transactions(scenario: Scenario, config: Config) -> Scenario:
     """Return the workload script's definition, with each ``transaction=`` callback replaced by its result. These
     callbacks let a setting decide whether an operation runs in a transaction."""
     chosen = {
@@ -333,19 +340,19 @@ def _validate_config(config: Config, scenario: Scenario) -> None:
             raise config.error(name, reason)
     if (
         workers := workers_setting(config) or "1"
-    ) != AUTO_WORKERS and not workers.isdecimal():  # a file must not name a scheduler
+    ) != AUTO_WORKERS_KEYWORD and not workers.isdecimal():  # a file must not name a scheduler
         raise config.error(WORKERS_PROPERTY, f'"{printable(workers)}" is neither a number nor auto')
     if scenario.atomic and config.text("tikv.type") != "raw":
         raise config.error("tikv.type", "is txn, but atomic=True and compare-and-swap are only for raw data")
     scenario._check_argument_name_clashes()  # noqa: SLF001  ours
     for step in scenario.steps:
         check_signature(step, scenario)
-    for step in (*scenario.steps, *_row_count_and_table_callbacks(scenario)):
+    for step in (*scenario.steps, *_data_size_callbacks(scenario)):
         bind_parameters(step, scenario, config)
 
 
 def _config_warnings(config: Config, scenario: Scenario) -> list[str]:
-    arguments = set(scenario._argument_names([*scenario.steps, *_row_count_and_table_callbacks(scenario)]))  # noqa: SLF001  ours
+    arguments = set(scenario._argument_names([*scenario.steps, *_data_size_callbacks(scenario)]))  # noqa: SLF001  ours
     used = _SUPPORTED_PROPERTIES | arguments
     has_custom_counts = scenario.load_steps and all(step.count is not None for step in scenario.load_steps)
     if has_custom_counts and "recordcount" not in arguments and config.origin("recordcount") is not Origin.SCENARIO:
@@ -360,8 +367,8 @@ def _config_warnings(config: Config, scenario: Scenario) -> list[str]:
     if unused:
         text = f"the scenario does not use {', '.join(unused)}"
         warnings.append(no_effect_warning(unused, "the scenario does not use it", text))
-    if scenario._traits.external_table_param_names and config.text("table") != scenario.properties["table"]:  # noqa: SLF001  ours
-        warnings.append(f"--table names only the scenario's metadata; {traits.table_selection_advice(scenario)}")
+    if scenario._traits.params_selecting_existing_tables and config.text("table") != scenario.properties["table"]:  # noqa: SLF001  ours
+        warnings.append(f"--table names only the scenario's metadata; {traits.hint_on_using_other_tables(scenario)}")
     if scenario.schema_steps and not scenario.loads_in_blocks:
         warnings.append(
             "the scenario has a schema but no tables=[…], so its load is slow, and nothing checks its tables"

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.builtin_workloads import builtin_scenario_paths
 from ycsbpy.ops import Phase
-from ycsbpy.scenario.simulation import DryRun
+from ycsbpy.scenario.simulation import DryRunSimulator
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
@@ -45,9 +45,9 @@ def suggest_compatible_databases(script: ScenarioSourceFile | None, config: Conf
 
 
 def _find_suitable_database(scenario: Scenario, config: Config) -> tuple[str, str] | None:
-    dry_run = DryRun(scenario, config, seed=0)
+    dry_run = DryRunSimulator(scenario, config, seed=0)
     operations = (dry_run.simulate(step, Phase.LOAD, [0])[0] for step in scenario.operations.values())
-    for done in chain(dry_run.simulate_minimal_load(), operations):
+    for done in chain(dry_run.simulate_loading_first_records(), operations):
         for call in done.calls:
             if call.name == "sql":
                 return _SQL_NAME_AND_EXAMPLE_URL

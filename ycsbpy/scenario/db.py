@@ -37,8 +37,8 @@ __all__ = [
     "MissingAwaitError",
     "TableHandle",
     "db_error_as_operation_result",
+    "exception_counts_as_success",
     "is_bug_in_user_script",
-    "is_expected_outcome",
     "raise_unhandled_errors",
 ]
 
@@ -49,7 +49,7 @@ CLIENT_NUMBER = ContextVar("client_number", default=0)
 _SCAN_PAGE_SIZE = 1024
 _MAX_EVENT_COUNTERS = 100
 _MAX_EVENT_NAME_LENGTH = 60
-_MAX_COUNTER_INCREMENT = 10**12
+_MAX_USER_COUNTER_INCREMENT = 10**12
 
 
 class MissingAwaitError(UsageError):
@@ -183,7 +183,7 @@ class Db(DbHandleBase):
         except AttributeError:
             database = self._table.database
             raise NotSupportedError(f"{database} has no commands; db.command needs Redis or MongoDB") from None
-        if self._unhandled_db_error is not None and _is_expected_error(self, self._unhandled_db_error):
+        if self._unhandled_db_error is not None and _script_tolerates_error(self, self._unhandled_db_error):
             raise aborted_transaction_error(self._unhandled_db_error)
         return self._measure_db_request(command(words))
 
@@ -222,8 +222,8 @@ class Db(DbHandleBase):
         known = self._call_counters.custom_event_counts if self._call_counters else {}
         pending = self._txn_event_counts or {}
         if not isinstance(event, str) or not (event in known or event in pending):
-            _validate_new_event_counter(event, len(known.keys() | pending.keys()))
-        if not isinstance(amount, int) or not 0 <= amount <= _MAX_COUNTER_INCREMENT:
+            _validate_user_defined_counter(event, len(known.keys() | pending.keys()))
+        if not isinstance(amount, int) or not 0 <= amount <= _MAX_USER_COUNTER_INCREMENT:
             raise UsageError(f"db.count: the amount must be a whole number from 0 to 10^12, not {amount!r:.40}")
         if self._parent_db is None:
             known[event] = known.get(event, 0) + amount
@@ -254,8 +254,8 @@ class Db(DbHandleBase):
             self._writes_possibly_applied -= writes
         if not isinstance(error, AccessError):
             return
-        if not _is_expected_error(self, error):
-            self._unhandled_db_error = _get_unexpected_db_error(self) or error
+        if not _script_tolerates_error(self, error):
+            self._unhandled_db_error = _get_error_that_fails_operation(self) or error
             return
         _count_expected_error(self, error)
         if self._parent_db is not None and error.ends_transaction:
@@ -279,11 +279,13 @@ class Db(DbHandleBase):
         for leaf in flatten_exceptions(error):
             if isinstance(leaf, Rollback):
                 leaf._was_rolled_back = True
-        if is_expected_outcome(self, error):
+        if exception_counts_as_success(self, error):
             for leaf in flatten_exceptions(error):
                 _count_expected_error(self, leaf)
             raise error
-        failure = _get_unexpected_db_error(self) or error  # the function may have wrapped it, as a TaskGroup does
+        failure = (
+            _get_error_that_fails_operation(self) or error
+        )  # the function may have wrapped it, as a TaskGroup does
         if not isinstance(failure, AccessError):
             raise error
         if not await _back_off(self._table, failure, conflicts, elapsed_s):
@@ -295,7 +297,7 @@ class Db(DbHandleBase):
         began_s, conflicts = time.monotonic(), 0
         while True:
             failed_ns, seconds = time.monotonic_ns(), time.monotonic() - began_s
-            if _is_expected_error(self, error) or not await _back_off(self._table, error, conflicts, seconds):
+            if _script_tolerates_error(self, error) or not await _back_off(self._table, error, conflicts, seconds):
                 raise error
             self._call_counters.count_retried_statement(time.monotonic_ns() - failed_ns)
             try:
@@ -323,7 +325,7 @@ async def _back_off(table: TableHandle, error: AccessError, conflicts: int, elap
 def raise_unhandled_errors(db: Db) -> None:
     """Raise an error if a scenario's function swallowed a failed database call or did not await a call."""
     if db._unhandled_db_error is not None:
-        raise _get_unexpected_db_error(db) or aborted_transaction_error(db._unhandled_db_error)
+        raise _get_error_that_fails_operation(db) or aborted_transaction_error(db._unhandled_db_error)
     if db._pending_calls:
         dropped = (db._parent_db or db)._unawaited_error
         line = dropped.line if isinstance(dropped, MissingAwaitError) else None
@@ -332,17 +334,17 @@ def raise_unhandled_errors(db: Db) -> None:
         raise db._unawaited_error
 
 
-def is_expected_outcome(db: Db, error: BaseException) -> bool:
+def exception_counts_as_success(db: Db, error: BaseException) -> bool:
     """Whether an exception is an expected outcome, so that the operation still counts as successful."""
-    if _get_unexpected_db_error(db) or (db._parent_db or db)._unawaited_error is not None:
+    if _get_error_that_fails_operation(db) or (db._parent_db or db)._unawaited_error is not None:
         return False
-    return all(_is_expected_error(db, leaf) for leaf in flatten_exceptions(error))
+    return all(_script_tolerates_error(db, leaf) for leaf in flatten_exceptions(error))
 
 
 def _is_intended_rollback(db: Db, error: BaseException) -> bool:
     """Whether an exception is a deliberate ``Rollback``, or a database error that the user's script has declared
     harmless."""
-    return all(isinstance(leaf, Rollback) or _is_expected_error(db, leaf) for leaf in flatten_exceptions(error))
+    return all(isinstance(leaf, Rollback) or _script_tolerates_error(db, leaf) for leaf in flatten_exceptions(error))
 
 
 async def _roll_back_fully_or_raise(db: Db, error: BaseException) -> None:
@@ -354,14 +356,14 @@ async def _roll_back_fully_or_raise(db: Db, error: BaseException) -> None:
         raise failure
 
 
-def _is_expected_error(db: Db, error: BaseException) -> bool:
+def _script_tolerates_error(db: Db, error: BaseException) -> bool:
     return bool(match_expected_error(error, db._table.expected_errors))
 
 
-def _get_unexpected_db_error(db: Db) -> AccessError | None:
+def _get_error_that_fails_operation(db: Db) -> AccessError | None:
     return (
         None
-        if db._unhandled_db_error is None or _is_expected_error(db, db._unhandled_db_error)
+        if db._unhandled_db_error is None or _script_tolerates_error(db, db._unhandled_db_error)
         else db._unhandled_db_error
     )
 
@@ -412,7 +414,7 @@ def is_bug_in_user_script(db: Db, error: AccessError | None = None) -> bool:
     return bool(getattr(error or db._unhandled_db_error, "is_script_error", False))
 
 
-def _validate_new_event_counter(event: object, existing_count: int) -> None:
+def _validate_user_defined_counter(event: object, existing_count: int) -> None:
     if not isinstance(event, str) or not 0 < len(event) <= _MAX_EVENT_NAME_LENGTH or not event.isprintable():
         raise UsageError(
             f"db.count: name the event with 1 to {_MAX_EVENT_NAME_LENGTH} printable characters, not {event!r:.70}"

@@ -36,7 +36,7 @@ __all__ = [
 AsyncUserFunction = Callable[..., Coroutine[Any, Any, Any]]
 RecordCountOrCallback = int | Callable[..., int]
 OperationWeight = float | Callable[..., float]
-Decorated = TypeVar("Decorated", bound=AsyncUserFunction)
+AsyncFunctionT = TypeVar("AsyncFunctionT", bound=AsyncUserFunction)
 TransactionMode = (
     bool | Literal["optimistic", "pessimistic", "read uncommitted", "read committed", "repeatable read", "serializable"]
 )
@@ -46,7 +46,7 @@ MAX_RECORDS_PER_LOAD_STEP = 2**56
 DEFAULT_TXN_RETRIES = 100
 """The maximum number of transaction retries, unless ``txn.retries`` is set."""
 
-_NAME_PATTERN = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,39}")
+_VALID_IDENTIFIER_PATTERN = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,39}")
 _PROPERTY_KIND_BY_TYPE = {bool: Kind.BOOL, int: Kind.INT, float: Kind.FLOAT, str: Kind.TEXT}
 _MAX_DECLARED_OPERATIONS = _MAX_LOAD_STEPS = 100
 _SEED_OFFSET_PER_LOAD_STEP = 0x9E37_79B9_7F4A_7C15
@@ -87,23 +87,23 @@ class ScenarioOptions:
     """Optional information that helps ycsbpy run a scripted workload, such as its batch sizes and key ranges.
     ``Scenario.traits`` documents the fields."""
 
-    has_stateless_operations: bool = False
-    external_table_param_names: Sequence[str] = ()
+    uses_no_global_state: bool = False
+    params_selecting_existing_tables: Sequence[str] = ()
     table_size_callback: RegisteredFunction | None = None
-    key_ranges_function: RegisteredFunction | None = None
+    primary_key_bounds_callback: RegisteredFunction | None = None
     batch_size_by_load_function: Mapping[str, int] = field(default_factory=dict)
-    settings_for_partial_load: Mapping[str, bool | float | str] = field(default_factory=dict)
+    overrides_when_loading_subset: Mapping[str, bool | float | str] = field(default_factory=dict)
     operations_that_insert_rows: Collection[str] | None = None
     operations_that_delete_rows: Collection[str] = ()
     operation_counted_for_tpmc: str = ""
     parameter_validator: RegisteredFunction | None = None
 
 
-async def _write_nothing(_db: object, _draw: object) -> None:
+async def _no_op_load_function(_db: object, _draw: object) -> None:
     pass
 
 
-_SCHEMA_ONLY_STEP = RegisteredFunction("no_load_step", _write_nothing, ())
+_NO_OP_DATA_LOADER = RegisteredFunction("no_load_step", _no_op_load_function, ())
 """A no-op data-loading function. It is used if a workload script defines none, so that ``ycsbpy load`` still creates
 the tables."""
 
@@ -191,7 +191,7 @@ class Scenario:
     def load_steps(self) -> list[RegisteredFunction]:
         """The functions that write the initial data (``@scenario.load``), in the order in which they run."""
         if not self._load_steps and (self.schema_steps or self._after_load_steps):
-            return [_SCHEMA_ONLY_STEP]
+            return [_NO_OP_DATA_LOADER]
         return list(self._load_steps.values())
 
     @property
@@ -294,7 +294,7 @@ class Scenario:
         return list(dict.fromkeys(names))
 
     @overload
-    def operation(self, function: Decorated, /) -> Decorated: ...
+    def operation(self, function: AsyncFunctionT, /) -> AsyncFunctionT: ...
     @overload
     def operation(
         self,
@@ -304,7 +304,7 @@ class Scenario:
         transaction: TransactionMode | Callable[..., TransactionMode] = False,
         name: str = "",
         expect: Sequence[str] = (),
-    ) -> Callable[[Decorated], Decorated]: ...
+    ) -> Callable[[AsyncFunctionT], AsyncFunctionT]: ...
     def operation(
         self,
         function: AsyncUserFunction | None = None,
@@ -334,7 +334,7 @@ class Scenario:
         """
 
         def add(function: AsyncUserFunction) -> AsyncUserFunction:
-            step = _make_step(function, ("db", "draw"), name, transaction=False)
+            step = _inspect_user_function(function, ("db", "draw"), name, transaction=False)
             _check_name(step.name, "an operation")
             step = self._with_transaction_mode(self._with_weight(step, weight), transaction)
             step = replace(step, expected=validate_expected_errors(expect, step.name))
@@ -373,11 +373,11 @@ class Scenario:
         return function.function(**defaults)
 
     @overload
-    def load(self, function: Decorated, /) -> Decorated: ...
+    def load(self, function: AsyncFunctionT, /) -> AsyncFunctionT: ...
     @overload
     def load(
         self, /, *, transaction: TransactionMode = False, count: RecordCountOrCallback | None = None
-    ) -> Callable[[Decorated], Decorated]: ...
+    ) -> Callable[[AsyncFunctionT], AsyncFunctionT]: ...
     def load(
         self,
         function: AsyncUserFunction | None = None,
@@ -399,7 +399,7 @@ class Scenario:
         """
 
         def add(function: AsyncUserFunction) -> AsyncUserFunction:
-            step = _make_step(function, ("db", "draw"), "", transaction)
+            step = _inspect_user_function(function, ("db", "draw"), "", transaction)
             _check_name(step.name, "a load step")
             if step.name.upper() == TOTAL:
                 raise UsageError(f"{step.name}: results use this name for all steps together; choose another")
@@ -411,9 +411,11 @@ class Scenario:
         return add if function is None else add(function)
 
     @overload
-    def after_load(self, function: Decorated, /) -> Decorated: ...
+    def after_load(self, function: AsyncFunctionT, /) -> AsyncFunctionT: ...
     @overload
-    def after_load(self, /, *, for_each: Callable[..., Iterable[object]]) -> Callable[[Decorated], Decorated]: ...
+    def after_load(
+        self, /, *, for_each: Callable[..., Iterable[object]]
+    ) -> Callable[[AsyncFunctionT], AsyncFunctionT]: ...
     def after_load(
         self, function: AsyncUserFunction | None = None, /, *, for_each: Callable[..., Iterable[object]] | None = None
     ) -> Callable[..., Any]:
@@ -428,25 +430,27 @@ class Scenario:
         """
 
         def add(function: AsyncUserFunction) -> AsyncUserFunction:
-            step = _make_step(function, ("db",) if for_each is None else ("db", "item"), "", transaction=False)
+            step = _inspect_user_function(
+                function, ("db",) if for_each is None else ("db", "item"), "", transaction=False
+            )
             _add_step(
                 self._after_load_steps,
-                replace(step, _argument_values_callback=_wrap_optional_function("for_each", for_each)),
+                replace(step, _argument_values_callback=_validate_optional_callback("for_each", for_each)),
             )
             return function
 
         return add if function is None else add(function)
 
-    def schema(self, function: Decorated, /) -> Decorated:
+    def schema(self, function: AsyncFunctionT, /) -> AsyncFunctionT:
         """Declare a function that creates the scenario's tables. Decorate ``async def NAME(db)``; a load calls it
         before writing any records."""
-        _add_step(self.schema_steps, _make_step(function, ("db",), "", transaction=False))
+        _add_step(self.schema_steps, _inspect_user_function(function, ("db",), "", transaction=False))
         return function
 
     @overload
-    def before_run(self, function: Decorated, /) -> Decorated: ...
+    def before_run(self, function: AsyncFunctionT, /) -> AsyncFunctionT: ...
     @overload
-    def before_run(self, /, *, writes: bool = False) -> Callable[[Decorated], Decorated]: ...
+    def before_run(self, /, *, writes: bool = False) -> Callable[[AsyncFunctionT], AsyncFunctionT]: ...
     def before_run(self, function: AsyncUserFunction | None = None, /, *, writes: bool = False) -> Callable[..., Any]:
         """Declare a hook that fetches data for the operations, such as the ids of customers.
 
@@ -458,7 +462,7 @@ class Scenario:
         """
 
         def add(function: AsyncUserFunction) -> AsyncUserFunction:
-            step = replace(_make_step(function, ("db",), "", transaction=False), writes=writes)
+            step = replace(_inspect_user_function(function, ("db",), "", transaction=False), writes=writes)
             if step.name in self.parameters or find_property(step.name.lower()) is not None:
                 raise UsageError(f"{step.name} is a parameter or a property already; choose another name")
             _add_step(self.lookups, step)
@@ -466,7 +470,7 @@ class Scenario:
 
         return add if function is None else add(function)
 
-    def before_drop(self, function: Decorated, /) -> Decorated:
+    def before_drop(self, function: AsyncFunctionT, /) -> AsyncFunctionT:
         """Declare a cleanup function for database objects that ``ycsbpy drop`` would leave behind, such as a role.
 
         Decorate ``async def NAME(db)``, which is called just before ycsbpy drops the tables.
@@ -474,26 +478,26 @@ class Scenario:
         You can drop an object that a table still uses: ycsbpy postpones that statement until the tables are gone.
         Objects that do not exist or belong to someone else are skipped.
         """
-        _add_step(self._drop_steps, _make_step(function, ("db",), "", transaction=False))
+        _add_step(self._drop_steps, _inspect_user_function(function, ("db",), "", transaction=False))
         return function
 
-    def on_connect(self, function: Decorated, /) -> Decorated:
+    def on_connect(self, function: AsyncFunctionT, /) -> AsyncFunctionT:
         """Set up each SQL session, for example with ``SET``. Decorate ``async def NAME(db)``, which is called on every
         client connection of a load or a run, also after a reconnect."""
-        _add_step(self._connect_steps, _make_step(function, ("db",), "", transaction=False))
+        _add_step(self._connect_steps, _inspect_user_function(function, ("db",), "", transaction=False))
         return function
 
     @overload
-    def check(self, function: Decorated, /) -> Decorated: ...
+    def check(self, function: AsyncFunctionT, /) -> AsyncFunctionT: ...
     @overload
-    def check(self, /) -> Callable[[Decorated], Decorated]: ...
+    def check(self, /) -> Callable[[AsyncFunctionT], AsyncFunctionT]: ...
     def check(self, function: AsyncUserFunction | None = None, /) -> Callable[..., Any]:
         """Declare a consistency check by decorating ``async def NAME(db)``. The function reads the data and asserts
         their invariants. It may return a short message to show if the check passes. The commands ``verify data``, ``run
         --check`` and ``chaos`` run the checks."""
         if function is None:
             return self.check
-        _add_step(self.checks, _make_step(function, ("db",), "", transaction=False))
+        _add_step(self.checks, _inspect_user_function(function, ("db",), "", transaction=False))
         return function
 
     def traits(
@@ -555,22 +559,22 @@ class Scenario:
         if not all(isinstance(size, int) and size > 0 for size in batch_sizes.values()):
             raise UsageError("traits: each of batch_sizes must be a whole number, 1 or more")
         self._traits = ScenarioOptions(
-            has_stateless_operations=stateless,
-            external_table_param_names=external,
+            uses_no_global_state=stateless,
+            params_selecting_existing_tables=external,
             table_size_callback=None
             if find_size is None
-            else _make_step(find_size, ("db", "given"), "", transaction=False),
-            key_ranges_function=_wrap_optional_function("key_ranges", key_ranges),
+            else _inspect_user_function(find_size, ("db", "given"), "", transaction=False),
+            primary_key_bounds_callback=_validate_optional_callback("key_ranges", key_ranges),
             batch_size_by_load_function=batch_sizes,
-            settings_for_partial_load=partial_load,
+            overrides_when_loading_subset=partial_load,
             operations_that_insert_rows=growing,
             operations_that_delete_rows=shrinking,
             operation_counted_for_tpmc=tpmc,
-            parameter_validator=_wrap_optional_function("validate", validate),
+            parameter_validator=_validate_optional_callback("validate", validate),
         )
 
 
-def _make_step(
+def _inspect_user_function(
     function: AsyncUserFunction, positional: tuple[str, ...], name: str, transaction: TransactionMode
 ) -> RegisteredFunction:
     if not callable(function):
@@ -620,7 +624,7 @@ def _wrap_parameter_callback(name: str, function: Callable[..., object]) -> Regi
     return RegisteredFunction(name, cast("AsyncUserFunction", function), tuple(named))
 
 
-def _wrap_optional_function(name: str, function: Callable[..., object] | None) -> RegisteredFunction | None:
+def _validate_optional_callback(name: str, function: Callable[..., object] | None) -> RegisteredFunction | None:
     if function is not None and (not callable(function) or inspect.iscoroutinefunction(function)):
         raise UsageError(f"{name} must be a plain function that takes parameters by name, not {function!r:.40}")
     return None if function is None else _wrap_parameter_callback(name, function)
@@ -645,5 +649,5 @@ def _add_step(steps: dict[str, RegisteredFunction], step: RegisteredFunction) ->
 
 
 def _check_name(name: str, what: str) -> None:
-    if not _NAME_PATTERN.fullmatch(name):
+    if not _VALID_IDENTIFIER_PATTERN.fullmatch(name):
         raise UsageError(f"{name!r:.50} cannot be the name of {what}; use up to 40 ASCII letters, digits and _")

@@ -10,7 +10,7 @@ from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.config.values import printable
 from ycsbpy.errors import RunError
 from ycsbpy.ops import Outcome, Phase, Result
-from ycsbpy.scenario.simulation import ALL_DATABASE_APIS, DryRun, failure_may_be_dry_run_artifact
+from ycsbpy.scenario.simulation import ALL_DATABASE_APIS, DryRunSimulator, failure_may_be_dry_run_artifact
 from ycsbpy.scenario.step_executor import table_names
 from ycsbpy.wording import format_count
 
@@ -18,8 +18,8 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Sequence
 
     from ycsbpy.scenario.definition import Scenario
-    from ycsbpy.scenario.load_config import LoadConfig
-    from ycsbpy.scenario.simulation import CommandCheck, RecordedCall, SimulatedOperation
+    from ycsbpy.scenario.load_config import DataLoadingConfig
+    from ycsbpy.scenario.simulation import CommandCheck, RecordedDatabaseCall, SimulatedOperation
     from ycsbpy.workload.base import Workload
 
 __all__ = ["dry_run_lines"]
@@ -28,15 +28,15 @@ _MAX_LOADED_RECORDS = 10_000
 _MAX_OPS_SEARCHED_FOR_EXAMPLES = 100_000
 _MAX_SHOWN_OPERATIONS = 3
 _MAX_SHOWN_CALLS = 20
-_MAX_LINES_PER_CALL = 5
+_MAX_SHOWN_LINES_PER_DB_CALL = 5
 _SHOWN_KEY_BYTES = 64
 _SHOWN_VALUE_BYTES = 20
-_TEXT_WIDTH = 66
+_OUTPUT_WRAP_WIDTH = 66
 
 
 def dry_run_lines(
     scenario: Scenario,
-    config: LoadConfig,
+    config: DataLoadingConfig,
     workload: Workload,
     records: range,
     commands: Collection[str],
@@ -52,7 +52,7 @@ def dry_run_lines(
     """
     weights = {name: config.number(f"weight.{name}") for name in scenario.operations}
     yield from _format_header(scenario, config, workload, supported_apis)
-    dry_run, shown = DryRun(scenario, config, workload.seed or 0, supported_apis, check_command), []
+    dry_run, shown = DryRunSimulator(scenario, config, workload.seed or 0, supported_apis, check_command), []
     for step in scenario.schema_steps.values():
         created = dry_run.simulate_hook(step)
         if "load" in commands or created.result.outcome:
@@ -64,7 +64,7 @@ def dry_run_lines(
         wanted = _MAX_SHOWN_OPERATIONS if "load" in commands else 0
         shown += [(one, part) for index, one in enumerate(operations) if index < wanted or one.result.outcome]
     in_memory = [one for _, operations in loaded for one in operations if one.operation_number is not None]
-    if "run" in commands and any(one.written_pairs for one in in_memory):
+    if "run" in commands and any(one.written_values_by_key for one in in_memory):
         planned = len(records) - int(config.has_after_load_hooks)
         yield f"data     in memory, with {len(in_memory):,} of {format_count(planned, 'record')}"
     if "run" in commands:
@@ -81,16 +81,16 @@ def dry_run_lines(
 
 
 def _simulate_load(
-    dry_run: DryRun, config: LoadConfig, records: range, *, is_for_run: bool
+    dry_run: DryRunSimulator, config: DataLoadingConfig, records: range, *, is_for_run: bool
 ) -> list[tuple[str, list[SimulatedOperation]]]:
     """Simulate the first records of each load step, and the ``after_load`` hooks. Return ``(label, operations)``
     pairs."""
-    max_records = _MAX_LOADED_RECORDS if is_for_run or config.has_sequential_steps else _MAX_SHOWN_OPERATIONS
+    max_records = _MAX_LOADED_RECORDS if is_for_run or config.loads_data_in_stages else _MAX_SHOWN_OPERATIONS
     parts, lacks_records = [], False
     for numbered in config.assign_records_to_load_steps():
-        step, numbers = numbered.step, numbered.to_step_relative_range(records)
+        step, numbers = numbered.load_function, numbered.overlap_as_local_indexes(records)
         done = dry_run.simulate(step, Phase.LOAD, numbers[:_MAX_SHOWN_OPERATIONS])
-        if len(done) < len(numbers) and any(one.written_pairs for one in done) and not done[-1].result.outcome:
+        if len(done) < len(numbers) and any(one.written_values_by_key for one in done) and not done[-1].result.outcome:
             done += dry_run.simulate(step, Phase.LOAD, numbers[len(done) : max_records])  # later calls may read them
         if lacks_records and done:
             done[-1] = _ignore_failure_if_data_missing(done[-1])
@@ -110,7 +110,7 @@ def _ignore_failure_if_data_missing(operation: SimulatedOperation) -> SimulatedO
 
 
 def _format_header(
-    scenario: Scenario, config: LoadConfig, workload: Workload, supported_apis: Collection[str]
+    scenario: Scenario, config: DataLoadingConfig, workload: Workload, supported_apis: Collection[str]
 ) -> Iterator[str]:
     """Yield the header of the dry-run output: the scenario's tables, parameters, load steps and checks."""
     data = "raw" if config.text("tikv.type") == "raw" else "transactional"
@@ -122,7 +122,7 @@ def _format_header(
         yield f"table    {workload.table}, {data} data"
     for name, parameter in scenario.parameters.items():
         yield f"-p       {name}={config.everything()[name]}  {parameter.meaning}".rstrip()
-    if config.has_sequential_steps:
+    if config.loads_data_in_stages:
         for step, numbers in config.assign_records_to_load_steps():
             yield f"step     {step.name}, {format_count(len(numbers), 'record')}"
     if scenario.checks:
@@ -177,7 +177,7 @@ def _format_operation(operation: SimulatedOperation) -> Iterator[str]:
         yield f"  failed: {sanitize_for_output(operation.result.detail or operation.result.error)}"
 
 
-def _format_database_call(call: RecordedCall) -> list[str]:
+def _format_database_call(call: RecordedDatabaseCall) -> list[str]:
     """Format a database call and its result, with one line per key."""
     match call.name, call.arguments:
         case "get", (key, *_):
@@ -204,24 +204,27 @@ def _format_database_call(call: RecordedCall) -> list[str]:
         case "sql", (statement, parameters, *_):
             return _format_sql_statement(statement, parameters)
         case "command", (args, *_):
-            return _format_command_call(args)
+            return _format_redis_or_mongo_command(args)
         case _:
             lines = []
     return _truncate_lines(lines)
 
 
 def _format_sql_statement(statement: str, parameters: Iterable[object]) -> list[str]:
-    lines = textwrap.wrap(printable(" ".join(statement.split()), 2000), _TEXT_WIDTH)
+    lines = textwrap.wrap(printable(" ".join(statement.split()), 2000), _OUTPUT_WRAP_WIDTH)
     values = ", ".join(f"${number} = {_format_bind_value(value)}" for number, value in enumerate(parameters, 1))
-    return [*lines, *textwrap.wrap(values, _TEXT_WIDTH, max_lines=_MAX_LINES_PER_CALL, placeholder=" …")]
+    return [
+        *lines,
+        *textwrap.wrap(values, _OUTPUT_WRAP_WIDTH, max_lines=_MAX_SHOWN_LINES_PER_DB_CALL, placeholder=" …"),
+    ]
 
 
-def _format_command_call(arguments: Sequence[object]) -> list[str]:
+def _format_redis_or_mongo_command(arguments: Sequence[object]) -> list[str]:
     """Format the arguments of ``db.command``: a MongoDB document, or a Redis command or pipeline."""
     match arguments:
         case [Mapping() as document, *_]:
             text = printable(repr(_abbreviate_values(document)), 2000)
-            return textwrap.wrap(text, _TEXT_WIDTH, max_lines=_MAX_LINES_PER_CALL, placeholder=" …")
+            return textwrap.wrap(text, _OUTPUT_WRAP_WIDTH, max_lines=_MAX_SHOWN_LINES_PER_DB_CALL, placeholder=" …")
         case [list() as pipeline]:
             return _truncate_lines([_format_command(args) for args in pipeline])
         case _:
@@ -229,10 +232,10 @@ def _format_command_call(arguments: Sequence[object]) -> list[str]:
 
 
 def _truncate_lines(lines: list[str]) -> list[str]:
-    """Truncate a list of output lines to ``_MAX_LINES_PER_CALL`` plus an "and N more" line. Returns at least one
+    """Truncate a list of output lines to ``_MAX_SHOWN_LINES_PER_DB_CALL`` plus an "and N more" line. Returns at least one
     line."""
-    if len(lines) > _MAX_LINES_PER_CALL:
-        return [*lines[:_MAX_LINES_PER_CALL], f"and {len(lines) - _MAX_LINES_PER_CALL:,} more"]
+    if len(lines) > _MAX_SHOWN_LINES_PER_DB_CALL:
+        return [*lines[:_MAX_SHOWN_LINES_PER_DB_CALL], f"and {len(lines) - _MAX_SHOWN_LINES_PER_DB_CALL:,} more"]
     return lines or [""]
 
 
@@ -256,7 +259,7 @@ def _abbreviate_values(node: object) -> object:
 
 def _format_command(args: Iterable[object]) -> str:
     """Format a Redis command on one line."""
-    return printable(" ".join(map(_format_command_arg, args)), 2 * _TEXT_WIDTH)
+    return printable(" ".join(map(_format_command_arg, args)), 2 * _OUTPUT_WRAP_WIDTH)
 
 
 def _format_command_arg(arg: object) -> str:

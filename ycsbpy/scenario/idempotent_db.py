@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.channels import Rows
     from ycsbpy.drivers.access import Pair
 
-__all__ = ["IdempotencyEnforcingDb", "RetrySafeTableHandle"]
+__all__ = ["IdempotentWritesOnlyDb", "RetrySafeTableHandle"]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -37,7 +37,7 @@ class RetrySafeTableHandle(TableHandle):
         )
 
 
-class IdempotencyEnforcingDb(Db):
+class IdempotentWritesOnlyDb(Db):
     """A ``Db`` for resumed or retried loads, which rejects calls that are unsafe to send twice.
 
     It rejects non-idempotent statements and commands. It also rejects read-modify-writes, such as reading a counter and
@@ -54,7 +54,7 @@ class IdempotencyEnforcingDb(Db):
     def _values_read(self) -> dict[bytes, bytes]:
         """The key-value pairs that the user's load function has read so far in its current call, both inside and
         outside transactions."""
-        return self._parent_db._reads if isinstance(self._parent_db, IdempotencyEnforcingDb) else self._reads  # noqa: SLF001  this class
+        return self._parent_db._reads if isinstance(self._parent_db, IdempotentWritesOnlyDb) else self._reads  # noqa: SLF001  this class
 
     async def get(self, key: bytes, *, lock: bool = True) -> bytes | None:
         value = await super().get(key, lock=lock)

@@ -18,9 +18,9 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.measure.load_steps import DataLoadStepPlan, batch_count_to_record_count
 from ycsbpy.ops import Operation, Outcome, Phase
 from ycsbpy.scenario.batch_loader import BatchLoader
-from ycsbpy.scenario.batch_order import RoundRobinBatchOrder
+from ycsbpy.scenario.batch_order import RoundRobinOverKeyRanges
 from ycsbpy.scenario.idempotent_db import RetrySafeTableHandle
-from ycsbpy.scenario.step_executor import UserFunctionExecutor, bind_parameters, make_table_handle
+from ycsbpy.scenario.step_executor import ScriptedOperationExecutor, bind_parameters, make_table_handle
 from ycsbpy.scenario.step_order import LoadStepBarrier
 from ycsbpy.scenario.workload import ScenarioWorkload
 
@@ -32,11 +32,11 @@ if TYPE_CHECKING:
     from ycsbpy.ops import Result
     from ycsbpy.scenario.db import TableHandle
     from ycsbpy.scenario.definition import AsyncUserFunction, RegisteredFunction, Scenario
-    from ycsbpy.scenario.load_config import LoadConfig
+    from ycsbpy.scenario.load_config import DataLoadingConfig
 
 __all__ = ["ScenarioDataLoader"]
 
-_BATCHES_BETWEEN_LOG_COMPACTIONS = 1000
+_COMPACT_PROGRESS_EVERY_N_BATCHES = 1000
 _PROGRESS_LOG_COMPACTION_TIMEOUT_S = 30.0
 
 
@@ -55,11 +55,11 @@ class _LoadStepTask:
     """The sequence numbers of this task's write operations, counted from the start of the whole load."""
     loaded_records: int = 0
     """The number of records written successfully so far."""
-    batch_order: RoundRobinBatchOrder | None = None
+    batch_order: RoundRobinOverKeyRanges | None = None
     """The order in which batches are sent; ``None`` for key order."""
 
 
-class _RecordLoader(UserFunctionExecutor):
+class _RecordLoader(ScriptedOperationExecutor):
     """Loads records one at a time, without batching.
 
     A write that timed out may still have been applied. So when such a record is retried, the user's code may make only
@@ -68,7 +68,7 @@ class _RecordLoader(UserFunctionExecutor):
 
     def __init__(self, step: RegisteredFunction, function: AsyncUserFunction, table: TableHandle, seed: int) -> None:
         super().__init__(step, function, table, seed, Phase.LOAD)
-        self._idempotent = UserFunctionExecutor(
+        self._idempotent = ScriptedOperationExecutor(
             step, function, RetrySafeTableHandle.from_table(table, lambda _: False), seed, Phase.LOAD
         )
         self.unknown_results: dict[int, Result] = {}
@@ -90,12 +90,12 @@ class ScenarioDataLoader(ScenarioWorkload):
     """The workload that writes the initial data, by calling the ``@scenario.load`` functions in the user's script."""
 
     _committed_batch_log: CommittedBatchLog | None = None
-    _is_idempotent: Callable[[object], bool] | None = None
+    _is_statement_idempotent: Callable[[object], bool] | None = None
     _can_roll_back = True
     """False if a failed transaction may leave rows behind, as it does in MyISAM."""
     _started_batches = 0
 
-    def __init__(self, scenario: Scenario, config: LoadConfig, seed: int) -> None:
+    def __init__(self, scenario: Scenario, config: DataLoadingConfig, seed: int) -> None:
         super().__init__(scenario, config, seed)
         self._tasks = self._plan_load_steps()
         self._first_operations = [task.operation_numbers.start for task in self._tasks]
@@ -122,11 +122,13 @@ class ScenarioDataLoader(ScenarioWorkload):
         steps = self.config.assign_records_to_load_steps()
         tasks, first_operation = [], 0
         for kind, numbered in enumerate(steps, len(self.kind_names) - len(steps)):
-            if records := numbered.to_step_relative_range(self.records_to_load):
+            if records := numbered.overlap_as_local_indexes(self.records_to_load):
                 batch_size = self.config.batch_size_for_step(numbered)
                 operations = range(first_operation, first_operation + len(records[::batch_size]))
                 tasks.append(
-                    _LoadStepTask(numbered.step, kind, numbered.record_numbers.start, records, batch_size, operations)
+                    _LoadStepTask(
+                        numbered.load_function, kind, numbered.record_numbers.start, records, batch_size, operations
+                    )
                 )
                 first_operation = operations.stop
         return tasks
@@ -166,7 +168,7 @@ class ScenarioDataLoader(ScenarioWorkload):
         if result.outcome:
             self._first_failed = min(self._first_failed, number)
         else:
-            task.loaded_records += self._count_new_records(task, first_record)
+            task.loaded_records += self._count_records_written_by_batch(task, first_record)
         if self.order is not None:
             self.order.record_completion(task.operation_kind, is_ok=not result.outcome)
 
@@ -187,7 +189,7 @@ class ScenarioDataLoader(ScenarioWorkload):
 
     async def _compact_progress_log_if_due(self) -> None:
         self._started_batches += 1
-        if self._started_batches % max(1, _BATCHES_BETWEEN_LOG_COMPACTIONS // self._shard.count) == 0:
+        if self._started_batches % max(1, _COMPACT_PROGRESS_EVERY_N_BATCHES // self._shard.count) == 0:
             await self.compact_progress_log()
 
     async def compact_progress_log(self) -> None:
@@ -201,7 +203,7 @@ class ScenarioDataLoader(ScenarioWorkload):
                 async with asyncio.timeout(_PROGRESS_LOG_COMPACTION_TIMEOUT_S):
                     await self._committed_batch_log.merge_adjacent_entries()
 
-    def _count_new_records(self, task: _LoadStepTask, first_record: int) -> int:
+    def _count_records_written_by_batch(self, task: _LoadStepTask, first_record: int) -> int:
         """Count the records of a batch, excluding those that an earlier load committed."""
         end = min(first_record + task.batch_size, task.records_to_load.stop)
         if self._committed_batch_log is None:
@@ -251,19 +253,19 @@ class ScenarioDataLoader(ScenarioWorkload):
     async def _ycsbpy_maybe_connect_clients(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
         scenario_tables = capabilities_of(driver).create_table_manager
         if self.scenario.loads_in_blocks and scenario_tables is not None:
-            await self._prepare_batches(scenario_tables(driver))
+            await self._read_progress_and_order_batches(scenario_tables(driver))
         if self.config.origin("insertcount") is Origin.RESUME_WITH_REPEATED_INSERTS:
-            self._is_idempotent = (
+            self._is_statement_idempotent = (
                 await scenario_tables(driver).make_is_idempotent_predicate() if scenario_tables else lambda _: False
             )
         return await super()._ycsbpy_maybe_connect_clients(driver, phase, clients)
 
-    async def _prepare_batches(self, scenario_tables: ScenarioTableManager) -> None:
+    async def _read_progress_and_order_batches(self, scenario_tables: ScenarioTableManager) -> None:
         """Read the log of already committed batches, and choose the order in which to send the batches."""
         self._can_roll_back = not await scenario_tables.why_not_durable(self.tables)
         if not self.config.boolean("ignoremanifest"):
             self._committed_batch_log = await scenario_tables.read_committed_batch_log(self.table)
-        has_key_ranges = self.scenario._traits.key_ranges_function is not None  # noqa: SLF001  hidden from users
+        has_key_ranges = self.scenario._traits.primary_key_bounds_callback is not None  # noqa: SLF001  hidden from users
         if (
             has_key_ranges
             and scenario_tables.keeps_rows_in_key_order
@@ -271,18 +273,18 @@ class ScenarioDataLoader(ScenarioWorkload):
             and self._can_roll_back
         ):
             keeps_shards = (
-                not self.config.has_sequential_steps
+                not self.config.loads_data_in_stages
             )  # each shard of such a load checks and resumes its own batches
             for task in self._tasks:
-                task.batch_order = RoundRobinBatchOrder(
+                task.batch_order = RoundRobinOverKeyRanges(
                     len(task.operation_numbers), self._shard.count, keeps_shards=keeps_shards
                 )
 
     def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
         """Return the async functions that write the records, keyed by operation type."""
         table = make_table_handle(self.scenario, self.config, driver)
-        if self._is_idempotent is not None:
-            table = RetrySafeTableHandle.from_table(table, self._is_idempotent)
+        if self._is_statement_idempotent is not None:
+            table = RetrySafeTableHandle.from_table(table, self._is_statement_idempotent)
         calls: dict[int, Callable[[Operation], Awaitable[Result]]] = {}
         for task in self._tasks:
             counted = replace(table, backend=table.backend.counted_as(task.operation_kind))
@@ -297,7 +299,7 @@ class ScenarioDataLoader(ScenarioWorkload):
                     self._committed_batch_log,
                     self._compact_progress_log_if_due,
                 )
-                calls[task.operation_kind] = loader.make_executor(task.step, function, counted).execute
+                calls[task.operation_kind] = loader.make_batch_insert_executor(task.step, function, counted).execute
             else:
                 self._record_loaders[task.operation_kind] = _RecordLoader(task.step, function, counted, seed)
                 calls[task.operation_kind] = self._record_loaders[task.operation_kind].load

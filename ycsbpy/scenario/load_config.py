@@ -14,12 +14,12 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ycsbpy.scenario.definition import Scenario
-    from ycsbpy.scenario.load_steps import LoadStepRange
+    from ycsbpy.scenario.load_steps import LoaderRecordRange
     from ycsbpy.scenario.script import ScenarioSourceFile
 
-__all__ = ["LoadConfig"]
+__all__ = ["DataLoadingConfig"]
 
-_MAX_CLIENTS_AT_FULL_BATCH_SIZE = 16
+_SHRINK_BATCHES_ABOVE_N_CLIENTS = 16
 """The highest client count at which a load uses the scenario's declared batch sizes.
 
 With more clients, full-size batches would take gigabytes of memory and time out. So the batches shrink in proportion,
@@ -28,7 +28,7 @@ down to a tenth of their size.
 
 
 @dataclass(frozen=True, kw_only=True)
-class LoadConfig(ConfigWithWorkload):
+class DataLoadingConfig(ConfigWithWorkload):
     """The part of a scenario's configuration that describes its load: steps, record counts and batch sizes.
 
     It is separate from its subclass ``ScenarioConfig`` so that it can be imported without the rest of the scenario
@@ -36,20 +36,20 @@ class LoadConfig(ConfigWithWorkload):
     """
 
     source: ScenarioSourceFile | Scenario
-    is_load: bool = False
+    is_load_command: bool = False
 
     @property
     @abstractmethod
     def scenario(self) -> Scenario: ...
 
     @abstractmethod
-    def apply_settings_to_scenario(self, scenario: Scenario) -> Scenario:
+    def adapt_scenario_to_this_config(self, scenario: Scenario) -> Scenario:
         """Return the user's workload script, specialized for this configuration.
 
         For example, the settings may turn off an operation's transaction, or remove the step that creates the tables.
         """
 
-    def assign_records_to_load_steps(self) -> list[LoadStepRange]:
+    def assign_records_to_load_steps(self) -> list[LoaderRecordRange]:
         """Return each ``@scenario.load`` function with the range of record numbers that it writes. Raises
         ``UsageError`` if a user's callback for a record count fails."""
         from ycsbpy.scenario.load_steps import assign_records_to_load_steps
@@ -65,7 +65,7 @@ class LoadConfig(ConfigWithWorkload):
         return list(self.scenario._after_load_steps)  # noqa: SLF001  ours
 
     @property
-    def has_sequential_steps(self) -> bool:
+    def loads_data_in_stages(self) -> bool:
         """Whether the load has stages that must run in sequence: several steps, or an ``after_load`` hook."""
         return len(self.scenario.load_steps) > 1 or self.has_after_load_hooks
 
@@ -79,15 +79,15 @@ class LoadConfig(ConfigWithWorkload):
     def default_batch_size(self) -> int:
         """Return the default ``batch.size``: the largest batch size that any of the script's data-loading functions
         will use."""
-        largest = max(map(self._base_batch_size_of_step, self.assign_records_to_load_steps()))
+        largest = max(map(self._preferred_batch_size, self.assign_records_to_load_steps()))
         if not self._declared_batch_sizes():
             return largest
         clients = min(
-            max(self.integer("threadcount"), _MAX_CLIENTS_AT_FULL_BATCH_SIZE), 10 * _MAX_CLIENTS_AT_FULL_BATCH_SIZE
+            max(self.integer("threadcount"), _SHRINK_BATCHES_ABOVE_N_CLIENTS), 10 * _SHRINK_BATCHES_ABOVE_N_CLIENTS
         )
-        return max(1, largest * _MAX_CLIENTS_AT_FULL_BATCH_SIZE // clients)
+        return max(1, largest * _SHRINK_BATCHES_ABOVE_N_CLIENTS // clients)
 
-    def batch_size_for_step(self, load_step: LoadStepRange) -> int:
+    def batch_size_for_step(self, load_step: LoaderRecordRange) -> int:
         """Return the number of records per batch for one of the script's data-loading functions.
 
         An explicit ``batch.size`` applies to all functions. Otherwise each function has its own default, which is
@@ -96,13 +96,15 @@ class LoadConfig(ConfigWithWorkload):
         size = self.integer("batch.size")
         if self.has_explicit_batch_size():
             return size
-        largest = max(map(self._base_batch_size_of_step, self.assign_records_to_load_steps()))
-        return max(1, self._base_batch_size_of_step(load_step) * size // largest)
+        largest = max(map(self._preferred_batch_size, self.assign_records_to_load_steps()))
+        return max(1, self._preferred_batch_size(load_step) * size // largest)
 
-    def _base_batch_size_of_step(self, load_step: LoadStepRange) -> int:
-        from ycsbpy.scenario.batch_loader import batch_size_for
+    def _preferred_batch_size(self, load_step: LoaderRecordRange) -> int:
+        from ycsbpy.scenario.batch_loader import default_records_per_batch
 
-        return self._declared_batch_sizes().get(load_step.step.name) or batch_size_for(len(load_step.record_numbers))
+        return self._declared_batch_sizes().get(load_step.load_function.name) or default_records_per_batch(
+            len(load_step.record_numbers)
+        )
 
     def _declared_batch_sizes(self) -> Mapping[str, int]:
         """Return the batch sizes that the workload script recommends, keyed by data-loading function.
@@ -118,14 +120,14 @@ class LoadConfig(ConfigWithWorkload):
         no metadata for them."""
         return self.scenario._traits.table_size_callback is not None  # noqa: SLF001  ours
 
-    def has_detected_table_size(self) -> bool:
+    def was_table_size_read_from_db(self) -> bool:
         return any(self.origin(name) is Origin.DETECTED_FROM_TABLES for name in self.settings)
 
     def is_resumed_load(self) -> bool:
         return is_setting_from_resumed_load(self.origin("insertstart"))
 
     def _format_record_number(self, number: int) -> str:
-        if not self.has_sequential_steps:
+        if not self.loads_data_in_stages:
             return super()._format_record_number(number)
         for step, numbers in self.assign_records_to_load_steps():
             if number in numbers:
@@ -147,7 +149,7 @@ class LoadConfig(ConfigWithWorkload):
         """
         if self.integer("recordcount") and not self._total_records_to_load():
             raise UsageError("each load step has the count 0, so there is nothing to load")
-        if self.has_sequential_steps and (name := self.setting_that_limits_load_range()):
+        if self.loads_data_in_stages and (name := self.setting_that_limits_load_range()):
             reason = "the parts of this load would not wait for each other, which its steps and after_load need"
             advice = "use --workers" if name == "shard" else "load all of it, or use --resume"
             raise self.error(name, f"{reason}; {advice}")

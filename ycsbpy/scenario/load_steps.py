@@ -21,30 +21,30 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.scenario.definition import RegisteredFunction, Scenario
 
-__all__ = ["LoadStepRange", "assign_records_to_load_steps"]
+__all__ = ["LoaderRecordRange", "assign_records_to_load_steps"]
 
 
-class LoadStepRange(NamedTuple):
+class LoaderRecordRange(NamedTuple):
     """A ``@scenario.load`` function and the range of record numbers that it writes. Each function's range starts where
     the previous one ends."""
 
-    step: RegisteredFunction
+    load_function: RegisteredFunction
     record_numbers: range
 
-    def to_step_relative_range(self, wanted: range) -> range:
+    def overlap_as_local_indexes(self, wanted: range) -> range:
         """Intersect ``wanted`` with this load step's records, and renumber the result so that the step's first record
         is 0."""
         first = self.record_numbers.start
         return range(len(self.record_numbers))[max(0, wanted.start - first) : max(0, wanted.stop - first)]
 
 
-def assign_records_to_load_steps(scenario: Scenario, config: Config) -> list[LoadStepRange]:
+def assign_records_to_load_steps(scenario: Scenario, config: Config) -> list[LoaderRecordRange]:
     """Return each ``@scenario.load`` function with the range of record numbers that it writes. Raises ``UsageError`` if
     a user's callback for a record count fails."""
     steps, first = [], 0
     for step in scenario.load_steps:
         end = first + _count_records(step, scenario, config)
-        steps.append(LoadStepRange(step, range(first, end)))
+        steps.append(LoaderRecordRange(step, range(first, end)))
         first = end
     return steps
 

@@ -21,13 +21,13 @@ if TYPE_CHECKING:
 
 __all__ = ["ScenarioModules"]
 
-_SHARED_PACKAGES = ("__main__", "ycsbpy")
+_PACKAGES_NEVER_REIMPORTED = ("__main__", "ycsbpy")
 
 
 class ScenarioModules:
     """The modules of one scenario: those from its folder, and from folders that it adds to ``sys.path``."""
 
-    _active_instance: ClassVar[ScenarioModules | None] = None
+    _currently_in_sys_modules: ClassVar[ScenarioModules | None] = None
 
     def __init__(self, folder: Path) -> None:
         self._folder = str(folder)
@@ -50,7 +50,7 @@ class ScenarioModules:
 
         A module already imported from (3) is hidden temporarily if the scenario's folder has one of the same name.
         """
-        self._make_current()
+        self._replace_previous_scenario()
         path, keeps_bytecode = list(sys.path), sys.dont_write_bytecode
         late = [entry for entry in path if _is_cwd_or_main_script_dir(entry)]
         importlib.invalidate_caches()
@@ -78,8 +78,8 @@ class ScenarioModules:
 
     def make_importable(self) -> None:
         """Make this scenario's local modules importable, replacing those of the previously active scenario."""
-        if ScenarioModules._active_instance is not self:
-            self._make_current()
+        if ScenarioModules._currently_in_sys_modules is not self:
+            self._replace_previous_scenario()
             self._preexisting_names = set(sys.modules)
             sys.path += self._paths
             for name, module in self._modules.items():
@@ -90,9 +90,9 @@ class ScenarioModules:
     def temporarily_deactivate(cls) -> Iterator[None]:
         """Temporarily remove the active scenario's modules and ``sys.path`` entries, so that new processes do not
         inherit them."""
-        last, cls._active_instance = cls._active_instance, None
+        last, cls._currently_in_sys_modules = cls._currently_in_sys_modules, None
         if last is not None:
-            last._deactivate()  # noqa: SLF001  of the same class
+            last._remove_from_sys_modules()  # noqa: SLF001  of the same class
         try:
             yield
         finally:
@@ -106,12 +106,12 @@ class ScenarioModules:
         spec = PathFinder.find_spec(name, [self._folder])
         return spec is not None and spec.origin is not None
 
-    def _make_current(self) -> None:
-        last, ScenarioModules._active_instance = ScenarioModules._active_instance, self
+    def _replace_previous_scenario(self) -> None:
+        last, ScenarioModules._currently_in_sys_modules = ScenarioModules._currently_in_sys_modules, self
         if last is not None:
-            last._deactivate()  # noqa: SLF001  of the same class
+            last._remove_from_sys_modules()  # noqa: SLF001  of the same class
 
-    def _deactivate(self) -> None:
+    def _remove_from_sys_modules(self) -> None:
         self._record_imported_modules(self._paths)
         for name, module in self._modules.items():
             if sys.modules.get(name) is module:
@@ -152,7 +152,7 @@ def _modules_imported_from(folders: Collection[str]) -> dict[str, ModuleType]:
     if not folders:
         return {}
     wanted, modules = {Path(folder).resolve() for folder in folders}, dict(sys.modules)
-    packages, compiled = set(), set(_SHARED_PACKAGES)
+    packages, compiled = set(), set(_PACKAGES_NEVER_REIMPORTED)
     for name, module in modules.items():
         spec = getattr(module, "__dict__", {}).get("__spec__")
         if spec is None:

@@ -25,9 +25,9 @@ if TYPE_CHECKING:
 
 __all__ = [
     "ScenarioSourceFile",
-    "check_no_script_is_loading",
     "format_error_with_location",
     "load_scenario",
+    "raise_if_importing_user_script",
     "source_file_of",
     "source_location_of",
 ]
@@ -92,7 +92,7 @@ _is_executing_script = ContextVar("is_loading", default=False)
 """Whether the top-level code of a scenario's file is currently executing."""
 
 
-def check_no_script_is_loading() -> None:
+def raise_if_importing_user_script() -> None:
     """Raise ``UsageError`` if a scenario file tries to start a benchmark from its top-level code while ycsbpy is
     importing it. That would import the file recursively, or deadlock."""
     if _is_executing_script.get():

@@ -16,10 +16,10 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.capabilities import Capabilities
     from ycsbpy.scenario.definition import Scenario
 
-__all__ = ["DatabaseCallSettings", "scenario_warnings", "unused_tikv_defaults"]
+__all__ = ["DatabaseCallSettings", "scenario_warnings", "tikv_settings_to_omit_from_report"]
 
 _SILENTLY_IGNORED_TIKV_SETTINGS = ("tikv.pd",)
-_SETTINGS_FOR_ALL_KV_STORES = ("tikv.pessimistic",)
+_TIKV_SETTINGS_USED_BY_OTHER_DBS = ("tikv.pessimistic",)
 """The properties that, despite their ``tikv.`` prefix, apply to key-value calls on every database."""
 
 
@@ -34,7 +34,7 @@ class DatabaseCallSettings(NamedTuple):
     timeout_s: float
     """The default time limit for a database call or transaction, in seconds. A driver's own timeout takes
     precedence."""
-    fetches_read_timestamps: bool
+    needs_timestamp_for_each_read: bool
 
     @classmethod
     def from_config(cls, config: Config, capabilities: Capabilities) -> DatabaseCallSettings:
@@ -46,7 +46,7 @@ class DatabaseCallSettings(NamedTuple):
             if has_only_keys or config.was_set("txn.retries")
             else DEFAULT_TXN_RETRIES,
             timeout_s=config.number("tikv.timeout"),
-            fetches_read_timestamps=config.boolean("scenario.readtimestamps"),
+            needs_timestamp_for_each_read=config.boolean("scenario.readtimestamps"),
         )
 
 
@@ -64,7 +64,7 @@ def scenario_warnings(scenario: Scenario, config: Config, database: str, capabil
         yield f"{database} has no locks: a pessimistic transaction does not wait, but is retried after a conflict"
 
 
-def unused_tikv_defaults(scenario: Scenario, config: Config, capabilities: Capabilities) -> list[str]:
+def tikv_settings_to_omit_from_report(scenario: Scenario, config: Config, capabilities: Capabilities) -> list[str]:
     """Return the names of TiKV properties that the scenario sets by default but the chosen database ignores, so that
     reports can omit them."""
     if capabilities.needs_tikv:
@@ -80,7 +80,7 @@ def _ignored_tikv_properties(scenario: Scenario, config: Config, capabilities: C
     """Yield the TiKV properties that are set but that this database ignores."""
     honoured = {*_SILENTLY_IGNORED_TIKV_SETTINGS}
     if "keys" in capabilities.supported_query_apis and not scenario._has_tables:  # noqa: SLF001  ours
-        honoured.update(_SETTINGS_FOR_ALL_KV_STORES)
+        honoured.update(_TIKV_SETTINGS_USED_BY_OTHER_DBS)
     if capabilities.supported_query_apis == {"keys"}:
         honoured.add("tikv.type")
     for name in config.settings:

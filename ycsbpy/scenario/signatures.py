@@ -37,8 +37,8 @@ def check_signature(step: RegisteredFunction, scenario: Scenario) -> None:
     if any(argument.kind is argument.VAR_POSITIONAL for argument in arguments[:1]):
         return
     for role, argument in zip(roles, arguments, strict=False):
-        if _is_argument_in_wrong_position(argument, role, scenario):
-            further = [each.name for each in arguments if _is_argument_in_wrong_position(each, role, scenario)]
+        if _is_misplaced_in_signature(argument, role, scenario):
+            further = [each.name for each in arguments if _is_misplaced_in_signature(each, role, scenario)]
             names = dict.fromkeys([*roles, *further, *(each.name for each in step.arguments)])
             function = getattr(step.function, "__name__", step.name)
             raise UsageError(
@@ -47,7 +47,7 @@ def check_signature(step: RegisteredFunction, scenario: Scenario) -> None:
             )
 
 
-def _is_argument_in_wrong_position(argument: inspect.Parameter, expected_name: str, scenario: Scenario) -> bool:
+def _is_misplaced_in_signature(argument: inspect.Parameter, expected_name: str, scenario: Scenario) -> bool:
     name = argument.name
     if argument.kind in (argument.KEYWORD_ONLY, argument.VAR_KEYWORD):
         return True

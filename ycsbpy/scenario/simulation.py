@@ -20,7 +20,7 @@ from ycsbpy.drivers.sessions import NO_KEY_VALUE_API_MESSAGE
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Operation, Outcome, Phase, Result, error_name_for_exception
 from ycsbpy.scenario.missing_awaits import detect_missing_awaits
-from ycsbpy.scenario.step_executor import UserFunctionExecutor, bind_parameters, make_table_handle
+from ycsbpy.scenario.step_executor import ScriptedOperationExecutor, bind_parameters, make_table_handle
 from ycsbpy.scenario.traits import arguments_for_each_hook_call
 
 if TYPE_CHECKING:
@@ -31,13 +31,19 @@ if TYPE_CHECKING:
 
     CommandCheck = Callable[[tuple[object, ...]], list[str] | None]
 
-__all__ = ["ALL_DATABASE_APIS", "DryRun", "RecordedCall", "SimulatedOperation", "failure_may_be_dry_run_artifact"]
+__all__ = [
+    "ALL_DATABASE_APIS",
+    "DryRunSimulator",
+    "RecordedDatabaseCall",
+    "SimulatedOperation",
+    "failure_may_be_dry_run_artifact",
+]
 
 _MAX_SIMULATION_S = 2.0
 _MAX_BYTES_WRITTEN_IN_DRY_RUN = 1 << 26
 _APIS_NEEDING_REAL_SERVER = ("sql", "command")
 ALL_DATABASE_APIS = frozenset({"keys", *_APIS_NEEDING_REAL_SERVER})
-_DEFINITE_SCRIPT_ERRORS = (
+_ERRORS_INDICATING_SCRIPT_BUG = (
     error_name_for_exception("NameError"),
     error_name_for_exception("MissingAwaitError"),
     error_name_for_exception("NotSupportedError"),
@@ -47,7 +53,7 @@ _DEFINITE_SCRIPT_ERRORS = (
 could have caused them."""
 
 
-class RecordedCall(NamedTuple):
+class RecordedDatabaseCall(NamedTuple):
     """A database call that a dry run recorded, with its response."""
 
     name: str
@@ -62,13 +68,13 @@ class SimulatedOperation(NamedTuple):
     name: str
     operation_number: int | None
     """The operation's sequence number, or ``None`` for setup and cleanup work, such as creating tables."""
-    calls: list[RecordedCall]
+    calls: list[RecordedDatabaseCall]
     result: Result
     needs_real_server: bool = False
     """Whether the simulated operation ended early because it needs a real server's response. This is not a failure."""
 
     @property
-    def written_pairs(self) -> dict[bytes, bytes]:
+    def written_values_by_key(self) -> dict[bytes, bytes]:
         """The key-value pairs that the operation wrote."""
         pairs = {}
         for call in self.calls:
@@ -84,10 +90,13 @@ class SimulatedOperation(NamedTuple):
 def failure_may_be_dry_run_artifact(operation: SimulatedOperation) -> bool:
     """Whether an operation's failure in a dry run may be caused by the simulated database, rather than by a bug in the
     scenario."""
-    return bool(operation.result.outcome and operation.calls) and operation.result.error not in _DEFINITE_SCRIPT_ERRORS
+    return (
+        bool(operation.result.outcome and operation.calls)
+        and operation.result.error not in _ERRORS_INDICATING_SCRIPT_BUG
+    )
 
 
-class DryRun:
+class DryRunSimulator:
     """Runs a workload script's functions against an in-memory table instead of a real database. The data persists
     between calls."""
 
@@ -102,7 +111,7 @@ class DryRun:
         """Set up a dry run on an empty in-memory table. ``calls`` lists the APIs that the real database supports:
         ``keys``, ``sql`` or ``command``."""
         self._scenario, self._config, self._seed = scenario, config, seed
-        self._calls: list[RecordedCall] = []
+        self._calls: list[RecordedDatabaseCall] = []
         table = make_table_handle(scenario, config, MemoryDriver())
         recording = _CallRecordingProxy(table.backend, self._calls, table.is_raw_kv_mode, calls, check_command)
         has_server_apis = any(call in calls for call in _APIS_NEEDING_REAL_SERVER)
@@ -132,7 +141,7 @@ class DryRun:
         (done,) = self.simulate(replace(step, function=function), Phase.LOAD, [0])
         return done._replace(operation_number=None)
 
-    def simulate_minimal_load(self) -> Iterator[SimulatedOperation]:
+    def simulate_loading_first_records(self) -> Iterator[SimulatedOperation]:
         """Simulate a minimal load: create the tables, write one record with each load function, and run the
         ``after_load`` functions."""
         scenario = self._scenario
@@ -148,7 +157,7 @@ class DryRun:
         seed = self._scenario._step_seed(step, self._seed)  # noqa: SLF001  hidden from users
         is_batch = self._loads_in_transactions and step in self._scenario.load_steps
         table = replace(self._table, backend=replace(self._table.backend, is_in_load_batch=is_batch))
-        executor = UserFunctionExecutor(step, function, table, seed, phase)
+        executor = ScriptedOperationExecutor(step, function, table, seed, phase)
         has_lookups = any(argument.name in self._scenario.lookups for argument in step.arguments)
         done, size, deadline = [], 0, time.monotonic() + _MAX_SIMULATION_S
         for number in numbers:
@@ -161,11 +170,11 @@ class DryRun:
                 result = Result(Outcome.FAILED, error="timeout", detail=f"{step.name} did not end within tikv.timeout")
             lacks_responses = has_lookups or any(call.name in _APIS_NEEDING_REAL_SERVER for call in self._calls)
             has_ended_early = bool(result.outcome) or any(call.name == "rollback" for call in self._calls)
-            needs_server = lacks_responses and has_ended_early and result.error not in _DEFINITE_SCRIPT_ERRORS
+            needs_server = lacks_responses and has_ended_early and result.error not in _ERRORS_INDICATING_SCRIPT_BUG
             if needs_server:
                 result = Result(Outcome.OK)
             done.append(SimulatedOperation(step.name, number, self._calls.copy(), result, needs_server))
-            size += sum(map(len, done[-1].written_pairs.values()))
+            size += sum(map(len, done[-1].written_values_by_key.values()))
             if result.outcome or size > _MAX_BYTES_WRITTEN_IN_DRY_RUN or time.monotonic() > deadline:
                 break
         return done
@@ -177,7 +186,7 @@ class _CallRecordingProxy:
     support."""
 
     wrapped_backend: Any
-    calls: list[RecordedCall]
+    calls: list[RecordedDatabaseCall]
     is_raw_kv_mode: bool
     supported_apis: Collection[str]
     command_validator: CommandCheck | None
@@ -187,7 +196,7 @@ class _CallRecordingProxy:
     transaction instead of beginning a new one, as on a real database."""
 
     def begin(self, *, pessimistic: bool) -> _CallRecordingProxy:
-        self.calls.append(RecordedCall("begin", (), {"pessimistic": pessimistic}))
+        self.calls.append(RecordedDatabaseCall("begin", (), {"pessimistic": pessimistic}))
         return replace(
             self, wrapped_backend=self.wrapped_backend.begin(pessimistic=pessimistic), is_pessimistic=pessimistic
         )
@@ -211,9 +220,9 @@ class _CallRecordingProxy:
             self.command_validator(*arguments)
         script = self.command_validator(arguments) if name == "sql" and self.command_validator is not None else None
         if script is None:
-            self.calls.append(RecordedCall(name, arguments, {}))
+            self.calls.append(RecordedDatabaseCall(name, arguments, {}))
         else:
-            self.calls += [RecordedCall(name, (statement, ()), {}) for statement in script]
+            self.calls += [RecordedDatabaseCall(name, (statement, ()), {}) for statement in script]
         return Rows() if name == "sql" else None
 
     async def _forward_and_record(self, name: str, *arguments: Any, **options: Any) -> Any:
@@ -226,6 +235,8 @@ class _CallRecordingProxy:
         response = await getattr(self.wrapped_backend, name)(*arguments, **options)
         options["lock"] = options.pop("for_update", False) and self.is_pessimistic
         self.calls.append(
-            RecordedCall(name, arguments, options, response.copy() if isinstance(response, dict | list) else response)
+            RecordedDatabaseCall(
+                name, arguments, options, response.copy() if isinstance(response, dict | list) else response
+            )
         )
         return response

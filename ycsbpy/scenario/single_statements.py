@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.engine_adapter import SqlCall
     from ycsbpy.ops import Phase
     from ycsbpy.scenario.definition import AsyncUserFunction, RegisteredFunction, Scenario
-    from ycsbpy.scenario.load_config import LoadConfig
+    from ycsbpy.scenario.load_config import DataLoadingConfig
 
 __all__ = ["SINGLE_STATEMENT_OPERATIONS", "make_single_statement_operation"]
 
@@ -37,7 +37,7 @@ SINGLE_STATEMENT_OPERATIONS = {
 
 
 def make_single_statement_operation(
-    scenario: Scenario, config: LoadConfig, step: RegisteredFunction, kind: int, source: OperationRngFactory
+    scenario: Scenario, config: DataLoadingConfig, step: RegisteredFunction, kind: int, source: OperationRngFactory
 ) -> SingleStatementOperation | None:
     """Convert a built-in operation that sends exactly one SQL statement, such as ``point_select``, to a form that the
     C++ engine can run. Return ``None`` for any other operation."""

@@ -25,11 +25,11 @@ if TYPE_CHECKING:
 
     from ycsbpy.scenario.definition import RegisteredFunction
 
-__all__ = ["checksum_of_source_literals", "collect_literals"]
+__all__ = ["checksum_of_sql_in_functions", "collect_literals"]
 
 _FILE_NAME_PATTERN = re.compile(r"[^\n\0]{1,250}\.(sql|ddl|json|lua)")
-_MAX_FILE_BYTES = 16 << 20
-_STATEMENT_PATTERN = re.compile(r"\b(create|alter|rename|insert|replace|update|delete)|\.sql\b", re.IGNORECASE)
+_MAX_SCHEMA_FILE_BYTES = 16 << 20
+_DDL_OR_DML_PATTERN = re.compile(r"\b(create|alter|rename|insert|replace|update|delete)|\.sql\b", re.IGNORECASE)
 _TOKEN_OR_COMMENT_PATTERN = re.compile(
     r"(?:--|#\s|\\(?:un)?restrict)[^\n]*|/\*(?![MT]?!).*?\*/|('[^']*'|\w+|\S)", re.DOTALL
 )
@@ -50,7 +50,7 @@ def collect_literals(steps: Iterable[RegisteredFunction]) -> list[str]:
     ]
 
 
-def checksum_of_source_literals(steps: Iterable[RegisteredFunction]) -> str:
+def checksum_of_sql_in_functions(steps: Iterable[RegisteredFunction]) -> str:
     """Return a checksum of the SQL and other literals in the given scenario functions, to detect later edits.
 
     Comments, layout and variable names do not affect the checksum. It is empty if there are no literals.
@@ -94,7 +94,7 @@ class _LiteralCollector:
         with suppress(OSError, ValueError):
             folder = (self._folder / path).parent
             for file in sorted(folder.glob(path.name)) or sorted(folder.glob(f"*/{path.name}")):
-                if file.is_file() and file.stat().st_size <= _MAX_FILE_BYTES:
+                if file.is_file() and file.stat().st_size <= _MAX_SCHEMA_FILE_BYTES:
                     yield file.read_text(encoding="utf-8", errors="replace")
 
     def _visit_function(self, function: FunctionType) -> Iterator[str]:
@@ -140,7 +140,7 @@ class _LiteralCollector:
         empty list, because their values may change at run time.
         """
         texts = list(self.visit_value(value))
-        if name.isupper() or callable(value) or any(map(_STATEMENT_PATTERN.search, texts)):
+        if name.isupper() or callable(value) or any(map(_DDL_OR_DML_PATTERN.search, texts)):
             return texts
         return []
 

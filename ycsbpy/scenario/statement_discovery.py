@@ -23,12 +23,12 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.sessions import ExampleStatement
     from ycsbpy.scenario.definition import AsyncUserFunction
 
-__all__ = ["SCENARIOS_THAT_ONLY_COUNT_ROWS", "find_statements"]
+__all__ = ["SCENARIOS_SKIPPING_ROW_DECODING", "find_statements"]
 
-SCENARIOS_THAT_ONLY_COUNT_ROWS = (BUILTIN_SCENARIO_VERSIONS["oltp"], BUILTIN_SCENARIO_VERSIONS["tpcb"])
+SCENARIOS_SKIPPING_ROW_DECODING = (BUILTIN_SCENARIO_VERSIONS["oltp"], BUILTIN_SCENARIO_VERSIONS["tpcb"])
 """The built-in scenarios that only count result rows, so that column values need not be converted to Python objects."""
 
-_DISCOVERY_TRIES_PER_STATEMENT = 40
+_SIMULATED_CALLS_PER_STATEMENT = 40
 """Determines how long a script runs against a fake database to discover its SQL statements.
 
 For example, with 3 statements found so far, discovery ends after 3 * 40 consecutive queries without a new one.
@@ -63,7 +63,7 @@ async def find_statements(operations: Iterable[AsyncUserFunction]) -> list[Examp
             for number in range(_MAX_SIMULATED_SQL_CALLS):
                 with suppress(Rollback):
                     await operation(db, source.rng_for_operation(number))
-                if db.calls_since_new_statement >= _DISCOVERY_TRIES_PER_STATEMENT * len(db.examples):
+                if db.calls_since_new_statement >= _SIMULATED_CALLS_PER_STATEMENT * len(db.examples):
                     break
         examples |= db.examples
     return list(examples.values())
@@ -85,7 +85,7 @@ class _RecordingDb:
         self.calls_since_new_statement += 1
         if self.calls_since_new_statement > _MAX_SIMULATED_SQL_CALLS or len(self.examples) == _MAX_STATEMENTS:
             raise OverflowError("the search for statements has ended")
-        if (key := (text, *map(_parameter_type_or_list_length, values))) not in self.examples:
+        if (key := (text, *map(_bind_value_shape, values))) not in self.examples:
             self.examples[key], self.calls_since_new_statement = (text, values), 0
         rows = Rows()
         if text.startswith("SELECT"):
@@ -108,7 +108,7 @@ class _RecordingDb:
         return [start + row[len(start) :] for start in starts]
 
 
-def _parameter_type_or_list_length(value: object) -> object:
+def _bind_value_shape(value: object) -> object:
     """Return a bind value's type, or its length if it is a list. The same SQL may have to be prepared separately for
     each type or length."""
     if isinstance(value, list):

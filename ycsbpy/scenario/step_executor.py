@@ -22,12 +22,12 @@ from ycsbpy.scenario.db import (
     MissingAwaitError,
     TableHandle,
     db_error_as_operation_result,
+    exception_counts_as_success,
     is_bug_in_user_script,
-    is_expected_outcome,
 )
 from ycsbpy.scenario.definition import validate_table_names
 from ycsbpy.scenario.expected import NOTHING_TO_ROLL_BACK_MESSAGE, ROLLBACK_COUNTER_NAME, Rollback
-from ycsbpy.scenario.idempotent_db import IdempotencyEnforcingDb, RetrySafeTableHandle
+from ycsbpy.scenario.idempotent_db import IdempotentWritesOnlyDb, RetrySafeTableHandle
 from ycsbpy.scenario.missing_awaits import CURRENT_CLIENT
 from ycsbpy.scenario.script import format_error_with_location, source_file_of, source_location_of
 from ycsbpy.scenario.settings import DatabaseCallSettings
@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.definition import AsyncUserFunction, RegisteredFunction, Scenario
 
 __all__ = [
-    "UserFunctionExecutor",
+    "ScriptedOperationExecutor",
     "bind_parameters",
     "call_with_scenario_parameters",
     "exception_text",
@@ -60,7 +60,7 @@ def make_table_handle(scenario: Scenario, config: Config, driver: DriverBase) ->
         raise NotSupportedError(f"{driver.name} has no key-value API, which a scenario needs")
     settings = DatabaseCallSettings.from_config(config, capabilities_of(driver))
     access = driver.access(
-        config.text("table"), atomic=scenario.atomic, read_timestamps=settings.fetches_read_timestamps
+        config.text("table"), atomic=scenario.atomic, read_timestamps=settings.needs_timestamp_for_each_read
     )
     table = TableHandle(
         access,
@@ -135,7 +135,7 @@ def table_names(scenario: Scenario, config: Config) -> tuple[str, ...]:
     return names
 
 
-class UserFunctionExecutor(ScenarioFunctionCaller):
+class ScriptedOperationExecutor(ScenarioFunctionCaller):
     """Runs a function from the user's workload script as a benchmark operation, and counts its database calls."""
 
     def __init__(
@@ -147,7 +147,7 @@ class UserFunctionExecutor(ScenarioFunctionCaller):
             table = replace(table, expected_errors=step.expected | {ROLLBACK_COUNTER_NAME})
         self._is_transaction = bool(step.transaction) and not table.is_raw_kv_mode
         mode = table.transaction_options(step.transaction) if self._is_transaction else None
-        db_type = IdempotencyEnforcingDb if isinstance(table, RetrySafeTableHandle) else Db
+        db_type = IdempotentWritesOnlyDb if isinstance(table, RetrySafeTableHandle) else Db
         function = fail_if_awaited_task_cancelled(function)
         super().__init__(
             function,
@@ -163,7 +163,7 @@ class UserFunctionExecutor(ScenarioFunctionCaller):
 
     def _result_of_error(self, db: Db, error: BaseException) -> Result:
         """Convert an exception from a scenario's function to the operation's result. Called from Cython."""
-        if is_expected_outcome(db, error):
+        if exception_counts_as_success(db, error):
             return _OK_RESULT
         transaction_error = error if self._is_transaction and isinstance(error, AccessError) else None
         failure = db_error_as_operation_result(db, transaction_error)

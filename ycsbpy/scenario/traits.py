@@ -19,30 +19,30 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Command, Config
     from ycsbpy.scenario.definition import RegisteredFunction, Scenario
-    from ycsbpy.scenario.load_config import LoadConfig
+    from ycsbpy.scenario.load_config import DataLoadingConfig
 
 __all__ = [
-    "adjust_for_partial_load",
     "arguments_for_each_hook_call",
-    "find_external_table_param",
-    "params_changed_for_partial_load",
+    "auto_overridden_setting_names",
+    "config_for_loading_subset",
+    "hint_on_using_other_tables",
+    "param_selecting_existing_tables",
     "primary_key_bounds_by_table",
-    "table_selection_advice",
     "validation_warnings",
     "without_unused_load_functions",
 ]
 
 
-def find_external_table_param(scenario: Scenario, config: Config) -> str:
+def param_selecting_existing_tables(scenario: Scenario, config: Config) -> str:
     """Return the name of the parameter that points the scenario at tables created by another tool, such as sysbench.
     Return an empty string if no such parameter is set."""
-    return next((name for name in scenario._traits.external_table_param_names if not config.is_default(name)), "")
+    return next((name for name in scenario._traits.params_selecting_existing_tables if not config.is_default(name)), "")
 
 
-def table_selection_advice(scenario: Scenario) -> str:
+def hint_on_using_other_tables(scenario: Scenario) -> str:
     """Return a hint for a user who wants a scenario to use different tables. It names the ``-p`` parameters that select
     them, if there are any."""
-    parameters = (scenario.parameters[name] for name in scenario._traits.external_table_param_names)
+    parameters = (scenario.parameters[name] for name in scenario._traits.params_selecting_existing_tables)
     flags = " or ".join(f"-p {each.name}={each.choices[-1] if each.choices else '…'}" for each in parameters)
     return f"for another tool's tables, write {flags}" if flags else "the scenario's statements name its tables"
 
@@ -65,11 +65,11 @@ def arguments_for_each_hook_call(
     ]
 
 
-def primary_key_bounds_by_table(config: LoadConfig) -> Mapping[str, Sequence[int]]:
+def primary_key_bounds_by_table(config: DataLoadingConfig) -> Mapping[str, Sequence[int]]:
     """Return the highest value of each primary key column, by table, as declared in the workload script. Raises
     ``UsageError`` for an unknown table."""
     scenario = config.scenario
-    if (step := scenario._traits.key_ranges_function) is None:
+    if (step := scenario._traits.primary_key_bounds_callback) is None:
         return {}
     ranges = cast("Mapping[str, Sequence[int]]", call_with_scenario_parameters(step, scenario, config))
     if unknown := sorted(ranges.keys() - table_names(scenario, config)):
@@ -84,7 +84,7 @@ def without_unused_load_functions(scenario: Scenario, config: Config) -> Scenari
       removed.
     - An ``after_load`` function that runs once per item (``for_each=``) is removed if there are no items.
     """
-    if find_external_table_param(scenario, config):
+    if param_selecting_existing_tables(scenario, config):
         scenario = copy(scenario)
         scenario.schema_steps, scenario._load_steps, scenario._after_load_steps = {}, {}, {}
     needed = {
@@ -98,15 +98,15 @@ def without_unused_load_functions(scenario: Scenario, config: Config) -> Scenari
     return scenario
 
 
-def adjust_for_partial_load(config: LoadConfig) -> Config:
+def config_for_loading_subset(config: DataLoadingConfig) -> Config:
     """Apply the workload script's special defaults for loading only part of the data, as with ``--shard``.
 
     For example, a script may create its indexes before the load rather than after it, because no shard can tell when
     the whole load is done.
     """
-    if not config.setting_that_limits_load_range() or not config.has_sequential_steps or config.is_resumed_load():
+    if not config.setting_that_limits_load_range() or not config.loads_data_in_stages or config.is_resumed_load():
         return config
-    declared = config.scenario._traits.settings_for_partial_load
+    declared = config.scenario._traits.overrides_when_loading_subset
     values = {name: format_value(value) for name, value in declared.items() if not config.was_set(name)}
     adapted: Config = config
     for name, text in values.items():
@@ -115,13 +115,13 @@ def adjust_for_partial_load(config: LoadConfig) -> Config:
     return adapted.with_warning(f"a load in parts uses {used}; to keep the defaults, load with --workers")
 
 
-def params_changed_for_partial_load(config: Config) -> list[str]:
+def auto_overridden_setting_names(config: Config) -> list[str]:
     """Return the names of the settings that ycsbpy changed automatically because only part of the data is being
     loaded."""
     return [name for name in config.settings if config.origin(name) is Origin.MULTIPART_LOAD_DEFAULT]
 
 
-def validation_warnings(config: LoadConfig, command: Command) -> list[str]:
+def validation_warnings(config: DataLoadingConfig, command: Command) -> list[str]:
     """Call the scenario's ``validate`` function, which may raise ``UsageError``, and return its warnings."""
     scenario = config.scenario
     if (step := scenario._traits.parameter_validator) is None:

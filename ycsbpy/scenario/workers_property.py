@@ -10,9 +10,9 @@ from ycsbpy.config.values import Kind
 if TYPE_CHECKING:
     from ycsbpy.config import Config
 
-__all__ = ["AUTO_WORKERS", "WORKERS_PROPERTY", "make_worker_count_property", "workers_setting"]
+__all__ = ["AUTO_WORKERS_KEYWORD", "WORKERS_PROPERTY", "make_worker_count_property", "workers_setting"]
 
-AUTO_WORKERS = "auto"
+AUTO_WORKERS_KEYWORD = "auto"
 WORKERS_PROPERTY = "workers"
 """The name of the setting for the number of worker processes. If a script or a driver defines its own ``workers``
 setting, that one takes precedence."""
@@ -33,7 +33,7 @@ def make_worker_count_property(*, is_stateless: bool) -> Property:
     declares that it keeps no such state (``is_stateless``), the default is ``auto``.
     """
     return _WorkersProperty(
-        WORKERS_PROPERTY, Kind.TEXT, AUTO_WORKERS if is_stateless else "1", _WORKERS_HELP, affects_result=False
+        WORKERS_PROPERTY, Kind.TEXT, AUTO_WORKERS_KEYWORD if is_stateless else "1", _WORKERS_HELP, affects_result=False
     )
 
 

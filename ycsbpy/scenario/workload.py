@@ -19,10 +19,10 @@ from ycsbpy.scenario.database_advice import suggest_compatible_databases
 from ycsbpy.scenario.dry_run_output import dry_run_lines
 from ycsbpy.scenario.hooks import call_hook, connect_clients
 from ycsbpy.scenario.script import ScenarioSourceFile
-from ycsbpy.scenario.simulation import ALL_DATABASE_APIS, DryRun
+from ycsbpy.scenario.simulation import ALL_DATABASE_APIS, DryRunSimulator
 from ycsbpy.scenario.single_statements import make_single_statement_operation
-from ycsbpy.scenario.statement_discovery import SCENARIOS_THAT_ONLY_COUNT_ROWS, find_statements
-from ycsbpy.scenario.step_executor import UserFunctionExecutor, bind_parameters, make_table_handle, table_names
+from ycsbpy.scenario.statement_discovery import SCENARIOS_SKIPPING_ROW_DECODING, find_statements
+from ycsbpy.scenario.step_executor import ScriptedOperationExecutor, bind_parameters, make_table_handle, table_names
 from ycsbpy.workload.base import Workload
 
 if TYPE_CHECKING:
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.sessions import SessionFactory
     from ycsbpy.ops import Operation, Result
     from ycsbpy.scenario.definition import Scenario
-    from ycsbpy.scenario.load_config import LoadConfig
+    from ycsbpy.scenario.load_config import DataLoadingConfig
     from ycsbpy.scenario.simulation import CommandCheck, SimulatedOperation
 
 __all__ = ["ScenarioWorkload"]
@@ -57,9 +57,9 @@ class ScenarioWorkload(OperationChooser, Workload):
     _supported_apis = ALL_DATABASE_APIS
     """The kinds of calls that the target database supports: ``keys`` (key-value), ``sql`` or ``command``. All are
     assumed until the driver is known."""
-    _command_validator: CommandCheck | None = None
+    _db_command_validator: CommandCheck | None = None
 
-    def __init__(self, scenario: Scenario, config: LoadConfig, seed: int) -> None:
+    def __init__(self, scenario: Scenario, config: DataLoadingConfig, seed: int) -> None:
         self.scenario, self.config, self.seed = scenario, config, seed
         self.script = config.source if isinstance(config.source, ScenarioSourceFile) else None
         self._identity = builtin_scenario_version(config.source)
@@ -77,7 +77,7 @@ class ScenarioWorkload(OperationChooser, Workload):
         self.batches = scenario.loads_in_blocks
 
     def _ycsbpy_workload_for_load_phase(self) -> Workload:
-        return replace(self.config, is_load=True).make_workload(self.seed)
+        return replace(self.config, is_load_command=True).make_workload(self.seed)
 
     def operation_names(self, phase: Phase) -> Sequence[str]:
         if phase == Phase.LOAD:
@@ -90,9 +90,9 @@ class ScenarioWorkload(OperationChooser, Workload):
         for kind, step in enumerate(self.scenario.operations.values(), _FIRST_CUSTOM_OPERATION_KIND):
             counted = replace(table, backend=table.backend.counted_as(kind))
             if table.has_session_per_client:
-                counted.backend.skips_row_decoding = self._identity in SCENARIOS_THAT_ONLY_COUNT_ROWS
+                counted.backend.skips_row_decoding = self._identity in SCENARIOS_SKIPPING_ROW_DECODING
             function = bind_parameters(step, self.scenario, self.config, self._before_run_results)
-            calls[kind] = UserFunctionExecutor(step, function, counted, self.seed, phase).execute
+            calls[kind] = ScriptedOperationExecutor(step, function, counted, self.seed, phase).execute
         return calls
 
     async def create_schema(self, driver: DriverBase, notify: Callable[[str], None]) -> None:
@@ -129,7 +129,7 @@ class ScenarioWorkload(OperationChooser, Workload):
         if table.has_session_per_client:
             await connect_clients(self.scenario, self.config, table, clients)
             await self._check_table_name_resolution(driver, table.backend)
-            if phase != Phase.LOAD and self.tables and self.scenario._traits.has_stateless_operations:  # noqa: SLF001  ours
+            if phase != Phase.LOAD and self.tables and self.scenario._traits.uses_no_global_state:  # noqa: SLF001  ours
                 steps = [self.scenario.operations[name] for name in self.operation_names(phase)]
                 functions = [
                     bind_parameters(step, self.scenario, self.config, self._before_run_results) for step in steps
@@ -158,7 +158,7 @@ class ScenarioWorkload(OperationChooser, Workload):
             raise NotSupportedError(f"the driver {driver.name} has no key-value API, which scenarios need")
         self._supported_apis = capabilities_of(driver).supported_query_apis
         if check_command := capabilities_of(driver).validate_and_split_statements:
-            self._command_validator = partial(check_command, driver)
+            self._db_command_validator = partial(check_command, driver)
         if self.tables and capabilities_of(driver).create_table_manager is not None:
             self._supported_apis -= {"keys"}
         if self.tables and capabilities_of(driver).create_table_manager is None and driver.keeps_data:
@@ -168,7 +168,7 @@ class ScenarioWorkload(OperationChooser, Workload):
         for step in (*self._steps, *self.scenario._connect_steps.values()):  # noqa: SLF001  hidden from users
             bind_parameters(step, self.scenario, self.config)
 
-    def check_load_apis_supported(self) -> None:
+    def check_database_supports_loader(self) -> None:
         """Simulate the start of the data load, and raise ``NotSupportedError`` if it uses an API that the database
         lacks, such as SQL on Redis.
 
@@ -176,10 +176,10 @@ class ScenarioWorkload(OperationChooser, Workload):
         """
         if self.script is None:
             return
-        dry_run = DryRun(
-            self._scenario_for_simulation, self.config, self.seed, self._supported_apis, self._command_validator
+        dry_run = DryRunSimulator(
+            self._scenario_copy_for_dry_run, self.config, self.seed, self._supported_apis, self._db_command_validator
         )
-        for done in dry_run.simulate_minimal_load():
+        for done in dry_run.simulate_loading_first_records():
             if done.result.error == error_name_for_exception("NotSupportedError"):
                 raise NotSupportedError(done.result.detail)
 
@@ -197,7 +197,7 @@ class ScenarioWorkload(OperationChooser, Workload):
             self.records_to_load,
             commands,
             self._supported_apis,
-            self._command_validator,
+            self._db_command_validator,
         )
 
     def with_seed(self, seed: int) -> Self:
@@ -212,19 +212,19 @@ class ScenarioWorkload(OperationChooser, Workload):
         return range(first, first + count if count else self.config._total_records_to_load())  # noqa: SLF001  ours
 
     @property
-    def load_uses_key_value_api(self) -> bool:
+    def is_loaded_via_key_value_api(self) -> bool:
         """Whether the scenario's load writes through the key-value API, judging by a dry run of a few records.
 
         The dry run needs the scenario's source file. Without a file, the result is False.
         """
-        return any(operation.written_pairs for operation in self._simulated_load_operations)
+        return any(operation.written_values_by_key for operation in self._simulated_load_operations)
 
     def load_keys(self) -> Sequence[bytes]:
         return list(
             {
                 key
-                for operation in self._simulate_load_sample(_RECORDS_SAMPLED_FOR_PRESPLIT)
-                for key in operation.written_pairs
+                for operation in self._simulate_loading_random_records(_RECORDS_SAMPLED_FOR_PRESPLIT)
+                for key in operation.written_values_by_key
             }
         )
 
@@ -232,11 +232,13 @@ class ScenarioWorkload(OperationChooser, Workload):
         total = 0
         for numbered in self.config.assign_records_to_load_steps():
             sample = [
-                operation for operation in self._simulated_load_operations if operation.name == numbered.step.name
+                operation
+                for operation in self._simulated_load_operations
+                if operation.name == numbered.load_function.name
             ]
-            pairs = {key: value for operation in sample for key, value in operation.written_pairs.items()}
+            pairs = {key: value for operation in sample for key, value in operation.written_values_by_key.items()}
             size = sum(len(self.table) + 1 + len(key) + len(value) for key, value in pairs.items())
-            total += size * len(numbered.to_step_relative_range(self.records_to_load)) // max(1, len(sample))
+            total += size * len(numbered.overlap_as_local_indexes(self.records_to_load)) // max(1, len(sample))
         return total
 
     def sets_ttl(self, phase: Phase) -> bool:
@@ -247,27 +249,29 @@ class ScenarioWorkload(OperationChooser, Workload):
     @cached_property
     def _simulated_load_operations(self) -> list[SimulatedOperation]:
         return (
-            self._simulate_load_sample(_RECORDS_SAMPLED_FOR_DATA_SIZE) if self.script else []
-        )  # see ``_scenario_for_simulation``
+            self._simulate_loading_random_records(_RECORDS_SAMPLED_FOR_DATA_SIZE) if self.script else []
+        )  # see ``_scenario_copy_for_dry_run``
 
     @cached_property
-    def _scenario_for_simulation(self) -> Scenario:
+    def _scenario_copy_for_dry_run(self) -> Scenario:
         """A separately imported copy of the user's script, so that dry runs cannot disturb the real run's state, such
         as an open file.
 
         A script without a source file cannot be imported again, and is returned uncopied. Avoid optional dry runs of
         such a script.
         """
-        return self.config.apply_settings_to_scenario(self.script.load_fresh_copy()) if self.script else self.scenario
+        return (
+            self.config.adapt_scenario_to_this_config(self.script.load_fresh_copy()) if self.script else self.scenario
+        )
 
-    def _simulate_load_sample(self, max_records: int) -> list[SimulatedOperation]:
+    def _simulate_loading_random_records(self, max_records: int) -> list[SimulatedOperation]:
         """Simulate loading about ``max_records`` randomly chosen records. Each ``@scenario.load`` function is sampled
         in proportion to its record count, and at least once."""
-        dry_run, sample = DryRun(self._scenario_for_simulation, self.config, self.seed), []
+        dry_run, sample = DryRunSimulator(self._scenario_copy_for_dry_run, self.config, self.seed), []
         for step, numbered in zip(
-            self._scenario_for_simulation.load_steps, self.config.assign_records_to_load_steps(), strict=True
+            self._scenario_copy_for_dry_run.load_steps, self.config.assign_records_to_load_steps(), strict=True
         ):
-            records = numbered.to_step_relative_range(self.records_to_load)
+            records = numbered.overlap_as_local_indexes(self.records_to_load)
             count = min(len(records), max(1, max_records * len(records) // max(1, len(self.records_to_load))))
             sample += dry_run.simulate(step, Phase.LOAD, random.Random(0).sample(records, count))  # noqa: S311  no secret
         return sample

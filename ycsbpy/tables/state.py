@@ -11,7 +11,7 @@ from enum import Enum, auto
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.values import printable
-from ycsbpy.scenario.load_config import LoadConfig
+from ycsbpy.scenario.load_config import DataLoadingConfig
 from ycsbpy.tables.metadata.load_parts import CHECKPOINT_PREFIX, first_unwritten_record
 from ycsbpy.tables.metadata.manifest import TABLES_EMPTIED_METADATA_KEY
 from ycsbpy.tables.progress.checkpoints import read_checkpoints
@@ -65,7 +65,7 @@ async def read_table_state(
     catalog = table.catalog
     if not isinstance(catalog, ScenarioCatalog) or not catalog.table_names or not inspect_tables:
         return state
-    assert isinstance(config, LoadConfig)
+    assert isinstance(config, DataLoadingConfig)
     ownership = await catalog.inventory.read_ownership()
     if ownership.unowned_tables:
         reason = await catalog.inventory.explain_unowned_tables(ownership)
@@ -98,7 +98,7 @@ def _state_from_checkpoints(table: Table, config: Config, records: range | None)
     if records is None:
         records = range(min(part.first for part in parts), max(part.end for part in parts))
     elif (
-        isinstance(config, LoadConfig) and config.params_reducible_after_load()
+        isinstance(config, DataLoadingConfig) and config.params_reducible_after_load()
     ):  # a subset has records all over the load
         records = range(max(part.recordcount for part in parts))
     planned = min(records.stop, max(part.recordcount for part in parts))  # runs have inserted the later records
@@ -108,13 +108,17 @@ def _state_from_checkpoints(table: Table, config: Config, records: range | None)
             f"of {rest.stop:,}; load --resume continues it"
         )
         return TableLoadState(LoadStatus.INCOMPLETE, text, rest)
-    if is_of_scenario and isinstance(config, LoadConfig) and (text := describe_added_load_steps(table, config, parts)):
+    if (
+        is_of_scenario
+        and isinstance(config, DataLoadingConfig)
+        and (text := describe_added_load_steps(table, config, parts))
+    ):
         return TableLoadState(LoadStatus.INCOMPLETE, text)
     return TableLoadState(LoadStatus.COMPLETE)
 
 
 async def _detect_lost_tables(
-    table: Table, config: LoadConfig, ownership: TableOwnership, state: TableLoadState
+    table: Table, config: DataLoadingConfig, ownership: TableOwnership, state: TableLoadState
 ) -> TableLoadState | None:
     """Check that the tables and rows loaded by a benchmark script still exist. Return a status with a message about
     what is missing, or ``None`` if nothing is."""
@@ -138,7 +142,9 @@ async def _detect_lost_tables(
     return await _detect_lost_records(table, config, ownership) if state.status is LoadStatus.COMPLETE else None
 
 
-async def _detect_lost_records(table: Table, config: LoadConfig, ownership: TableOwnership) -> TableLoadState | None:
+async def _detect_lost_records(
+    table: Table, config: DataLoadingConfig, ownership: TableOwnership
+) -> TableLoadState | None:
     """Check whether rows have disappeared since the load completed. Return a state that describes the loss, or
     ``None``.
 
@@ -164,7 +170,7 @@ async def _detect_lost_records(table: Table, config: LoadConfig, ownership: Tabl
     return None
 
 
-def _loaded_record_range(table: Table, config: LoadConfig) -> range:
+def _loaded_record_range(table: Table, config: DataLoadingConfig) -> range:
     """Return the range of record numbers that a completed load has written.
 
     Checkpoints count post-load work, such as index creation, as one dummy record, which is excluded here.

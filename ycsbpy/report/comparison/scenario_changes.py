@@ -27,7 +27,7 @@ def list_params_affecting_workload(document: Document) -> tuple[str, ...]:
     if scenario in BUILTIN_SCENARIO_VERSIONS:
         names.update(load_scenario(ScenarioSourceFile.read(scenario)).parameters)
         names -= dict(
-            BUILTIN_SCENARIO_VERSIONS[scenario].defaults_in_legacy_releases
+            BUILTIN_SCENARIO_VERSIONS[scenario].legacy_parameter_defaults
         ).keys()  # these only affect how the same rows are loaded
     return tuple(sorted(names))
 
@@ -42,7 +42,8 @@ def changed_statement_warnings(settings: Sequence[Mapping[str, str]]) -> list[st
     return [
         f"{scenario} sent other statements before ycsbpy 0.7.0, which changes the results; repeat the earlier runs"
         for scenario, identity in BUILTIN_SCENARIO_VERSIONS.items()
-        if identity.legacy_checksum_v0_6 and {identity.checksum, identity.legacy_checksum_v0_6} <= checksums
+        if identity.legacy_script_checksum_v0_6
+        and {identity.script_checksum, identity.legacy_script_checksum_v0_6} <= checksums
     ]
 
 
@@ -53,10 +54,12 @@ def dataset_mismatch_warnings(settings: Sequence[Mapping[str, str]], varied: Col
     """
     warnings = []
     for scenario, identity in BUILTIN_SCENARIO_VERSIONS.items():
-        load_parameters = {*identity.params_in_all_ycsbpy_versions, *dict(identity.defaults_in_legacy_releases)} - {
+        load_parameters = {*identity.params_saved_since_first_release, *dict(identity.legacy_parameter_defaults)} - {
             *varied
         }
-        found = differing_settings([each for each in settings if each.get(CHECKSUM_PROPERTY) == identity.checksum])
+        found = differing_settings(
+            [each for each in settings if each.get(CHECKSUM_PROPERTY) == identity.script_checksum]
+        )
         if names := ", ".join(name for name in found if name in load_parameters):
             warnings.append(f"the tables of {scenario} were loaded with different {names}")
     return warnings

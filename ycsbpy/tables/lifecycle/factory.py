@@ -6,7 +6,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.config import Config
-from ycsbpy.scenario.load_config import LoadConfig
+from ycsbpy.scenario.load_config import DataLoadingConfig
 from ycsbpy.tables.lifecycle.base import DataLifecycle
 
 if TYPE_CHECKING:
@@ -21,7 +21,7 @@ def lifecycle_for(source: Workload | Config) -> DataLifecycle:
     """Return the object that creates, loads, checks and drops the data of a workload. ``source`` is the workload or its
     configuration."""
     config = source if isinstance(source, Config) else getattr(source, "config", None)
-    if not isinstance(config, LoadConfig):
+    if not isinstance(config, DataLoadingConfig):
         return DataLifecycle()
 
     from ycsbpy.scenario.workload import ScenarioWorkload

@@ -18,9 +18,13 @@ from ycsbpy.scenario.before_drop import drop_with_hooks
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.hooks import call_hook
 from ycsbpy.scenario.load import ScenarioDataLoader
-from ycsbpy.scenario.settings import scenario_warnings, unused_tikv_defaults
+from ycsbpy.scenario.settings import scenario_warnings, tikv_settings_to_omit_from_report
 from ycsbpy.scenario.table_size import with_detected_table_size
-from ycsbpy.scenario.traits import params_changed_for_partial_load, primary_key_bounds_by_table, table_selection_advice
+from ycsbpy.scenario.traits import (
+    auto_overridden_setting_names,
+    hint_on_using_other_tables,
+    primary_key_bounds_by_table,
+)
 from ycsbpy.tables.lifecycle.base import DataLifecycle
 from ycsbpy.tables.metadata.created_objects import CreatedObjects
 from ycsbpy.tables.metadata.manifest import CREATED_OBJECTS_KEY, DROP_IN_PROGRESS_KEY, MANIFEST_METADATA_KEY
@@ -76,7 +80,7 @@ class ScenarioLifecycle(DataLifecycle):
         self._workload, self._scenario, self._config = workload, workload.scenario, workload.config
         self.declared_tables = workload.tables
         self.runs_custom_ddl = bool(self._scenario.schema_steps) or self._config.has_after_load_hooks
-        if isinstance(workload, ScenarioDataLoader) and workload.config.has_sequential_steps:
+        if isinstance(workload, ScenarioDataLoader) and workload.config.loads_data_in_stages:
             self.multi_step_loader = workload
 
     def add_workload_requirements(self, intent: JobToValidate) -> JobToValidate:
@@ -88,7 +92,7 @@ class ScenarioLifecycle(DataLifecycle):
     def check_supported_calls(self, capabilities: Capabilities, intent: JobToValidate) -> None:
         may_lack_calls = capabilities.keeps_data and not capabilities.needs_tikv
         if may_lack_calls and (intent.loads_records or "keys" not in capabilities.supported_query_apis):
-            self._workload.check_load_apis_supported()
+            self._workload.check_database_supports_loader()
 
     def compatibility_warnings(self, database: str, capabilities: Capabilities) -> Iterable[str]:
         return scenario_warnings(self._scenario, self._config, database, capabilities)
@@ -96,7 +100,9 @@ class ScenarioLifecycle(DataLifecycle):
     def inapplicable_properties(self, database: str, driver: DriverBase | None) -> Iterable[str]:
         if database == DATABASE_TIKV:
             return ()
-        return unused_tikv_defaults(self._scenario, self._config, capabilities_of(driver or driver_class(database)))
+        return tikv_settings_to_omit_from_report(
+            self._scenario, self._config, capabilities_of(driver or driver_class(database))
+        )
 
     def max_primary_key_by_table(self) -> Mapping[str, Sequence[int]]:
         return primary_key_bounds_by_table(self._config) if self._workload.needs_load else {}
@@ -148,7 +154,7 @@ class ScenarioLifecycle(DataLifecycle):
             [table.name]
         ):
             reason = f"names only the scenario's metadata, so {table} would not be used"
-            raise UsageError(f"--table {reason}; {table_selection_advice(self._scenario)}")
+            raise UsageError(f"--table {reason}; {hint_on_using_other_tables(self._scenario)}")
 
     async def check_safe_to_load(self, job: JobInterface, table: Table) -> None:
         """Raise ``UsageError`` if the load conflicts with existing tables, rows or schema parameters.
@@ -186,7 +192,7 @@ class ScenarioLifecycle(DataLifecycle):
             earlier = await read_table_state(
                 table, job.config, range(job.config.integer("insertstart")), inspect_tables=False
             )
-            implied = params_changed_for_partial_load(job.config) if earlier.status is LoadStatus.COMPLETE else ()
+            implied = auto_overridden_setting_names(job.config) if earlier.status is LoadStatus.COMPLETE else ()
             table.manifest.check_same_schema(job.config, except_for=implied)
 
     async def _read_state_and_check_owner(self, table: Table, config: Config) -> TableLoadState:
@@ -210,7 +216,7 @@ class ScenarioLifecycle(DataLifecycle):
         """Create the benchmark's tables. In a multi-process load, the first process creates them while the others
         wait."""
         schema, catalog = partial(self._workload.create_schema, driver, notify), _scenario_catalog(table)
-        if isinstance(catalog, KeyValueScenarioCatalog) and self._workload.load_uses_key_value_api:
+        if isinstance(catalog, KeyValueScenarioCatalog) and self._workload.is_loaded_via_key_value_api:
             await catalog.table_manager.create_key_value_table(self._workload.table)
         if table is not None and self._scenario.schema_steps:
             table.was_empty = bool(self.declared_tables) or await table.is_empty()
@@ -349,7 +355,7 @@ class ScenarioLifecycle(DataLifecycle):
                 if (catalog := _scenario_catalog(table)) is not None and CREATED_OBJECTS_KEY not in table.metadata:
                     await catalog.inventory.restore_lost_ownership_metadata()
                     await catalog.inventory.register_tables_created_by_run()
-                if catalog is not None and self.declared_tables and self._config.is_load and not table.is_lost:
+                if catalog is not None and self.declared_tables and self._config.is_load_command and not table.is_lost:
                     await save_whether_load_wrote_rows(table, catalog.inventory)
                 await save_whether_tables_are_empty(table)
                 if table.is_lost and MANIFEST_METADATA_KEY in table.last_known_metadata:

@@ -17,7 +17,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError
 from ycsbpy.formats import VersionedFormat
 from ycsbpy.measure.progress import NullObserver
-from ycsbpy.scenario.load_config import LoadConfig
+from ycsbpy.scenario.load_config import DataLoadingConfig
 from ycsbpy.tables.heartbeat import HEARTBEAT_TIMEOUT_S
 from ycsbpy.tables.metadata.load_parts import CHECKPOINT_PREFIX, ShardLoadRange, first_unwritten_record
 from ycsbpy.tables.metadata.manifest import (
@@ -76,7 +76,7 @@ def _parse_checkpoint(
             possible = [ShardLoadRange(*(int(stored[field]) for field in ShardLoadRange._fields))]
             if (
                 stored.get("after")
-                and isinstance(config, LoadConfig)
+                and isinstance(config, DataLoadingConfig)
                 and {*config.after_load_hook_names} - {*stored["after"]}
             ):
                 possible = [part._replace(next=min(part.next, part.end - 1)) for part in possible]  # rerun after_load

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.ops import Phase
 from ycsbpy.scenario.script import ScenarioSourceFile
-from ycsbpy.scenario.simulation import DryRun
+from ycsbpy.scenario.simulation import DryRunSimulator
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection
@@ -52,7 +52,7 @@ def make_scenario_key_matcher(config: ScenarioConfig, *, load_only: bool = False
 
 def _sample_keys(config: ScenarioConfig, *, load_only: bool) -> set[bytes]:
     scenario = config.scenario
-    dry_run = DryRun(scenario, config, 0)
+    dry_run = DryRunSimulator(scenario, config, 0)
     done = [*map(dry_run.simulate_hook, scenario.schema_steps.values())]
     for step, numbers in config.assign_records_to_load_steps():
         done += dry_run.simulate(step, Phase.LOAD, range(min(_DRY_RUN_CALLS_PER_FUNCTION, len(numbers))))
@@ -61,7 +61,7 @@ def _sample_keys(config: ScenarioConfig, *, load_only: bool) -> set[bytes]:
         done += map(dry_run.simulate_hook, scenario._before_run_hooks_that_write)  # noqa: SLF001  hidden from users
         for step in scenario.operations.values():
             done += dry_run.simulate(step, Phase.RUN, range(_DRY_RUN_CALLS_PER_FUNCTION))
-    return {key for operation in done for key in operation.written_pairs}
+    return {key for operation in done for key in operation.written_values_by_key}
 
 
 def _key_grouping_prefix(key: bytes) -> bytes:

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import ErrorCount, Summary
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.scenario.config import ScenarioConfig
-    from ycsbpy.scenario.load_steps import LoadStepRange
+    from ycsbpy.scenario.load_steps import LoaderRecordRange
     from ycsbpy.tables.metadata.load_parts import ShardLoadRange
     from ycsbpy.tables.table import Table
 
@@ -131,7 +131,7 @@ async def _resume_from_batch_log(
     return start
 
 
-def _has_incomplete_earlier_load_step(log: CommittedBatchLog, steps: Sequence[LoadStepRange]) -> bool:
+def _has_incomplete_earlier_load_step(log: CommittedBatchLog, steps: Sequence[LoaderRecordRange]) -> bool:
     """Return whether a later stage of a data load has committed rows while an earlier stage is incomplete. For example,
     ``orders`` has rows, but ``customers`` is only half loaded."""
     begun = [

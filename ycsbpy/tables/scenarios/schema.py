@@ -13,7 +13,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.drivers.scenario_tables import DdlHookKind
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.scenario.builtin_identity import builtin_scenario_version
-from ycsbpy.scenario.source_literals import checksum_of_source_literals, collect_literals
+from ycsbpy.scenario.source_literals import checksum_of_sql_in_functions, collect_literals
 from ycsbpy.tables.metadata.created_objects import SchemaCreationState
 from ycsbpy.tables.metadata.kept_objects import KeepOnDropReason
 from ycsbpy.tables.metadata.manifest import is_set_by_user, manifest_properties
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 
     from ycsbpy.drivers.scenario_tables import DatabaseObject, DestructiveStatementGuard, ScenarioOwnedObjects
-    from ycsbpy.scenario.load_config import LoadConfig
+    from ycsbpy.scenario.load_config import DataLoadingConfig
     from ycsbpy.tables.metadata.created_objects import CreatedObjects
     from ycsbpy.tables.metadata.kept_objects import ObjectsKeptOnDrop
     from ycsbpy.tables.scenarios.catalog import ScenarioCatalog
@@ -178,14 +178,14 @@ async def check_no_user_rows_deleted(inventory: ScenarioObjectInventory, notify:
         raise UsageError(printable(f"nothing was run, because an operation {reason}{_IGNORE_MANIFEST_ADVICE}", 600))
 
 
-def hooks_changed_since_load(created_objects: CreatedObjects, config: LoadConfig) -> list[str]:
+def hooks_changed_since_load(created_objects: CreatedObjects, config: DataLoadingConfig) -> list[str]:
     """Return the names of the scenario hooks (``schema``, ``after_load``) whose checksums have changed since the
     load."""
     now = _compute_ddl_source_checksums(config) if created_objects.ddl_source_checksums else {}
     return [name for name, then in (created_objects.ddl_source_checksums or {}).items() if now.get(name, then) != then]
 
 
-def _compute_ddl_source_checksums(config: LoadConfig) -> dict[str, str]:
+def _compute_ddl_source_checksums(config: DataLoadingConfig) -> dict[str, str]:
     """Return checksums of a benchmark script's DDL functions, to detect when the user edits them.
 
     The result is empty for built-in benchmarks, so that a ycsbpy upgrade is not mistaken for an edit.
@@ -193,7 +193,7 @@ def _compute_ddl_source_checksums(config: LoadConfig) -> dict[str, str]:
     if builtin_scenario_version(config.source) is not None:
         return {}
     functions = {"schema": config.scenario.schema_steps, "after_load": config.scenario._after_load_steps}  # noqa: SLF001
-    return {name: checksum_of_source_literals(steps.values()) for name, steps in functions.items()}
+    return {name: checksum_of_sql_in_functions(steps.values()) for name, steps in functions.items()}
 
 
 class _SchemaChangeSupervisor:

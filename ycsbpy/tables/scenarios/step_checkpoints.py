@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ycsbpy.scenario.load import ScenarioDataLoader
-    from ycsbpy.scenario.load_config import LoadConfig
+    from ycsbpy.scenario.load_config import DataLoadingConfig
     from ycsbpy.tables.metadata.load_parts import ShardLoadRange
     from ycsbpy.tables.table import Table
 
@@ -87,11 +87,14 @@ class MultiStepLoadCheckpointer(Checkpointer):
         }
 
 
-def _record_counts_by_load_step(config: LoadConfig) -> list[list[str | int]]:
-    return [[numbered.step.name, len(numbered.record_numbers)] for numbered in config.assign_records_to_load_steps()]
+def _record_counts_by_load_step(config: DataLoadingConfig) -> list[list[str | int]]:
+    return [
+        [numbered.load_function.name, len(numbered.record_numbers)]
+        for numbered in config.assign_records_to_load_steps()
+    ]
 
 
-def check_load_steps_unchanged(table: Table, config: LoadConfig) -> None:
+def check_load_steps_unchanged(table: Table, config: DataLoadingConfig) -> None:
     """Raise ``UsageError`` if a load cannot resume because edits to the benchmark script have invalidated its
     checkpoint.
 
@@ -99,21 +102,21 @@ def check_load_steps_unchanged(table: Table, config: LoadConfig) -> None:
     """
     counts = _record_counts_by_load_step(config)
     parts = {name: part for name, part in read_checkpoints(table, config).items() if part is not None}
-    was_extended = not config.has_sequential_steps and any(part.recordcount == counts[0][1] for part in parts.values())
+    was_extended = not config.loads_data_in_stages and any(part.recordcount == counts[0][1] for part in parts.values())
     for name, part in parts.items():
         if was_extended and part.next == part.end:  # a later load has added records to this complete one
             continue
         stored = (table.parse_metadata_entry(name, CHECKPOINT_FORMAT) or {}).get("steps")
-        if stored is None and (not config.has_sequential_steps or part.recordcount == counts[0][1]):
+        if stored is None and (not config.loads_data_in_stages or part.recordcount == counts[0][1]):
             continue
-        if stored != counts or not config.has_sequential_steps:
+        if stored != counts or not config.loads_data_in_stages:
             raise UsageError(
                 f"--resume: the load of {table} has begun with other steps or counts than the scenario has now "
                 f"({printable(str(stored or part.recordcount), 300)}); {reload_advice(table)}"
             )
 
 
-def describe_added_load_steps(table: Table, config: LoadConfig, parts: list[ShardLoadRange]) -> str:
+def describe_added_load_steps(table: Table, config: DataLoadingConfig, parts: list[ShardLoadRange]) -> str:
     """Return a message if the benchmark script was edited to load more than the table has; otherwise an empty string.
 
     This detects a new data-loading function, a higher record count, and new post-load DDL. Renamed and removed
@@ -121,11 +124,11 @@ def describe_added_load_steps(table: Table, config: LoadConfig, parts: list[Shar
     """
     assert table.manifest is not None
     as_loaded = config.with_value("recordcount", table.manifest.properties["recordcount"], "")
-    now = _record_counts_by_load_step(cast("LoadConfig", as_loaded))
+    now = _record_counts_by_load_step(cast("DataLoadingConfig", as_loaded))
     end = max(part.recordcount for part in parts)
     stored = _checkpointed_load_steps(table)
     if not stored or (
-        len(stored) == 1 and not config.has_sequential_steps and now[0][1] == end
+        len(stored) == 1 and not config.loads_data_in_stages and now[0][1] == end
     ):  # a later load has added records
         stored = [["", end]]
     then = {str(step[0]): step[1] for step in stored}

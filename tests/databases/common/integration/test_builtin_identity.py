@@ -64,7 +64,7 @@ class RecordingDb:
 def recording_scenario(path, calls):
     """A copy of a model whose clock stands still, and whose operations note their calls."""
     scenario = ScenarioSourceFile.read(path).load_fresh_copy()
-    scenario._traits = replace(scenario._traits, has_stateless_operations=False)
+    scenario._traits = replace(scenario._traits, uses_no_global_state=False)
 
     def recording(step):
         @functools.wraps(step.function)
@@ -100,7 +100,7 @@ def digest_of_work(server, path, sizes):
 def assert_work_is_as_declared(server, model):
     """If this fails, give the model a new checksum in ``BUILTIN_SCENARIO_VERSIONS``, and add its work to
     ``model-work.json``."""
-    recorded = WORK[f"{model} {BUILTIN_SCENARIO_VERSIONS[model].checksum}"]
+    recorded = WORK[f"{model} {BUILTIN_SCENARIO_VERSIONS[model].script_checksum}"]
     scenario = ScenarioSourceFile.read(model).load_fresh_copy()
     defaults = {name: parameter.default for name, parameter in scenario.parameters.items()}
     defaults |= {f"weight.{name}": f"{step.weight:g}" for name, step in scenario.operations.items()}
@@ -135,6 +135,6 @@ def test_the_work_of_the_model_for_redis(server):
 @pytest.mark.parametrize(("addition", "is_same"), [("# a comment", True), (OTHER_LOAD, False)], ids=["file", "work"])
 def test_the_digest_changes_with_the_work_and_not_with_the_file(tmp_path, addition, is_same):
     (tmp_path / "changed.py").write_text(builtin_scenario_paths()["economy"].read_text() + addition)
-    [recorded] = WORK[f"economy {BUILTIN_SCENARIO_VERSIONS['economy'].checksum}"]["runs"]
+    [recorded] = WORK[f"economy {BUILTIN_SCENARIO_VERSIONS['economy'].script_checksum}"]["runs"]
     digest = digest_of_work(MEMORY, str(tmp_path / "changed.py"), recorded["properties"])
     assert (digest == recorded["digest"]) is is_same

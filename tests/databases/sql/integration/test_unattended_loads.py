@@ -161,7 +161,7 @@ def test_the_items_of_after_load_are_in_the_server_at_the_same_time(app):
 def test_a_long_log_becomes_a_few_ranges_and_keeps_its_gaps(app, monkeypatch, was_compacted):
     monkeypatch.setattr(batch_log, "_LOG_ROWS_PER_QUERY", 50)
     monkeypatch.setattr(batch_log, "_MIN_ROWS_TO_COMPACT", 1 if was_compacted else 1000)
-    monkeypatch.setattr(scenario_load, "_BATCHES_BETWEEN_LOG_COMPACTIONS", 20)
+    monkeypatch.setattr(scenario_load, "_COMPACT_PROGRESS_EVERY_N_BATCHES", 20)
     scenario = shop(300, 2, dict.fromkeys([70, 140], disconnect(app)))
     assert has_failed(load(app, scenario, threadcount=3, core_workload_insertion_retry_limit=0))
     assert int(app.sql(f"SELECT COUNT(*) {LOG}")) == (3 if was_compacted else 148)
