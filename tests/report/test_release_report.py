@@ -24,7 +24,7 @@ from ycsbpy.report.sweep.server_comparison import compare_servers, server_compar
 from ycsbpy.report.sweep.variants import SweepRunResult, SweepVariant
 from ycsbpy.report.sweep_result import SweepResult, replace_urls_with_server_names
 from ycsbpy.scenario.builtin_identity import BUILTIN_SCENARIO_VERSIONS, CHECKSUM_PROPERTY
-from ycsbpy.statistics.comparison import Estimate
+from ycsbpy.statistics.comparison import MetricWithUncertainty
 from ycsbpy.wording import format_rate
 
 OLD, NEW = "tidb://root@db1/test", "tidb://root@db2/test"
@@ -110,7 +110,7 @@ def test_new_is_compared_with_old_for_each_test_and_thread_count():
 
 def scaled(point, **factors):
     """The point with these multiples of its figures."""
-    figures = {name: Estimate(math.log(1e6 * factor), 0.001) for name, factor in factors.items()}
+    figures = {name: MetricWithUncertainty(math.log(1e6 * factor), 0.001) for name, factor in factors.items()}
     return replace(point, figures={**point.figures, **figures})
 
 
@@ -286,7 +286,10 @@ def two_servers(*tests):
     point, variants = SweepRunResult.from_report(report()), []
     for number, sides in enumerate(tests):
         for database, logarithms in zip((OLD, NEW), sides, strict=True):
-            points = (replace(point, figures={**point.figures, "rate": Estimate(each, 0.01)}) for each in logarithms)
+            points = (
+                replace(point, figures={**point.figures, "rate": MetricWithUncertainty(each, 0.01)})
+                for each in logarithms
+            )
             variants.append(SweepVariant({"database": database, "workload": str(number)}, tuple(points)))
     return SweepResult(tuple(variants))
 

@@ -20,11 +20,14 @@ from ycsbpy.report.page.run_report import render_run_report
 from ycsbpy.report.page.sweep_report import sweep_report
 from ycsbpy.report.sweep.variants import SweepRunResult, group_runs_by_settings
 from ycsbpy.report.sweep_result import SweepResult
-from ycsbpy.statistics.comparison import Estimate
+from ycsbpy.statistics.comparison import MetricWithUncertainty
 
 
 def point(rate, p99=5e6, label="", day=1, **settings):
-    figures = {name: Estimate(math.log(value), 0.01) for name, value in (("rate", rate), ("p50", 1e6), ("p99", p99))}
+    figures = {
+        name: MetricWithUncertainty(math.log(value), 0.01)
+        for name, value in (("rate", rate), ("p50", 1e6), ("p99", p99))
+    }
     return SweepRunResult("run.json", None, figures, label, day * 86_400, {"command": "run", **settings})
 
 

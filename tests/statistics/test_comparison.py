@@ -10,7 +10,7 @@ from simulated_runs import simulated_run
 
 from ycsbpy.statistics.comparison import (
     THROUGHPUT_METRIC_KEY,
-    Estimate,
+    MetricWithUncertainty,
     PerformanceVerdict,
     bonferroni_significance_level,
     combine_estimates,
@@ -86,14 +86,14 @@ def test_three_steady_runs_of_each_build_show_ten_percent(figure) -> None:
 
 
 def test_runs_that_differ_from_each_other_are_inconclusive() -> None:
-    old, new = ([Estimate(value, 0.005) for value in side] for side in ((0, 0.1, 0.2), (0.05, 0.15, 0.25)))
+    old, new = ([MetricWithUncertainty(value, 0.005) for value in side] for side in ((0, 0.1, 0.2), (0.05, 0.15, 0.25)))
     assert compare(old[:1], new[2:], LEVEL).speed is PerformanceVerdict.SLOWER
     assert compare(old, new, LEVEL).speed is PerformanceVerdict.UNKNOWN
 
 
 def test_a_run_with_a_stall_hides_nothing_and_is_not_hidden() -> None:
-    steady, stalled = [Estimate(0.0, 0.01)] * 3, Estimate(4.0, 2.0)
-    assert compare([*steady[:2], stalled], [Estimate(math.log(5), 0.01)], LEVEL).low > 2
+    steady, stalled = [MetricWithUncertainty(0.0, 0.01)] * 3, MetricWithUncertainty(4.0, 2.0)
+    assert compare([*steady[:2], stalled], [MetricWithUncertainty(math.log(5), 0.01)], LEVEL).low > 2
     assert compare(steady, [*steady, stalled], LEVEL).speed is PerformanceVerdict.UNKNOWN
 
 
@@ -104,7 +104,7 @@ def test_a_handful_of_operations_proves_nothing() -> None:
 
 
 def test_more_runs_narrow_the_figure_of_a_build() -> None:
-    one, five = (combine_estimates([Estimate(math.log(100), 0.01)] * count) for count in (1, 5))
+    one, five = (combine_estimates([MetricWithUncertainty(math.log(100), 0.01)] * count) for count in (1, 5))
     assert one.low < five.low < 100 < five.high < one.high
 
 

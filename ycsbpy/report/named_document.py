@@ -23,7 +23,7 @@ from ycsbpy.statistics.comparison import (
     THROUGHPUT_METRIC_KEY,
     TIME_SEGMENTS_PER_RUN,
     BenchmarkTimeSeries,
-    Estimate,
+    MetricWithUncertainty,
     estimate_mean,
     estimate_run_metrics,
 )
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
-    from ycsbpy.statistics.comparison import MetricKey
+    from ycsbpy.statistics.comparison import MetricNameOrPercentile
 
 __all__ = ["NamedReport", "differing_settings", "fill_default_session_variables"]
 
@@ -163,24 +163,28 @@ class NamedReport:
                 segments.append(segment)
         return segments
 
-    def estimate_throughput(self) -> Estimate:
+    def estimate_throughput(self) -> MetricWithUncertainty:
         """Estimate the run's throughput with its standard error. Operations that found no record count too.
 
         For a capacity search, the value is the highest rate that met the SLOs.
         """
         if (capacity := self.document.capacity) is not None:
             error = math.log(capacity.high / capacity.low) / 4 if capacity.high and capacity.low else 0.0
-            found = Estimate(math.log(capacity.rate), error, at_least=capacity.high is None)
+            found = MetricWithUncertainty(math.log(capacity.rate), error, at_least=capacity.high is None)
             return found._replace(spread=MAX_RUN_TO_RUN_STDDEV / 2) if capacity.stalls else found
         run = self.measured_phase
         responses = run.accounting.ok + run.accounting.not_found
         value = math.log(run.throughput * responses / run.accounting.ok)
         if run.target and (run.target_share or 0.0) > 0.98:
             is_random = self.document.everything.get("arrivals") == "poisson"
-            return Estimate(value, responses**-0.5 if is_random else 0.0, _ASSUMED_STDDEV_OF_THROTTLED_RATE)
+            return MetricWithUncertainty(
+                value, responses**-0.5 if is_random else 0.0, _ASSUMED_STDDEV_OF_THROTTLED_RATE
+            )
         return self.estimate_percentiles(TOTAL, (), 0.05)[THROUGHPUT_METRIC_KEY]._replace(value=value)
 
-    def estimate_overall_metrics(self, significance_level: float, *, service: bool = False) -> dict[str, Estimate]:
+    def estimate_overall_metrics(
+        self, significance_level: float, *, service: bool = False
+    ) -> dict[str, MetricWithUncertainty]:
         """Estimate the metrics of all operations together, each with its standard error.
 
         The metrics are ``mean`` and ``p95`` latency, plus ``tps``, ``qps`` and ``tpmc`` for SQL. With ``service``,
@@ -204,7 +208,7 @@ class NamedReport:
 
     def estimate_percentiles(
         self, kind: str, percentiles: Sequence[float], significance_level: float, *, service: bool = False
-    ) -> dict[MetricKey, Estimate]:
+    ) -> dict[MetricNameOrPercentile, MetricWithUncertainty]:
         """Estimate the latency percentiles and the rate of one kind of operation."""
         whole = self.measured_phase.series[kind].latencies(service=service)
 

@@ -21,23 +21,23 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-__all__ = ["CapacityEstimator", "CapacityQuantiles", "MeasurementsAtTargetRate"]
+__all__ = ["CapacityEstimator", "MaxThroughputEstimate", "MeasurementsAtTargetRate"]
 
 _POWER_LAW_EXPONENTS_TO_TRY = [0.3 * 500 ** (position / 17) for position in range(18)]
-_FINE_CAPACITY_RESOLUTION, _COARSE_CAPACITY_RESOLUTION = 0.003, 0.015
+_FINE_GRID_SEARCH_RELATIVE_STEP, _COARSE_GRID_SEARCH_RELATIVE_STEP = 0.003, 0.015
 """The spacing of the candidate capacities that the estimator tries, on a natural log scale (0.003 is 0.3 %).
 
 A coarse pass finds the plausible range, and a fine pass searches within that range.
 """
 _LOG_LIKELIHOOD_CUTOFF = 12.0
 """A candidate capacity is discarded if its log-likelihood is this far below that of the best candidate."""
-_LN_OF_MAX_SLO_VIOLATION_RATIO = 3.0
+_LN_OF_MAX_SLO_BUDGET_USAGE = 3.0
 """Limits the predicted number of SLO violations at any request rate to between 1/20 and 20 times the allowed number.
 
 The value is about ln(20). The predictions come from a fitted curve that is accurate only near the maximum throughput.
 Without the limits, tests at far higher or lower rates would distort the fit.
 """
-_DEFAULT_SLO_VIOLATIONS_PER_BURST = 20.0
+_DEFAULT_SLOW_OPS_PER_STALL = 20.0
 
 
 @dataclass(slots=True)
@@ -49,7 +49,7 @@ class MeasurementsAtTargetRate:
     slo_violations_per_second: list[int] = field(default_factory=list)
 
 
-class CapacityQuantiles(NamedTuple):
+class MaxThroughputEstimate(NamedTuple):
     """An estimate of the capacity (the rate at which an SLO is first missed), with its uncertainty.
 
     - ``median``: the central estimate.
@@ -63,7 +63,7 @@ class CapacityQuantiles(NamedTuple):
     rate_upper_bound: float
 
 
-class _RateObservation(NamedTuple):
+class _SloViolationsAtRequestRate(NamedTuple):
     """The number of operations that violated the SLO at one tested request rate, and the number that the SLO allows.
 
     ``ln(rate)`` and ``ln(violations / allowed)`` are stored to speed up curve fitting.
@@ -84,15 +84,15 @@ class CapacityEstimator:
     def __init__(self, allowed_fraction: float) -> None:
         self.allowed_fraction = allowed_fraction
         self.steps: list[MeasurementsAtTargetRate] = []
-        self._slo_violations_per_burst = _DEFAULT_SLO_VIOLATIONS_PER_BURST
+        self._slo_violations_per_burst = _DEFAULT_SLOW_OPS_PER_STALL
 
     @property
     def lowest_rate_violating_slo(self) -> float:
         """The lowest rate that missed the SLO every time it was tested; infinite if there is none."""
-        met = {step.rate for step in self.steps if self.slo_violation_ratio(step) <= 1}
+        met = {step.rate for step in self.steps if self.fraction_of_slo_budget_used(step) <= 1}
         return min((step.rate for step in self.steps if step.rate not in met), default=math.inf)
 
-    def slo_violation_ratio(self, step: MeasurementsAtTargetRate) -> float:
+    def fraction_of_slo_budget_used(self, step: MeasurementsAtTargetRate) -> float:
         """Return how many operations missed the SLO at a tested rate, divided by the number that the SLO allows."""
         return sum(step.slo_violations_per_second) / max(self.allowed_fraction * sum(step.operations_per_second), 1e-9)
 
@@ -104,39 +104,43 @@ class CapacityEstimator:
             late < allowed / 4 and allowed > 6 * self._slo_violations_per_burst
         )
 
-    def estimate(self) -> CapacityQuantiles:
+    def estimate(self) -> MaxThroughputEstimate:
         """Estimate the capacity, the rate above which the SLO is missed, from all measurements so far."""
-        self._slo_violations_per_burst = self._estimate_slo_violations_per_burst()
-        evidence = [self._to_observation(step) for step in self.steps]
+        self._slo_violations_per_burst = self._slow_ops_per_latency_spike()
+        evidence = [self._count_slo_violations(step) for step in self.steps]
         highest = max(step.rate for step in self.steps)
         start, end = math.log(min(self.lowest_rate_violating_slo, highest) / 2), math.log(highest) + 0.2
         rough = {
             log_capacity: self._compute_log_likelihoods(evidence, log_capacity)
-            for log_capacity in _evenly_spaced_values(start, end, _COARSE_CAPACITY_RESOLUTION)
+            for log_capacity in _evenly_spaced_values(start, end, _COARSE_GRID_SEARCH_RELATIVE_STEP)
         }
         best = max(map(max, rough.values()))
         plausible = [log_capacity for log_capacity, fits in rough.items() if max(fits) > best - _LOG_LIKELIHOOD_CUTOFF]
         start, end = (
-            max(start, min(plausible) - _COARSE_CAPACITY_RESOLUTION),
-            min(end, max(plausible) + _COARSE_CAPACITY_RESOLUTION),
+            max(start, min(plausible) - _COARSE_GRID_SEARCH_RELATIVE_STEP),
+            min(end, max(plausible) + _COARSE_GRID_SEARCH_RELATIVE_STEP),
         )
-        grid = _evenly_spaced_values(start, end, max(_FINE_CAPACITY_RESOLUTION, (end - start) / 100))
+        grid = _evenly_spaced_values(start, end, max(_FINE_GRID_SEARCH_RELATIVE_STEP, (end - start) / 100))
         fits = [self._compute_log_likelihoods(evidence, log_capacity) for log_capacity in grid]
         best = max(map(max, fits))
         weights = [sum(math.exp(fit - best) for fit in row) for row in fits]
         below = [total - weight / 2 for total, weight in zip(accumulate(weights), weights, strict=True)]
         points = (_interpolate(part * sum(weights), below, grid) for part in (0.025, 0.35, 0.5, 0.975))
-        return CapacityQuantiles(*map(math.exp, points))
+        return MaxThroughputEstimate(*map(math.exp, points))
 
-    def _to_observation(self, step: MeasurementsAtTargetRate) -> _RateObservation:
+    def _count_slo_violations(self, step: MeasurementsAtTargetRate) -> _SloViolationsAtRequestRate:
         allowed = max(self.allowed_fraction * sum(step.operations_per_second), 1e-9)
-        late = min(sum(step.slo_violations_per_second), allowed * math.exp(_LN_OF_MAX_SLO_VIOLATION_RATIO))
-        return _RateObservation(math.log(step.rate), allowed, late, math.log(max(late, 1e-9) / allowed))
+        late = min(sum(step.slo_violations_per_second), allowed * math.exp(_LN_OF_MAX_SLO_BUDGET_USAGE))
+        return _SloViolationsAtRequestRate(math.log(step.rate), allowed, late, math.log(max(late, 1e-9) / allowed))
 
-    def _compute_log_likelihoods(self, steps: Sequence[_RateObservation], log_capacity: float) -> list[float]:
+    def _compute_log_likelihoods(
+        self, steps: Sequence[_SloViolationsAtRequestRate], log_capacity: float
+    ) -> list[float]:
         return [self._compute_log_likelihood(steps, log_capacity, slope) for slope in _POWER_LAW_EXPONENTS_TO_TRY]
 
-    def _compute_log_likelihood(self, steps: Sequence[_RateObservation], log_capacity: float, slope: float) -> float:
+    def _compute_log_likelihood(
+        self, steps: Sequence[_SloViolationsAtRequestRate], log_capacity: float, slope: float
+    ) -> float:
         """Score how well a curve of SLO violations against request rate fits the measurements. Higher is better.
 
         The curve reaches the SLO's limit at the rate ``exp(log_capacity)``, and ``slope`` is its steepness.
@@ -150,7 +154,7 @@ class CapacityEstimator:
         fit = 0.0
         for log_rate, allowed, late, log_excess in steps:
             reach = min(
-                max(slope * (log_rate - log_capacity), -_LN_OF_MAX_SLO_VIOLATION_RATIO), _LN_OF_MAX_SLO_VIOLATION_RATIO
+                max(slope * (log_rate - log_capacity), -_LN_OF_MAX_SLO_BUDGET_USAGE), _LN_OF_MAX_SLO_BUDGET_USAGE
             )
             expected = allowed * math.exp(reach)
             deviance = max(2 * (late * (log_excess - reach) - late + expected), 0.0)
@@ -158,18 +162,18 @@ class CapacityEstimator:
             fit -= 0.5 * math.log(doubt) + 3 * math.log1p(deviance / (5 * self._slo_violations_per_burst * doubt))
         return fit
 
-    def _estimate_slo_violations_per_burst(self) -> float:
+    def _slow_ops_per_latency_spike(self) -> float:
         """Estimate how many operations miss the SLO in a typical latency spike, at request rates near the maximum.
 
         The estimate is the variance-to-mean ratio of the misses per period. It is computed for periods of one and of
         five seconds, and the larger result is used, because a spike can last longer than a second.
         """
-        near = [step for step in self.steps if 1 / 20 < self.slo_violation_ratio(step) < 3]
+        near = [step for step in self.steps if 1 / 20 < self.fraction_of_slo_budget_used(step) < 3]
         sizes = [_burstiness_of_slo_violations(near, seconds) for seconds in (1, 5)]
         longest = (
             20 * self.allowed_fraction * self.steps[-1].rate
         )  # otherwise one long burst would void all other steps
-        return min(max(sizes), max(longest, _DEFAULT_SLO_VIOLATIONS_PER_BURST)) or _DEFAULT_SLO_VIOLATIONS_PER_BURST
+        return min(max(sizes), max(longest, _DEFAULT_SLOW_OPS_PER_STALL)) or _DEFAULT_SLOW_OPS_PER_STALL
 
 
 def _burstiness_of_slo_violations(steps: Sequence[MeasurementsAtTargetRate], seconds: int) -> float:

@@ -29,13 +29,13 @@ from ycsbpy.statistics.capacity_estimate import CapacityEstimator, MeasurementsA
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ycsbpy.statistics.capacity_estimate import CapacityQuantiles
+    from ycsbpy.statistics.capacity_estimate import MaxThroughputEstimate
 
 __all__ = ["CapacitySearch", "SearchEndReason", "SearchResult", "SearchStep"]
 
 _DEFAULT_TIME_BUDGET_S = 180
 """The default time budget of a capacity search, in seconds. Nearly all searches end within it."""
-_REFINEMENT_STEP_DURATION_S, _CONFIRMATION_STEP_DURATION_S, _REFINE_BUDGET_S = 10, 30, 115
+_SECONDS_PER_CANDIDATE_RATE, _CONFIRMATION_STEP_DURATION_S, _REFINE_BUDGET_S = 10, 30, 115
 _MAX_RAMP_UP_DURATION_S = 2 * _DEFAULT_TIME_BUDGET_S
 """The time limit for the first stage of a capacity search, which doubles the rate until an SLO is missed.
 
@@ -46,7 +46,7 @@ _SIMILAR_RATE_TOLERANCE, _MIN_SECONDS_TESTED_NEAR_CAPACITY = 0.03, 15
 """A capacity estimate counts as precise only after 15 seconds were measured at rates within 3 % of it."""
 _CONCLUSIVE_SLO_VIOLATION_RATIO = 10
 """A rate that had this many times the allowed number of SLO misses is rejected without a second test."""
-_STALL_CHECK_THRESHOLD_S = 10
+_BRIEF_STALLS_MAX_TOTAL_S = 10
 _RETEST_AT_FRACTION_OF_CAPACITY, _STALL_CHECK_STEP_S = 0.85, 20
 
 
@@ -146,7 +146,9 @@ class CapacitySearch:
         """Discard the measurements that were taken at request rates above ``rate`` and violated an SLO."""
         estimators = self._estimators
         for number in reversed(range(len(estimators[0].steps))):
-            is_missed = any(estimator.slo_violation_ratio(estimator.steps[number]) > 1 for estimator in estimators)
+            is_missed = any(
+                estimator.fraction_of_slo_budget_used(estimator.steps[number]) > 1 for estimator in estimators
+            )
             if is_missed and estimators[0].steps[number].rate > rate:
                 for estimator in estimators:
                     del estimator.steps[number]
@@ -205,21 +207,21 @@ class CapacitySearch:
             if rate < self._max_rate:
                 rate = min(rate * 2, self._max_rate)
                 yield from self._probe_rate(rate)
-        yield from self._refine_estimate(rate)
+        yield from self._refine_capacity_estimate(rate)
 
-    def _refine_estimate(self, rate: float) -> Iterator[SearchStep]:
+    def _refine_capacity_estimate(self, rate: float) -> Iterator[SearchStep]:
         while True:
             slo_index, at = self._estimate_capacity()
             is_narrow = (
                 at.rate_upper_bound / at.rate_lower_bound < 1 + 2 * self._tolerance
-                and self._seconds_measured_near_rate(at.median)
+                and self._seconds_spent_testing_rate(at.median)
                 >= self._scale_to_time_budget(_MIN_SECONDS_TESTED_NEAR_CAPACITY)
             )
             in_time = self._elapsed_s <= self._scale_to_time_budget(_REFINE_BUDGET_S)
             if in_time and not is_narrow:
                 is_far = abs(math.log(at.median / rate)) > 0.05 or self._worst_slo_violation_ratio() > 3
                 rate = min(at.median, self._max_rate)
-                yield SearchStep(rate, 2 if is_far else 1, self._scale_to_time_budget(_REFINEMENT_STEP_DURATION_S))
+                yield SearchStep(rate, 2 if is_far else 1, self._scale_to_time_budget(_SECONDS_PER_CANDIDATE_RATE))
                 continue
             rate = min(at.rate_likely_to_meet_slo, self._max_rate)
             yield SearchStep(
@@ -239,15 +241,15 @@ class CapacitySearch:
             SearchEndReason.FINAL_RATE_SUSTAINED if held else SearchEndReason.FINAL_RATE_NOT_SUSTAINED,
             slo_index,
         )
-        seconds = self._total_latency_spike_seconds(slo_index, rate)
-        if seconds < _STALL_CHECK_THRESHOLD_S:
+        seconds = self._count_seconds_with_latency_spike(slo_index, rate)
+        if seconds < _BRIEF_STALLS_MAX_TOTAL_S:
             yield SearchStep(
                 rate * _RETEST_AT_FRACTION_OF_CAPACITY,
                 1,
                 self._scale_to_time_budget(_STALL_CHECK_STEP_S),
                 self._scale_to_time_budget(_STALL_CHECK_STEP_S),
             )
-            if self._estimators[slo_index].slo_violation_ratio(self._estimators[slo_index].steps[-1]) > 1 / 4:
+            if self._estimators[slo_index].fraction_of_slo_budget_used(self._estimators[slo_index].steps[-1]) > 1 / 4:
                 self._result = replace(self._result, stalled_seconds=seconds)
 
     def _scale_to_time_budget(self, seconds: int) -> int:
@@ -267,7 +269,7 @@ class CapacitySearch:
         if 1 < self._worst_slo_violation_ratio() < _CONCLUSIVE_SLO_VIOLATION_RATIO:
             yield step
 
-    def _estimate_capacity(self) -> tuple[int, CapacityQuantiles]:
+    def _estimate_capacity(self) -> tuple[int, MaxThroughputEstimate]:
         """Return the index of the SLO that limits the rate most, and the estimated highest rate that meets this SLO.
 
         Only SLOs that some tested rate has violated are considered.
@@ -308,7 +310,7 @@ class CapacitySearch:
         """Return two flags for the rate being measured: (an SLO is clearly missed, all SLOs are clearly met)."""
         pairs = list(zip(self._estimators, self._counts, strict=True))
         clear = [estimator.is_conclusive(counts) for estimator, counts in pairs]
-        missed = [estimator.slo_violation_ratio(counts) > 1 for estimator, counts in pairs]
+        missed = [estimator.fraction_of_slo_budget_used(counts) > 1 for estimator, counts in pairs]
         return any(map(min, clear, missed)), all(clear) and not any(missed)
 
     def _worst_slo_violation_ratio(self) -> float:
@@ -317,20 +319,20 @@ class CapacitySearch:
         For example, a p99 limit allows 1 % slow operations, so 2 % slow operations give 2. With several SLOs, return
         the highest value.
         """
-        return max(estimator.slo_violation_ratio(estimator.steps[-1]) for estimator in self._estimators)
+        return max(estimator.fraction_of_slo_budget_used(estimator.steps[-1]) for estimator in self._estimators)
 
     def _most_violated_slo_index(self) -> int:
-        excesses = [estimator.slo_violation_ratio(estimator.steps[-1]) for estimator in self._estimators]
+        excesses = [estimator.fraction_of_slo_budget_used(estimator.steps[-1]) for estimator in self._estimators]
         return excesses.index(max(excesses))
 
     def _lowest_rate_violating_any_slo(self) -> float:
         return min(estimator.lowest_rate_violating_slo for estimator in self._estimators)
 
-    def _seconds_measured_near_rate(self, rate: float) -> int:
+    def _seconds_spent_testing_rate(self, rate: float) -> int:
         """Return the number of seconds that were measured at about this rate."""
         return len(self._slo_violations_near_rate(0, rate))
 
-    def _total_latency_spike_seconds(self, slo_index: int, rate: float) -> int:
+    def _count_seconds_with_latency_spike(self, slo_index: int, rate: float) -> int:
         """Measure how concentrated in time the SLO violations near ``rate`` are.
 
         Return how many of the worst seconds together contain 80 % of the violations. A small number suggests occasional

@@ -19,7 +19,7 @@ from itertools import pairwise
 from statistics import NormalDist, fmean, stdev
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
-from ycsbpy.statistics.spread_prior import STDDEV_SCALE_CANDIDATES, RunToRunStddevPrior, normalize_log_weights
+from ycsbpy.statistics.spread_prior import STDDEV_MULTIPLIERS_TO_TRY, RunToRunStddevPrior, normalize_log_weights
 from ycsbpy.statistics.student_t import critical_value
 
 if TYPE_CHECKING:
@@ -33,13 +33,13 @@ __all__ = [
     "THROUGHPUT_P_VALUE_THRESHOLD",
     "TIME_SEGMENTS_PER_RUN",
     "BenchmarkTimeSeries",
-    "Estimate",
     "IntervalEstimate",
+    "IntervalLatencyHistogram",
     "MetricChange",
-    "MetricKey",
+    "MetricNameOrPercentile",
+    "MetricWithUncertainty",
     "PerformanceVerdict",
     "PooledRunToRunVariance",
-    "WindowHistogram",
     "bonferroni_significance_level",
     "combine_estimates",
     "compare",
@@ -48,7 +48,7 @@ __all__ = [
 ]
 
 THROUGHPUT_METRIC_KEY = "rate"
-MetricKey = str | float
+MetricNameOrPercentile = str | float
 """Identifies a compared metric: ``THROUGHPUT_METRIC_KEY``, or a percentile from 0 to 100."""
 
 EQUIVALENCE_MARGIN = 0.1
@@ -60,8 +60,8 @@ It is stricter than the usual 0.05, because a report also tests latencies, and n
 that at most 5 % of reports show any false change.
 """
 TIME_SEGMENTS_PER_RUN, MIN_TIME_SEGMENTS = 20, 5
-_MIN_OPERATIONS_TO_ESTIMATE = 20
-_ASSUMED_OPS_PER_LATENCY_SPIKE = 10
+_MIN_OPS_FOR_STANDARD_ERROR = 20
+_DEFAULT_SLOW_OPS_PER_STALL = 10
 """The assumed number of operations that one server stall delays. Used if a run is too short to provide an estimate.
 
 Operations that are delayed together count as only one independent sample. So a larger value widens the confidence
@@ -71,18 +71,18 @@ _MIN_STANDARD_ERROR = 0.003
 """The minimum relative standard error assumed for a run when runs are averaged. It keeps a run that looks very precise
 from getting too much weight."""
 
-_BASE_RUN_TO_RUN_STDDEV, _BASE_TAIL_LATENCY_STDDEV, MAX_RUN_TO_RUN_STDDEV = 0.02, 0.1, 0.3
+_DEFAULT_RUN_TO_RUN_STDDEV, _DEFAULT_TAIL_LATENCY_STDDEV, MAX_RUN_TO_RUN_STDDEV = 0.02, 0.1, 0.3
 """The assumed relative standard deviations between repeated runs (0.02 is 2 %).
 
-- ``_BASE_RUN_TO_RUN_STDDEV``: for throughput and median latency, if they are stable within a run.
-- ``_BASE_TAIL_LATENCY_STDDEV``: the same for higher percentiles, such as p99.
+- ``_DEFAULT_RUN_TO_RUN_STDDEV``: for throughput and median latency, if they are stable within a run.
+- ``_DEFAULT_TAIL_LATENCY_STDDEV``: the same for higher percentiles, such as p99.
 - ``MAX_RUN_TO_RUN_STDDEV``: the upper limit for any metric.
 """
-_POWER_Z_SCORE = NormalDist().inv_cdf(0.8)
+_Z_SCORE_FOR_80_PERCENT_POWER = NormalDist().inv_cdf(0.8)
 """The z-score for a statistical power of 80 %."""
 
 
-class WindowHistogram(Protocol):
+class IntervalLatencyHistogram(Protocol):
     """A latency histogram of a part of a run."""
 
     @property
@@ -102,12 +102,12 @@ class BenchmarkTimeSeries:
     - ``percentile_ns``: a function that returns a latency percentile of the whole run.
     """
 
-    windows: Sequence[WindowHistogram]
+    windows: Sequence[IntervalLatencyHistogram]
     rates: Sequence[float]
     percentile_ns: Callable[[float], int]
 
 
-class Estimate(NamedTuple):
+class MetricWithUncertainty(NamedTuple):
     """A metric measured in one run, with its uncertainty.
 
     - ``value``: the natural logarithm of the metric.
@@ -118,7 +118,7 @@ class Estimate(NamedTuple):
 
     value: float
     error: float
-    spread: float = _BASE_RUN_TO_RUN_STDDEV
+    spread: float = _DEFAULT_RUN_TO_RUN_STDDEV
     at_least: bool = False
 
 
@@ -171,7 +171,8 @@ class MetricChange:
         if self.low <= -1:
             return math.inf
         return math.pow(
-            (1 + self.high) / (1 + self.low), (1 + _POWER_Z_SCORE / _critical_z(self._significance_level)) / 2
+            (1 + self.high) / (1 + self.low),
+            (1 + _Z_SCORE_FOR_80_PERCENT_POWER / _critical_z(self._significance_level)) / 2,
         )
 
     def runs_needed_to_detect(self, relative_change: float) -> float:
@@ -183,7 +184,7 @@ class MetricChange:
         """
         z = _critical_z(self._significance_level)
         return (
-            2 * ((z + _POWER_Z_SCORE) * self.noise / math.log1p(relative_change)) ** 2 + z**2 / 4
+            2 * ((z + _Z_SCORE_FOR_80_PERCENT_POWER) * self.noise / math.log1p(relative_change)) ** 2 + z**2 / 4
             if relative_change > 0
             else math.inf
         )
@@ -191,7 +192,9 @@ class MetricChange:
     def min_detectable_change(self, runs: int) -> float:
         """Estimate the smallest relative change that would be detected with 80 % probability, if the old and the new
         version were each benchmarked ``runs`` times."""
-        return math.expm1((_critical_z(self._significance_level) + _POWER_Z_SCORE) * self.noise * math.sqrt(2 / runs))
+        return math.expm1(
+            (_critical_z(self._significance_level) + _Z_SCORE_FOR_80_PERCENT_POWER) * self.noise * math.sqrt(2 / runs)
+        )
 
 
 def bonferroni_significance_level(operation_type_count: int, one_sided_test_count: int = 0) -> float:
@@ -212,7 +215,7 @@ def bonferroni_significance_level(operation_type_count: int, one_sided_test_coun
 
 def estimate_run_metrics(
     run: BenchmarkTimeSeries, percentiles: Sequence[float], level: float
-) -> dict[MetricKey, Estimate]:
+) -> dict[MetricNameOrPercentile, MetricWithUncertainty]:
     """Estimate a run's throughput and latency percentiles, each with its standard error.
 
     A percentile's standard error is derived from its confidence interval at the significance ``level``.
@@ -220,39 +223,43 @@ def estimate_run_metrics(
     count = min(TIME_SEGMENTS_PER_RUN, len(run.windows))
     parts = [slice(*ends) for ends in pairwise(len(run.windows) * segment // count for segment in range(count + 1))]
     segments = _LatenciesByTimeSegment([run.windows[part] for part in parts], run.percentile_ns)
-    metrics: dict[MetricKey, Estimate] = {
+    metrics: dict[MetricNameOrPercentile, MetricWithUncertainty] = {
         THROUGHPUT_METRIC_KEY: estimate_mean([fmean(run.rates[part]) for part in parts])
     }
     metrics.update({percentile: segments.estimate_percentile(percentile, level) for percentile in percentiles})
-    if segments.total < _MIN_OPERATIONS_TO_ESTIMATE:
+    if segments.total < _MIN_OPS_FOR_STANDARD_ERROR:
         return {metric: estimate._replace(error=math.inf) for metric, estimate in metrics.items()}
     return metrics
 
 
-def estimate_mean(values: Sequence[float]) -> Estimate:
+def estimate_mean(values: Sequence[float]) -> MetricWithUncertainty:
     """Estimate a rate or a mean latency from its values in consecutive segments of a run."""
     mean = fmean(values)
     if not mean:
-        return Estimate(0.0, math.inf)
+        return MetricWithUncertainty(0.0, math.inf)
     if len(values) < MIN_TIME_SEGMENTS:
-        return Estimate(math.log(mean), _BASE_RUN_TO_RUN_STDDEV, MAX_RUN_TO_RUN_STDDEV / 2)
+        return MetricWithUncertainty(math.log(mean), _DEFAULT_RUN_TO_RUN_STDDEV, MAX_RUN_TO_RUN_STDDEV / 2)
     relative_stddev = stdev(values) / mean
-    return Estimate(
-        math.log(mean), relative_stddev / math.sqrt(len(values)), math.hypot(_BASE_RUN_TO_RUN_STDDEV, relative_stddev)
+    return MetricWithUncertainty(
+        math.log(mean),
+        relative_stddev / math.sqrt(len(values)),
+        math.hypot(_DEFAULT_RUN_TO_RUN_STDDEV, relative_stddev),
     )
 
 
 class _LatenciesByTimeSegment:
     """A run's latencies, divided into consecutive time segments that are treated as independent samples."""
 
-    def __init__(self, segments: Sequence[Sequence[WindowHistogram]], percentile_ns: Callable[[float], int]) -> None:
+    def __init__(
+        self, segments: Sequence[Sequence[IntervalLatencyHistogram]], percentile_ns: Callable[[float], int]
+    ) -> None:
         self._segments = [segment for segment in segments if any(window.total for window in segment)]
         self._totals = [sum(window.total for window in segment) for segment in self._segments]
         self._percentile_ns = percentile_ns
         self._has_enough_segments = len(self._segments) >= MIN_TIME_SEGMENTS
         self.total = sum(self._totals)
 
-    def estimate_percentile(self, percentile: float, level: float) -> Estimate:
+    def estimate_percentile(self, percentile: float, level: float) -> MetricWithUncertainty:
         """Estimate a latency percentile and its standard error.
 
         The standard error is derived from the lower half of the percentile's confidence interval, at the significance
@@ -266,10 +273,12 @@ class _LatenciesByTimeSegment:
         value = self._ln_of_percentile_latency(percentile)
         error = (value - self._ln_of_percentile_latency(lowest)) / z
         if percentile <= 50:
-            return Estimate(value, error, math.hypot(_BASE_RUN_TO_RUN_STDDEV, self._stddev_of_log_medians()))
+            return MetricWithUncertainty(
+                value, error, math.hypot(_DEFAULT_RUN_TO_RUN_STDDEV, self._stddev_of_log_medians())
+            )
         # An uncertain tail comes from disturbances, which differ from run to run.
-        return Estimate(
-            value, error, math.hypot(_BASE_TAIL_LATENCY_STDDEV, 1.5 * self._stddev_of_log_medians(), 3 * error)
+        return MetricWithUncertainty(
+            value, error, math.hypot(_DEFAULT_TAIL_LATENCY_STDDEV, 1.5 * self._stddev_of_log_medians(), 3 * error)
         )
 
     def _standard_error_of_percentile_rank(self, percentile: float) -> float:
@@ -280,8 +289,8 @@ class _LatenciesByTimeSegment:
         share = 1 - percentile / 100
         by_chance = math.sqrt(self.total * share * (1 - share) + 1) / max(self.total, 1)
         if not self._has_enough_segments:
-            return max(math.sqrt(_ASSUMED_OPS_PER_LATENCY_SPIKE) * by_chance, min(share / 4, 0.02))
-        below = self._counts_below_percentile(percentile)
+            return max(math.sqrt(_DEFAULT_SLOW_OPS_PER_STALL) * by_chance, min(share / 4, 0.02))
+        below = self._count_ops_below_percentile(percentile)
         usual = sum(below) / self.total
         squares = sum((part - usual * total) ** 2 for part, total in zip(below, self._totals, strict=True))
         return max(by_chance, math.sqrt(squares * len(below) / (len(below) - 1)) / self.total)
@@ -293,10 +302,10 @@ class _LatenciesByTimeSegment:
         """
         if not self._has_enough_segments:
             return MAX_RUN_TO_RUN_STDDEV / 2
-        shares = (part / total for part, total in zip(self._counts_below_percentile(50), self._totals, strict=True))
+        shares = (part / total for part, total in zip(self._count_ops_below_percentile(50), self._totals, strict=True))
         return stdev(self._ln_of_percentile_latency(100 * min(max(share, 0.1), 0.9)) for share in shares)
 
-    def _counts_below_percentile(self, percentile: float) -> list[int]:
+    def _count_ops_below_percentile(self, percentile: float) -> list[int]:
         value_ns = self._percentile_ns(percentile)
         return [sum(window.at_or_below(value_ns) for window in segment) for segment in self._segments]
 
@@ -316,34 +325,34 @@ class PooledRunToRunVariance:
     no run may appear in two of them.
     """
 
-    def __init__(self, rows: Iterable[Sequence[Sequence[Estimate]]]) -> None:
+    def __init__(self, rows: Iterable[Sequence[Sequence[MetricWithUncertainty]]]) -> None:
         self._row_of: dict[tuple[float, ...], int] = {}
         likelihoods: list[list[float]] = []
         for row in rows:
             if run_groups := [side for side in map(_runs_with_finite_standard_error, row) if len(side) > 1]:
-                self._row_of |= dict.fromkeys(map(_lookup_key_for_runs, run_groups), len(likelihoods))
+                self._row_of |= dict.fromkeys(map(_metric_values_as_dict_key, run_groups), len(likelihoods))
                 likelihoods.append(
                     normalize_log_weights(
-                        sum(side.log_likelihood for side in case)
-                        for case in _means_by_assumed_stddev(run_groups).values()
+                        sum(side.log_likelihood_of_runs for side in case)
+                        for case in _average_runs_at_each_noise_level(run_groups).values()
                     )
                 )
         self._prior = RunToRunStddevPrior(likelihoods)
 
-    def prior_for_stddev(self, run_groups: Sequence[Sequence[Estimate]]) -> list[float]:
+    def stddev_prior_probabilities(self, run_groups: Sequence[Sequence[MetricWithUncertainty]]) -> list[float]:
         """Predict how much one benchmark's results vary between runs, from the variation in all other benchmarks.
 
         ``run_groups`` holds this benchmark's own runs, which are excluded from the prediction. Return a probability
-        distribution over the standard deviation, with one entry per value of ``STDDEV_SCALE_CANDIDATES``.
+        distribution over the standard deviation, with one entry per value of ``STDDEV_MULTIPLIERS_TO_TRY``.
         """
-        return self._prior.stddev_prior_from_other_benchmarks(
-            {self._row_of[key] for key in map(_lookup_key_for_runs, run_groups) if key in self._row_of}
+        return self._prior.prior_probabilities(
+            {self._row_of[key] for key in map(_metric_values_as_dict_key, run_groups) if key in self._row_of}
         )
 
 
 def compare(
-    old: Sequence[Estimate],
-    new: Sequence[Estimate],
+    old: Sequence[MetricWithUncertainty],
+    new: Sequence[MetricWithUncertainty],
     level: float,
     *,
     more_is_faster: bool = False,
@@ -357,7 +366,7 @@ def compare(
         return MetricChange(
             math.exp(plain[0]), math.exp(plain[1]), -1.0, math.inf, math.inf, PerformanceVerdict.UNKNOWN
         )
-    cases, weights = _posterior_of_group_means((old, new), shared)
+    cases, weights = _posterior_of_metric_means((old, new), shared)
     before, after = (fmean([side.mean for side in each], weights) for each in zip(*cases, strict=True))
     below = _interval_half_width(
         [new_fit.standard_error_of_difference(old_fit) for old_fit, new_fit in cases], weights, level
@@ -379,37 +388,37 @@ def compare(
     return MetricChange(math.exp(before), math.exp(after), math.expm1(low), math.expm1(high), noise, speed, level)
 
 
-def combine_estimates(runs: Sequence[Estimate], level: float = 0.05) -> IntervalEstimate:
+def combine_estimates(runs: Sequence[MetricWithUncertainty], level: float = 0.05) -> IntervalEstimate:
     """Combine the estimates of one or more runs into a single value with an interval."""
     if not _runs_with_finite_standard_error(runs):
         return IntervalEstimate(math.exp(fmean(run.value for run in runs)), 0.0, math.inf)
-    cases, weights = _posterior_of_group_means((_runs_with_finite_standard_error(runs),))
+    cases, weights = _posterior_of_metric_means((_runs_with_finite_standard_error(runs),))
     value = math.exp(fmean([side.mean for (side,) in cases], weights))
     factor = math.exp(_interval_half_width([math.sqrt(side.variance) for (side,) in cases], weights, level))
     return IntervalEstimate(value, value / factor, math.inf if any(run.at_least for run in runs) else value * factor)
 
 
-class _RunGroupMean(NamedTuple):
+class _MetricMeanAcrossRuns(NamedTuple):
     """The weighted mean of a metric over repeated runs. More precise runs have more weight.
 
     - ``variance``: the variance of the mean.
-    - ``log_likelihood``: how well the runs agree with the standard deviation that was used to compute the weights.
+    - ``log_likelihood_of_runs``: how well the runs agree with the standard deviation that was used to compute the weights.
     """
 
     mean: float
     variance: float
-    log_likelihood: float
+    log_likelihood_of_runs: float
     run_count: int
 
     @classmethod
-    def from_runs(cls, runs: Sequence[Estimate], run_to_run_stddev: float) -> _RunGroupMean:
+    def from_runs(cls, runs: Sequence[MetricWithUncertainty], run_to_run_stddev: float) -> _MetricMeanAcrossRuns:
         weighted = [(1 / (run_to_run_stddev**2 + max(run.error, _MIN_STANDARD_ERROR) ** 2), run.value) for run in runs]
         total = sum(weight for weight, _ in weighted)
         mean = sum(weight * value for weight, value in weighted) / total
         fit = sum(math.log(weight) - weight * (value - mean) ** 2 for weight, value in weighted) - math.log(total)
         return cls(mean, 1 / total, fit / 2, len(runs))
 
-    def standard_error_of_difference(self, other: _RunGroupMean) -> float:
+    def standard_error_of_difference(self, other: _MetricMeanAcrossRuns) -> float:
         """Return the standard error of ``self.mean - other.mean``, for testing whether ``self.mean`` is higher.
 
         The result is conservative: the runs of ``other`` are treated as at least as noisy as those of ``self``. This
@@ -419,15 +428,17 @@ class _RunGroupMean(NamedTuple):
         return math.sqrt(self.variance + max(alike, min(other.variance, MAX_RUN_TO_RUN_STDDEV**2 / other.run_count)))
 
 
-def _runs_with_finite_standard_error(runs: Sequence[Estimate]) -> list[Estimate]:
+def _runs_with_finite_standard_error(runs: Sequence[MetricWithUncertainty]) -> list[MetricWithUncertainty]:
     return [run for run in runs if math.isfinite(run.error)]
 
 
-def _lookup_key_for_runs(runs: Sequence[Estimate]) -> tuple[float, ...]:
+def _metric_values_as_dict_key(runs: Sequence[MetricWithUncertainty]) -> tuple[float, ...]:
     return tuple(run.value for run in runs)
 
 
-def _means_by_assumed_stddev(run_groups: Sequence[Sequence[Estimate]]) -> dict[float, list[_RunGroupMean]]:
+def _average_runs_at_each_noise_level(
+    run_groups: Sequence[Sequence[MetricWithUncertainty]],
+) -> dict[float, list[_MetricMeanAcrossRuns]]:
     """Compute the weighted mean of each group of runs.
 
     The weights depend on the standard deviation between runs, which is unknown, so a range of guesses is tried. Return
@@ -435,14 +446,14 @@ def _means_by_assumed_stddev(run_groups: Sequence[Sequence[Estimate]]) -> dict[f
     """
     expected = fmean(min(run.spread, MAX_RUN_TO_RUN_STDDEV) for side in run_groups for run in side)
     return {
-        expected * factor: [_RunGroupMean.from_runs(side, expected * factor) for side in run_groups]
-        for factor in STDDEV_SCALE_CANDIDATES
+        expected * factor: [_MetricMeanAcrossRuns.from_runs(side, expected * factor) for side in run_groups]
+        for factor in STDDEV_MULTIPLIERS_TO_TRY
     }
 
 
-def _posterior_of_group_means(
-    run_groups: Sequence[Sequence[Estimate]], shared: PooledRunToRunVariance | None = None
-) -> tuple[list[list[_RunGroupMean]], list[float]]:
+def _posterior_of_metric_means(
+    run_groups: Sequence[Sequence[MetricWithUncertainty]], shared: PooledRunToRunVariance | None = None
+) -> tuple[list[list[_MetricMeanAcrossRuns]], list[float]]:
     """Compute the possible means of a metric in each group of runs (such as old and new), and their probabilities.
 
     A mean is weighted, and the weights depend on how noisy the runs are. The noise is unknown, so a range of levels is
@@ -455,13 +466,13 @@ def _posterior_of_group_means(
     ``shared`` supplies results of other benchmarks, which make the probabilities more accurate.
     """
     fits, prior = (
-        _means_by_assumed_stddev(run_groups),
-        (shared or PooledRunToRunVariance([run_groups])).prior_for_stddev(run_groups),
+        _average_runs_at_each_noise_level(run_groups),
+        (shared or PooledRunToRunVariance([run_groups])).stddev_prior_probabilities(run_groups),
     )
     weights = normalize_log_weights(
         math.log(probability)
         - math.log1p((spread / MAX_RUN_TO_RUN_STDDEV) ** 4)
-        + sum(side.log_likelihood for side in case)
+        + sum(side.log_likelihood_of_runs for side in case)
         for probability, (spread, case) in zip(prior, fits.items(), strict=True)
     )
     return list(fits.values()), weights

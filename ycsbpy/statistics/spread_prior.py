@@ -25,7 +25,7 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Sequence
 
-__all__ = ["STDDEV_SCALE_CANDIDATES", "RunToRunStddevPrior", "normalize_log_weights"]
+__all__ = ["STDDEV_MULTIPLIERS_TO_TRY", "RunToRunStddevPrior", "normalize_log_weights"]
 
 
 class _RunToRunNoiseModel(NamedTuple):
@@ -33,24 +33,24 @@ class _RunToRunNoiseModel(NamedTuple):
     results.
 
     - ``prior_probability``: the probability of this hypothesis before any results are seen.
-    - ``log_noise_stddev``: how much the noise differs among ordinary benchmarks (0.15 is about 15 %).
+    - ``lognormal_sigma``: how much the noise differs among ordinary benchmarks (0.15 is about 15 %).
     - ``outlier_fraction``: the fraction of benchmarks that can be far noisier.
     """
 
     prior_probability: float
-    log_noise_stddev: float
+    lognormal_sigma: float
     outlier_fraction: float
 
 
-_LN_STDDEV_SCALE_CANDIDATES = tuple(step / 4 for step in range(-14, 19))
-STDDEV_SCALE_CANDIDATES = tuple(map(math.exp, _LN_STDDEV_SCALE_CANDIDATES))
-_DISTRIBUTION_SHAPES = (
+_LN_OF_STDDEV_MULTIPLIERS = tuple(step / 4 for step in range(-14, 19))
+STDDEV_MULTIPLIERS_TO_TRY = tuple(map(math.exp, _LN_OF_STDDEV_MULTIPLIERS))
+_NOISE_DISTRIBUTION_SHAPES = (
     _RunToRunNoiseModel(0.6, 0.15, 0.02),
     _RunToRunNoiseModel(0.2, 0.15, 0.25),
     _RunToRunNoiseModel(0.2, 0.5, 0.1),
 )
-_CANDIDATE_NOISE_MODELS = tuple(product(_LN_STDDEV_SCALE_CANDIDATES, _DISTRIBUTION_SHAPES))
-_STDDEV_PRIOR_LOGNORMAL_SIGMA = 0.65
+_RUN_TO_RUN_NOISE_MODELS = tuple(product(_LN_OF_STDDEV_MULTIPLIERS, _NOISE_DISTRIBUTION_SHAPES))
+_SIGMA_OF_LOGNORMAL_PRIOR = 0.65
 """The width (sigma) of the log-normal prior for a benchmark's run-to-run noise.
 
 With 0.65, the true noise is between half and twice the expected noise in about two of three cases.
@@ -71,20 +71,20 @@ class RunToRunStddevPrior:
             [math.log(_dot_product(row, each)) for each in _run_to_run_noise_distributions()] for row in rows
         ]
         # More noise than expected shifts the prior at once. Less noise does not, because runs may agree by chance.
-        centre = max(0.0, median_high([_LN_STDDEV_SCALE_CANDIDATES[row.index(max(row))] for row in rows] or [0.0]))
+        centre = max(0.0, median_high([_LN_OF_STDDEV_MULTIPLIERS[row.index(max(row))] for row in rows] or [0.0]))
         assumed = [
-            math.log(shape.prior_probability) + _normal_log_density(typical, centre, _STDDEV_PRIOR_LOGNORMAL_SIGMA)
-            for typical, shape in _CANDIDATE_NOISE_MODELS
+            math.log(shape.prior_probability) + _normal_log_density(typical, centre, _SIGMA_OF_LOGNORMAL_PRIOR)
+            for typical, shape in _RUN_TO_RUN_NOISE_MODELS
         ]
         self._total = [sum(terms) for terms in zip(assumed, *self._evidence, strict=True)]
 
-    def stddev_prior_from_other_benchmarks(self, indexes: Collection[int]) -> list[float]:
+    def prior_probabilities(self, excluded_benchmarks: Collection[int]) -> list[float]:
         """Return the probability of each level of run-to-run noise, estimated without the given benchmarks.
 
         Benchmarks are identified by their position in the list passed to the constructor. The result serves as a
         Bayesian prior for the excluded benchmarks, and so must not depend on their own results.
         """
-        terms = zip(self._total, *(self._evidence[index] for index in indexes), strict=True)
+        terms = zip(self._total, *(self._evidence[index] for index in excluded_benchmarks), strict=True)
         weights = normalize_log_weights(total - sum(excluded) for total, *excluded in terms)
         return [_dot_product(weights, of_factor) for of_factor in zip(*_run_to_run_noise_distributions(), strict=True)]
 
@@ -105,13 +105,12 @@ def _run_to_run_noise_distributions() -> list[list[float]]:
     ``result[m][n]`` is the probability of noise level ``n`` under model ``m``. Each row sums to 1.
     """
     distributions = []
-    for typical, shape in _CANDIDATE_NOISE_MODELS:
+    for typical, shape in _RUN_TO_RUN_NOISE_MODELS:
         ordinary = normalize_log_weights(
-            _normal_log_density(at, typical, shape.log_noise_stddev) for at in _LN_STDDEV_SCALE_CANDIDATES
+            _normal_log_density(at, typical, shape.lognormal_sigma) for at in _LN_OF_STDDEV_MULTIPLIERS
         )
         outlier = normalize_log_weights(
-            _normal_log_density(at, max(typical, 0), _LOGNORMAL_SIGMA_FOR_OUTLIERS)
-            for at in _LN_STDDEV_SCALE_CANDIDATES
+            _normal_log_density(at, max(typical, 0), _LOGNORMAL_SIGMA_FOR_OUTLIERS) for at in _LN_OF_STDDEV_MULTIPLIERS
         )
         shares = (1 - shape.outlier_fraction, shape.outlier_fraction)
         distributions.append([_dot_product(shares, pair) for pair in zip(ordinary, outlier, strict=True)])

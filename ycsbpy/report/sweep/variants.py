@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.capacity import CapacitySearchResult
     from ycsbpy.report.document import Document
     from ycsbpy.report.named_document import NamedReport
-    from ycsbpy.statistics.comparison import Estimate, IntervalEstimate
+    from ycsbpy.statistics.comparison import IntervalEstimate, MetricWithUncertainty
 
 __all__ = [
     "SERVER_COLUMN_NAME",
@@ -70,7 +70,7 @@ class SweepRunResult:
 
     file: str
     failure: Problem | None = None
-    figures: Mapping[str, Estimate] = field(default_factory=dict)
+    figures: Mapping[str, MetricWithUncertainty] = field(default_factory=dict)
     label: str = ""
     started_s: float = 0.0
     settings: Mapping[str, str] = field(default_factory=dict, repr=False)
@@ -210,7 +210,7 @@ class SweepVariant:
             name: combine_estimates(self.estimates(name), SIGNIFICANCE_LEVEL) for name in names if name not in partial
         }
 
-    def estimates(self, name: str) -> list[Estimate]:
+    def estimates(self, name: str) -> list[MetricWithUncertainty]:
         """Return the named metric of each run that has it."""
         return [point.figures[name] for point in self.points if name in point.figures]
 
