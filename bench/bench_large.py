@@ -79,7 +79,7 @@ def drop_seconds(regions: int, keys_in_region: int) -> float:
     """The time to check and delete the keys of a raw table with a manifest."""
     with cluster(regions, 3, flags=(DELAY, f"--keys={keys_in_region}")) as simulated:
         config = make_config({"tikv.pd": simulated.pd})
-        table: Any = SimpleNamespace(name="usertable", metadata={}, manifest=Manifest.from_config(config))
+        table: Any = SimpleNamespace(name="usertable", metadata={}, dataset_manifest=Manifest.from_config(config))
         selection, began = TableDropper(table, config, lambda _line: None), time.monotonic()
         asyncio.run(TikvCatalog(MemoryDriver(), config).drop(table.name, selection))
         assert selection.result.deleted == regions * keys_in_region

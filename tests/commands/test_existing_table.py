@@ -19,7 +19,7 @@ from ycsbpy.jobs.finalize import with_resume_advice
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.count_types import ErrorCount
 from ycsbpy.ops import Outcome, Result
-from ycsbpy.tables.metadata.manifest import apply_manifest, manifest_properties
+from ycsbpy.tables.metadata.manifest import fill_config_from_dataset_manifest, properties_that_define_dataset
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -75,23 +75,28 @@ def test_workers_may_reach_a_cluster_that_this_machine_cannot(monkeypatch: pytes
 
 
 def test_a_description_by_a_later_version_is_not_passed_over_in_silence() -> None:
-    config = apply_manifest(make_config({"recordcount": "100"}), '{"records": 1000000}')
+    config = fill_config_from_dataset_manifest(make_config({"recordcount": "100"}), '{"records": 1000000}')
     assert config.warnings == (
         "this version cannot read the manifest of the table usertable, so set recordcount as for the load",
     )
-    assert apply_manifest(make_config(), "").warnings == ()
+    assert fill_config_from_dataset_manifest(make_config(), "").warnings == ()
 
 
 def test_a_file_that_uses_a_part_of_the_table(tmp_path: Path) -> None:
-    stored = {**manifest_properties(make_config({"recordcount": "1000000"})), "allrecords": 1_000_000}
+    stored = {**properties_that_define_dataset(make_config({"recordcount": "1000000"})), "allrecords": 1_000_000}
     own = tmp_path / "own"
     own.write_text("recordcount=1000\n")
-    config = apply_manifest(load_config([str(own)]), json.dumps(stored))
+    config = fill_config_from_dataset_manifest(load_config([str(own)]), json.dumps(stored))
     assert config.integer("recordcount") == 1000
     part = "only the first 1,000 of 1,000,000 records of the table usertable are used"
     assert config.warnings == (f"{part} ({own}:1: recordcount)",)
-    assert apply_manifest(load_config(["workloada"]), json.dumps(stored)).integer("recordcount") == 1_000_000
-    assert not apply_manifest(load_config(overrides=["recordcount=1000"]), json.dumps(stored)).warnings
+    assert (
+        fill_config_from_dataset_manifest(load_config(["workloada"]), json.dumps(stored)).integer("recordcount")
+        == 1_000_000
+    )
+    assert not fill_config_from_dataset_manifest(
+        load_config(overrides=["recordcount=1000"]), json.dumps(stored)
+    ).warnings
 
 
 @pytest.mark.parametrize(

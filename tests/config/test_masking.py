@@ -21,7 +21,7 @@ from ycsbpy.errors import PropertyError, UsageError
 from ycsbpy.experiment.plan import SweepOptions, SweepPlan
 from ycsbpy.scenario.config import load_config_with_scenario
 from ycsbpy.tables.metadata.load_parts import ShardLoadRange
-from ycsbpy.tables.metadata.manifest import Manifest, apply_manifest, manifest_properties
+from ycsbpy.tables.metadata.manifest import Manifest, fill_config_from_dataset_manifest, properties_that_define_dataset
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -272,7 +272,7 @@ def test_a_dry_run_keeps_numbers_and_keys(scenario):
 
 
 def test_a_description_has_amounts_but_no_secrets(scenario):
-    assert manifest_properties(load_config_with_scenario(["s.py"])).keys() - manifest_properties(
+    assert properties_that_define_dataset(load_config_with_scenario(["s.py"])).keys() - properties_that_define_dataset(
         load_config()
     ).keys() == {"size", "tokens"}
 
@@ -287,7 +287,7 @@ def test_a_description_has_amounts_but_no_secrets(scenario):
 def test_what_releases_stored_with_more_masks_still_matches(scenario, files, given, stored, progress):
     config = load_config_with_scenario(files, [given, "recordcount=2"])
     text = json.dumps(json.loads(Manifest.from_config(config, seed=1).serialize()) | stored)
-    assert apply_manifest(config, text) == config
+    assert fill_config_from_dataset_manifest(config, text) == config
     assert ShardLoadRange.from_config(config).checkpoint_name(config) == progress
 
 

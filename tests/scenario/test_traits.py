@@ -10,7 +10,7 @@ from ycsbpy.databases.tidb.pre_split import _format_composite_split_key
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.statement_progress import run_concurrently
 from ycsbpy.scenario.config import load_config_with_scenario
-from ycsbpy.tables.lifecycle.factory import lifecycle_for
+from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 
 
 @pytest.mark.parametrize(
@@ -37,8 +37,8 @@ def test_a_copy_is_planned_like_the_original(tmp_path, model, command, propertie
             settings,
             config.warnings,
             config.loads_data_in_stages,
-            lifecycle_for(config).declared_tables,
-            lifecycle_for(config).max_primary_key_by_table(),
+            make_data_lifecycle(config).tables_listed_in_script,
+            make_data_lifecycle(config).max_primary_key_by_table(),
         )
 
     assert plan(str(copy)) == plan(model)

@@ -8,7 +8,7 @@ from ycsbpy.errors import NotSupportedError
 from ycsbpy.jobs.database import DatabaseUnderTest, make_database
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.tables.actions.drop import Dropped, TableDropper
-from ycsbpy.tables.lifecycle.factory import lifecycle_for, open_table
+from ycsbpy.tables.lifecycle.factory import make_data_lifecycle, open_table
 from ycsbpy.workload.registry import ConfigWithWorkload
 
 if TYPE_CHECKING:
@@ -63,11 +63,11 @@ async def _confirmation_prompt(database: DatabaseUnderTest, notify: Notify, *, a
 
     For a scripted workload (a scenario), this connects to the database to find out which tables would be dropped.
     """
-    lifecycle = lifecycle_for(database.config)
-    if lifecycle.cannot_read_back_records and database.capabilities.create_table_manager is not None:
+    lifecycle = make_data_lifecycle(database.config)
+    if lifecycle.are_record_keys_unknown and database.capabilities.create_table_manager is not None:
         async with database.open_driver_for_drop(notify) as (driver, config):
             if (table := lifecycle.open_table(driver, config)) is not None:
-                return await lifecycle.drop_prompt(table)
+                return await lifecycle.build_drop_confirmation_prompt(table)
     return database.format_drop_table_prompt(all_keys=all_keys)
 
 

@@ -131,7 +131,7 @@ def _merge_results(results: Sequence[Verification], expected_records: RecordsToV
     if len(expected_records.config_per_record_range) > 1:
         starts = (part.integer("insertstart") for part in expected_records.config_per_record_range)
         texts = [f"from record {start:,} on, {text}" for start, text in zip(starts, texts, strict=False) if text]
-    if error is None and expected_records.suggests_data_loss:
+    if error is None and expected_records.is_data_loss_suspected:
         advice = (
             f"-p insertstart={expected_records.config_per_record_range[-1].integer('insertstart')} "
             "verifies only the later ones"

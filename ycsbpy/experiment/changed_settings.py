@@ -86,7 +86,7 @@ def _may_be_set_by_sweep(name: str, document: Document, case: SweepCase) -> bool
     if name == "tikv.pd":
         return not case.config.items(name)
     manifest = Manifest.from_config(case.config)
-    return name in {*manifest.properties, *manifest.load_properties} and not is_set_by_user(case.config, name)
+    return name in {*manifest.properties, *manifest.properties_for_load_phase} and not is_set_by_user(case.config, name)
 
 
 def _format_setting_change(name: str, before: str, now: str) -> str:

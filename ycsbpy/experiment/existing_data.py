@@ -9,16 +9,16 @@ from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.table_queries import fetch_dataset_manifest, fetch_table_config, is_table_empty, query_table
 from ycsbpy.scenario.config import ScenarioConfig
-from ycsbpy.tables.lifecycle.factory import lifecycle_for
+from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.tables.metadata.created_objects import CreatedObjects
-from ycsbpy.tables.metadata.manifest import CREATED_OBJECTS_KEY, Manifest, is_set_by_user
+from ycsbpy.tables.metadata.manifest import CREATED_TABLES_METADATA_KEY, Manifest, is_set_by_user
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.experiment.plan import SweepCase
     from ycsbpy.report.sweep.state import SweepState
-    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.table import BenchmarkTable
 
 __all__ = ["PreloadedTableInfo", "check_table_names_unused", "find_existing_data", "has_table_metadata"]
 
@@ -71,7 +71,11 @@ def check_table_names_unused(case: SweepCase, config: Config) -> None:
     existing = "the tables" if _has_tables_not_listed_in_script(case, config) else ""
     if case.hardcoded_table_names:
         existing = query_table(
-            case.database, config, None, lambda _, table: lifecycle_for(config).format_loaded_table_names(table), ""
+            case.database,
+            config,
+            None,
+            lambda _, table: make_data_lifecycle(config).format_loaded_table_names(table),
+            "",
         )
     if existing:
         raise UsageError(
@@ -86,15 +90,17 @@ def _fill_config_and_check_data_match(stored: Manifest, config: Config) -> tuple
     Return the completed configuration, and whether the table has the records that this configuration needs.
     """
     given = {name: text for name, text in config.everything().items() if is_set_by_user(config, name)}
-    config = stored.apply_stored_properties(config, {**stored.properties, **stored.load_properties, **given}, "")
+    config = stored.apply_stored_properties(
+        config, {**stored.properties, **stored.properties_for_load_phase, **given}, ""
+    )
     wanted = Manifest.from_config(config)
-    unknown = [name for name in stored.unsaved_schema_parameters(config) if not is_set_by_user(config, name)]
+    unknown = [name for name in stored.ddl_params_with_unknown_values(config) if not is_set_by_user(config, name)]
     known = {name: text for name, text in wanted.properties.items() if name not in unknown}
-    has_records = known == {**stored.properties, **stored.settings_selecting_data_subset(config)}
+    has_records = known == {**stored.properties, **stored.size_params_reduced_since_load(config)}
     return (
         config,
         has_records
-        and stored.load_properties.items() <= wanted.load_properties.items()
+        and stored.properties_for_load_phase.items() <= wanted.properties_for_load_phase.items()
         and not config.was_set("presplit"),
     )
 
@@ -110,12 +116,12 @@ def _may_use_externally_loaded_tables(case: SweepCase, config: Config, state: Sw
     if config.boolean("ignoremanifest"):
         return not any(has_table_metadata(case, config, state.table_name(table)) for table in state.tables.values())
 
-    async def have_no_owner(driver: DriverBase, table: Table) -> bool:
+    async def have_no_owner(driver: DriverBase, table: BenchmarkTable) -> bool:
         if (own_tables := capabilities_of(driver).create_table_manager) is None:
             return False
         metadata = {}
         with suppress(ClusterError):  # a backup may lack the metadata table
-            metadata = await own_tables(driver).metadata_of_all_tables_except(table.name, CREATED_OBJECTS_KEY)
+            metadata = await own_tables(driver).metadata_of_all_tables_except(table.name, CREATED_TABLES_METADATA_KEY)
         parsed = (CreatedObjects.parse(text, name) for name, text in metadata.items())
         return not any(entry and case.hardcoded_table_names & entry.table_ids_by_name.keys() for entry in parsed)
 
@@ -132,7 +138,11 @@ def _has_tables_not_listed_in_script(case: SweepCase, config: Config) -> bool:
     if not case.may_create_undeclared_tables:
         return False
     return query_table(
-        case.database, config, None, lambda _, table: lifecycle_for(config).has_undeclared_tables(table), False
+        case.database,
+        config,
+        None,
+        lambda _, table: make_data_lifecycle(config).has_tables_not_listed_in_script(table),
+        False,
     )
 
 

@@ -21,7 +21,7 @@ from ycsbpy.report.storage.overwrite_checks import (
     check_no_overwrites,
 )
 from ycsbpy.report.sweep.state import CSV_FILE, HTML_REPORT_FILE, STATE_FILE, PlannedVariant, SweepState
-from ycsbpy.tables.lifecycle.factory import lifecycle_for
+from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -94,7 +94,7 @@ def _how_to_restart_sweep(state: SweepState, plan: SweepPlan) -> str:
 
     If the workload hard-codes its table names, the advice includes dropping the leftover tables first.
     """
-    if not state.tables or not any(lifecycle_for(case.config).declared_tables for case in plan.cases):
+    if not state.tables or not any(make_data_lifecycle(case.config).tables_listed_in_script for case in plan.cases):
         return "write another --out"
     flags = " and with ".join(f"--table {state.table_name(table)}" for table in state.tables.values())
     return f"run ycsbpy drop with this database and scenario and with {flags}, and then write another --out"

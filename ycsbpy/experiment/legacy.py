@@ -30,7 +30,7 @@ class LegacyTableSettingsHashInput:
         manifest = self._manifest
         return (
             f"Description(properties={manifest.properties!r}, all_records={manifest.total_records!r}, "
-            f"seed={manifest.seed!r}, workload={manifest.workload!r}, of_load={manifest.load_properties!r})"
+            f"seed={manifest.seed!r}, workload={manifest.workload!r}, of_load={manifest.properties_for_load_phase!r})"
         )
 
 

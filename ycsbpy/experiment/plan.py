@@ -36,8 +36,8 @@ from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY, BuiltinScenarioV
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.definition import Scenario
 from ycsbpy.scenario.workers_property import WORKERS_PROPERTY, workers_setting
-from ycsbpy.tables.lifecycle.factory import lifecycle_for
-from ycsbpy.tables.metadata.manifest import manifest_properties
+from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
+from ycsbpy.tables.metadata.manifest import properties_that_define_dataset
 from ycsbpy.wording import format_count, format_seconds
 
 if TYPE_CHECKING:
@@ -243,7 +243,7 @@ class SweepCase:
     @cached_property
     def hardcoded_table_names(self) -> set[str]:
         """The fixed table names in a scenario's statements, which the ``table`` property does not affect."""
-        return set(lifecycle_for(self.config).declared_tables)
+        return set(make_data_lifecycle(self.config).tables_listed_in_script)
 
     @property
     def uses_user_managed_tables(self) -> bool:
@@ -253,7 +253,7 @@ class SweepCase:
     @cached_property
     def may_create_undeclared_tables(self) -> bool:
         """Whether the benchmark script runs its own DDL without listing the names of the tables that it creates."""
-        if self.hardcoded_table_names or not lifecycle_for(self.config).runs_custom_ddl:
+        if self.hardcoded_table_names or not make_data_lifecycle(self.config).runs_custom_ddl:
             return False
         return make_database(self.database, self.config).capabilities.create_table_manager is not None
 
@@ -540,7 +540,7 @@ def _secret_data_generation_params(config: Config) -> tuple[object, ...]:
     its data."""
     if not isinstance(config, ScenarioConfig):
         return ()
-    manifest = manifest_properties(config)
+    manifest = properties_that_define_dataset(config)
     return tuple(config.value(name) for name in config.params_affecting_loaded_data() if name not in manifest)
 
 

@@ -21,7 +21,7 @@ from ycsbpy.measure.script_errors import ScriptError, select_user_script_errors
 from ycsbpy.ops import Phase
 from ycsbpy.report.sweep.state import SweepOwnedTable
 from ycsbpy.report.sweep.variants import variant_name
-from ycsbpy.tables.lifecycle.factory import lifecycle_for
+from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.workload.core import CoreWorkload
 from ycsbpy.workload.registry import make_workload
 from ycsbpy.workload.table_override import with_default_table
@@ -115,7 +115,7 @@ class SweepTableManager:
         if self.table_key[case] in self._announced_tables:
             return
         self._announced_tables.add(self.table_key[case])
-        names = sorted(lifecycle_for(config).declared_tables)
+        names = sorted(make_data_lifecycle(config).tables_listed_in_script)
         line = f"using your {printable(', '.join(names), 400) or _describe_tables(case, config.text('table'))}"
         if size := {
             name: text

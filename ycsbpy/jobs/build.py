@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Command, Config
     from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
-    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
 __all__ = ["LoadAlreadyComplete", "build_job", "build_job_for_run_command", "build_resume_job"]
@@ -100,8 +100,8 @@ def build_resume_job(database: str, config: Config, *, driver: DriverBase | None
     )
 
 
-async def _read_resume_config(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
-    if table.manifest is None:
+async def _read_resume_config(driver: Driver | SyncDriver, table: BenchmarkTable, config: Config) -> Config:
+    if table.dataset_manifest is None:
         config = fill_config_from_interrupted_load(table, config)
     if (rest := await build_config_to_resume_load(driver, table, config)) is None:
         raise LoadAlreadyComplete

@@ -17,7 +17,7 @@ from ycsbpy.report.document import write_document
 from ycsbpy.report.export.measurement_writers import check_outputs_writable
 from ycsbpy.report.files import OutputPathUnwritableError, check_writable, write_or_save_elsewhere
 from ycsbpy.report.storage.overwrite_checks import check_no_overwrites, list_report_files
-from ycsbpy.tables.lifecycle.factory import lifecycle_for
+from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -120,7 +120,7 @@ def with_resume_advice(job: Job, document: Document) -> Document:
     is_lost = has_problem(document.problems, ProblemKind.TABLE_LOST)
     if is_lost or not is_dataset_metadata_enabled(job.database, job.config, job.driver):
         return document
-    advice = _SCENARIO_RESUME_ADVICE if lifecycle_for(job.workload).cannot_read_back_records else _RESUME_ADVICE
+    advice = _SCENARIO_RESUME_ADVICE if make_data_lifecycle(job.workload).are_record_keys_unknown else _RESUME_ADVICE
     if any(error.is_mistake for phase in document.phases for error in phase.errors):
         advice = _SCRIPT_ERROR_ADVICE
     return replace(document, warnings=(*document.warnings, advice))

@@ -20,7 +20,7 @@ from ycsbpy.measure.objectives import Objective, parse_slos, resolve_slo_operati
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.document import Document, environment
 from ycsbpy.runner.phase_runner import CapacitySearchFunction, PhaseRunner, RunPhaseArguments, run_in_process
-from ycsbpy.tables.lifecycle.factory import lifecycle_for
+from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.workload.gaps import MissingRecordRanges
 from ycsbpy.workload.legacy import adapt_legacy_workload_plugin, settings_of
 from ycsbpy.workload.registry import ConfigWithWorkload, make_workload
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.storage.overwrite_checks import PathWithDescription
-    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
 __all__ = ["IncompleteJobConfig", "Job", "JobExecutor", "Notify"]
@@ -73,7 +73,7 @@ class IncompleteJobConfig:
     """
 
     user_supplied_config: Config
-    complete_from_database: Callable[[Driver | SyncDriver, Table, Config], Awaitable[Config]]
+    complete_from_database: Callable[[Driver | SyncDriver, BenchmarkTable, Config], Awaitable[Config]]
     build_job: Callable[[Config], Job]
     error_if_still_incomplete: UsageError | None = None
     """The error to raise if required properties, such as ``recordcount``, cannot be read from the database. ``None`` if
@@ -254,7 +254,7 @@ class Job:
         chosen = self.config.non_default()
         if self.command == "run" and self.settings.operations is None:
             chosen.pop("operationcount", None)
-        for name in lifecycle_for(self.workload).inapplicable_properties(self.database, self.driver):
+        for name in make_data_lifecycle(self.workload).properties_ignored_by_database(self.database, self.driver):
             chosen.pop(name, None)
         return chosen
 

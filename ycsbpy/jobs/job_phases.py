@@ -28,9 +28,9 @@ from ycsbpy.runner.phase_runner import RunPhaseArguments
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.run_problems import commonest_error
 from ycsbpy.runner.stop import INCOMPLETE_STEP, MISTAKE
-from ycsbpy.tables.lifecycle.factory import lifecycle_for
+from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.tables.progress.repair import can_detect_lost_records, plan_repair
-from ycsbpy.tables.scenarios.resume_point import IdempotencyGuard, why_load_progress_is_unreliable
+from ycsbpy.tables.scenarios.resume_point import NonIdempotentWriteGuard, why_load_progress_is_unreliable
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from ycsbpy.report.export.measurement_writers import MeasurementWriters
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.tables.progress.checkpoints import Checkpointer
-    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
 __all__ = ["finish_output_files", "run_phases"]
@@ -50,7 +50,7 @@ async def run_phases(
     running: RunningJob,
     workload: Workload,
     driver: Driver | SyncDriver,
-    table: Table | None,
+    table: BenchmarkTable | None,
     files: MeasurementWriters,
     *,
     is_new: bool,
@@ -77,7 +77,7 @@ async def run_phases(
                 else None
             )
             await stop.unless_requested(
-                lifecycle_for(workload).begin_run(job, driver, table, running.notify, broadcast)
+                make_data_lifecycle(workload).begin_run(job, driver, table, running.notify, broadcast)
             )
         for plan in unmeasured:
             if plan.phase != Phase.LOAD and not stop.reason:
@@ -87,7 +87,7 @@ async def run_phases(
             await _rewrite_lost_records(running, checkpointer, table, driver, clock)
         if not stop.reason:
             client = driver if files.history is None else files.history.wrap_driver(driver)
-            idempotency_guard = IdempotencyGuard(table, stop)
+            idempotency_guard = NonIdempotentWriteGuard(table, stop)
             observer = (
                 running.observer
                 if checkpointer is None
@@ -117,7 +117,9 @@ async def run_phases(
         running.problems += map(file_write_problem, save_write_log(workload, job.outputs.write_log, began_ns))
 
 
-async def _store_final_checkpoint(running: RunningJob, summary: Summary, idempotency_guard: IdempotencyGuard) -> None:
+async def _store_final_checkpoint(
+    running: RunningJob, summary: Summary, idempotency_guard: NonIdempotentWriteGuard
+) -> None:
     """Save in the database how far a load got, so that ``--resume`` can continue it.
 
     Some workloads can neither save their progress nor check that their records exist. For those, only warn if a
@@ -143,7 +145,7 @@ async def _load_records_before_run(
     async with enforce_load_step_order(running, load):
         await _run_unmeasured_phase(running, plan, load, driver, clock)
     if not running.stop.reason:
-        await running.stop.unless_requested(lifecycle_for(load).finish_load(driver, None, running.notify))
+        await running.stop.unless_requested(make_data_lifecycle(load).finish_load(driver, None, running.notify))
 
 
 async def _run_unmeasured_phase(
@@ -172,7 +174,9 @@ async def _run_unmeasured_phase(
         running.warn(line)
 
 
-async def _start_checkpointing(running: RunningJob, workload: Workload, table: Table | None) -> Checkpointer | None:
+async def _start_checkpointing(
+    running: RunningJob, workload: Workload, table: BenchmarkTable | None
+) -> Checkpointer | None:
     """Start saving a load's progress in the database, so that ``--resume`` can continue it after an interruption.
 
     The load's settings and first checkpoint are stored now, and the returned ``Checkpointer`` stores the later
@@ -182,9 +186,9 @@ async def _start_checkpointing(running: RunningJob, workload: Workload, table: T
     job = running.job
     if job.command != "load" or not job.config_matches_workload or table is None:
         return None
-    checkpointer = running.checkpointer = lifecycle_for(workload).make_checkpointer(job, table)
-    current_connection_log().listeners.append(checkpointer.failover_watch.on_server_lost)
-    if lifecycle_for(workload).cannot_read_back_records and not table.is_evictable:
+    checkpointer = running.checkpointer = make_data_lifecycle(workload).make_checkpointer(job, table)
+    current_connection_log().listeners.append(checkpointer.failover_watch.record_possible_failover)
+    if make_data_lifecycle(workload).are_record_keys_unknown and not table.is_evictable:
         checkpointer.has_batch_log = (
             await table.read_log_of_loaded_batches() is not None and not await why_load_progress_is_unreliable(table)
         )
@@ -199,7 +203,11 @@ async def _start_checkpointing(running: RunningJob, workload: Workload, table: T
 
 
 async def _rewrite_lost_records(
-    running: RunningJob, checkpointer: Checkpointer, table: Table, driver: Driver | SyncDriver, clock: SystemClock
+    running: RunningJob,
+    checkpointer: Checkpointer,
+    table: BenchmarkTable,
+    driver: Driver | SyncDriver,
+    clock: SystemClock,
 ) -> None:
     """Rewrite previously loaded records that the database has lost, before a load resumes."""
     job = running.job
@@ -210,7 +218,7 @@ async def _rewrite_lost_records(
         f"--resume: {repair.lost_records}; "
         f"the load writes {'it' if repair.lost_records.missing_count == 1 else 'them'} again first"
     )
-    for config in repair.configs_to_reinsert_records:
+    for config in repair.repair_job_configs:
         if not running.stop.reason:
             load = Job.from_config("load", job.database, config.with_value("seed", str(job.seed), Origin.RESUME))
             set_seed_for_field_values(load, load.workload)

@@ -22,7 +22,7 @@ from ycsbpy.runner.engine_choice import (
     phase_operation_names,
     why_native_engine_cannot_run,
 )
-from ycsbpy.tables.lifecycle.factory import lifecycle_for
+from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.workload.legacy import settings_of
 
 if TYPE_CHECKING:
@@ -65,7 +65,7 @@ def validate_job_without_connecting(
     database.check_job_is_supported(job, warn)
     _check_dropdata_option(job, warn)
     ensure_consistency_checks_can_run(job, is_worker=is_worker)
-    for warning in lifecycle_for(job.workload).compatibility_warnings(job.database, capabilities):
+    for warning in make_data_lifecycle(job.workload).compatibility_warnings(job.database, capabilities):
         warn(warning)
     if capabilities.has_server and not capabilities.needs_tikv and job.config.rank("tikv.pd") >= Rank.OPTION:
         address = database.describe_address() or "server that its own properties name"
@@ -85,7 +85,7 @@ def check_driver_supports_job(job: Job, driver: DriverBase, intent: JobToValidat
     capabilities, workload = capabilities_of(driver), job.workload
     _check_data_limits(job, capabilities.data_limits)
     workload._ycsbpy_check_driver_supported(driver)  # noqa: SLF001  ours
-    lifecycle_for(workload).check_supported_calls(capabilities, intent)
+    make_data_lifecycle(workload).check_database_supports_workload(capabilities, intent)
     if job.outputs.history:
         require_async_driver(driver)
     plan = phase_plans(job, load_first=False)[-1]
@@ -122,7 +122,7 @@ def to_planned_job(job: Job, warn: Notify, *, is_new: bool) -> JobToValidate:
         verifies_data=job.needs_existing_data,
         database=job.database,
     )
-    return lifecycle_for(job.workload).add_workload_requirements(intent)
+    return make_data_lifecycle(job.workload).add_workload_info_to_job_plan(intent)
 
 
 def _check_dropdata_option(job: Job, warn: Notify) -> None:

@@ -14,7 +14,7 @@ from ycsbpy.config.outages import retry_delays_for_load
 from ycsbpy.errors import ClusterError, Interrupted, RunError, UsageError, YcsbpyError
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.runner.stop import INCOMPLETE_STEP, INTERRUPT
-from ycsbpy.tables.lifecycle.factory import lifecycle_for
+from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.tables.progress.outage import retry_after_outage
 from ycsbpy.tables.scenarios.step_checkpoints import MultiStepLoadCheckpointer
 from ycsbpy.wording import format_count
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.scenario.load import ScenarioDataLoader
     from ycsbpy.scenario.step_order import LoadStepBarrier
-    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
 __all__ = ["enforce_load_step_order", "finish_load"]
@@ -44,7 +44,7 @@ async def enforce_load_step_order(running: RunningJob, workload: Workload) -> As
 
     A step starts only after all worker processes have completed the previous step.
     """
-    load = lifecycle_for(workload).multi_step_loader
+    load = make_data_lifecycle(workload).multi_step_loader
     if load is None or load.order is None:
         yield
         return
@@ -68,7 +68,7 @@ async def _start_load_steps_in_order(running: RunningJob, load: ScenarioDataLoad
             is_complete = await order.start_step_and_wait_until_done(kind)
             if kind == load.operation_type_ids[-1]:
                 return
-            is_in_doubt = running.checkpointer is not None and running.checkpointer.may_have_lost_records
+            is_in_doubt = running.checkpointer is not None and running.checkpointer.is_data_loss_suspected
             if (
                 not await running.wait_and_check_all_workers_ok(is_complete and not is_in_doubt)
                 and not running.stop.reason
@@ -80,13 +80,13 @@ async def _start_load_steps_in_order(running: RunningJob, load: ScenarioDataLoad
         order.release_waiting_clients()
 
 
-async def finish_load(running: RunningJob, driver: DriverBase, table: Table | None, summary: Summary) -> None:
+async def finish_load(running: RunningJob, driver: DriverBase, table: BenchmarkTable | None, summary: Summary) -> None:
     """Finish a scenario's load: run its ``after_load`` hooks, such as index builds, and record the load as complete.
 
     Only the first worker runs the hooks, and only after all workers have written all their records.
     """
     job, checkpointer = running.job, running.checkpointer
-    load = lifecycle_for(job.workload).multi_step_loader
+    load = make_data_lifecycle(job.workload).multi_step_loader
     if load is None:
         return
     has_failed = any(problem.exit_code for problem in running.problems)
@@ -109,12 +109,14 @@ async def finish_load(running: RunningJob, driver: DriverBase, table: Table | No
         await running.stop.unless_requested(checkpointer.ensure_checkpoint_stored(running.notify, running.warn))
 
 
-async def _run_after_load_hooks(running: RunningJob, driver: DriverBase, table: Table | None) -> Problem | None:
+async def _run_after_load_hooks(
+    running: RunningJob, driver: DriverBase, table: BenchmarkTable | None
+) -> Problem | None:
     """Run a scenario's post-load hooks, such as index builds, after checking that the database has lost no loaded rows.
 
     Return a problem for the report if rows are missing or the hooks did not finish, and ``None`` on success.
     """
-    checkpointer, lifecycle = running.checkpointer, lifecycle_for(running.job.workload)
+    checkpointer, lifecycle = running.checkpointer, make_data_lifecycle(running.job.workload)
     has_log = checkpointer is not None and checkpointer.has_batch_log
 
     def failure(error: YcsbpyError) -> Problem:
@@ -124,7 +126,7 @@ async def _run_after_load_hooks(running: RunningJob, driver: DriverBase, table: 
         """Try once to finish the load. Raises ``ClusterError`` if a retry is safe."""
         servers_lost = 0 if checkpointer is None else checkpointer.failover_watch.server_loss_count
         if isinstance(checkpointer, MultiStepLoadCheckpointer) and (
-            gone := await checkpointer.rewind_if_batches_were_lost()
+            gone := await checkpointer.rewind_checkpoint_to_lost_batch()
         ):
             text = (
                 f"{format_count(gone, 'acknowledged record')} of the load cannot be found; load --resume continues it"
@@ -133,12 +135,12 @@ async def _run_after_load_hooks(running: RunningJob, driver: DriverBase, table: 
         try:
             await lifecycle.finish_load(driver, table, running.notify)
         except ClusterError as error:
-            if not lifecycle.is_post_load_step_retryable():
+            if not lifecycle.is_post_load_ddl_retryable():
                 return failure(error)
             raise
         if checkpointer is None or checkpointer.failover_watch.server_loss_count == servers_lost:
             return None
-        if has_log and lifecycle.is_post_load_step_retryable() and retry_delays_for_load(running.job.config):
+        if has_log and lifecycle.is_post_load_ddl_retryable() and retry_delays_for_load(running.job.config):
             raise ClusterError(_CONNECTION_LOSS_MESSAGE)  # a failover may have lost batches or indexes
         await checkpointer.rewind_to(checkpointer.load_range.end - 1)
         return _incomplete_load_problem(running, f"{_CONNECTION_LOSS_MESSAGE}; load --resume continues it")

@@ -17,10 +17,10 @@ from ycsbpy.tables.actions.drop import TableDropper
 from ycsbpy.tables.checks.after_load import PostLoadCheck
 from ycsbpy.tables.checks.after_phase import detect_data_loss
 from ycsbpy.tables.heartbeat import Heartbeat, send_periodic_heartbeats
-from ycsbpy.tables.lifecycle.factory import lifecycle_for
+from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.tables.progress.deletes import track_deletes
 from ycsbpy.tables.progress.inserts import track_inserts
-from ycsbpy.tables.table import Table
+from ycsbpy.tables.table import BenchmarkTable
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -55,11 +55,11 @@ async def _prepare_table(
     running: RunningJob, database: DatabaseUnderTest, resources: JobConnection, stack: AsyncExitStack
 ) -> Heartbeat | None:
     job, driver, table, heartbeat = running.job, resources.driver, resources.table, None
-    lifecycle = lifecycle_for(job.workload)
+    lifecycle = make_data_lifecycle(job.workload)
     if table is not None and job.drops_table:
         await drop_data(job, table, running.notify)
     if table is not None and job.may_write:
-        stack.push_async_callback(lifecycle.finalize_metadata, table)
+        stack.push_async_callback(lifecycle.save_table_metadata_at_job_end, table)
         heartbeat = await stack.enter_async_context(
             send_periodic_heartbeats(table, make_heartbeat_info(job), running.report_problem, running.stop)
         )
@@ -72,9 +72,11 @@ async def _prepare_table(
     return heartbeat
 
 
-async def drop_data(job: Job, table: Table, notify: Notify) -> None:
+async def drop_data(job: Job, table: BenchmarkTable, notify: Notify) -> None:
     """Drop the table and its metadata before a load (``dropdata=true``)."""
-    with_metadata = Table(table.driver, table.catalog, table.name)  # delete the metadata even with --ignore-manifest
+    with_metadata = BenchmarkTable(
+        table.driver, table.catalog, table.name
+    )  # delete the metadata even with --ignore-manifest
     with_metadata.stale_heartbeats = table.stale_heartbeats
     await with_metadata.refresh_metadata()
     for line in f"dropdata: {await TableDropper(with_metadata, job.config, notify).run()}".splitlines():

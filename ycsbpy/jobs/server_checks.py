@@ -22,7 +22,7 @@ from ycsbpy.runner.phases import check_clients_connect
 from ycsbpy.tables.actions.record_range import limit_run_to_existing_records
 from ycsbpy.tables.checks.before_run import are_all_records_missing, check_expected_records_exist
 from ycsbpy.tables.heartbeat import WriterProcessInfo, check_no_conflicting_writer, check_not_dropped
-from ycsbpy.tables.lifecycle.factory import lifecycle_for, open_table
+from ycsbpy.tables.lifecycle.factory import make_data_lifecycle, open_table
 from ycsbpy.tables.metadata.load_parts import ShardLoadRange
 from ycsbpy.tables.metadata.manifest import Manifest
 from ycsbpy.tables.progress.deletes import has_deletes
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.database import DatabaseUnderTest
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
-    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
 __all__ = [
@@ -60,7 +60,7 @@ class JobConnection(NamedTuple):
     """
 
     driver: Driver | SyncDriver
-    table: Table | None
+    table: BenchmarkTable | None
     workload: Workload
     database_starts_empty: bool
 
@@ -108,7 +108,7 @@ async def connect_job_to_database(
     return await _build_job_connection(running.job, database)
 
 
-async def _check_table_has_data(table: Table) -> None:
+async def _check_table_has_data(table: BenchmarkTable) -> None:
     """Raise ``RunError`` if the table is missing or empty.
 
     A run normally gets ``recordcount`` from the loaded table. Without this check, a user who forgot to load would get a
@@ -159,7 +159,7 @@ async def validate_job_against_server(
     if database.capabilities.check_server_can_run_job is not None:
         await database.capabilities.check_server_can_run_job(driver, intent)
     if table is not None and job.command == "load":
-        await lifecycle_for(job.workload).check_safe_to_load(job, table)
+        await make_data_lifecycle(job.workload).check_safe_to_load(job, table)
     workload = job.workload
     if job.command == "run" and not resources.database_starts_empty:
         workload = await _workload_for_existing_records(running, driver, table)
@@ -186,7 +186,7 @@ async def _check_clients_can_connect(running: RunningJob, driver: Driver | SyncD
         )
 
 
-async def _refresh_table_metadata(table: Table, *, is_needed: bool) -> None:
+async def _refresh_table_metadata(table: BenchmarkTable, *, is_needed: bool) -> None:
     """Read the table's metadata from the database.
 
     If the read fails and ``is_needed`` is false, continue without metadata instead of raising. A real outage is still
@@ -202,7 +202,7 @@ async def _refresh_table_metadata(table: Table, *, is_needed: bool) -> None:
 
 
 async def _workload_for_existing_records(
-    running: RunningJob, driver: Driver | SyncDriver, table: Table | None
+    running: RunningJob, driver: Driver | SyncDriver, table: BenchmarkTable | None
 ) -> Workload:
     job, workload = running.job, running.job.workload
     if table is not None:
@@ -220,7 +220,7 @@ async def _workload_for_existing_records(
             initial_record_range(workload) if isinstance(workload, CoreWorkload) else range(wanted.first, wanted.end)
         )
         await check_expected_records_exist(job, running.report_problem, driver, table, records)
-        if table is not None and table.manifest is None:
+        if table is not None and table.dataset_manifest is None:
             running.table_starts_empty = await are_all_records_missing(job, driver, records)
     return workload
 

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
     from ycsbpy.jobs.job import Notify
     from ycsbpy.tables.metadata.manifest import Manifest
-    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.table import BenchmarkTable
 
 __all__ = [
     "add_unreadable_manifest_warning",
@@ -101,8 +101,8 @@ def fetch_dataset_manifest(database: str, config: Config) -> Manifest | None:
     Raises ``ClusterError`` or ``DriverError`` if the database is unreachable.
     """
 
-    async def read(_: Driver | SyncDriver, table: Table) -> Manifest | None:
-        return table.manifest
+    async def read(_: Driver | SyncDriver, table: BenchmarkTable) -> Manifest | None:
+        return table.dataset_manifest
 
     return (
         query_table(database, config, None, read, None) if is_dataset_metadata_enabled(database, config, None) else None
@@ -136,7 +136,7 @@ def query_table(
     database: str,
     config: Config,
     driver: DriverBase | None,
-    query: Callable[[Driver | SyncDriver, Table], Awaitable[T]],
+    query: Callable[[Driver | SyncDriver, BenchmarkTable], Awaitable[T]],
     default: DefaultT,
 ) -> T | DefaultT:
     """Open the table on a separate connection, and return the result of ``query(driver, table)``.

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable
 
     from ycsbpy.tables.job_view import ProblemCallback
-    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.table import BenchmarkTable
 
 __all__ = [
     "Heartbeat",
@@ -49,7 +49,7 @@ HEARTBEAT_TIMEOUT_S = 3.5
 """A command counts as dead if its heartbeat does not change for this long."""
 _POLL_INTERVAL_S = 0.2
 _READ_TIMEOUT_S = 5.0
-_METADATA_ENTRIES_READ_PER_BEAT = 32
+_MAX_METADATA_READS_PER_SECOND = 32
 _STALE_HEARTBEAT_AGE_S = 600.0
 _HEARTBEAT_PREFIX = "user-"
 _WRITES_LOST_MESSAGE = "the database has lost writes that it had acknowledged, as after a restart or a failover"
@@ -98,7 +98,7 @@ class WriterProcessInfo:
         return self.numbers and other.numbers and not are_shards
 
 
-def writers_with_heartbeat(table: Table) -> dict[str, WriterProcessInfo]:
+def writers_with_heartbeat(table: BenchmarkTable) -> dict[str, WriterProcessInfo]:
     """Return the processes that have a heartbeat in the table's metadata, by metadata key. Some may have died since."""
     writers, usual = {}, WriterProcessInfo("")
     for name in table.metadata:
@@ -110,12 +110,12 @@ def writers_with_heartbeat(table: Table) -> dict[str, WriterProcessInfo]:
     return writers
 
 
-def _heartbeat_keys_of_dead_writers(table: Table) -> list[str]:
+def _heartbeat_keys_of_dead_writers(table: BenchmarkTable) -> list[str]:
     return [name for name, text in table.stale_heartbeats.items() if table.metadata.get(name) == text]
 
 
 def _other_possibly_live_writers(
-    table: Table, is_relevant: Callable[[WriterProcessInfo], bool], own_name: str
+    table: BenchmarkTable, is_relevant: Callable[[WriterProcessInfo], bool], own_name: str
 ) -> dict[str, WriterProcessInfo]:
     ignored = {own_name, *_heartbeat_keys_of_dead_writers(table)}
     return {
@@ -126,7 +126,7 @@ def _other_possibly_live_writers(
 
 
 async def _find_live_writer(
-    table: Table, is_relevant: Callable[[WriterProcessInfo], bool], own_name: str = ""
+    table: BenchmarkTable, is_relevant: Callable[[WriterProcessInfo], bool], own_name: str = ""
 ) -> WriterProcessInfo | None:
     """Return another running ycsbpy process that writes to the table and matches ``is_relevant``, or ``None``.
 
@@ -149,7 +149,7 @@ async def _find_live_writer(
     return None
 
 
-async def check_not_dropped(table: Table) -> None:
+async def check_not_dropped(table: BenchmarkTable) -> None:
     """Raise ``UsageError`` if the table is being dropped, and ``RunError`` if a drop was interrupted."""
     if DROP_IN_PROGRESS_KEY not in table.metadata:
         return
@@ -161,14 +161,14 @@ async def check_not_dropped(table: Table) -> None:
         )
 
 
-async def check_no_conflicting_writer(table: Table, writer: WriterProcessInfo) -> None:
+async def check_no_conflicting_writer(table: BenchmarkTable, writer: WriterProcessInfo) -> None:
     """Raise ``UsageError`` if another running ycsbpy process uses the table in a conflicting way, such as dropping it.
     Call this before writing anything."""
     if (other := await _find_live_writer(table, lambda other: bool(writer.describe_conflict_with(other)))) is not None:
         raise _table_in_use_error(table, other, writer.describe_conflict_with(other))
 
 
-def _table_in_use_error(table: Table, other: WriterProcessInfo, activity: str) -> UsageError:
+def _table_in_use_error(table: BenchmarkTable, other: WriterProcessInfo, activity: str) -> UsageError:
     return UsageError(f"{table} is in use: {other} {activity}; wait for it or stop it, or use another --table")
 
 
@@ -178,7 +178,9 @@ class Heartbeat:
     It also reads the timestamp back, to detect when the database loses acknowledged writes.
     """
 
-    def __init__(self, table: Table, writer: WriterProcessInfo, report: ProblemCallback, stop: StopSignal) -> None:
+    def __init__(
+        self, table: BenchmarkTable, writer: WriterProcessInfo, report: ProblemCallback, stop: StopSignal
+    ) -> None:
         self.name = _HEARTBEAT_PREFIX + secrets.token_hex(8)
         self._table, self._writer, self._report, self._stop = table, writer, report, stop
         self._seen_writers: dict[str, WriterProcessInfo] = {}
@@ -212,41 +214,41 @@ class Heartbeat:
             raise _table_in_use_error(table, other, writer.describe_conflict_with(other))
         await table.delete_metadata(*_heartbeat_keys_of_dead_writers(table))
         self._writer = replace(self._writer, is_admitted=True)
-        self._is_listed, self._had_manifest = self.name in table.metadata, self._has_matching_manifest()
+        self._is_listed, self._had_manifest = self.name in table.metadata, self._table_has_expected_record_format()
         self._seen_writers, self._registered_s = writers_with_heartbeat(table), time.monotonic()
-        self._warn_of_overlapping_writers()
+        self._warn_if_others_write_same_records()
 
-    async def check_and_renew(self) -> None:
+    async def check_table_intact_and_renew(self) -> None:
         """Check that the table's metadata is intact, and write a fresh timestamp to show that this process is alive.
 
         If the metadata is large, it is checked only every few calls, to limit the load on the server.
         """
         async with self._lock:
             self._beats += 1
-            is_turn = self._beats % (1 + len(self._table.metadata) // _METADATA_ENTRIES_READ_PER_BEAT) == 0
+            is_turn = self._beats % (1 + len(self._table.metadata) // _MAX_METADATA_READS_PER_SECOND) == 0
             if self._writer.is_admitted and (is_turn or self._is_overdue()):
-                if not await self.poll_table_metadata(_READ_TIMEOUT_S):
+                if not await self.poll_for_dropped_table(_READ_TIMEOUT_S):
                     return  # a new heartbeat would hide the loss of the old one
-                self._warn_of_overlapping_writers()
+                self._warn_if_others_write_same_records()
                 await self._delete_stale_heartbeats()
             await self.write()
 
     async def raise_if_table_was_replaced(self) -> None:
         """Raise ``RunError`` if another ycsbpy process has dropped or reloaded the table."""
         if self._table.uses_metadata and self._is_overdue():
-            await self.check_and_renew()
+            await self.check_table_intact_and_renew()
         if self._table.is_lost:
             raise RunError(f"another command has taken {self._table} while this one was stalled, so this one stops")
 
-    async def check_table_metadata_now(self) -> None:
+    async def check_table_metadata_is_intact(self) -> None:
         """Check now that the table's metadata is intact. Heartbeat writes are paused during the check."""
         async with self._lock:
-            await self.poll_table_metadata(_READ_TIMEOUT_S)
+            await self.poll_for_dropped_table(_READ_TIMEOUT_S)
 
     def _is_overdue(self) -> bool:
         return time.monotonic() > self._renewed_s + HEARTBEAT_TIMEOUT_S / 2
 
-    async def poll_table_metadata(self, timeout_s: float) -> bool:
+    async def poll_for_dropped_table(self, timeout_s: float) -> bool:
         """Read the table's metadata, and stop this process's job if the table was dropped or replaced. Return whether
         the read succeeded."""
         expected = set(self._table.last_known_metadata)
@@ -261,9 +263,9 @@ class Heartbeat:
         if (
             self._table.is_evictable
             and DROP_IN_PROGRESS_KEY not in self._table.metadata
-            and self._table.manifest is None
+            and self._table.dataset_manifest is None
         ):
-            await self._restore_evicted_metadata(expected)
+            await self._rewrite_evicted_table_metadata(expected)
         elif self._is_listed and not self._table.is_lost and not await self._recover_after_failover():
             self._detect_lost_metadata()
         return True
@@ -278,10 +280,10 @@ class Heartbeat:
         if (
             load is None
             or DROP_IN_PROGRESS_KEY in table.metadata
-            or (table.manifest is not None and not self._has_matching_manifest())
+            or (table.dataset_manifest is not None and not self._table_has_expected_record_format())
         ):
             return False
-        are_gone = self.name not in table.metadata or table.manifest is None
+        are_gone = self.name not in table.metadata or table.dataset_manifest is None
         if not (load.did_failover_cause_metadata_loss() if are_gone else self._was_last_heartbeat_write_lost()):
             return False
         load.on_metadata_write_lost()
@@ -292,11 +294,11 @@ class Heartbeat:
         await self.write()
         return True
 
-    async def _restore_evicted_metadata(self, expected: set[str]) -> None:
+    async def _rewrite_evicted_table_metadata(self, expected_keys: set[str]) -> None:
         """Rewrite the table's metadata after the database has evicted it, as Redis can when memory is full."""
         table = self._table
         # Store the manifest last: while it is missing, the next poll restores the entries again.
-        for name in sorted(expected & table.last_known_metadata.keys(), reverse=True):
+        for name in sorted(expected_keys & table.last_known_metadata.keys(), reverse=True):
             if name not in table.metadata and name != DROP_IN_PROGRESS_KEY and not name.startswith(_HEARTBEAT_PREFIX):
                 text = f"the metadata of {table} was gone, and was restored; allowmisses treats that as an eviction"
                 self._report_once(make_problem(ProblemKind.NOTES_EVICTED, text))
@@ -311,10 +313,10 @@ class Heartbeat:
         - If the metadata is gone, stop the job.
         - If it has reverted to an older value, stop a load; other jobs only get a warning.
         """
-        table, has_manifest = self._table, self._has_matching_manifest()
+        table, has_manifest = self._table, self._table_has_expected_record_format()
         is_gone = self.name not in table.metadata and (DROP_IN_PROGRESS_KEY in table.metadata or not table.is_evictable)
         if is_gone or (self._had_manifest and not has_manifest):
-            self._stop_job_for_data_loss(self._explain_missing_metadata())
+            self._stop_job_for_data_loss(self._explain_missing_table_metadata())
         elif self._was_last_heartbeat_write_lost():
             if self._writer.command == "load":
                 self._stop_job_for_data_loss(_WRITES_LOST_MESSAGE)
@@ -331,20 +333,20 @@ class Heartbeat:
             and own.written_s not in self._unacknowledged_timestamps
         )
 
-    def _has_matching_manifest(self) -> bool:
+    def _table_has_expected_record_format(self) -> bool:
         """Return whether the table's metadata shows the same key and field format as this process uses."""
-        stored = self._table.manifest
+        stored = self._table.dataset_manifest
         return stored is not None and not self._writer.describe_conflict_with(
             WriterProcessInfo("load", stored.record_format)
         )
 
-    def _explain_missing_metadata(self) -> str:
+    def _explain_missing_table_metadata(self) -> str:
         table = self._table
         if DROP_IN_PROGRESS_KEY in table.metadata:
             return "a drop has taken it while this command was stalled"
-        if table.manifest is None:
+        if table.dataset_manifest is None:
             return f"its metadata is gone, so it was dropped, or the database has lost its data ({CACHE_MISSES_HINT})"
-        if not self._has_matching_manifest():
+        if not self._table_has_expected_record_format():
             return "it was loaded with other records while this command was stalled"
         return "this command's metadata is gone, so another command has taken the table, or the database has lost data"
 
@@ -370,7 +372,7 @@ class Heartbeat:
             ]
             await self._table.delete_metadata(*old)
 
-    def _warn_of_overlapping_writers(self) -> None:
+    def _warn_if_others_write_same_records(self) -> None:
         for name, other in writers_with_heartbeat(self._table).items():
             is_alive = (
                 self._seen_writers.setdefault(name, other) != other
@@ -391,7 +393,10 @@ class Heartbeat:
 
 @asynccontextmanager
 async def send_periodic_heartbeats(
-    table: Table, writer: WriterProcessInfo, report: ProblemCallback = lambda _: None, stop: StopSignal | None = None
+    table: BenchmarkTable,
+    writer: WriterProcessInfo,
+    report: ProblemCallback = lambda _: None,
+    stop: StopSignal | None = None,
 ) -> AsyncIterator[Heartbeat]:
     """Show other commands that this process is writing to the table, by renewing a heartbeat within the context.
 
@@ -410,11 +415,11 @@ async def send_periodic_heartbeats(
             and current_connection_log().has_failover_reconnects
         ):
             table.is_read_only = True  # as a replica is
-        async with call_every_second(heartbeat.check_and_renew):
+        async with call_every_second(heartbeat.check_table_intact_and_renew):
             await heartbeat.register_as_writer()
             yield heartbeat
         if stop is not None and (table.is_evictable or not stop.reason):
-            await heartbeat.poll_table_metadata(_READ_TIMEOUT_S)
+            await heartbeat.poll_for_dropped_table(_READ_TIMEOUT_S)
     finally:
         progress = [
             name for name in table.written_metadata if table.is_lost and name.startswith(load_parts.CHECKPOINT_PREFIX)

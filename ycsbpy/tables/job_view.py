@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from ycsbpy.config.settings import RunSettings
     from ycsbpy.workload.base import Workload
 
-__all__ = ["BroadcastToWorkersFunction", "JobInterface", "ProblemCallback"]
+__all__ = ["BroadcastToWorkersFunction", "ProblemCallback", "ReadOnlyJobView"]
 
 ProblemCallback = Callable[[Problem], None]
 """A callback that shows a problem now, and keeps it for the report."""
@@ -22,7 +22,7 @@ BroadcastToWorkersFunction = Callable[[Any], Awaitable[Any]]
 passed. It returns ``None`` if worker 0 has exited."""
 
 
-class JobInterface(Protocol):
+class ReadOnlyJobView(Protocol):
     """A read-only interface to a benchmark job (a load or a run). See ``Job`` for the meaning of each property."""
 
     @property

@@ -15,14 +15,14 @@ from ycsbpy.scenario.load_config import DataLoadingConfig
 from ycsbpy.tables.metadata.load_parts import CHECKPOINT_PREFIX, first_unwritten_record
 from ycsbpy.tables.metadata.manifest import TABLES_EMPTIED_METADATA_KEY
 from ycsbpy.tables.progress.checkpoints import read_checkpoints
-from ycsbpy.tables.scenarios.catalog import ScenarioCatalog
+from ycsbpy.tables.scenarios.catalog import ScenarioTableGroup
 from ycsbpy.tables.scenarios.resume_point import reload_advice
-from ycsbpy.tables.scenarios.step_checkpoints import describe_added_load_steps, describe_unfinished_load
+from ycsbpy.tables.scenarios.step_checkpoints import describe_steps_added_since_load, describe_unfinished_load
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.tables.scenarios.ownership import TableOwnership
-    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.table import BenchmarkTable
 
 __all__ = ["LoadStatus", "TableLoadState", "read_table_state"]
 
@@ -34,7 +34,7 @@ class LoadStatus(Enum):
     """One of the tables that the scenario declares already exists, but someone else may have created it."""
     DATA_LOST = auto()
     """Tables, rows or checkpoints that a load wrote have disappeared."""
-    INCOMPLETE = auto()
+    PARTLY_LOADED = auto()
     COMPLETE = auto()
     EMPTIED_BY_WORKLOAD = auto()
     """The load completed, but the scenario's runs may have deleted all rows, as queue consumers do."""
@@ -54,30 +54,30 @@ class TableLoadState(NamedTuple):
 
 
 async def read_table_state(
-    table: Table, config: Config, records: range | None = None, *, inspect_tables: bool = True
+    table: BenchmarkTable, config: Config, records: range | None = None, *, inspect_tables: bool = True
 ) -> TableLoadState:
     """Determine whether the table is completely loaded, or at least the given range of ``records``.
 
     The result is based on ``table.metadata``, which the caller must have read. With ``inspect_tables``, a scenario's
     tables are also queried, which can raise ``ClusterError``.
     """
-    state = _state_from_checkpoints(table, config, records)
+    state = _load_state_from_checkpoints(table, config, records)
     catalog = table.catalog
-    if not isinstance(catalog, ScenarioCatalog) or not catalog.table_names or not inspect_tables:
+    if not isinstance(catalog, ScenarioTableGroup) or not catalog.table_names or not inspect_tables:
         return state
     assert isinstance(config, DataLoadingConfig)
-    ownership = await catalog.inventory.read_ownership()
+    ownership = await catalog.inventory.classify_tables_by_creator()
     if ownership.unowned_tables:
-        reason = await catalog.inventory.explain_unowned_tables(ownership)
-        if state.status is not LoadStatus.INCOMPLETE:  # a copy of incomplete tables is incomplete too
+        reason = await catalog.inventory.explain_tables_created_by_others(ownership)
+        if state.status is not LoadStatus.PARTLY_LOADED:  # a copy of incomplete tables is incomplete too
             state = TableLoadState(LoadStatus.CREATED_BY_SOMEONE_ELSE, reason)
     elif ownership.has_ownership_metadata and config.scenario.load_step is not None and not table.is_evictable:
         state = await _detect_lost_tables(table, config, ownership, state) or state
     return state._replace(ownership=ownership)
 
 
-def _state_from_checkpoints(table: Table, config: Config, records: range | None) -> TableLoadState:
-    stored = table.manifest
+def _load_state_from_checkpoints(table: BenchmarkTable, config: Config, records: range | None) -> TableLoadState:
+    stored = table.dataset_manifest
     is_of_scenario = stored is not None and stored.is_from_scenario and stored.matches_workload(config)
     loaded_with = (
         stored.data_generation_properties if stored is not None and is_of_scenario else None
@@ -89,12 +89,12 @@ def _state_from_checkpoints(table: Table, config: Config, records: range | None)
             and not table.is_evictable
             and not any(name.startswith(CHECKPOINT_PREFIX) for name in table.metadata)
         ):
-            return _make_data_lost_state(
+            return _make_data_loss_status(
                 table, f"a command has lost {table}, or the database has lost its load checkpoint"
             )
         return TableLoadState(LoadStatus.NOT_LOADED)
     if text := describe_unfinished_load(table, parts):
-        return TableLoadState(LoadStatus.INCOMPLETE, text)
+        return TableLoadState(LoadStatus.PARTLY_LOADED, text)
     if records is None:
         records = range(min(part.first for part in parts), max(part.end for part in parts))
     elif (
@@ -107,43 +107,43 @@ def _state_from_checkpoints(table: Table, config: Config, records: range | None)
             f"the load is unfinished: the table {printable(table.name)} is complete only up to record {rest.start:,} "
             f"of {rest.stop:,}; load --resume continues it"
         )
-        return TableLoadState(LoadStatus.INCOMPLETE, text, rest)
+        return TableLoadState(LoadStatus.PARTLY_LOADED, text, rest)
     if (
         is_of_scenario
         and isinstance(config, DataLoadingConfig)
-        and (text := describe_added_load_steps(table, config, parts))
+        and (text := describe_steps_added_since_load(table, config, parts))
     ):
-        return TableLoadState(LoadStatus.INCOMPLETE, text)
+        return TableLoadState(LoadStatus.PARTLY_LOADED, text)
     return TableLoadState(LoadStatus.COMPLETE)
 
 
 async def _detect_lost_tables(
-    table: Table, config: DataLoadingConfig, ownership: TableOwnership, state: TableLoadState
+    table: BenchmarkTable, config: DataLoadingConfig, ownership: TableOwnership, state: TableLoadState
 ) -> TableLoadState | None:
     """Check that the tables and rows loaded by a benchmark script still exist. Return a status with a message about
     what is missing, or ``None`` if nothing is."""
-    assert isinstance(table.catalog, ScenarioCatalog)
+    assert isinstance(table.catalog, ScenarioTableGroup)
     if not ownership.created_objects.is_schema_ready:
         return (
-            _make_data_lost_state(table, "the last load has not finished its schema, or has lost its tables")
+            _make_data_loss_status(table, "the last load has not finished its schema, or has lost its tables")
             if ownership.owned_tables
             else None
         )
     if ownership.missing_tables:
         are_new = not ownership.created_objects.table_ids_by_name.keys() & ownership.missing_tables
         detail = "the load was made without" if are_new else "the load has created, and somebody has dropped,"
-        return _make_data_lost_state(
+        return _make_data_loss_status(
             table, f"{detail} {table.catalog.inventory.format_table_names(ownership.missing_tables)}"
         )
-    if state.status is LoadStatus.NOT_LOADED and not ownership.has_manifest:
+    if state.status is LoadStatus.NOT_LOADED and not ownership.has_saved_load_settings:
         return TableLoadState(
-            LoadStatus.INCOMPLETE, "the load is unfinished: it has stopped after its schema; load it again"
+            LoadStatus.PARTLY_LOADED, "the load is unfinished: it has stopped after its schema; load it again"
         )
     return await _detect_lost_records(table, config, ownership) if state.status is LoadStatus.COMPLETE else None
 
 
 async def _detect_lost_records(
-    table: Table, config: DataLoadingConfig, ownership: TableOwnership
+    table: BenchmarkTable, config: DataLoadingConfig, ownership: TableOwnership
 ) -> TableLoadState | None:
     """Check whether rows have disappeared since the load completed. Return a state that describes the loss, or
     ``None``.
@@ -153,7 +153,7 @@ async def _detect_lost_records(
     """
     scenario, created, log = config.scenario, ownership.created_objects, await table.read_log_of_loaded_batches()
     was_filled = not (
-        created.load_wrote_no_rows or created.is_legacy_tables_only_format
+        created.load_wrote_no_rows or created.is_incomplete_legacy_list
     )  # earlier releases did not record this
     if was_filled and not scenario._before_run_hooks_that_write and await table.is_empty():  # noqa: SLF001  ours
         if (
@@ -161,16 +161,16 @@ async def _detect_lost_records(
         ):  # earlier releases wrote no such marker
             reason = f"the tables are empty, probably because of an earlier run; {reload_advice(table)}"
             return TableLoadState(LoadStatus.EMPTIED_BY_WORKLOAD, reason)
-        return _make_data_lost_state(table, "the tables were emptied since their load")
-    written = range(0) if log is None or not log.loaded_ranges else _loaded_record_range(table, config)
+        return _make_data_loss_status(table, "the tables were emptied since their load")
+    written = range(0) if log is None or not log.loaded_ranges else _record_range_already_loaded(table, config)
     if log is not None and (gone := sum(map(len, log.unloaded_ranges(written)))):
         return TableLoadState(
-            LoadStatus.INCOMPLETE, f"the database has lost {gone:,} records of the load; load --resume writes them"
+            LoadStatus.PARTLY_LOADED, f"the database has lost {gone:,} records of the load; load --resume writes them"
         )
     return None
 
 
-def _loaded_record_range(table: Table, config: DataLoadingConfig) -> range:
+def _record_range_already_loaded(table: BenchmarkTable, config: DataLoadingConfig) -> range:
     """Return the range of record numbers that a completed load has written.
 
     Checkpoints count post-load work, such as index creation, as one dummy record, which is excluded here.
@@ -182,5 +182,5 @@ def _loaded_record_range(table: Table, config: DataLoadingConfig) -> range:
     )
 
 
-def _make_data_lost_state(table: Table, detail: str) -> TableLoadState:
+def _make_data_loss_status(table: BenchmarkTable, detail: str) -> TableLoadState:
     return TableLoadState(LoadStatus.DATA_LOST, f"{detail}; {reload_advice(table)}")

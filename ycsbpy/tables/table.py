@@ -21,12 +21,12 @@ if TYPE_CHECKING:
     from ycsbpy.formats import VersionedFormat
     from ycsbpy.tables.records.failover_watch import FailoverWatch
 
-__all__ = ["Table"]
+__all__ = ["BenchmarkTable"]
 
 _WRITE_TIMEOUT_S, _DELETE_TIMEOUT_S = 5.0, 2.0
 
 
-class Table:
+class BenchmarkTable:
     """A handle for a benchmark table, mainly for reading and writing its metadata: load settings, load progress, and
     which processes are using it.
 
@@ -80,7 +80,7 @@ class Table:
             raise ClusterError(reason) from None
 
     @property
-    def manifest(self) -> Manifest | None:
+    def dataset_manifest(self) -> Manifest | None:
         """The settings that the last load stored for this table, or ``None``. Raises ``NotSupportedError`` if they have
         a newer format version."""
         return Manifest.parse(self.metadata.get(MANIFEST_METADATA_KEY, ""), self.name)

@@ -10,7 +10,7 @@ from ycsbpy.config import load_config
 from ycsbpy.errors import PropertyError
 from ycsbpy.minicluster import MiniCluster
 from ycsbpy.scenario.config import load_config_with_scenario
-from ycsbpy.tables.metadata.manifest import Manifest, apply_manifest
+from ycsbpy.tables.metadata.manifest import Manifest, fill_config_from_dataset_manifest
 
 SCENARIO = """
 import ycsbpy
@@ -82,8 +82,10 @@ def test_an_earlier_release_has_not_stored_whether_it_took_the_default(command):
     stored = json.loads(Manifest.from_config(load_config_with_scenario(["s.py"]), seed=1).serialize())
     del stored["secrets"]
     description = Manifest.parse(json.dumps(stored), "t")
-    assert description.missing_secrets(load_config_with_scenario(["s.py"])) == ["api_token"]
-    assert description.missing_secrets(load_config_with_scenario(["s.py"], ["api_token=hunter2"])) == []
+    assert description.secret_params_missing_from_config(load_config_with_scenario(["s.py"])) == ["api_token"]
+    assert (
+        description.secret_params_missing_from_config(load_config_with_scenario(["s.py"], ["api_token=hunter2"])) == []
+    )
 
 
 def test_a_masked_property_is_not_taken_for_its_value(monkeypatch):
@@ -91,6 +93,6 @@ def test_a_masked_property_is_not_taken_for_its_value(monkeypatch):
     loaded = load_config(overrides=["keyprefix=${KEY_SECRET}", "recordcount=5"])
     text = Manifest.from_config(loaded, seed=1).serialize()
     assert "hunter" not in text
-    assert apply_manifest(loaded, text).text("keyprefix") == "hunter2"
+    assert fill_config_from_dataset_manifest(loaded, text).text("keyprefix") == "hunter2"
     with pytest.raises(PropertyError, match="pass the value again"):
-        apply_manifest(load_config(), text)
+        fill_config_from_dataset_manifest(load_config(), text)

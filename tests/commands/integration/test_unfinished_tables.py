@@ -8,7 +8,7 @@ import ycsbpy
 from ycsbpy.errors import DataIntegrityError, NotSupportedError, PropertyError, RunError, UsageError
 from ycsbpy.jobs.table_queries import query_table
 from ycsbpy.tables.metadata.load_parts import ShardLoadRange
-from ycsbpy.tables.metadata.manifest import manifest_properties
+from ycsbpy.tables.metadata.manifest import properties_that_define_dataset
 
 SHAPE = {"recordcount": 240, "fieldcount": 2, "dataintegrity": True}
 
@@ -94,7 +94,7 @@ def test_what_earlier_releases_stored_is_continued(table):
     ycsbpy.load(properties=table, **SHAPE, insertcount=100, ignoremanifest=True)
     with pytest.raises(UsageError, match="has records, but no manifest"):
         resume(table)
-    store(table, "", {**manifest_properties(config), "allrecords": 240, "seed": 2**62, "version": "0.1.0"})
+    store(table, "", {**properties_that_define_dataset(config), "allrecords": 240, "seed": 2**62, "version": "0.1.0"})
     store(table, ShardLoadRange.from_config(config).checkpoint_name(config), [0, 100])
     assert resume(table) == 140
 

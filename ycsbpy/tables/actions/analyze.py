@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.statement_progress import report_elapsed_time
-from ycsbpy.tables.lifecycle.factory import lifecycle_for
+from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.tables.metadata.load_parts import ShardLoadRange, first_unwritten_record
 from ycsbpy.tables.progress.checkpoints import read_checkpoints
 from ycsbpy.tables.progress.outage import retry_after_outage
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ycsbpy.config import Config
-    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.table import BenchmarkTable
 
 __all__ = ["update_table_statistics"]
 
@@ -25,7 +25,7 @@ _PROGRESS_MESSAGE_DELAY_S = 2.0
 
 
 async def update_table_statistics(
-    table: Table, config: Config, notify: Callable[[str], None], warn: Callable[[str], None]
+    table: BenchmarkTable, config: Config, notify: Callable[[str], None], warn: Callable[[str], None]
 ) -> None:
     """Update the database's statistics for the table. Call this after the load's final checkpoint.
 
@@ -38,13 +38,13 @@ async def update_table_statistics(
             notify, "updating the statistics, which may wait for a lock:", _PROGRESS_MESSAGE_DELAY_S
         ):
             await retry_after_outage(
-                partial(lifecycle_for(config).update_statistics, table, notify), table, config, notify
+                partial(make_data_lifecycle(config).update_optimizer_statistics, table, notify), table, config, notify
             )
     except ClusterError as error:
         warn(f"the statistics of {table} were not updated: {error}")
 
 
-async def _is_another_process_loading(table: Table, config: Config) -> bool:
+async def _is_another_process_loading(table: BenchmarkTable, config: Config) -> bool:
     """Return whether another process is still loading the table, judging by the progress that each process saves in the
     database. Return false if no progress is saved."""
     own = ShardLoadRange.from_config(config)

@@ -16,9 +16,9 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, UsageError, YcsbpyError
 from ycsbpy.formats import VersionedFormat
 from ycsbpy.tables.heartbeat import Heartbeat, WriterProcessInfo, send_periodic_heartbeats
-from ycsbpy.tables.lifecycle.factory import lifecycle_for
+from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.tables.metadata.created_objects import CreatedObjects
-from ycsbpy.tables.metadata.manifest import CREATED_OBJECTS_KEY, DROP_IN_PROGRESS_KEY, Manifest
+from ycsbpy.tables.metadata.manifest import CREATED_TABLES_METADATA_KEY, DROP_IN_PROGRESS_KEY, Manifest
 from ycsbpy.tables.records.recognizer import BenchmarkDataRecognizer
 from ycsbpy.wording import format_count
 
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.ops import Row
-    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.table import BenchmarkTable
 
 __all__ = ["Dropped", "TableDropper"]
 
@@ -35,7 +35,7 @@ DROP_MARKER_FORMAT = VersionedFormat("note of a drop", version_key="format")
 
 _READ_BATCH_SIZE = 256
 _PROGRESS_INTERVAL_S = 2.0
-_CHECK_AFTER_FAILED_DROP_TIMEOUT_S = 5.0
+_TABLE_INTACT_CHECK_TIMEOUT_S = 5.0
 
 
 @dataclass(slots=True)
@@ -92,16 +92,18 @@ class _KeyScanAborted(Exception):  # noqa: N818  not an error
 class TableDropper:
     """Drops one table, keeping unrelated keys that share its prefix. The table's metadata must have been read."""
 
-    def __init__(self, table: Table, config: Config, notify: Callable[[str], None], *, all_keys: bool = False) -> None:
-        self._lifecycle = lifecycle_for(config)
-        keyprefix, stored = config.text("keyprefix"), table.manifest
+    def __init__(
+        self, table: BenchmarkTable, config: Config, notify: Callable[[str], None], *, all_keys: bool = False
+    ) -> None:
+        self._lifecycle = make_data_lifecycle(config)
+        keyprefix, stored = config.text("keyprefix"), table.dataset_manifest
         inner = keyprefix[: keyprefix.rfind(":") + 1]  # table=a with keyprefix=b:user names the table a:b
         if stored is not None and not stored.properties["keyprefix"].startswith(inner):
             table.uses_metadata, table.metadata, stored = False, {}, None  # the metadata belongs to the table a
         self.all_keys = all_keys
-        self.start = _encode_key_text(inner)
-        has_scenario_tables = self._lifecycle.drops_scenario_schema_objects(table)
-        created = CreatedObjects.parse(table.metadata.get(CREATED_OBJECTS_KEY, ""), table.name)
+        self.start = _key_to_utf8(inner)
+        has_scenario_tables = self._lifecycle.has_custom_schema_to_drop(table)
+        created = CreatedObjects.parse(table.metadata.get(CREATED_TABLES_METADATA_KEY, ""), table.name)
         if created is not None and (created.table_ids_by_name or created.objects) and not has_scenario_tables:
             raise UsageError(f"{table} stands for the tables of a scenario; name the scenario with -P to drop them")
         name = f"{table.name}:{inner}"[:-1]
@@ -111,7 +113,7 @@ class TableDropper:
         self._checked_records = 0
         self._has_ycsb_rows = not (stored or named).is_from_scenario
         self._key_predicate = (
-            None if all_keys or has_scenario_tables else self._lifecycle.make_key_matcher(load_only=True)
+            None if all_keys or has_scenario_tables else self._lifecycle.make_benchmark_key_matcher(load_only=True)
         )
         self._has_discovered_operation_keys = False
         self._dry_run_lock = asyncio.Lock()
@@ -138,7 +140,7 @@ class TableDropper:
         table = self._table
         try:
             if not table.metadata and await self._can_drop_atomically():
-                await self._drop_in_one_step()
+                await self._drop_table_atomically()
             else:
                 async with send_periodic_heartbeats(table, WriterProcessInfo("drop")) as self._heartbeat:
                     await self._delete_keys()
@@ -160,7 +162,7 @@ class TableDropper:
         """
         return getattr(self._table.catalog, "_ycsbpy_drop_is_atomic", False) or await self._table.is_empty()
 
-    async def _drop_in_one_step(self) -> None:
+    async def _drop_table_atomically(self) -> None:
         try:
             self.result.remarks = await self._lifecycle.drop(self._table, self)
         except ClusterError as error:
@@ -193,7 +195,7 @@ class TableDropper:
         if not first and isinstance(error, UsageError):
             return True
         try:
-            async with asyncio.timeout(_CHECK_AFTER_FAILED_DROP_TIMEOUT_S):
+            async with asyncio.timeout(_TABLE_INTACT_CHECK_TIMEOUT_S):
                 if not first:
                     return not self.result.is_whole and not await table.is_empty()
                 if isinstance(error, YcsbpyError):
@@ -271,7 +273,7 @@ class TableDropper:
                     chosen.append(key)
                 else:
                     result.kept += 1
-                    stored_key = _encode_key_text(self._table.name + self._table.catalog.separator) + key
+                    stored_key = _key_to_utf8(self._table.name + self._table.catalog.separator) + key
                     result.example = min(result.example or stored_key, stored_key)
         if self._heartbeat is not None:
             await self._heartbeat.raise_if_table_was_replaced()
@@ -286,7 +288,9 @@ class TableDropper:
         """
         async with self._dry_run_lock:
             if not self._has_discovered_operation_keys:
-                self._key_predicate = await asyncio.to_thread(self._lifecycle.make_key_matcher, load_only=False)
+                self._key_predicate = await asyncio.to_thread(
+                    self._lifecycle.make_benchmark_key_matcher, load_only=False
+                )
                 self._deletes_any_key = self._may_delete_any_key and self._key_predicate is None
                 self._has_discovered_operation_keys = True
 
@@ -308,5 +312,5 @@ class TableDropper:
         return self._has_ycsb_rows and (b":" not in key[len(self.start) :] or self._recognizer.has_ycsb_key_format(key))
 
 
-def _encode_key_text(text: str) -> bytes:
+def _key_to_utf8(text: str) -> bytes:
     return text.encode(errors="surrogateescape")

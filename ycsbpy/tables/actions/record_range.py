@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.properties import MAX_RECORDS_OR_OPERATIONS
 from ycsbpy.errors import RunError
 from ycsbpy.measure.problems import ProblemKind, make_problem
-from ycsbpy.tables.checks.before_run import are_misses_allowed
+from ycsbpy.tables.checks.before_run import are_missing_records_allowed
 from ycsbpy.tables.metadata.manifest import DROP_IN_PROGRESS_KEY, is_set_by_user
 from ycsbpy.tables.progress.deletes import DeletedRanges, has_deletes, read_deleted_ranges
 from ycsbpy.tables.progress.inserts import resolve_unacknowledged_inserts, restore_insert_tracking_state
@@ -27,8 +27,8 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, SyncDriver
-    from ycsbpy.tables.job_view import JobInterface, ProblemCallback
-    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.job_view import ProblemCallback, ReadOnlyJobView
+    from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
 __all__ = [
@@ -39,7 +39,7 @@ __all__ = [
     "workload_without_deleted_records",
 ]
 
-_READS_TO_DETECT_NEW_RECORDS = 8
+_NUM_PROBES_FOR_NEW_RECORDS = 8
 _MAX_UNACKED_INSERTS_TO_CHECK = 20_000
 """The maximum number of unacknowledged inserts to verify by reading before a run. Any further ones are assumed to have
 failed."""
@@ -48,8 +48,8 @@ failed."""
 async def find_end_of_records(driver: Driver | SyncDriver, workload: Workload, known_count: int) -> int:
     """Return the table's highest record number plus one, searching upward from ``known_count``. This takes only a few
     reads if no records were added."""
-    if known_count + _READS_TO_DETECT_NEW_RECORDS > MAX_RECORDS_OR_OPERATIONS or not any(
-        await records_exist(driver, workload, range(known_count, known_count + _READS_TO_DETECT_NEW_RECORDS))
+    if known_count + _NUM_PROBES_FOR_NEW_RECORDS > MAX_RECORDS_OR_OPERATIONS or not any(
+        await records_exist(driver, workload, range(known_count, known_count + _NUM_PROBES_FOR_NEW_RECORDS))
     ):
         return known_count
     return await first_unused_record(driver, workload, known_count)
@@ -60,7 +60,7 @@ def _is_record_range_set_by_user(config: Config) -> bool:
 
 
 def _no_records_error(
-    table: Table | None, deleted: DeletedRanges, wanted: range, gaps: MissingRecordRanges
+    table: BenchmarkTable | None, deleted: DeletedRanges, wanted: range, gaps: MissingRecordRanges
 ) -> RunError:
     if gaps:
         reason = _format_unacknowledged_inserts(gaps)
@@ -124,7 +124,7 @@ async def _records_to_delete(
 
 
 async def limit_run_to_existing_records(
-    job: JobInterface, report: ProblemCallback, driver: Driver | SyncDriver, table: Table | None
+    job: ReadOnlyJobView, report: ProblemCallback, driver: Driver | SyncDriver, table: BenchmarkTable | None
 ) -> tuple[Workload, str]:
     """Adjust a run's workload to skip deleted records, and records whose inserts were never acknowledged.
 
@@ -159,7 +159,7 @@ async def limit_run_to_existing_records(
             f"the oldest {format_count(lost, 'record')} of {table} cannot be found, "
             "and no run has recorded such deletes"
         )
-        is_allowed = are_misses_allowed(job, lost, lost + len(records))
+        is_allowed = are_missing_records_allowed(job, lost, lost + len(records))
         report(make_problem(ProblemKind.RECORDS_NOT_FOUND, text, 0 if is_allowed else RunError.exit_code))
     if records == wanted:
         remaining = with_record_range(workload, records, gaps) if gaps else workload
@@ -174,18 +174,18 @@ class RecordsToVerify:
 
     - ``config_per_record_range``: one configuration for each range of records to read.
     - ``skipped_records_message``: a message about the records that are skipped because they may or may not exist.
-    - ``suggests_data_loss``: whether more records are missing than the deletes of earlier runs are likely to explain.
+    - ``is_data_loss_suspected``: whether more records are missing than the deletes of earlier runs are likely to explain.
     - ``unacknowledged_inserts``: the record ranges to skip because their inserts were never acknowledged.
     """
 
     config_per_record_range: Sequence[Config]
     skipped_records_message: str = ""
-    suggests_data_loss: bool = False
+    is_data_loss_suspected: bool = False
     unacknowledged_inserts: MissingRecordRanges = field(default_factory=MissingRecordRanges)
 
 
 async def find_records_to_verify(
-    driver: Driver | SyncDriver, table: Table, config: Config, notify: Callable[[str], None]
+    driver: Driver | SyncDriver, table: BenchmarkTable, config: Config, notify: Callable[[str], None]
 ) -> RecordsToVerify:
     """Return the records that a verification must find in the table. Deleted records and unacknowledged inserts are
     excluded.
@@ -219,14 +219,14 @@ async def find_records_to_verify(
         config = config.with_warning(f"runs have deleted the records before {parts[0].start:,}")
     line = "; ".join(filter(None, (doubt, _format_unacknowledged_inserts(gaps))))
     return RecordsToVerify(
-        [_config_for_records(config, part, table) for part in parts],
+        [_limit_config_to_record_range(config, part, table) for part in parts],
         line,
-        deleted.suggests_data_loss and bool(doubt),
+        deleted.has_unexplained_missing_records and bool(doubt),
         gaps,
     )
 
 
-def _config_for_records(config: Config, records: range, table: Table) -> Config:
+def _limit_config_to_record_range(config: Config, records: range, table: BenchmarkTable) -> Config:
     end = max(records.stop, config.integer("recordcount"))
     for name, value in {"recordcount": end, "insertstart": records.start, "insertcount": len(records)}.items():
         config = config.with_value(name, str(value), f"the deletes from {table}")

@@ -14,17 +14,21 @@ from ycsbpy.config.shard import Shard
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.tables.heartbeat import check_not_dropped
-from ycsbpy.tables.lifecycle.factory import lifecycle_for
+from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.tables.metadata.load_parts import ShardLoadRange, first_unwritten_record
 from ycsbpy.tables.metadata.manifest import Manifest, is_set_by_user
-from ycsbpy.tables.progress.checkpoints import ranges_to_check_on_resume, read_checkpoints, read_possibly_lost_ranges
+from ycsbpy.tables.progress.checkpoints import (
+    ranges_to_check_on_resume,
+    read_checkpoints,
+    read_possibly_lost_record_ranges,
+)
 from ycsbpy.tables.progress.repair import can_detect_lost_records, undeleted_ranges
 from ycsbpy.tables.records.lookup import estimate_missing_fraction
 from ycsbpy.tables.records.lost_records import (
     AcknowledgedRecords,
-    LostRecordSearch,
+    DataLossScanner,
     can_map_record_number_to_key,
-    count_nearby_records_to_check,
+    intact_records_needed_to_end_scan,
 )
 from ycsbpy.workload.registry import make_workload
 
@@ -32,43 +36,47 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.tables.scenarios.resume_point import ResumePoint
-    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.table import BenchmarkTable
 
 __all__ = ["build_config_to_resume_load"]
 
-_RELOAD_ADVICE = "without --resume, a load writes over its records"
-_OMIT_SETTING_ADVICE = "leave it out to continue that load"
+_HINT_TO_LOAD_WITHOUT_RESUME = "without --resume, a load writes over its records"
+_CONFLICTING_SETTING_HINT = "leave it out to continue that load"
 _LOAD_RESTART_WARNING = "--resume: the records that the load had written may be gone, so it begins again"
 
 
-async def build_config_to_resume_load(driver: Driver | SyncDriver, table: Table, config: Config) -> Config | None:
+async def build_config_to_resume_load(
+    driver: Driver | SyncDriver, table: BenchmarkTable, config: Config
+) -> Config | None:
     """Return the configuration that resumes the table's load, or ``None`` if the load is complete.
 
     A missing table is loaded from the start. Raises ``UsageError`` if resuming could corrupt records.
     """
     await check_not_dropped(table)
-    config, manifest = config.without("dropdata"), table.manifest
+    config, manifest = config.without("dropdata"), table.dataset_manifest
     if manifest is None:
         if not await table.is_empty():
-            raise _resume_error(config, f"has records, but no manifest of their load; {_RELOAD_ADVICE}")
+            raise _make_cannot_resume_error(
+                config, f"has records, but no manifest of their load; {_HINT_TO_LOAD_WITHOUT_RESUME}"
+            )
         return config
     config = _with_manifest_properties(config, manifest)
     stored = read_checkpoints(table, config)
     parts = [part for part in stored.values() if part is not None]
-    await lifecycle_for(config).check_load_can_resume(table, config)
+    await make_data_lifecycle(config).check_load_can_resume(table, config)
     matching_parts = [part for part in parts if part.recordcount == config._total_records_to_load()]  # noqa: SLF001  ours
     if not matching_parts:  # machines that share a load may each have their own recordcount
         manifest.apply_stored_properties(
-            config, {"recordcount": manifest.properties["recordcount"]}, _OMIT_SETTING_ADVICE
+            config, {"recordcount": manifest.properties["recordcount"]}, _CONFLICTING_SETTING_HINT
         )
         if None in stored.values():
-            raise _resume_error(
+            raise _make_cannot_resume_error(
                 config, "was loaded with another batch.size, insertcount or shard; use the same values as the load"
             )
     config = _with_checkpointed_record_range(config, matching_parts, parts)
     this_part = ShardLoadRange.from_config(config)
     start = min(this_part.end, _next_record_to_load(config, this_part, parts))
-    if (resume_point := await lifecycle_for(config).safe_resume_point(table, this_part, start)) is not None:
+    if (resume_point := await make_data_lifecycle(config).safe_resume_point(table, this_part, start)) is not None:
         return _config_from_resume_point(table, config, this_part, start, resume_point)
     if start > this_part.first:
         if await _are_all_records_missing(driver, table, config, this_part._replace(next=start)):
@@ -78,7 +86,7 @@ async def build_config_to_resume_load(driver: Driver | SyncDriver, table: Table,
 
 
 def _config_from_resume_point(
-    table: Table, config: Config, this_part: ShardLoadRange, start: int, resume_point: ResumePoint
+    table: BenchmarkTable, config: Config, this_part: ShardLoadRange, start: int, resume_point: ResumePoint
 ) -> Config | None:
     if resume_point.start_record == this_part.end:
         return None
@@ -89,8 +97,10 @@ def _config_from_resume_point(
     )
     continued = _with_record_range(config, first, this_part.end)
     if resume_point.may_write_records_twice and not config.boolean("force"):
-        if table.manifest is not None and table.manifest.seed not in (None, config.value("seed")):
-            raise _resume_error(config, f"was loaded with the seed {table.manifest.seed}; {_OMIT_SETTING_ADVICE}")
+        if table.dataset_manifest is not None and table.dataset_manifest.seed not in (None, config.value("seed")):
+            raise _make_cannot_resume_error(
+                config, f"was loaded with the seed {table.dataset_manifest.seed}; {_CONFLICTING_SETTING_HINT}"
+            )
         continued = continued.with_value("insertcount", str(this_part.end - first), Origin.RESUME_WITH_REPEATED_INSERTS)
     return continued.with_warning(_LOAD_RESTART_WARNING) if this_part.first == first < start else continued
 
@@ -100,19 +110,23 @@ def _with_manifest_properties(config: Config, manifest: Manifest) -> Config:
     two conflict."""
     if not manifest.matches_workload(config) or manifest.workload not in ("", Manifest.from_config(config).workload):
         workload = printable(manifest.workload or "core")
-        raise _resume_error(config, f"was loaded by the workload {workload}; name that one")
+        raise _make_cannot_resume_error(config, f"was loaded by the workload {workload}; name that one")
     if changes := manifest.describe_parameter_changes(config):
-        raise _resume_error(config, f"was loaded {changes}; {_RELOAD_ADVICE}")
-    if names := manifest.missing_secrets(config):
-        raise _resume_error(config, f"has not stored the secret value of {' and '.join(names)}; pass it again with -p")
-    if (names := manifest.changed_secrets(config)) and not config.boolean("force"):
-        raise _resume_error(config, f"was loaded with another value of {names[0]}; --force continues with this one")
-    values = {**manifest.properties, **manifest.load_properties}
+        raise _make_cannot_resume_error(config, f"was loaded {changes}; {_HINT_TO_LOAD_WITHOUT_RESUME}")
+    if names := manifest.secret_params_missing_from_config(config):
+        raise _make_cannot_resume_error(
+            config, f"has not stored the secret value of {' and '.join(names)}; pass it again with -p"
+        )
+    if (names := manifest.secret_params_changed_since_load(config)) and not config.boolean("force"):
+        raise _make_cannot_resume_error(
+            config, f"was loaded with another value of {names[0]}; --force continues with this one"
+        )
+    values = {**manifest.properties, **manifest.properties_for_load_phase}
     if is_set_by_user(config, "recordcount"):
         del values["recordcount"]
     if config.value("seed") is None and manifest.seed is not None:
         config = config.with_value("seed", str(manifest.seed), Origin.RESUME)
-    return manifest.apply_stored_properties(config, values, _OMIT_SETTING_ADVICE)
+    return manifest.apply_stored_properties(config, values, _CONFLICTING_SETTING_HINT)
 
 
 def _with_checkpointed_record_range(
@@ -123,7 +137,9 @@ def _with_checkpointed_record_range(
         firsts = {part.end: part.first for part in sorted(matching_parts, reverse=True)}
         unfinished = {end: first for end, first in firsts.items() if first_unwritten_record(parts, first) < end}
         if len(unfinished) > 1:
-            raise _resume_error(config, "has several unfinished loads; choose one by its insertstart and insertcount")
+            raise _make_cannot_resume_error(
+                config, "has several unfinished loads; choose one by its insertstart and insertcount"
+            )
         if len(unfinished or firsts) == 1:
             [(end, first)] = (unfinished or firsts).items()
             config = _with_record_range(config, first, end)
@@ -143,12 +159,14 @@ def _next_record_to_load(config: Config, this_part: ShardLoadRange, parts: list[
     alike = [part for part in begun if (part.shards, part.batch) == (this_part.shards, this_part.batch)]
     if begun and not alike and (this_part.shards > 1 or len(parts) < begun[0].shards):
         shard, batch = Shard(begun[0].shard, begun[0].shards), begun[0].batch
-        raise _resume_error(config, f"was loaded with --shard {shard} and batch.size={batch}; use the same values")
+        raise _make_cannot_resume_error(
+            config, f"was loaded with --shard {shard} and batch.size={batch}; use the same values"
+        )
     return max((part.next for part in alike if part.shard == this_part.shard), default=this_part.first)
 
 
 async def _are_all_records_missing(
-    driver: Driver | SyncDriver, table: Table, config: Config, part: ShardLoadRange
+    driver: Driver | SyncDriver, table: BenchmarkTable, config: Config, part: ShardLoadRange
 ) -> bool:
     """Return whether all records that this shard has loaded are gone (deleted, lost or expired), judging by a
     sample."""
@@ -163,7 +181,7 @@ async def _are_all_records_missing(
 
 
 async def _resume_position_after_data_loss(
-    driver: Driver | SyncDriver, table: Table, config: Config, start: int
+    driver: Driver | SyncDriver, table: BenchmarkTable, config: Config, start: int
 ) -> int:
     """Return the record number at which to resume an interrupted load.
 
@@ -171,12 +189,12 @@ async def _resume_position_after_data_loss(
     loaded.
     """
     this_part, workload = ShardLoadRange.from_config(config), make_workload(config, 0)
-    margin = count_nearby_records_to_check(RunSettings.from_config(config, "load"))
+    margin = intact_records_needed_to_end_scan(RunSettings.from_config(config, "load"))
     if not can_map_record_number_to_key(workload):  # no lookups, so rewrite the records before a lost connection
         spans = (
-            read_possibly_lost_ranges(table, read_checkpoints(table, config))
+            read_possibly_lost_record_ranges(table, read_checkpoints(table, config))
             .truncate_at_record(start)
-            .written_during_interruptions
+            .written_during_outages
         )
         spans = [span for span in spans if span.stop > this_part.first]
         return _round_down_to_batch_boundary(this_part, spans[0].start - margin) if spans else start
@@ -186,7 +204,7 @@ async def _resume_position_after_data_loss(
         this_part, await undeleted_ranges(driver, table, workload, range(this_part.first, start))
     )
     search, suspects = (
-        LostRecordSearch(driver, workload, records, margin),
+        DataLossScanner(driver, workload, records, margin),
         ranges_to_check_on_resume(table, config, start),
     )
     if workload.strict_data is not None:  # strict verification needs one contiguous range of writes
@@ -214,5 +232,5 @@ def _with_record_range(config: Config, first: int, end: int) -> Config:
     return config.with_value("insertcount", str(end - first), Origin.RESUME)
 
 
-def _resume_error(config: Config, reason: str) -> UsageError:
+def _make_cannot_resume_error(config: Config, reason: str) -> UsageError:
     return UsageError(f"--resume: the table {printable(config.text('table'))} {reason}")

@@ -9,14 +9,14 @@ from ycsbpy.config import make_config
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.errors import PropertyError
 from ycsbpy.tables.actions.record_range import find_end_of_records
-from ycsbpy.tables.lifecycle.factory import lifecycle_for
+from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.tables.metadata.created_objects import CreatedObjects
 from ycsbpy.tables.metadata.manifest import (
-    CREATED_OBJECTS_KEY,
+    CREATED_TABLES_METADATA_KEY,
     DELETES_METADATA_KEY,
     MANIFEST_METADATA_KEY,
     Manifest,
-    apply_manifest,
+    fill_config_from_dataset_manifest,
     is_set_by_user,
 )
 from ycsbpy.tables.progress.inserts import find_end_of_inserted_range
@@ -26,7 +26,7 @@ from ycsbpy.workload.registry import CORE_WORKLOAD_NAMES, ConfigWithWorkload, ma
 if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, SyncDriver
-    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
 __all__ = ["fill_config_from_interrupted_load", "fill_config_from_table_metadata"]
@@ -34,7 +34,7 @@ __all__ = ["fill_config_from_interrupted_load", "fill_config_from_table_metadata
 _KEY_SAMPLE_SIZE = 16
 
 
-async def fill_config_from_table_metadata(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
+async def fill_config_from_table_metadata(driver: Driver | SyncDriver, table: BenchmarkTable, config: Config) -> Config:
     """Return ``config`` with the properties that the table was loaded with, according to its manifest.
 
     If a user's value contradicts the manifest, a few records are read to see which is right:
@@ -43,12 +43,16 @@ async def fill_config_from_table_metadata(driver: Driver | SyncDriver, table: Ta
       manifest is ignored with a warning.
     - In any other case, ``PropertyError`` is raised.
     """
-    if table.manifest is None:
-        config = await lifecycle_for(config).detect_table_properties(table, config)
+    if table.dataset_manifest is None:
+        config = await make_data_lifecycle(config).infer_config_from_table_contents(table, config)
     try:
-        return await _apply_table_metadata(driver, table, config)
+        return await _apply_table_metadata_to_config(driver, table, config)
     except PropertyError:
-        if (manifest := table.manifest) is None or manifest.is_from_scenario or not capabilities_of(driver).has_server:
+        if (
+            (manifest := table.dataset_manifest) is None
+            or manifest.is_from_scenario
+            or not capabilities_of(driver).has_server
+        ):
             raise
         first = range(min(_KEY_SAMPLE_SIZE, manifest.total_records, config.integer("recordcount") or _KEY_SAMPLE_SIZE))
         wanted = await records_exist(
@@ -62,10 +66,10 @@ async def fill_config_from_table_metadata(driver: Driver | SyncDriver, table: Ta
     return config.with_value("ignoremanifest", "true", f"the records of {table}")
 
 
-def fill_config_from_interrupted_load(table: Table, config: Config) -> Config:
+def fill_config_from_interrupted_load(table: BenchmarkTable, config: Config) -> Config:
     """Fill in ``config`` for resuming a load that was interrupted while creating its tables. The settings are read from
     the metadata that the load saved before it ran any DDL."""
-    created = CreatedObjects.parse(table.metadata.get(CREATED_OBJECTS_KEY, ""), table.name)
+    created = CreatedObjects.parse(table.metadata.get(CREATED_TABLES_METADATA_KEY, ""), table.name)
     if created is None or not isinstance(config, ConfigWithWorkload):
         return config
     known = {"recordcount", *config.params_affecting_loaded_data()}  # a database must not set other properties
@@ -75,22 +79,22 @@ def fill_config_from_interrupted_load(table: Table, config: Config) -> Config:
     return config
 
 
-async def _apply_table_metadata(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
+async def _apply_table_metadata_to_config(driver: Driver | SyncDriver, table: BenchmarkTable, config: Config) -> Config:
     """Fill in the configuration from the settings that were saved when the table was loaded.
 
     Raises ``PropertyError`` if a user's setting conflicts with them. A larger ``recordcount`` is accepted if the table
     has since grown to that size.
     """
-    text, manifest = table.metadata.get(MANIFEST_METADATA_KEY, ""), table.manifest
+    text, manifest = table.metadata.get(MANIFEST_METADATA_KEY, ""), table.dataset_manifest
     if manifest is None or not manifest.matches_workload(config) or config.text("workload") not in CORE_WORKLOAD_NAMES:
-        return apply_manifest(config, text)
+        return fill_config_from_dataset_manifest(config, text)
     has_count = is_set_by_user(config, "recordcount")
     if has_count and config.integer("recordcount") <= manifest.total_records:
-        return apply_manifest(config, text)
+        return fill_config_from_dataset_manifest(config, text)
     keys = _make_key_generating_workload(manifest, table.name)
     known = max(manifest.total_records, await find_end_of_inserted_range(driver, table, keys, manifest.total_records))
     records = await find_end_of_records(driver, keys, known)
-    config = apply_manifest(config, text, records)
+    config = fill_config_from_dataset_manifest(config, text, records)
     if records > manifest.total_records and not has_count and DELETES_METADATA_KEY not in table.metadata:
         used = f"the first {config.integer('recordcount'):,} are used, and all with -p recordcount={records}"
         return config.with_warning(f"{table} has grown to {records:,} records since its load; {used}")

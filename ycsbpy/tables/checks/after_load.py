@@ -13,17 +13,17 @@ from typing import TYPE_CHECKING, TypeVar
 from ycsbpy.errors import ClusterError, RunError
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.runner.run_problems import CACHE_MISSES_HINT
-from ycsbpy.tables.checks.before_run import are_misses_allowed
+from ycsbpy.tables.checks.before_run import are_missing_records_allowed
 from ycsbpy.tables.metadata.manifest import is_set_by_user
 from ycsbpy.tables.progress.outage import retry_after_outage
 from ycsbpy.tables.progress.repair import records_have_ttl, undeleted_ranges
 from ycsbpy.tables.records.lookup import estimate_missing_fraction
 from ycsbpy.tables.records.lost_records import (
     AcknowledgedRecords,
+    DataLossScanner,
     LostRecords,
-    LostRecordSearch,
     can_map_record_number_to_key,
-    count_nearby_records_to_check,
+    intact_records_needed_to_end_scan,
 )
 
 if TYPE_CHECKING:
@@ -32,9 +32,9 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.measure.summary import Summary
     from ycsbpy.tables.heartbeat import Heartbeat
-    from ycsbpy.tables.job_view import JobInterface
+    from ycsbpy.tables.job_view import ReadOnlyJobView
     from ycsbpy.tables.progress.checkpoints import Checkpointer
-    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.table import BenchmarkTable
 
 __all__ = ["PostLoadCheck"]
 
@@ -42,7 +42,7 @@ T = TypeVar("T")
 
 _RECORD_SPOT_CHECK_TIMEOUT_S = 10.0
 _MAX_LOST_RECORD_SEARCHES = 2
-_REPLICA_LAG_PAUSES_S = (0.0, 0.5, 2.0)
+_REPLICA_LAG_RETRY_DELAYS_S = (0.0, 0.5, 2.0)
 """The delay before each attempt to read back a sample of the loaded records. Several attempts are needed, because a
 proxy may send reads to a lagging replica."""
 
@@ -55,7 +55,12 @@ class PostLoadCheck:
     """
 
     def __init__(
-        self, job: JobInterface, driver: Driver | SyncDriver, table: Table, checkpointer: Checkpointer, summary: Summary
+        self,
+        job: ReadOnlyJobView,
+        driver: Driver | SyncDriver,
+        table: BenchmarkTable,
+        checkpointer: Checkpointer,
+        summary: Summary,
     ) -> None:
         self._job, self._driver, self._table, self._checkpointer = job, driver, table, checkpointer
         self._is_complete = summary.accounting.ok == summary.accounting.planned
@@ -67,9 +72,9 @@ class PostLoadCheck:
     async def run(self, heartbeat: Heartbeat, notify: Callable[[str], None]) -> None:
         job, table = self._job, self._table
         if self._checkpointer.is_unverifiable:
-            await heartbeat.check_table_metadata_now()
+            await heartbeat.check_table_metadata_is_intact()
             table.failover_watch = None
-            if self._checkpointer.may_have_lost_records:
+            if self._checkpointer.is_data_loss_suspected:
                 await self._checkpointer.rewind_to(self._checkpointer.load_range.first)
             return
         if self._checkpointer.is_multi_step_load:  # the batch log is read when all workers have finished
@@ -83,7 +88,7 @@ class PostLoadCheck:
                     await self._sample_loaded_records()
         if table.failover_watch is None:
             return
-        await heartbeat.check_table_metadata_now()
+        await heartbeat.check_table_metadata_is_intact()
         try:
             if not table.is_lost and (
                 self._missing_fraction or self._has_errors or table.failover_watch.possibly_lost_ranges
@@ -98,24 +103,26 @@ class PostLoadCheck:
     async def _sample_loaded_records(self) -> None:
         part = self._checkpointer.load_range
         written = range(part.record_at_offset(0), part.end, part.shards * part.batch)
-        for pause_s in _REPLICA_LAG_PAUSES_S:
+        for pause_s in _REPLICA_LAG_RETRY_DELAYS_S:
             await asyncio.sleep(pause_s)
             self._missing_fraction = await estimate_missing_fraction(self._driver, self._job.workload, written) or 0.0
-            if not self._missing_fraction or self._is_loss_allowed(self._missing_fraction * len(written), len(written)):
+            if not self._missing_fraction or self._are_missing_records_tolerated(
+                self._missing_fraction * len(written), len(written)
+            ):
                 self._missing_fraction = 0.0
                 return
 
     async def _search_lost_records(self, notify: Callable[[str], None]) -> None:
         job, checkpointer, failover_watch = self._job, self._checkpointer, self._checkpointer.failover_watch
         earlier = await undeleted_ranges(self._driver, self._table, job.workload, checkpointer.previously_loaded)
-        records = AcknowledgedRecords(checkpointer.load_range, [*earlier, *failover_watch.acknowledged_ranges()])
+        records = AcknowledgedRecords(checkpointer.load_range, [*earlier, *failover_watch.inserted_record_ranges()])
         if checkpointer.has_batch_log:
-            await self._check_batch_log(records, notify)
+            await self._detect_lost_insert_batches(records, notify)
             return
 
         async def find_holes() -> None:
-            search = LostRecordSearch(
-                self._driver, job.workload, records, count_nearby_records_to_check(job.settings), notify
+            search = DataLossScanner(
+                self._driver, job.workload, records, intact_records_needed_to_end_scan(job.settings), notify
             )
             self._lost_records = search.lost
             await search.find_all(failover_watch.possibly_lost_ranges)
@@ -134,7 +141,7 @@ class PostLoadCheck:
         """
         return await (retry_after_outage(call, self._table, self._job.config, notify) if self._is_complete else call())
 
-    async def _check_batch_log(self, records: AcknowledgedRecords, notify: Callable[[str], None]) -> None:
+    async def _detect_lost_insert_batches(self, records: AcknowledgedRecords, notify: Callable[[str], None]) -> None:
         """Find acknowledged records that the database has lost, and rewind the load's saved progress to the first one.
 
         Each batch of records commits together with a row in a log table, so a missing log row reveals a lost batch. If
@@ -161,13 +168,15 @@ class PostLoadCheck:
             if proven_until < checkpointer.load_range.end:
                 await checkpointer.rewind_to(proven_until)
 
-    def _is_loss_allowed(self, missing: float, count: int) -> bool:
-        return is_set_by_user(self._job.config, "allowmisses") and are_misses_allowed(self._job, missing, count)
+    def _are_missing_records_tolerated(self, missing: float, count: int) -> bool:
+        return is_set_by_user(self._job.config, "allowmisses") and are_missing_records_allowed(
+            self._job, missing, count
+        )
 
     def data_loss_problem(self) -> Problem | None:
         """Return the problem to report if records were lost or could not be checked, or ``None``."""
         job, table, part = self._job, self._table, self._checkpointer.load_range
-        if self._checkpointer.may_have_lost_records and not table.is_lost:
+        if self._checkpointer.is_data_loss_suspected and not table.is_lost:
             text = "connections broke, so acknowledged records may be gone, and this load cannot prove that none is"
             remedy = self._recovery_advice("repeats the whole load if that is harmless, or says how to start over")
             return make_problem(ProblemKind.LOAD_NOT_CHECKED, f"{text}; {remedy}", RunError.exit_code)
@@ -178,7 +187,9 @@ class PostLoadCheck:
         if self._lost_records:
             self._lost_records.is_count_exact &= not self._why_unchecked
             text = f"{self._lost_records}; {self._recovery_advice('writes what is missing')}"
-            is_allowed = self._is_loss_allowed(self._lost_records.missing_count, part.offset_of_record(part.end))
+            is_allowed = self._are_missing_records_tolerated(
+                self._lost_records.missing_count, part.offset_of_record(part.end)
+            )
             exit_code = 0 if is_allowed else RunError.exit_code
             return make_problem(
                 ProblemKind.RECORDS_LOST, text if is_disturbed else f"{text}; {CACHE_MISSES_HINT}", exit_code
@@ -199,7 +210,7 @@ class PostLoadCheck:
             first = self._checkpointer.load_range.record_at_offset(0)
             if all(
                 span.stop <= first + 1
-                for span in self._checkpointer.failover_watch.possibly_lost_ranges.written_during_interruptions
+                for span in self._checkpointer.failover_watch.possibly_lost_ranges.written_during_outages
             ):
                 return None  # nothing had been acknowledged yet
             remedy = self._recovery_advice("repeats the steps from there")

@@ -11,7 +11,7 @@ from ycsbpy.errors import ClusterError, RunError
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.ops import OpKind
 from ycsbpy.runner.run_problems import sum_outcomes_except_inserts
-from ycsbpy.tables.checks.before_run import are_misses_allowed
+from ycsbpy.tables.checks.before_run import are_missing_records_allowed
 from ycsbpy.tables.progress.deletes import has_deletes
 from ycsbpy.tables.records.lookup import estimate_missing_fraction, first_unused_record
 from ycsbpy.workload.core import CoreWorkload, initial_record_range, insert_tracker, next_record_to_delete
@@ -19,20 +19,24 @@ from ycsbpy.workload.core import CoreWorkload, initial_record_range, insert_trac
 if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.tables.job_view import JobInterface
-    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.job_view import ReadOnlyJobView
+    from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
 __all__ = ["detect_data_loss"]
 
 _DATA_LOSS_CHECK_TIMEOUT_S = 10.0
-_READS_TO_DETECT_DATA_LOSS = 1000
+_DATA_LOSS_CHECK_SAMPLE_SIZE = 1000
 _DROPPED_TABLE_ERRORS = ("no_such_table", "wrong_data")
 """The errors that a dropped table causes."""
 
 
 async def detect_data_loss(
-    job: JobInterface, driver: Driver | SyncDriver, table: Table | None, workload: Workload, summary: Summary
+    job: ReadOnlyJobView,
+    driver: Driver | SyncDriver,
+    table: BenchmarkTable | None,
+    workload: Workload,
+    summary: Summary,
 ) -> Problem | None:
     """Check for missing data after a load or run. Return a problem if records have vanished without being deleted by
     the workload, or if the run tried to delete more records than existed."""
@@ -42,13 +46,13 @@ async def detect_data_loss(
                 text = f"{table} was dropped or emptied during this {job.command}; load it again"
                 return make_problem(ProblemKind.TABLE_LOST, text, RunError.exit_code)
             if job.command == "run" and isinstance(workload, CoreWorkload) and has_deletes(workload):
-                return _excess_deletes_problem(workload, summary) or await _unexplained_not_found_problem(
+                return _detect_more_deletes_than_records(workload, summary) or await _detect_vanished_records(
                     job, driver, workload, summary
                 )
     return None
 
 
-async def _was_table_emptied(job: JobInterface, table: Table, workload: Workload, summary: Summary) -> bool:
+async def _was_table_emptied(job: ReadOnlyJobView, table: BenchmarkTable, workload: Workload, summary: Summary) -> bool:
     """Return whether another program emptied the table during the load or run.
 
     The table itself must be queried, because other programs leave ycsbpy's metadata intact.
@@ -57,14 +61,14 @@ async def _was_table_emptied(job: JobInterface, table: Table, workload: Workload
         table.is_lost
         or not isinstance(workload, CoreWorkload)
         or has_deletes(workload)
-        or are_misses_allowed(job, 1, 1)
+        or are_missing_records_allowed(job, 1, 1)
     ):
         return False
     has_signs = summary.accounting.not_found or any(one.error in _DROPPED_TABLE_ERRORS for one in summary.errors)
-    return bool(has_signs and summary.accounting.ok and table.manifest) and await table.is_empty()
+    return bool(has_signs and summary.accounting.ok and table.dataset_manifest) and await table.is_empty()
 
 
-def _excess_deletes_problem(workload: CoreWorkload, summary: Summary) -> Problem | None:
+def _detect_more_deletes_than_records(workload: CoreWorkload, summary: Summary) -> Problem | None:
     """Return a problem if the run kept deleting after no record was left. Many databases report that as a success."""
     inserted = max(workload.source.issued_insert_count, _count_affected_records(summary, OpKind.INSERT))
     excess = (
@@ -95,8 +99,8 @@ def _count_ops_on_uninserted_records(workload: CoreWorkload) -> int:
     return workload.source.missing_record_access_count + sum(gap.max_missing_record_count for gap in passed_gaps)
 
 
-async def _unexplained_not_found_problem(
-    job: JobInterface, driver: Driver | SyncDriver, workload: CoreWorkload, summary: Summary
+async def _detect_vanished_records(
+    job: ReadOnlyJobView, driver: Driver | SyncDriver, workload: CoreWorkload, summary: Summary
 ) -> Problem | None:
     """Return an error to report if a run's "not found" results suggest data loss; otherwise ``None``.
 
@@ -105,15 +109,15 @@ async def _unexplained_not_found_problem(
     """
     ended = sum_outcomes_except_inserts(summary.by_kind)
     misses = ended.not_found - _count_ops_on_uninserted_records(workload)
-    if are_misses_allowed(job, misses, ended.done):
+    if are_missing_records_allowed(job, misses, ended.done):
         return None
     overtaken = _count_affected_records(summary, OpKind.DELETE) * (summary.clients - 1)
-    if are_misses_allowed(job, misses - overtaken, ended.done):
+    if are_missing_records_allowed(job, misses - overtaken, ended.done):
         oldest, end = next_record_to_delete(workload), initial_record_range(workload).stop
         may_have_unknown_gaps = bool(summary.errors) and job.settings.shard.count > 1  # those of the other shards
         if oldest >= end and not may_have_unknown_gaps:
             end = await first_unused_record(driver, workload, oldest)
-        if not await estimate_missing_fraction(driver, workload, range(oldest, end), _READS_TO_DETECT_DATA_LOSS):
+        if not await estimate_missing_fraction(driver, workload, range(oldest, end), _DATA_LOSS_CHECK_SAMPLE_SIZE):
             return None
     text = (
         f"{ended.not_found:,} of {ended.done:,} operations found no record, and the run's deletes do not explain that"

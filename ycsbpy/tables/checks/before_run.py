@@ -13,9 +13,9 @@ from ycsbpy.errors import ClusterError, DataIntegrityError, NotSupportedError, R
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.tables.heartbeat import check_not_dropped
-from ycsbpy.tables.lifecycle.factory import lifecycle_for, open_table
+from ycsbpy.tables.lifecycle.factory import make_data_lifecycle, open_table
 from ycsbpy.tables.metadata.load_parts import ShardLoadRange
-from ycsbpy.tables.progress.checkpoints import read_checkpoints, read_possibly_lost_ranges
+from ycsbpy.tables.progress.checkpoints import read_checkpoints, read_possibly_lost_record_ranges
 from ycsbpy.tables.progress.deletes import has_deletes
 from ycsbpy.tables.records.lookup import RECORD_SAMPLE_SIZE, estimate_missing_fraction, records_exist
 from ycsbpy.tables.state import LoadStatus, read_table_state
@@ -24,26 +24,35 @@ from ycsbpy.workload.registry import make_workload
 if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, SyncDriver
-    from ycsbpy.tables.job_view import JobInterface, ProblemCallback
+    from ycsbpy.tables.job_view import ProblemCallback, ReadOnlyJobView
     from ycsbpy.tables.state import TableLoadState
-    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.table import BenchmarkTable
 
-__all__ = ["are_all_records_missing", "are_misses_allowed", "check_expected_records_exist", "check_load_complete"]
+__all__ = [
+    "are_all_records_missing",
+    "are_missing_records_allowed",
+    "check_expected_records_exist",
+    "check_load_complete",
+]
 
 
-_CHECK_TIMEOUT_S = 5.0
-_UNFINISHED_LOAD_RECORDS_TO_CHECK = 256
-_READS_TO_DETECT_EMPTY_TABLE = 5
+_RECORDS_EXIST_CHECK_TIMEOUT_S = 5.0
+_SAMPLE_SIZE_FOR_UNFINISHED_LOAD = 256
+_EMPTY_TABLE_CHECK_SAMPLE_SIZE = 5
 
 
-def are_misses_allowed(job: JobInterface, missing: float, count: int) -> bool:
+def are_missing_records_allowed(job: ReadOnlyJobView, missing: float, count: int) -> bool:
     """Return whether this many missing records, out of ``count`` in total, are acceptable. They are if the
     ``allowmisses`` setting covers them, or if records have a TTL."""
     return job.config.allowed_errors("allowmisses").allows(ceil(missing), count) or bool(job.config.integer("tikv.ttl"))
 
 
 async def check_expected_records_exist(
-    job: JobInterface, report: ProblemCallback, driver: Driver | SyncDriver, table: Table | None, records: range
+    job: ReadOnlyJobView,
+    report: ProblemCallback,
+    driver: Driver | SyncDriver,
+    table: BenchmarkTable | None,
+    records: range,
 ) -> None:
     """Check before a run that the table has the expected records, and pass any problems to ``report``.
 
@@ -51,10 +60,10 @@ async def check_expected_records_exist(
     database for the records that it cannot find.
     """
     with suppress(ClusterError, TimeoutError):  # the run itself reports what is wrong with the cluster
-        async with asyncio.timeout(_CHECK_TIMEOUT_S):
+        async with asyncio.timeout(_RECORDS_EXIST_CHECK_TIMEOUT_S):
             if table is not None:
                 await _check_load_state(job, report, driver, table, records)
-                if database_may_evict_records(job.config) and table.uses_metadata and table.manifest is None:
+                if database_may_evict_records(job.config) and table.uses_metadata and table.dataset_manifest is None:
                     text = f"{table} has none; if the cache has evicted it, set the properties as for the load"
                     report(
                         make_problem(
@@ -66,20 +75,22 @@ async def check_expected_records_exist(
                 await _check_record_sample(job, report, driver, records)
 
 
-async def are_all_records_missing(job: JobInterface, driver: Driver | SyncDriver, records: range) -> bool:
+async def are_all_records_missing(job: ReadOnlyJobView, driver: Driver | SyncDriver, records: range) -> bool:
     """Return whether a few sample reads find none of the records that should have been loaded.
 
     Always false for a workload without inserts, where "not found" results reveal an empty table anyway.
     """
     if job.expects_all_records_to_exist and job.workload.appends_from:
         with suppress(ClusterError, TimeoutError):
-            async with asyncio.timeout(_CHECK_TIMEOUT_S):
-                return await estimate_missing_fraction(driver, job.workload, records, _READS_TO_DETECT_EMPTY_TABLE) == 1
+            async with asyncio.timeout(_RECORDS_EXIST_CHECK_TIMEOUT_S):
+                return (
+                    await estimate_missing_fraction(driver, job.workload, records, _EMPTY_TABLE_CHECK_SAMPLE_SIZE) == 1
+                )
     return False
 
 
 async def _check_load_state(
-    job: JobInterface, report: ProblemCallback, driver: Driver | SyncDriver, table: Table, records: range
+    job: ReadOnlyJobView, report: ProblemCallback, driver: Driver | SyncDriver, table: BenchmarkTable, records: range
 ) -> None:
     """Report a problem, or raise ``RunError``, if the table is not completely loaded.
 
@@ -87,7 +98,7 @@ async def _check_load_state(
     them empty, so they check only the saved load progress.
     """
     inspect_tables = table.uses_metadata and job.settings.shard.index == 0
-    if inspect_tables and (changes := lifecycle_for(job.workload).schema_change_warning(table)):
+    if inspect_tables and (changes := make_data_lifecycle(job.workload).schema_change_warning(table)):
         report(make_problem(ProblemKind.SCHEMA_CHANGED, changes))
     state = await read_table_state(table, job.config, records, inspect_tables=inspect_tables)
     if state.status is LoadStatus.CREATED_BY_SOMEONE_ELSE:
@@ -100,35 +111,35 @@ async def _check_load_state(
         text = f"{state.problem_message}, and {ending}"
         _report_or_raise(job, report, make_problem(ProblemKind.NOT_LOADED, text), is_fatal=is_empty)
     elif state.status is LoadStatus.DATA_LOST:
-        is_fatal = not are_misses_allowed(job, 1, 1)
+        is_fatal = not are_missing_records_allowed(job, 1, 1)
         _report_or_raise(job, report, make_problem(ProblemKind.TABLE_LOST, state.problem_message), is_fatal=is_fatal)
     elif state.status is LoadStatus.EMPTIED_BY_WORKLOAD:
         report(make_problem(ProblemKind.NOT_LOADED, state.problem_message))
     elif state.status is not LoadStatus.NOT_LOADED:
-        if state.status is LoadStatus.INCOMPLETE:
+        if state.status is LoadStatus.PARTLY_LOADED:
             await _check_incomplete_load(job, report, driver, state, records)
-        await _check_lost_records(job, report, driver, table, records)
+        await _warn_if_failover_lost_records(job, report, driver, table, records)
     elif job.workload.needs_load and table.uses_metadata:
-        await _report_unloaded_table(job, report, table)
+        await _report_table_never_loaded(job, report, table)
     else:
         await _check_key_hashing_matches(job, report, driver, records)
 
 
 async def _check_incomplete_load(
-    job: JobInterface, report: ProblemCallback, driver: Driver | SyncDriver, state: TableLoadState, records: range
+    job: ReadOnlyJobView, report: ProblemCallback, driver: Driver | SyncDriver, state: TableLoadState, records: range
 ) -> None:
     if not (rest := state.unwritten_records):
         _report_or_raise(job, report, make_problem(ProblemKind.LOAD_UNFINISHED, state.problem_message), is_fatal=True)
         return
     fraction = await estimate_missing_fraction(driver, job.workload, rest)
     if fraction == 0:  # the load may have gone on after a few failed inserts, which are the first of the rest
-        fraction = (await records_exist(driver, job.workload, rest[:_UNFINISHED_LOAD_RECORDS_TO_CHECK])).count(
+        fraction = (await records_exist(driver, job.workload, rest[:_SAMPLE_SIZE_FOR_UNFINISHED_LOAD])).count(
             False
         ) / len(rest)
     if fraction == 0:  # an earlier load may have written them
         return
     is_checked = job.workload.checks or job.workload.strict_data is not None
-    matters = is_checked or not are_misses_allowed(job, (fraction or 1) * len(rest), len(records))
+    matters = is_checked or not are_missing_records_allowed(job, (fraction or 1) * len(rest), len(records))
     _report_or_raise(
         job,
         report,
@@ -137,8 +148,8 @@ async def _check_incomplete_load(
     )
 
 
-async def _check_lost_records(
-    job: JobInterface, report: ProblemCallback, driver: Driver | SyncDriver, table: Table, records: range
+async def _warn_if_failover_lost_records(
+    job: ReadOnlyJobView, report: ProblemCallback, driver: Driver | SyncDriver, table: BenchmarkTable, records: range
 ) -> None:
     """Spot-check the records that the load was writing during a possible failover, and warn if any are missing.
 
@@ -149,7 +160,7 @@ async def _check_lost_records(
     names = [name for name, part in read_checkpoints(table, job.config).items() if part is not None]
     suspects = [
         span.start
-        for span in read_possibly_lost_ranges(table, names).written_during_interruptions
+        for span in read_possibly_lost_record_ranges(table, names).written_during_outages
         if span.start in records
     ]
     with suppress(NotSupportedError):  # the workload does not number its records
@@ -173,15 +184,15 @@ async def check_load_complete(driver: Driver | SyncDriver, config: Config) -> No
         state = await read_table_state(
             table, config, range(wanted.first, wanted.end), inspect_tables=table.uses_metadata
         )
-        if state.status in (LoadStatus.DATA_LOST, LoadStatus.INCOMPLETE):
+        if state.status in (LoadStatus.DATA_LOST, LoadStatus.PARTLY_LOADED):
             raise DataIntegrityError(state.problem_message)
 
 
-async def _report_unloaded_table(job: JobInterface, report: ProblemCallback, table: Table) -> None:
+async def _report_table_never_loaded(job: ReadOnlyJobView, report: ProblemCallback, table: BenchmarkTable) -> None:
     """Report that the table has no recorded load: as an error if it is empty, and otherwise as a warning. A run on an
     unloaded table would look misleadingly fast."""
     is_empty = await table.is_empty()
-    text = lifecycle_for(job.workload).message_for_unloaded_table(table, is_empty=is_empty)
+    text = make_data_lifecycle(job.workload).message_for_unloaded_table(table, is_empty=is_empty)
     _report_or_raise(
         job,
         report,
@@ -191,7 +202,7 @@ async def _report_unloaded_table(job: JobInterface, report: ProblemCallback, tab
 
 
 async def _check_key_hashing_matches(
-    job: JobInterface, report: ProblemCallback, driver: Driver | SyncDriver, records: range
+    job: ReadOnlyJobView, report: ProblemCallback, driver: Driver | SyncDriver, records: range
 ) -> None:
     """Reject or warn about a table that was loaded with a different key hashing scheme than this run uses.
 
@@ -210,7 +221,7 @@ async def _check_key_hashing_matches(
         )
 
 
-def _report_or_raise(job: JobInterface, report: ProblemCallback, problem: Problem, *, is_fatal: bool) -> None:
+def _report_or_raise(job: ReadOnlyJobView, report: ProblemCallback, problem: Problem, *, is_fatal: bool) -> None:
     """Pass a problem with the table's data to ``report``, or raise it as ``RunError`` if ``is_fatal`` is set.
 
     ``is_fatal`` is ignored for:
@@ -225,7 +236,7 @@ def _report_or_raise(job: JobInterface, report: ProblemCallback, problem: Proble
 
 
 async def _check_record_sample(
-    job: JobInterface, report: ProblemCallback, driver: Driver | SyncDriver, records: range
+    job: ReadOnlyJobView, report: ProblemCallback, driver: Driver | SyncDriver, records: range
 ) -> None:
     """Read a sample of the records before a run, and report a problem if too many are missing.
 
@@ -236,7 +247,7 @@ async def _check_record_sample(
     if (
         fraction is not None
         and fraction > 1 / RECORD_SAMPLE_SIZE
-        and not are_misses_allowed(job, fraction * len(records), len(records))
+        and not are_missing_records_allowed(job, fraction * len(records), len(records))
     ):
         text = (
             f"{fraction:.0%} of a sample of the {len(records):,} records are missing: perhaps nothing was loaded into "

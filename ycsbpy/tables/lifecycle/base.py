@@ -1,6 +1,6 @@
 """The base class for creating, loading, checking and dropping a workload's data.
 
-``DataLifecycle`` handles YCSB-style workloads, which use a single table. Its subclass ``ScenarioLifecycle`` handles
+``DataLifecycle`` handles YCSB-style workloads, which use a single table. Its subclass ``ScenarioDataLifecycle`` handles
 benchmark scripts (scenarios), so callers need not distinguish the two.
 """
 
@@ -13,7 +13,7 @@ from ycsbpy.drivers.capabilities import get_table_admin
 from ycsbpy.tables.metadata.load_parts import ShardLoadRange
 from ycsbpy.tables.metadata.manifest import DELETES_METADATA_KEY, DROP_IN_PROGRESS_KEY
 from ycsbpy.tables.progress.checkpoints import Checkpointer
-from ycsbpy.tables.table import Table
+from ycsbpy.tables.table import BenchmarkTable
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.capabilities import Capabilities, JobToValidate
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.scenario.load import ScenarioDataLoader
-    from ycsbpy.tables.job_view import BroadcastToWorkersFunction, JobInterface
+    from ycsbpy.tables.job_view import BroadcastToWorkersFunction, ReadOnlyJobView
     from ycsbpy.tables.scenarios.resume_point import ResumePoint
 
 __all__ = ["DataLifecycle"]
@@ -36,11 +36,11 @@ class DataLifecycle:
     data do not outlive the job, as with the in-memory database.
     """
 
-    declared_tables: Sequence[str] = ()
+    tables_listed_in_script: Sequence[str] = ()
     """The names of the tables that a scenario declares with ``tables=``. Empty for YCSB workloads."""
     runs_custom_ddl = False
     """Whether the workload runs its own DDL, and so may create objects that the ``table`` property does not name."""
-    cannot_read_back_records = False
+    are_record_keys_unknown = False
     """Whether the workload chooses keys that ycsbpy does not know, so that loaded records cannot be verified by reading
     them."""
     multi_step_loader: ScenarioDataLoader | None = None
@@ -49,19 +49,19 @@ class DataLifecycle:
 
     # -- plan
 
-    def add_workload_requirements(self, intent: JobToValidate) -> JobToValidate:
+    def add_workload_info_to_job_plan(self, intent: JobToValidate) -> JobToValidate:
         """Add workload-specific details, such as a scenario's table names, to the job description ``intent``, and
         return the result. Drivers use that description to check whether they support the job."""
         return intent
 
-    def check_supported_calls(self, capabilities: Capabilities, intent: JobToValidate) -> None:
+    def check_database_supports_workload(self, capabilities: Capabilities, intent: JobToValidate) -> None:
         """Raise ``NotSupportedError`` if the load would make a call that the database does not support."""
 
     def compatibility_warnings(self, database: str, capabilities: Capabilities) -> Iterable[str]:
         """Return warnings about workload settings that behave differently on this database."""
         return ()
 
-    def inapplicable_properties(self, database: str, driver: DriverBase | None) -> Iterable[str]:
+    def properties_ignored_by_database(self, database: str, driver: DriverBase | None) -> Iterable[str]:
         """Return the names of the properties that the workload sets but this database ignores, such as TiKV settings on
         MySQL. Reports omit them."""
         return ()
@@ -73,56 +73,58 @@ class DataLifecycle:
 
     # -- prepare
 
-    def open_table(self, driver: DriverBase, config: Config, name: str = "") -> Table | None:
+    def open_table(self, driver: DriverBase, config: Config, name: str = "") -> BenchmarkTable | None:
         """Return a handle for the table ``name``, by default the configured table. Return ``None`` if the driver cannot
         manage tables."""
         if (catalog := get_table_admin(driver, config, lambda: _metadata_keys_to_fetch(config))) is None:
             return None
         uses_metadata = not config.boolean("ignoremanifest")
         name = name or config.text("table")
-        return Table(
+        return BenchmarkTable(
             driver, catalog, name, uses_metadata=uses_metadata, is_evictable=database_may_evict_records(config)
         )
 
-    async def detect_table_properties(self, table: Table, config: Config) -> Config:
+    async def infer_config_from_table_contents(self, table: BenchmarkTable, config: Config) -> Config:
         """Fill in settings such as the record count by inspecting the table. Used when the table's load settings were
         not saved."""
         return config
 
-    async def check_safe_to_load(self, job: JobInterface, table: Table) -> None:
+    async def check_safe_to_load(self, job: ReadOnlyJobView, table: BenchmarkTable) -> None:
         """Raise ``UsageError`` if the existing data make it unsafe to load."""
 
-    async def create_table(self, table: Table) -> None:
+    async def create_table(self, table: BenchmarkTable) -> None:
         """Create the table unless it exists, before a job writes to it."""
         await table.catalog.create(table.name)
 
     # -- load, resume and run
 
     async def begin_load(
-        self, job: JobInterface, driver: DriverBase, table: Table | None, notify: Callable[[str], None]
+        self, job: ReadOnlyJobView, driver: DriverBase, table: BenchmarkTable | None, notify: Callable[[str], None]
     ) -> None:
         """Called before a load writes its first record, for example to create a scenario's schema."""
 
-    def make_checkpointer(self, job: JobInterface, table: Table) -> Checkpointer:
+    def make_checkpointer(self, job: ReadOnlyJobView, table: BenchmarkTable) -> Checkpointer:
         """Create the checkpointer for a load."""
         return Checkpointer(table, job.config, job.workload)
 
-    async def finish_load(self, driver: DriverBase, table: Table | None, notify: Callable[[str], None]) -> None:
+    async def finish_load(
+        self, driver: DriverBase, table: BenchmarkTable | None, notify: Callable[[str], None]
+    ) -> None:
         """Run the work that follows a data load, such as creating indexes. Raises ``RunError`` or ``ClusterError`` on
         failure."""
 
-    def is_post_load_step_retryable(self) -> bool:
+    def is_post_load_ddl_retryable(self) -> bool:
         """Return whether ``finish_load`` can be retried without applying a write twice."""
         return True
 
-    async def update_statistics(self, table: Table, notify: Callable[[str], None]) -> None:
+    async def update_optimizer_statistics(self, table: BenchmarkTable, notify: Callable[[str], None]) -> None:
         """Update the database's statistics after a load."""
         await table.catalog.analyze(table.name)
 
-    async def check_load_can_resume(self, table: Table, config: Config) -> None:
+    async def check_load_can_resume(self, table: BenchmarkTable, config: Config) -> None:
         """Raise ``UsageError`` if the checkpoint belongs to a load with different steps or tables."""
 
-    async def safe_resume_point(self, table: Table, part: ShardLoadRange, start: int) -> ResumePoint | None:
+    async def safe_resume_point(self, table: BenchmarkTable, part: ShardLoadRange, start: int) -> ResumePoint | None:
         """Return where a benchmark script's interrupted load can safely resume, given its checkpoint at record
         ``start``.
 
@@ -132,9 +134,9 @@ class DataLifecycle:
 
     async def begin_run(
         self,
-        job: JobInterface,
+        job: ReadOnlyJobView,
         driver: DriverBase,
-        table: Table | None,
+        table: BenchmarkTable | None,
         notify: Callable[[str], None],
         broadcast: BroadcastToWorkersFunction | None,
     ) -> None:
@@ -144,45 +146,45 @@ class DataLifecycle:
         is ``None`` in a single-process run.
         """
 
-    async def finalize_metadata(self, table: Table) -> None:
+    async def save_table_metadata_at_job_end(self, table: BenchmarkTable) -> None:
         """Called when a writing job ends, even after a failure, to store the metadata that a later drop needs."""
 
     # -- check
 
-    def message_for_unloaded_table(self, table: Table, *, is_empty: bool) -> str:
+    def message_for_unloaded_table(self, table: BenchmarkTable, *, is_empty: bool) -> str:
         """Return the message to show when a table appears never to have been loaded by ycsbpy."""
         return f"{table} {'is empty' if is_empty else 'has keys, but no load is known'}"
 
-    async def format_loaded_table_names(self, table: Table) -> str:
+    async def format_loaded_table_names(self, table: BenchmarkTable) -> str:
         """List the tables that the workload's load has created, for a message. Raises ``UsageError`` if a declared
         table exists but was not created by that load."""
         return ""
 
-    def schema_change_warning(self, table: Table) -> str:
+    def schema_change_warning(self, table: BenchmarkTable) -> str:
         """Return a warning if the workload's schema is known to have changed since the load, or an empty string."""
         return ""
 
-    async def has_undeclared_tables(self, table: Table) -> bool:
+    async def has_tables_not_listed_in_script(self, table: BenchmarkTable) -> bool:
         """Return whether a scenario's load has created tables without declaring them in ``tables=``."""
         return False
 
     # -- drop
 
-    def make_key_matcher(self, *, load_only: bool) -> Callable[[bytes], bool] | None:
+    def make_benchmark_key_matcher(self, *, load_only: bool) -> Callable[[bytes], bool] | None:
         """Return a predicate that recognises a benchmark script's keys, so that a drop spares other data. Return
         ``None`` for YCSB workloads, whose keys are recognised by their prefix and number."""
         return None
 
-    def drops_scenario_schema_objects(self, table: Table) -> bool:
+    def has_custom_schema_to_drop(self, table: BenchmarkTable) -> bool:
         """Return whether ``ycsbpy drop`` must remove the tables, views and other objects of a benchmark script, rather
         than a single YCSB-style table."""
         return False
 
-    async def drop_prompt(self, table: Table) -> str:
+    async def build_drop_confirmation_prompt(self, table: BenchmarkTable) -> str:
         """Return a prompt that lists what a drop would delete and keep. Raises ``UsageError`` if it is not allowed."""
         return ""
 
-    async def drop(self, table: Table, selection: Selection) -> Sequence[str]:
+    async def drop(self, table: BenchmarkTable, selection: Selection) -> Sequence[str]:
         """Delete the workload's data, and return messages for the user about what was deleted or kept."""
         return await table.catalog.drop(table.name, selection)
 

@@ -11,13 +11,13 @@ from ycsbpy.tables.lifecycle.base import DataLifecycle
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
-__all__ = ["lifecycle_for", "open_table"]
+__all__ = ["make_data_lifecycle", "open_table"]
 
 
-def lifecycle_for(source: Workload | Config) -> DataLifecycle:
+def make_data_lifecycle(source: Workload | Config) -> DataLifecycle:
     """Return the object that creates, loads, checks and drops the data of a workload. ``source`` is the workload or its
     configuration."""
     config = source if isinstance(source, Config) else getattr(source, "config", None)
@@ -25,13 +25,13 @@ def lifecycle_for(source: Workload | Config) -> DataLifecycle:
         return DataLifecycle()
 
     from ycsbpy.scenario.workload import ScenarioWorkload
-    from ycsbpy.tables.lifecycle.scenario import ScenarioLifecycle
+    from ycsbpy.tables.lifecycle.scenario import ScenarioDataLifecycle
 
     workload = config.make_workload(0) if source is config else source
-    return ScenarioLifecycle(workload) if isinstance(workload, ScenarioWorkload) else DataLifecycle()
+    return ScenarioDataLifecycle(workload) if isinstance(workload, ScenarioWorkload) else DataLifecycle()
 
 
-def open_table(driver: DriverBase, config: Config, name: str = "") -> Table | None:
+def open_table(driver: DriverBase, config: Config, name: str = "") -> BenchmarkTable | None:
     """Return a handle for the table ``name``, by default the configured table. Return ``None`` if the driver cannot
     manage tables."""
-    return lifecycle_for(config).open_table(driver, config, name)
+    return make_data_lifecycle(config).open_table(driver, config, name)

@@ -27,8 +27,8 @@ from ycsbpy.scenario.traits import (
 )
 from ycsbpy.tables.lifecycle.base import DataLifecycle
 from ycsbpy.tables.metadata.created_objects import CreatedObjects
-from ycsbpy.tables.metadata.manifest import CREATED_OBJECTS_KEY, DROP_IN_PROGRESS_KEY, MANIFEST_METADATA_KEY
-from ycsbpy.tables.scenarios.catalog import KeyValueScenarioCatalog, ScenarioCatalog
+from ycsbpy.tables.metadata.manifest import CREATED_TABLES_METADATA_KEY, DROP_IN_PROGRESS_KEY, MANIFEST_METADATA_KEY
+from ycsbpy.tables.scenarios.catalog import ScenarioKeyValueTable, ScenarioTableGroup
 from ycsbpy.tables.scenarios.drop import ScenarioTableDropper
 from ycsbpy.tables.scenarios.emptied_marker import (
     mark_tables_as_possibly_emptied,
@@ -36,11 +36,11 @@ from ycsbpy.tables.scenarios.emptied_marker import (
     save_whether_tables_are_empty,
 )
 from ycsbpy.tables.scenarios.key_patterns import make_scenario_key_matcher
-from ycsbpy.tables.scenarios.ownership import ScenarioObjectInventory
+from ycsbpy.tables.scenarios.ownership import ScenarioDbObjectInventory
 from ycsbpy.tables.scenarios.resume_point import ResumePoint, check_tables_not_emptied, scenario_resume_point
 from ycsbpy.tables.scenarios.schema import (
     check_no_user_rows_deleted,
-    check_recreate_deletes_no_rows,
+    check_tables_to_recreate_are_empty,
     create_tables,
     guard_schema_changes,
     hooks_changed_since_load,
@@ -58,38 +58,41 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.drivers.scenario_tables import DestructiveStatementGuard
     from ycsbpy.scenario.workload import ScenarioWorkload
-    from ycsbpy.tables.job_view import BroadcastToWorkersFunction, JobInterface
+    from ycsbpy.tables.job_view import BroadcastToWorkersFunction, ReadOnlyJobView
     from ycsbpy.tables.metadata.load_parts import ShardLoadRange
     from ycsbpy.tables.progress.checkpoints import Checkpointer
     from ycsbpy.tables.state import TableLoadState
-    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.table import BenchmarkTable
 
-__all__ = ["ScenarioLifecycle"]
+__all__ = ["ScenarioDataLifecycle"]
 
 _METADATA_UPDATE_TIMEOUT_S = 60.0
 """The timeout for updating the table's metadata at the end of a job. It is long, because Redis may have to scan all
 keys."""
 
 
-class ScenarioLifecycle(DataLifecycle):
-    cannot_read_back_records = True
+class ScenarioDataLifecycle(DataLifecycle):
+    are_record_keys_unknown = True
     _post_load_ddl_validator: DestructiveStatementGuard | None = None
 
     def __init__(self, workload: ScenarioWorkload) -> None:
         assert isinstance(workload.config, ScenarioConfig)
         self._workload, self._scenario, self._config = workload, workload.scenario, workload.config
-        self.declared_tables = workload.tables
+        self.tables_listed_in_script = workload.tables
         self.runs_custom_ddl = bool(self._scenario.schema_steps) or self._config.has_after_load_hooks
         if isinstance(workload, ScenarioDataLoader) and workload.config.loads_data_in_stages:
             self.multi_step_loader = workload
 
-    def add_workload_requirements(self, intent: JobToValidate) -> JobToValidate:
+    def add_workload_info_to_job_plan(self, intent: JobToValidate) -> JobToValidate:
         transactions = [step.transaction for step in self._scenario.steps if step.transaction]
         return replace(
-            intent, is_scenario=True, scenario_tables=self.declared_tables, transaction_option_values=transactions
+            intent,
+            is_scenario=True,
+            scenario_tables=self.tables_listed_in_script,
+            transaction_option_values=transactions,
         )
 
-    def check_supported_calls(self, capabilities: Capabilities, intent: JobToValidate) -> None:
+    def check_database_supports_workload(self, capabilities: Capabilities, intent: JobToValidate) -> None:
         may_lack_calls = capabilities.keeps_data and not capabilities.needs_tikv
         if may_lack_calls and (intent.loads_records or "keys" not in capabilities.supported_query_apis):
             self._workload.check_database_supports_loader()
@@ -97,7 +100,7 @@ class ScenarioLifecycle(DataLifecycle):
     def compatibility_warnings(self, database: str, capabilities: Capabilities) -> Iterable[str]:
         return scenario_warnings(self._scenario, self._config, database, capabilities)
 
-    def inapplicable_properties(self, database: str, driver: DriverBase | None) -> Iterable[str]:
+    def properties_ignored_by_database(self, database: str, driver: DriverBase | None) -> Iterable[str]:
         if database == DATABASE_TIKV:
             return ()
         return tikv_settings_to_omit_from_report(
@@ -107,8 +110,8 @@ class ScenarioLifecycle(DataLifecycle):
     def max_primary_key_by_table(self) -> Mapping[str, Sequence[int]]:
         return primary_key_bounds_by_table(self._config) if self._workload.needs_load else {}
 
-    def open_table(self, driver: DriverBase, config: Config, name: str = "") -> Table | None:
-        """Return a ``Table`` object for checking and dropping a benchmark script's data.
+    def open_table(self, driver: DriverBase, config: Config, name: str = "") -> BenchmarkTable | None:
+        """Return a ``BenchmarkTable`` object for checking and dropping a benchmark script's data.
 
         If the script has several tables, the object covers all of them. For example, ``is_empty`` then checks every
         table.
@@ -119,35 +122,35 @@ class ScenarioLifecycle(DataLifecycle):
         uses_metadata = table.uses_metadata
         table.uses_metadata &= self._workload.needs_load  # without a load, the database may be an application's
         manager = capabilities.create_table_manager(driver)
-        inventory = ScenarioObjectInventory(
+        inventory = ScenarioDbObjectInventory(
             table.catalog, manager, table.name, self._workload, uses_metadata=uses_metadata
         )
-        has_keys = "keys" in capabilities.supported_query_apis and not self.declared_tables
-        kind = KeyValueScenarioCatalog if has_keys else ScenarioCatalog
+        has_keys = "keys" in capabilities.supported_query_apis and not self.tables_listed_in_script
+        kind = ScenarioKeyValueTable if has_keys else ScenarioTableGroup
         table.catalog = kind(inventory, ScenarioTableDropper(inventory, driver, has_keys=has_keys))
         if self._scenario.loads_in_blocks:
             table.batch_log_reader = manager.read_committed_batch_log
         return table
 
-    async def detect_table_properties(self, table: Table, config: Config) -> Config:
-        if (catalog := _scenario_catalog(table)) is None or "sql" not in capabilities_of(
+    async def infer_config_from_table_contents(self, table: BenchmarkTable, config: Config) -> Config:
+        if (catalog := _get_scenario_table_group(table)) is None or "sql" not in capabilities_of(
             table.driver
         ).supported_query_apis:
             return config
         await self._validate_configured_table_name(catalog, table)
         return await with_detected_table_size(self._config, table.driver)
 
-    async def _validate_configured_table_name(self, catalog: ScenarioCatalog, table: Table) -> None:
+    async def _validate_configured_table_name(self, catalog: ScenarioTableGroup, table: BenchmarkTable) -> None:
         """Raise ``UsageError`` if ``--table`` names an existing table that the benchmark script does not use.
 
         The user probably expects that table to be benchmarked, but the script hard-codes other table names.
         """
-        is_usual = table.name in (self._scenario.properties["table"], *self.declared_tables)
+        is_usual = table.name in (self._scenario.properties["table"], *self.tables_listed_in_script)
         if (
             is_usual
-            or not self.declared_tables
+            or not self.tables_listed_in_script
             or not catalog.table_manager.supports_non_table_objects
-            or CREATED_OBJECTS_KEY in table.metadata
+            or CREATED_TABLES_METADATA_KEY in table.metadata
         ):
             return
         if all(map(str.isidentifier, table.name.split(".", 1))) and await catalog.table_manager.fetch_unique_table_ids(
@@ -156,19 +159,21 @@ class ScenarioLifecycle(DataLifecycle):
             reason = f"names only the scenario's metadata, so {table} would not be used"
             raise UsageError(f"--table {reason}; {hint_on_using_other_tables(self._scenario)}")
 
-    async def check_safe_to_load(self, job: JobInterface, table: Table) -> None:
+    async def check_safe_to_load(self, job: ReadOnlyJobView, table: BenchmarkTable) -> None:
         """Raise ``UsageError`` if the load conflicts with existing tables, rows or schema parameters.
 
         Existing rows are no conflict if the load is meant to add to them, with ``--resume`` or an explicit
         ``insertstart``.
         """
-        if (catalog := _scenario_catalog(table)) is None:
+        if (catalog := _get_scenario_table_group(table)) is None:
             return
         await self._validate_configured_table_name(catalog, table)
         adds_records = job.config.was_set("insertstart")
-        is_first = _is_first_loader(job) or (self._config.is_resumed_load() and job.config.integer("insertstart") > 0)
+        is_first = _is_first_shard_of_load(job) or (
+            self._config.is_resumed_load() and job.config.integer("insertstart") > 0
+        )
         if is_first:  # the other parts may see its schema half done
-            found = (await self._read_state_and_check_owner(table, self._config)).ownership
+            found = (await self._read_load_state_of_own_tables(table, self._config)).ownership
             is_new_load = not (job.drops_table or adds_records)
             if (
                 is_new_load
@@ -182,62 +187,66 @@ class ScenarioLifecycle(DataLifecycle):
                     "-p dropdata=true starts "
                     "over, and --resume continues that load"
                 )
-            if _is_first_loader(job) and not job.drops_table and found:
-                await check_recreate_deletes_no_rows(catalog, found, is_only_loader=_is_only_loader(job))
-        if _is_first_loader(job) and not (
-            job.drops_table or _is_only_loader(job)
+            if _is_first_shard_of_load(job) and not job.drops_table and found:
+                await check_tables_to_recreate_are_empty(catalog, found, is_only_loader=_is_only_shard_of_load(job))
+        if _is_first_shard_of_load(job) and not (
+            job.drops_table or _is_only_shard_of_load(job)
         ):  # then the tables and their log stay
             await check_tables_not_emptied(table, self._config)
-        if adds_records and not job.drops_table and table.manifest is not None:
+        if adds_records and not job.drops_table and table.dataset_manifest is not None:
             earlier = await read_table_state(
                 table, job.config, range(job.config.integer("insertstart")), inspect_tables=False
             )
             implied = auto_overridden_setting_names(job.config) if earlier.status is LoadStatus.COMPLETE else ()
-            table.manifest.check_same_schema(job.config, except_for=implied)
+            table.dataset_manifest.check_same_schema(job.config, except_for=implied)
 
-    async def _read_state_and_check_owner(self, table: Table, config: Config) -> TableLoadState:
+    async def _read_load_state_of_own_tables(self, table: BenchmarkTable, config: Config) -> TableLoadState:
         """Return whether and how far the scenario's tables are loaded. Raises ``UsageError`` if one of them exists but
         was not created by this scenario."""
-        catalog, state = _scenario_catalog(table), await read_table_state(table, config)
+        catalog, state = _get_scenario_table_group(table), await read_table_state(table, config)
         if catalog is not None and state.ownership is not None and state.ownership.unowned_tables:
             consequence = "so nothing is loaded; use another database, or run without a load"
             raise await catalog.inventory.ownership_error(state.ownership, consequence)
         return state
 
-    async def create_table(self, table: Table) -> None:
+    async def create_table(self, table: BenchmarkTable) -> None:
         """Create the benchmark's table on TiKV. Do nothing on other databases, whose tables are created when the data
         load begins."""
         if table.driver.needs_tikv:
             await super().create_table(table)
 
     async def begin_load(
-        self, job: JobInterface, driver: DriverBase, table: Table | None, notify: Callable[[str], None]
+        self, job: ReadOnlyJobView, driver: DriverBase, table: BenchmarkTable | None, notify: Callable[[str], None]
     ) -> None:
         """Create the benchmark's tables. In a multi-process load, the first process creates them while the others
         wait."""
-        schema, catalog = partial(self._workload.create_schema, driver, notify), _scenario_catalog(table)
-        if isinstance(catalog, KeyValueScenarioCatalog) and self._workload.is_loaded_via_key_value_api:
+        schema, catalog = partial(self._workload.create_schema, driver, notify), _get_scenario_table_group(table)
+        if isinstance(catalog, ScenarioKeyValueTable) and self._workload.is_loaded_via_key_value_api:
             await catalog.table_manager.create_key_value_table(self._workload.table)
         if table is not None and self._scenario.schema_steps:
-            table.was_empty = bool(self.declared_tables) or await table.is_empty()
-        has_own_objects = self.declared_tables or self.runs_custom_ddl or self._scenario._before_run_hooks_that_write  # noqa: SLF001  ours
+            table.was_empty = bool(self.tables_listed_in_script) or await table.is_empty()
+        has_own_objects = (
+            self.tables_listed_in_script or self.runs_custom_ddl or self._scenario._before_run_hooks_that_write
+        )  # noqa: SLF001  ours
         if catalog is None or not has_own_objects:
-            if _is_first_loader(job):
+            if _is_first_shard_of_load(job):
                 await schema()
-        elif _is_first_loader(job):
-            await create_tables(catalog, schema, notify, is_only_loader=_is_only_loader(job))
+        elif _is_first_shard_of_load(job):
+            await create_tables(catalog, schema, notify, is_only_loader=_is_only_shard_of_load(job))
         else:
             await wait_for_tables(catalog.inventory, notify)
 
-    def make_checkpointer(self, job: JobInterface, table: Table) -> Checkpointer:
+    def make_checkpointer(self, job: ReadOnlyJobView, table: BenchmarkTable) -> Checkpointer:
         if self.multi_step_loader is not None:
             return MultiStepLoadCheckpointer(table, self.multi_step_loader)
         return super().make_checkpointer(job, table)
 
-    async def finish_load(self, driver: DriverBase, table: Table | None, notify: Callable[[str], None]) -> None:
+    async def finish_load(
+        self, driver: DriverBase, table: BenchmarkTable | None, notify: Callable[[str], None]
+    ) -> None:
         if not self._config.has_after_load_hooks:
             return
-        if (catalog := _scenario_catalog(table)) is None:
+        if (catalog := _get_scenario_table_group(table)) is None:
             await run_post_load_hooks(self._config, driver, notify)
             return
         is_retry = self._post_load_ddl_validator is not None
@@ -246,18 +255,20 @@ class ScenarioLifecycle(DataLifecycle):
         ) as self._post_load_ddl_validator:
             await run_post_load_hooks(self._config, driver, notify)
 
-    def is_post_load_step_retryable(self) -> bool:
+    def is_post_load_ddl_retryable(self) -> bool:
         return self._post_load_ddl_validator is None or self._post_load_ddl_validator.are_statements_retryable
 
-    async def update_statistics(self, table: Table, notify: Callable[[str], None]) -> None:
-        if (catalog := _scenario_catalog(table)) is not None and self.declared_tables:
-            await catalog.table_manager.analyze(self.declared_tables, self._config.integer("threadcount"), notify)
+    async def update_optimizer_statistics(self, table: BenchmarkTable, notify: Callable[[str], None]) -> None:
+        if (catalog := _get_scenario_table_group(table)) is not None and self.tables_listed_in_script:
+            await catalog.table_manager.analyze(
+                self.tables_listed_in_script, self._config.integer("threadcount"), notify
+            )
         else:
-            await super().update_statistics(table, notify)
+            await super().update_optimizer_statistics(table, notify)
 
-    async def check_load_can_resume(self, table: Table, config: Config) -> None:
+    async def check_load_can_resume(self, table: BenchmarkTable, config: Config) -> None:
         check_load_steps_unchanged(table, self._config)
-        state = await self._read_state_and_check_owner(table, config)
+        state = await self._read_load_state_of_own_tables(table, config)
         if (
             state.status is LoadStatus.DATA_LOST
             and state.ownership
@@ -266,45 +277,52 @@ class ScenarioLifecycle(DataLifecycle):
         ):
             raise UsageError(f"--resume: {state.problem_message}")
 
-    async def safe_resume_point(self, table: Table, part: ShardLoadRange, start: int) -> ResumePoint:
+    async def safe_resume_point(self, table: BenchmarkTable, part: ShardLoadRange, start: int) -> ResumePoint:
         return await scenario_resume_point(table, self._config, part, start)
 
     async def begin_run(
         self,
-        job: JobInterface,
+        job: ReadOnlyJobView,
         driver: DriverBase,
-        table: Table | None,
+        table: BenchmarkTable | None,
         notify: Callable[[str], None],
         broadcast: BroadcastToWorkersFunction | None,
     ) -> None:
         shard, catalog, resets = (
             job.settings.shard,
-            _scenario_catalog(table),
+            _get_scenario_table_group(table),
             self._scenario._before_run_hooks_that_write,  # noqa: SLF001
         )
         if catalog is not None and shard.index == 0 and not self._workload.needs_load:
             with suppress(YcsbpyError):  # the run itself reports what is wrong with the database
                 await catalog.inventory.remember_absent_tables()
         created = (
-            None if table is None else CreatedObjects.parse(table.metadata.get(CREATED_OBJECTS_KEY, ""), table.name)
+            None
+            if table is None
+            else CreatedObjects.parse(table.metadata.get(CREATED_TABLES_METADATA_KEY, ""), table.name)
         )
         if (
             catalog is not None
             and created is not None
-            and created.colliding_user_tables
-            and not created.is_legacy_tables_only_format
+            and created.user_tables_with_name_clash
+            and not created.is_incomplete_legacy_list
         ):
             await check_no_user_rows_deleted(catalog.inventory, notify)
-        if table is not None and self.declared_tables and created is not None and not (resets or table.is_evictable):
+        if (
+            table is not None
+            and self.tables_listed_in_script
+            and created is not None
+            and not (resets or table.is_evictable)
+        ):
             await mark_tables_as_possibly_emptied(table)
         if resets:
-            await self._call_setup_hooks_that_write(job, driver, table, notify, broadcast)
+            await self._call_setup_hooks_that_modify_data(job, driver, table, notify, broadcast)
 
-    async def _call_setup_hooks_that_write(
+    async def _call_setup_hooks_that_modify_data(
         self,
-        job: JobInterface,
+        job: ReadOnlyJobView,
         driver: DriverBase,
-        table: Table | None,
+        table: BenchmarkTable | None,
         notify: Callable[[str], None],
         broadcast: BroadcastToWorkersFunction | None,
     ) -> None:
@@ -312,7 +330,7 @@ class ScenarioLifecycle(DataLifecycle):
         process calls them, and it sends their return values to the other workers."""
         shard, catalog, resets = (
             job.settings.shard,
-            _scenario_catalog(table),
+            _get_scenario_table_group(table),
             self._scenario._before_run_hooks_that_write,  # noqa: SLF001
         )
         wanted = {argument.name for step in self._scenario.operations.values() for argument in step.arguments}
@@ -336,26 +354,33 @@ class ScenarioLifecycle(DataLifecycle):
             raise RunError("the first worker has ended during before_run")
         self._workload._before_run_results.update(results)  # noqa: SLF001  ours
 
-    async def _require_scenario_owns_tables(self, table: Table, hook_name: str) -> None:
+    async def _require_scenario_owns_tables(self, table: BenchmarkTable, hook_name: str) -> None:
         """Keep a ``before_run`` hook from writing to tables that the scenario did not create.
 
         Raises ``UsageError`` if any declared table is someone else's. ``hook_name`` is the hook's name, for the
         message.
         """
-        catalog, ownership = _scenario_catalog(table), (await read_table_state(table, self._config)).ownership
+        catalog, ownership = _get_scenario_table_group(table), (await read_table_state(table, self._config)).ownership
         if catalog is not None and ownership is not None and ownership.unowned_tables:
-            reason = await catalog.inventory.explain_unowned_tables(ownership)
+            reason = await catalog.inventory.explain_tables_created_by_others(ownership)
             raise UsageError(
                 f"{hook_name} is not called, because it writes, and {reason}; --ignore-manifest calls it all the same"
             )
 
-    async def finalize_metadata(self, table: Table) -> None:
+    async def save_table_metadata_at_job_end(self, table: BenchmarkTable) -> None:
         with suppress(YcsbpyError, TimeoutError):
             async with asyncio.timeout(_METADATA_UPDATE_TIMEOUT_S):
-                if (catalog := _scenario_catalog(table)) is not None and CREATED_OBJECTS_KEY not in table.metadata:
+                if (
+                    catalog := _get_scenario_table_group(table)
+                ) is not None and CREATED_TABLES_METADATA_KEY not in table.metadata:
                     await catalog.inventory.restore_lost_ownership_metadata()
                     await catalog.inventory.register_tables_created_by_run()
-                if catalog is not None and self.declared_tables and self._config.is_load_command and not table.is_lost:
+                if (
+                    catalog is not None
+                    and self.tables_listed_in_script
+                    and self._config.is_load_command
+                    and not table.is_lost
+                ):
                     await save_whether_load_wrote_rows(table, catalog.inventory)
                 await save_whether_tables_are_empty(table)
                 if table.is_lost and MANIFEST_METADATA_KEY in table.last_known_metadata:
@@ -363,17 +388,17 @@ class ScenarioLifecycle(DataLifecycle):
                 if isinstance(self._workload, ScenarioDataLoader):
                     await self._workload.compact_progress_log()
 
-    def message_for_unloaded_table(self, table: Table, *, is_empty: bool) -> str:
-        if _scenario_catalog(table) is not None and not is_empty:
+    def message_for_unloaded_table(self, table: BenchmarkTable, *, is_empty: bool) -> str:
+        if _get_scenario_table_group(table) is not None and not is_empty:
             return "no load of this scenario is known"
-        if self.declared_tables:
+        if self.tables_listed_in_script:
             return "this scenario's tables are empty or missing"
         return super().message_for_unloaded_table(table, is_empty=is_empty)
 
-    async def format_loaded_table_names(self, table: Table) -> str:
+    async def format_loaded_table_names(self, table: BenchmarkTable) -> str:
         catalog, found = (
-            _scenario_catalog(table),
-            (await self._read_state_and_check_owner(table, self._config)).ownership,
+            _get_scenario_table_group(table),
+            (await self._read_load_state_of_own_tables(table, self._config)).ownership,
         )
         return (
             catalog.inventory.format_table_names(found.owned_tables)
@@ -381,8 +406,8 @@ class ScenarioLifecycle(DataLifecycle):
             else ""
         )
 
-    def schema_change_warning(self, table: Table) -> str:
-        created = CreatedObjects.parse(table.metadata.get(CREATED_OBJECTS_KEY, ""), table.name)
+    def schema_change_warning(self, table: BenchmarkTable) -> str:
+        created = CreatedObjects.parse(table.metadata.get(CREATED_TABLES_METADATA_KEY, ""), table.name)
         if created is None or not (changed := hooks_changed_since_load(created, self._config)):
             return ""
         return (
@@ -390,31 +415,31 @@ class ScenarioLifecycle(DataLifecycle):
             "that change; load -p dropdata=true applies it"
         )
 
-    async def has_undeclared_tables(self, table: Table) -> bool:
+    async def has_tables_not_listed_in_script(self, table: BenchmarkTable) -> bool:
         if (
-            (catalog := _scenario_catalog(table)) is None
-            or self.declared_tables
+            (catalog := _get_scenario_table_group(table)) is None
+            or self.tables_listed_in_script
             or await catalog.table_manager.has_key_value_table(table.name)
         ):
             return False
-        created = (await catalog.inventory.read_ownership()).created_objects
+        created = (await catalog.inventory.classify_tables_by_creator()).created_objects
         return (
             created.is_schema_ready
-            and (bool(created.objects) or created.is_legacy_tables_only_format)
+            and (bool(created.objects) or created.is_incomplete_legacy_list)
             and catalog.table_manager.supports_non_table_objects
         )
 
-    async def drop_prompt(self, table: Table) -> str:
-        catalog = _scenario_catalog(table)
+    async def build_drop_confirmation_prompt(self, table: BenchmarkTable) -> str:
+        catalog = _get_scenario_table_group(table)
         return "" if catalog is None else await catalog.dropper.confirmation_prompt()
 
-    def make_key_matcher(self, *, load_only: bool) -> Callable[[bytes], bool] | None:
+    def make_benchmark_key_matcher(self, *, load_only: bool) -> Callable[[bytes], bool] | None:
         return make_scenario_key_matcher(self._config, load_only=load_only)
 
-    def drops_scenario_schema_objects(self, table: Table) -> bool:
-        return _scenario_catalog(table) is not None
+    def has_custom_schema_to_drop(self, table: BenchmarkTable) -> bool:
+        return _get_scenario_table_group(table) is not None
 
-    async def drop(self, table: Table, selection: Selection) -> Sequence[str]:
+    async def drop(self, table: BenchmarkTable, selection: Selection) -> Sequence[str]:
         """Run the benchmark script's cleanup functions, delete its data, and return messages for the user.
 
         Tables that the script did not create are never dropped.
@@ -424,26 +449,26 @@ class ScenarioLifecycle(DataLifecycle):
         async def delete_data() -> None:
             lines.extend(await table.catalog.drop(table.name, selection))
 
-        if _scenario_catalog(table) is None and await self._is_data_from_this_scenario(table):
+        if _get_scenario_table_group(table) is None and await self._is_data_from_this_scenario(table):
             await drop_with_hooks(self._scenario, self._config, table.driver, delete_data, selection.say)
         else:
             await delete_data()
-        if _scenario_catalog(table) is not None and not table.uses_metadata:
+        if _get_scenario_table_group(table) is not None and not table.uses_metadata:
             await table.catalog.forget(table.name)
         return lines
 
-    async def _is_data_from_this_scenario(self, table: Table) -> bool:
+    async def _is_data_from_this_scenario(self, table: BenchmarkTable) -> bool:
         """Return whether this benchmark script wrote the table's data, so that its cleanup functions should run.
 
         Normally the table's metadata names the workload that loaded it. A script without a load phase stores no such
         metadata, and is assumed to have written any data in the table.
         """
-        if table.manifest is not None:
-            return table.manifest.matches_workload(self._config)
+        if table.dataset_manifest is not None:
+            return table.dataset_manifest.matches_workload(self._config)
         return bool(self._scenario._drop_steps) and not self._workload.needs_load and not await table.is_empty()  # noqa: SLF001
 
 
-async def _mark_table_as_damaged(table: Table) -> None:
+async def _mark_table_as_damaged(table: BenchmarkTable) -> None:
     """Mark a table as damaged if the database has lost its metadata but still has some of its records.
 
     Later commands report data loss when a table's metadata has load settings but no load checkpoint. This function
@@ -456,15 +481,15 @@ async def _mark_table_as_damaged(table: Table) -> None:
         )
 
 
-def _scenario_catalog(table: Table | None) -> ScenarioCatalog | None:
+def _get_scenario_table_group(table: BenchmarkTable | None) -> ScenarioTableGroup | None:
     """Return the object that manages the tables created by a benchmark script. Return ``None`` if scripts cannot create
     tables in this database."""
-    return table.catalog if table is not None and isinstance(table.catalog, ScenarioCatalog) else None
+    return table.catalog if table is not None and isinstance(table.catalog, ScenarioTableGroup) else None
 
 
-def _is_first_loader(job: JobInterface) -> bool:
+def _is_first_shard_of_load(job: ReadOnlyJobView) -> bool:
     return job.settings.shard.index == 0 and job.config.integer("insertstart") == 0
 
 
-def _is_only_loader(job: JobInterface) -> bool:
+def _is_only_shard_of_load(job: ReadOnlyJobView) -> bool:
     return job.settings.shard.is_unsharded and not job.config.was_set("insertcount")

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 __all__ = ["CreatedObjects", "SchemaCreationState", "parse_database_object"]
 
-CREATED_OBJECTS_FORMAT = VersionedFormat("note of a scenario's tables", version_key="format")
+CREATED_DB_OBJECTS_JSON_FORMAT = VersionedFormat("note of a scenario's tables", version_key="format")
 
 
 class SchemaCreationState(Enum):
@@ -41,7 +41,7 @@ class CreatedObjects:
     """The objects besides the declared tables, such as indexes and views, that the scenario's ``schema`` and
     ``after_load`` hooks have created."""
     schema_state: SchemaCreationState = SchemaCreationState.NOT_CREATED
-    is_legacy_tables_only_format: bool = False
+    is_incomplete_legacy_list: bool = False
     """Whether this metadata entry comes from a release before 0.6.0, which recorded only the created tables, and not
     views, indexes or other objects."""
     load_wrote_no_rows: bool = False
@@ -52,9 +52,9 @@ class CreatedObjects:
 
     ``None`` in metadata from old ycsbpy versions.
     """
-    colliding_user_tables: frozenset[str] = frozenset()
+    user_tables_with_name_clash: frozenset[str] = frozenset()
     """The user's existing tables that the scenario's schema tried to create."""
-    ddl_source_checksums: Mapping[str, str] | None = field(default_factory=dict)
+    checksums_of_schema_code: Mapping[str, str] | None = field(default_factory=dict)
     """Checksums of the benchmark script's DDL functions (``schema`` and ``after_load``), to detect edits after the
     load.
 
@@ -76,16 +76,16 @@ class CreatedObjects:
         version."""
         try:
             stored = json.loads(text)
-            CREATED_OBJECTS_FORMAT.check_version(stored, f"table {printable(table)}")
+            CREATED_DB_OBJECTS_JSON_FORMAT.check_version(stored, f"table {printable(table)}")
             return cls(
                 table_ids_by_name={name: str(identity) for name, identity in stored["tables"].items()},
                 objects=tuple(map(parse_database_object, stored.get("objects", ()))),
                 schema_state=_parse_schema_state(stored),
                 # With "replace", 0.6.0 has cleared "whole" even if nothing had been loaded.
-                is_legacy_tables_only_format=not (stored.get("whole") or stored.get("replace")),
+                is_incomplete_legacy_list=not (stored.get("whole") or stored.get("replace")),
                 load_wrote_no_rows=bool(stored.get("empty")),
-                colliding_user_tables=frozenset(map(str, stored.get("mistaken", ()))),
-                ddl_source_checksums=None if stored.get("checksums") is None else dict(stored["checksums"]),
+                user_tables_with_name_clash=frozenset(map(str, stored.get("mistaken", ()))),
+                checksums_of_schema_code=None if stored.get("checksums") is None else dict(stored["checksums"]),
                 executed_statement_hashes=None if stored.get("sent") is None else frozenset(map(str, stored["sent"])),
                 tables_to_create=tuple(map(str, stored.get("planned_tables", ()))),
                 properties_for_resume={name: str(text) for name, text in stored.get("planned_properties", {}).items()},
@@ -100,15 +100,15 @@ class CreatedObjects:
             "objects": [each._asdict() for each in self.objects],
             "ready": self.is_schema_ready,
             "unfinished": self.schema_state is SchemaCreationState.IN_PROGRESS,
-            "whole": not self.is_legacy_tables_only_format,
+            "whole": not self.is_incomplete_legacy_list,
             "empty": self.load_wrote_no_rows,
             "sent": None if self.executed_statement_hashes is None else sorted(self.executed_statement_hashes),
-            "mistaken": sorted(self.colliding_user_tables),
-            "checksums": self.ddl_source_checksums,
+            "mistaken": sorted(self.user_tables_with_name_clash),
+            "checksums": self.checksums_of_schema_code,
             "planned_tables": self.tables_to_create if self.schema_state is SchemaCreationState.IN_PROGRESS else (),
             "planned_properties": self.properties_for_resume,
         }
-        return json.dumps(CREATED_OBJECTS_FORMAT.version_field | members)
+        return json.dumps(CREATED_DB_OBJECTS_JSON_FORMAT.version_field | members)
 
 
 def parse_database_object(stored: Mapping[str, object]) -> DatabaseObject:

@@ -18,13 +18,13 @@ from ycsbpy.tables.metadata.created_objects import parse_database_object
 if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Catalog
 
-__all__ = ["KeepOnDropReason", "ObjectsKeptOnDrop", "PreservedDbObjectRegistry"]
+__all__ = ["DoNotDropListStore", "ObjectsKeptOnDrop", "ReasonNotToDrop"]
 
-PRESERVED_OBJECTS_JSON_FORMAT = VersionedFormat("note of kept objects", version_key="format")
-_METADATA_KEY = "kept"
+DO_NOT_DROP_LIST_JSON_FORMAT = VersionedFormat("note of kept objects", version_key="format")
+_DO_NOT_DROP_LIST_METADATA_KEY = "kept"
 
 
-class KeepOnDropReason(Enum):
+class ReasonNotToDrop(Enum):
     """The reason why ``ycsbpy drop`` leaves a database object in place.
 
     Only objects that ``ycsbpy load`` has certainly created are dropped. Each member's value is the explanation shown to
@@ -37,21 +37,21 @@ class KeepOnDropReason(Enum):
     REPLACED = "which somebody has rebuilt or replaced since the load"
     INTERRUPTED = "which an interrupted load may have created"
 
-    def allows_hook_to_replace_object(self, hook: DdlHookKind) -> bool:
+    def allows_script_to_recreate_object(self, hook: DdlHookKind) -> bool:
         """Return whether a benchmark script may itself drop or recreate a database object that automatic cleanup skips.
 
         For example, a script may recreate its own scratch table. ``hook`` is the script function that attempts the
         change.
         """
-        if self is KeepOnDropReason.DOUBTFUL:
+        if self is ReasonNotToDrop.DOUBTFUL:
             return hook is DdlHookKind.BEFORE_RUN
-        return self in (KeepOnDropReason.BEFORE_RUN, KeepOnDropReason.UNLISTED)
+        return self in (ReasonNotToDrop.BEFORE_RUN, ReasonNotToDrop.UNLISTED)
 
 
-ObjectsKeptOnDrop = dict[DatabaseObject, KeepOnDropReason]
+ObjectsKeptOnDrop = dict[DatabaseObject, ReasonNotToDrop]
 
 
-class PreservedDbObjectRegistry:
+class DoNotDropListStore:
     """Reads and writes the list of database objects that ``ycsbpy drop`` must not delete."""
 
     def __init__(self, catalog: Catalog, table: str, scenario: str, *, may_write: bool) -> None:
@@ -64,14 +64,16 @@ class PreservedDbObjectRegistry:
         """Read the objects that a drop must leave in place, each with the reason. Raises ``NotSupportedError`` for a
         newer format version."""
         if self._entries is None:
-            self._entries = self._parse((await self._catalog.notes(self._metadata_table)).get(_METADATA_KEY, ""))
+            self._entries = self._parse(
+                (await self._catalog.notes(self._metadata_table)).get(_DO_NOT_DROP_LIST_METADATA_KEY, "")
+            )
         return dict(self._entries)
 
     def _parse(self, text: str) -> ObjectsKeptOnDrop:
         try:
             stored = json.loads(text)
-            PRESERVED_OBJECTS_JSON_FORMAT.check_version(stored, f"scenario {printable(self._scenario)}")
-            return {parse_database_object(each): KeepOnDropReason[each["reason"]] for each in stored["objects"]}
+            DO_NOT_DROP_LIST_JSON_FORMAT.check_version(stored, f"scenario {printable(self._scenario)}")
+            return {parse_database_object(each): ReasonNotToDrop[each["reason"]] for each in stored["objects"]}
         except (AttributeError, KeyError, TypeError, ValueError, RecursionError):
             return {}
 
@@ -80,9 +82,9 @@ class PreservedDbObjectRegistry:
             if objects := [{**each._asdict(), "reason": reason.name} for each, reason in entries.items()]:
                 await self._catalog.write_note(
                     self._metadata_table,
-                    _METADATA_KEY,
-                    json.dumps({**PRESERVED_OBJECTS_JSON_FORMAT.version_field, "objects": objects}),
+                    _DO_NOT_DROP_LIST_METADATA_KEY,
+                    json.dumps({**DO_NOT_DROP_LIST_JSON_FORMAT.version_field, "objects": objects}),
                 )
             else:
-                await self._catalog.delete_note(self._metadata_table, _METADATA_KEY)
+                await self._catalog.delete_note(self._metadata_table, _DO_NOT_DROP_LIST_METADATA_KEY)
         self._entries = dict(entries)

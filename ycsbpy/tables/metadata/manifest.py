@@ -26,29 +26,29 @@ if TYPE_CHECKING:
     from ycsbpy.errors import UsageError
 
 __all__ = [
-    "CREATED_OBJECTS_KEY",
+    "CREATED_TABLES_METADATA_KEY",
     "DELETES_METADATA_KEY",
     "DROP_IN_PROGRESS_KEY",
-    "INSERTS_METADATA_KEY",
     "MANIFEST_METADATA_KEY",
     "TABLES_EMPTIED_METADATA_KEY",
+    "UNACKED_INSERTS_METADATA_KEY",
     "Manifest",
-    "apply_manifest",
+    "fill_config_from_dataset_manifest",
     "is_error_about_unset_property",
     "is_set_by_user",
-    "manifest_properties",
+    "properties_that_define_dataset",
     "with_legacy_secret_masking",
 ]
 
 MANIFEST_METADATA_KEY, DROP_IN_PROGRESS_KEY, DELETES_METADATA_KEY = "", "drop", "deletes"
 """The keys of three entries in a table's metadata: the manifest, the "drop in progress" marker, and the ranges of
 deleted records."""
-CREATED_OBJECTS_KEY = "created"
+CREATED_TABLES_METADATA_KEY = "created"
 """The name of the metadata entry that lists the tables created by a scenario's load."""
 TABLES_EMPTIED_METADATA_KEY = "emptied"
 """The metadata key of the flag "the workload may have deleted all rows". While the flag is set, empty tables are not
 reported as data loss."""
-INSERTS_METADATA_KEY = "inserts"
+UNACKED_INSERTS_METADATA_KEY = "inserts"
 """The key under which a run saves its list of unacknowledged inserts in the database. In a multi-process run, the
 further processes use ``inserts-1``, ``inserts-2`` and so on."""
 
@@ -77,7 +77,7 @@ _KEY_LENGTH_DEFAULTS = {"minkeylength": "0", "maxkeylength": "0", "keylengthdist
 _BUILT_IN_WORKLOADS = ("", "core", BANK_TRANSFER_WORKLOAD_NAME)
 
 
-def manifest_properties(config: Config) -> dict[str, str]:
+def properties_that_define_dataset(config: Config) -> dict[str, str]:
     """Return the properties that determine which records a table has, and what they contain."""
     everything = config.everything()
     names, usual = (
@@ -142,7 +142,7 @@ class Manifest:
     - ``properties``: the settings that determine the keys and rows, such as ``fieldcount``.
     - ``total_records``: the record count, including records left by earlier, larger loads.
     - ``workload``: the name of the workload that loaded the table.
-    - ``load_properties``: further settings that a resumed load must reuse, such as the TTL.
+    - ``properties_for_load_phase``: further settings that a resumed load must reuse, such as the TTL.
 
     The last two are empty for tables loaded by early releases.
     """
@@ -151,7 +151,7 @@ class Manifest:
     total_records: int
     seed: int | None
     workload: str
-    load_properties: Mapping[str, str]
+    properties_for_load_phase: Mapping[str, str]
     explicit_properties: tuple[str, ...] | None = field(default=None, compare=False, repr=False)
     """The names of the properties that the user set explicitly for the load."""
     table_had_keys_before_load: bool = field(default=False, compare=False, repr=False)
@@ -170,7 +170,7 @@ class Manifest:
         everything, workload = config.everything(), config.text("workload")
         load_properties = {name: everything[name] for name in _LOAD_ONLY_PROPERTIES}
         workload = "core" if workload in CORE_WORKLOAD_NAMES else workload
-        properties = manifest_properties(config)
+        properties = properties_that_define_dataset(config)
         secrets = _secret_fingerprints(config)
         given = tuple(name for name in properties | secrets if is_set_by_user(config, name))
         return cls(
@@ -178,7 +178,7 @@ class Manifest:
             total_records=config.integer("recordcount"),
             seed=seed,
             workload=workload,
-            load_properties=load_properties,
+            properties_for_load_phase=load_properties,
             explicit_properties=given,
             secret_fingerprints=secrets,
             parameters_affecting_ddl=tuple(_parameters_affecting_ddl(config)),
@@ -198,7 +198,7 @@ class Manifest:
                 total_records=max(int(stored.get("allrecords", 0)), int(str(stored["recordcount"]))),
                 seed=int(stored["seed"]) if "seed" in stored else None,
                 workload=str(stored.get("workload", "")),
-                load_properties={name: str(stored[name]) for name in _LOAD_ONLY_PROPERTIES if name in stored},
+                properties_for_load_phase={name: str(stored[name]) for name in _LOAD_ONLY_PROPERTIES if name in stored},
                 explicit_properties=tuple(map(str, stored["given"])) if "given" in stored else None,
                 table_had_keys_before_load=bool(stored.get("shared")),
                 secret_fingerprints={name: str(trace) for name, trace in stored.get("secrets", {}).items()},
@@ -219,7 +219,7 @@ class Manifest:
         usual = {name: more.pop(name) for name in _DATASET_PROPERTY_NAMES}
         parameters = {"more": more, "schema": self.parameters_affecting_ddl}
         return json.dumps(
-            {**MANIFEST_FORMAT.version_field, **usual, **parameters, **self.load_properties, **info, **signs}
+            {**MANIFEST_FORMAT.version_field, **usual, **parameters, **self.properties_for_load_phase, **info, **signs}
         )
 
     @property
@@ -240,7 +240,7 @@ class Manifest:
             name: text for name, text in self.properties.items() if name not in (self.parameters_affecting_ddl or ())
         }
 
-    def unsaved_schema_parameters(self, config: Config) -> list[str]:
+    def ddl_params_with_unknown_values(self, config: Config) -> list[str]:
         """Return the names of the parameters that affect the table definitions, but whose values were not saved at load
         time.
 
@@ -256,10 +256,10 @@ class Manifest:
             for name, text in _defaults_for_omitted_properties(config).items()
             if name in _parameters_affecting_ddl(config)
         }
-        wanted, loaded = usual | manifest_properties(config), {**usual, **self.properties}
+        wanted, loaded = usual | properties_that_define_dataset(config), {**usual, **self.properties}
         for name in (*(self.parameters_affecting_ddl or ()), *usual):
             if wanted.get(name, stored := loaded.get(name, "")) != stored and name not in except_for:
-                _raise_manifest_conflict(
+                _raise_conflict_with_loaded_data(
                     config, name, f"was created with {printable(stored)}; use the same setting, or drop the table"
                 )
 
@@ -275,8 +275,8 @@ class Manifest:
             self.properties.keys() - {*_DATASET_PROPERTY_NAMES, *_KEY_LENGTH_DEFAULTS},
             set(_parameters_affecting_load(config)),
         )
-        implied = {*self.unsaved_schema_parameters(config), *_defaults_for_omitted_properties(config)}
-        gained = (now - then - implied) & with_legacy_secret_masking(manifest_properties(config)).keys()
+        implied = {*self.ddl_params_with_unknown_values(config), *_defaults_for_omitted_properties(config)}
+        gained = (now - then - implied) & with_legacy_secret_masking(properties_that_define_dataset(config)).keys()
         changes = [f"without the parameter {name}" for name in sorted(gained)]
         changes += [
             f"with {name}={self.properties[name]}, which the load step no longer has" for name in sorted(then - now)
@@ -296,7 +296,7 @@ class Manifest:
             if not is_set_by_user(config, name) and self.properties.get(name, now[name]) != now[name]
         ]
 
-    def settings_selecting_data_subset(self, config: Config) -> dict[str, str]:
+    def size_params_reduced_since_load(self, config: Config) -> dict[str, str]:
         """Return the size parameters that the user has set below their loaded values, such as ``warehouses=2`` after a
         load of 10. The run then uses only part of the data."""
         names = config.params_reducible_after_load() if isinstance(config, ConfigWithWorkload) else ()
@@ -304,7 +304,7 @@ class Manifest:
         lower = (name for name in loaded if is_set_by_user(config, name) and config.integer(name) < loaded[name])
         return {name: str(config.integer(name)) for name in lower}
 
-    def changed_secrets(self, config: Config) -> list[str]:
+    def secret_params_changed_since_load(self, config: Config) -> list[str]:
         """Return the names of the secret properties that are known to differ from their values during the load."""
         names = [name for name in self.secret_fingerprints if name in config.properties]
         omitted = [
@@ -316,7 +316,7 @@ class Manifest:
             if name in omitted or self.secret_fingerprints[name] != _fingerprint_secret_property(config, name)
         ]
 
-    def missing_secrets(self, config: Config) -> list[str]:
+    def secret_params_missing_from_config(self, config: Config) -> list[str]:
         """Return the names of the secret settings that the user must pass again to resume a load, because secrets are
         never saved.
 
@@ -328,7 +328,11 @@ class Manifest:
             for name in _secret_fingerprints(config)
             if name not in self.secret_fingerprints and name not in self.properties
         ]
-        return [name for name in (*self.changed_secrets(config), *unknown) if not is_set_by_user(config, name)]
+        return [
+            name
+            for name in (*self.secret_params_changed_since_load(config), *unknown)
+            if not is_set_by_user(config, name)
+        ]
 
     def apply_stored_properties(self, config: Config, values: Mapping[str, str], advice: str) -> Config:
         """Copy the settings that the table was loaded with (``values``) into ``config``, and return the result.
@@ -356,7 +360,7 @@ class Manifest:
                 where = f"the manifest of the table {table}"
                 config = config if wanted[name] == stored else config.with_value(name, stored, where)
             elif stored not in (wanted[name], mask_secrets_by_legacy_rules(name, wanted[name])):
-                _raise_manifest_conflict(config, name, f"was loaded with {printable(stored)}; {advice}")
+                _raise_conflict_with_loaded_data(config, name, f"was loaded with {printable(stored)}; {advice}")
         return config
 
 
@@ -384,7 +388,7 @@ def is_error_about_unset_property(config: Config, error: UsageError, *extra_name
     return any(name in about and not is_set_by_user(config, name) for name in names)
 
 
-def apply_manifest(config: Config, text: str, records: int = 0) -> Config:
+def fill_config_from_dataset_manifest(config: Config, text: str, records: int = 0) -> Config:
     """Fill in the configuration from ``text``, the JSON of the settings that the table was loaded with.
 
     Raises ``PropertyError`` if the user has set a conflicting value, such as more records than the table has. If the
@@ -397,14 +401,14 @@ def apply_manifest(config: Config, text: str, records: int = 0) -> Config:
         return config.with_warning(f"{reason}, so set recordcount as for the load")
     if manifest is None or not manifest.matches_workload(config):
         return config
-    values = {**manifest.properties, **manifest.settings_selecting_data_subset(config)}
+    values = {**manifest.properties, **manifest.size_params_reduced_since_load(config)}
     advice = _hint_for_conflicting_setting(manifest, config)
     for warning in _changed_parameter_warnings(manifest, config, table):
         config = config.with_warning(warning)
     if is_set_by_user(config, "recordcount"):
         wanted, stored = config.integer("recordcount"), int(values.pop("recordcount"))
         if wanted > (records := max(records, manifest.total_records)):
-            config = _handle_excess_recordcount(config, records, advice)
+            config = _reject_or_clamp_recordcount(config, records, advice)
         if wanted < stored and config.rank("recordcount") < Rank.OPTION:
             part = f"only the first {wanted:,} of {stored:,} records of the table {table} are used"
             config = config.with_warning(f"{part} ({config.origin('recordcount')}: recordcount)")
@@ -435,18 +439,18 @@ def _changed_parameter_warnings(manifest: Manifest, config: Config, table: str) 
     loaded."""
     if changes := manifest.describe_parameter_changes(config):
         yield f"the table {table} was loaded {changes}; load it again if that changes its data"
-    for name in manifest.unsaved_schema_parameters(config):
+    for name in manifest.ddl_params_with_unknown_values(config):
         if is_set_by_user(config, name):
             unknown = f"{name} shapes the schema, but the table {table} was loaded by a version that did not store it"
             yield f"{unknown}; load it again if it had another value"
-    for name in manifest.changed_secrets(config):
+    for name in manifest.secret_params_changed_since_load(config):
         yield f"the table {table} was loaded with another value of {name}, which is not stored"
     for name in manifest.properties_with_changed_defaults(config):
         used = f"{name}={printable(manifest.properties[name])} is used, not the default {config.everything()[name]}"
         yield f"{used}, because the table {table} was loaded with it"
 
 
-def _handle_excess_recordcount(config: Config, records: int, advice: str) -> Config:
+def _reject_or_clamp_recordcount(config: Config, records: int, advice: str) -> Config:
     """Reject a ``recordcount`` above the table's size (``records``) with ``PropertyError``.
 
     Read-only runs in go-ycsb compatibility mode are adjusted instead, because their users want some reads to miss. With
@@ -457,7 +461,7 @@ def _handle_excess_recordcount(config: Config, records: int, advice: str) -> Con
     flags = " ".join(f"-p {name}={text}" for name, text in values.items())
     is_plain = not any(config.value(name) for name in (*PROPORTION_PROPERTIES[1:], "insertstart", "insertcount"))
     if not (config.as_go_ycsb and is_plain):
-        _raise_manifest_conflict(
+        _raise_conflict_with_loaded_data(
             config, "recordcount", f"has {records} records; {advice}; for reads that miss, write {flags}"
         )
     for name, text in values.items():
@@ -465,7 +469,7 @@ def _handle_excess_recordcount(config: Config, records: int, advice: str) -> Con
     return config.with_warning(f"the table has only {records:,} of {wanted:,} records, so reads miss as with {flags}")
 
 
-def _raise_manifest_conflict(config: Config, name: str, detail: str) -> NoReturn:
+def _raise_conflict_with_loaded_data(config: Config, name: str, detail: str) -> NoReturn:
     raise config.error(
         name, f"is {config.everything()[name]}, but the table {printable(config.text('table'))} {detail}"
     )

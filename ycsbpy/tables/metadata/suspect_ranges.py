@@ -1,4 +1,4 @@
-"""The record ranges in which the database may have lost acknowledged writes. ``LostRecordSearch`` checks them."""
+"""The record ranges in which the database may have lost acknowledged writes. ``DataLossScanner`` checks them."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from ycsbpy.config.properties import MAX_RECORDS_OR_OPERATIONS
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-__all__ = ["PossiblyLostRanges", "merge_ranges"]
+__all__ = ["PossiblyLostRecords", "merge_ranges"]
 
 _MAX_STORED_RANGES = 32
 """The maximum length of a list of record ranges in a load checkpoint, which must fit in a few kB. Beyond this length,
@@ -30,10 +30,10 @@ def merge_ranges(ranges: Iterable[range], gap: int = 0) -> list[range]:
 
 
 @dataclass(frozen=True, slots=True)
-class PossiblyLostRanges:
+class PossiblyLostRecords:
     """The ranges of record numbers in which a load may have lost records."""
 
-    written_during_interruptions: Sequence[range] = ()
+    written_during_outages: Sequence[range] = ()
     """The record ranges most at risk of loss: those being written when a connection broke, a server failed over, or a
     load stopped (perhaps in a crash). Ranges with confirmed losses are listed here too."""
     written_during_stalls: Sequence[range] = ()
@@ -41,29 +41,29 @@ class PossiblyLostRanges:
     stall can be the only sign of a server restart."""
 
     def __bool__(self) -> bool:
-        return bool(self.written_during_interruptions or self.written_during_stalls)
+        return bool(self.written_during_outages or self.written_during_stalls)
 
-    def __add__(self, other: PossiblyLostRanges) -> PossiblyLostRanges:
-        return PossiblyLostRanges(
-            merge_ranges([*self.written_during_interruptions, *other.written_during_interruptions]),
+    def __add__(self, other: PossiblyLostRecords) -> PossiblyLostRecords:
+        return PossiblyLostRecords(
+            merge_ranges([*self.written_during_outages, *other.written_during_outages]),
             merge_ranges([*self.written_during_stalls, *other.written_during_stalls], gap=-1),
         )
 
     @classmethod
-    def from_record_numbers(cls, *records: int) -> PossiblyLostRanges:
+    def from_record_numbers(cls, *records: int) -> PossiblyLostRecords:
         """Return ranges that mark each of the given record numbers as possibly lost."""
         return cls([range(record, record + 1) for record in records])
 
-    def truncate_at_record(self, record: int) -> PossiblyLostRanges:
+    def truncate_at_record(self, record: int) -> PossiblyLostRecords:
         """Return a copy that covers only the record numbers below ``record``."""
 
         def cut(ranges: Sequence[range]) -> list[range]:
             return [range(one.start, min(one.stop, record)) for one in ranges if one.start < record]
 
-        return PossiblyLostRanges(cut(self.written_during_interruptions), cut(self.written_during_stalls))
+        return PossiblyLostRecords(cut(self.written_during_outages), cut(self.written_during_stalls))
 
     @classmethod
-    def from_checkpoint(cls, checkpoint: Mapping[str, Any]) -> PossiblyLostRanges:
+    def from_checkpoint(cls, checkpoint: Mapping[str, Any]) -> PossiblyLostRecords:
         """Parse the ranges of possibly lost records from a checkpoint. Older or corrupt checkpoints have none."""
         try:
             return cls(_parse_ranges(checkpoint.get("suspect", ())), _parse_ranges(checkpoint.get("stalls", ())))
@@ -71,7 +71,7 @@ class PossiblyLostRanges:
             return cls()
 
     def to_checkpoint(self) -> dict[str, list[list[int]]]:
-        members = {"suspect": self.written_during_interruptions, "stalls": self.written_during_stalls}
+        members = {"suspect": self.written_during_outages, "stalls": self.written_during_stalls}
         return {
             name: [[one.start, one.stop] for one in _merge_ranges_to_max_count(ranges)]
             for name, ranges in members.items()

@@ -1,7 +1,7 @@
 """Stores load checkpoints, so that ``--resume`` can continue after Ctrl-C, ``kill -9`` or a reboot.
 
 Once a second, each load generator writes a checkpoint to the table's metadata. It holds the number of the first
-unacknowledged record, and the earlier ranges in which the database may have lost records (``PossiblyLostRanges``).
+unacknowledged record, and the earlier ranges in which the database may have lost records (``PossiblyLostRecords``).
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from ycsbpy.tables.metadata.manifest import (
     Manifest,
     with_legacy_secret_masking,
 )
-from ycsbpy.tables.metadata.suspect_ranges import PossiblyLostRanges
+from ycsbpy.tables.metadata.suspect_ranges import PossiblyLostRecords
 from ycsbpy.tables.progress.outage import retry_after_outage
 from ycsbpy.tables.records.failover_watch import FailoverWatch
 
@@ -37,10 +37,10 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.measure.progress import PhaseProgress
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
-__all__ = ["Checkpointer", "ranges_to_check_on_resume", "read_checkpoints", "read_possibly_lost_ranges"]
+__all__ = ["Checkpointer", "ranges_to_check_on_resume", "read_checkpoints", "read_possibly_lost_record_ranges"]
 
 CHECKPOINT_FORMAT = VersionedFormat("load progress", 2, version_key="format")
 """The storage format of a load checkpoint. Version 2 is a JSON object. Version 1 was a list of two record numbers,
@@ -51,7 +51,7 @@ _WRITE_TIMEOUT_S = 3.0
 
 
 def read_checkpoints(
-    table: Table, config: Config, loaded_with: Mapping[str, str] | None = None
+    table: BenchmarkTable, config: Config, loaded_with: Mapping[str, str] | None = None
 ) -> dict[str, ShardLoadRange | None]:
     """Return the saved checkpoints of the table's data loads, by metadata key.
 
@@ -85,18 +85,18 @@ def _parse_checkpoint(
     return next((part for part in possible if part.checkpoint_name(config, loaded_with) == name), None)
 
 
-def read_possibly_lost_ranges(table: Table, names: Iterable[str]) -> PossiblyLostRanges:
+def read_possibly_lost_record_ranges(table: BenchmarkTable, names: Iterable[str]) -> PossiblyLostRecords:
     """Return the record ranges that the named checkpoints mark as possibly lost."""
     return sum(
         (
-            PossiblyLostRanges.from_checkpoint(table.parse_metadata_entry(name, CHECKPOINT_FORMAT) or {})
+            PossiblyLostRecords.from_checkpoint(table.parse_metadata_entry(name, CHECKPOINT_FORMAT) or {})
             for name in names
         ),
-        PossiblyLostRanges(),
+        PossiblyLostRecords(),
     )
 
 
-def ranges_to_check_on_resume(table: Table, config: Config, start: int) -> PossiblyLostRanges:
+def ranges_to_check_on_resume(table: BenchmarkTable, config: Config, start: int) -> PossiblyLostRecords:
     """Return the record ranges to check for data loss before a load resumes at ``start``.
 
     They cover the records written:
@@ -105,10 +105,10 @@ def ranges_to_check_on_resume(table: Table, config: Config, start: int) -> Possi
     - just before the load was interrupted, in case the database crashed at the same time.
     """
     parts = {name: part for name, part in read_checkpoints(table, config).items() if part is not None}
-    ends = PossiblyLostRanges.from_record_numbers(
+    ends = PossiblyLostRecords.from_record_numbers(
         start - 1, *(part.next - 1 for part in parts.values() if part.next > part.first)
     )
-    return (read_possibly_lost_ranges(table, parts) + ends).truncate_at_record(start)
+    return (read_possibly_lost_record_ranges(table, parts) + ends).truncate_at_record(start)
 
 
 class Checkpointer(NullObserver):
@@ -117,7 +117,7 @@ class Checkpointer(NullObserver):
     is_multi_step_load = False
     """Whether the load consists of several sequential steps, such as filling two tables and then building indexes."""
 
-    def __init__(self, table: Table, config: Config, workload: Workload) -> None:
+    def __init__(self, table: BenchmarkTable, config: Config, workload: Workload) -> None:
         self._table = table
         self._config = config
         self._workload = workload
@@ -140,14 +140,13 @@ class Checkpointer(NullObserver):
         """Whether the load has ended cleanly, without writing any record beyond its checkpoint."""
 
     @property
-    def may_have_lost_records(self) -> bool:
+    def is_data_loss_suspected(self) -> bool:
         """Whether the load has seen signs of a failover, and has no way to verify that its records survived."""
         failover_watch = self.failover_watch
         if not self.is_unverifiable or not (failover_watch.server_loss_count or failover_watch.has_lost_metadata):
             return False
         return bool(self.previously_loaded) or any(
-            span.stop > self.load_range.first + 1
-            for span in failover_watch.possibly_lost_ranges.written_during_interruptions
+            span.stop > self.load_range.first + 1 for span in failover_watch.possibly_lost_ranges.written_during_outages
         )
 
     async def store_initial_checkpoint(
@@ -155,7 +154,7 @@ class Checkpointer(NullObserver):
     ) -> None:
         """Save the load's settings and starting position in the table's metadata, and delete outdated metadata."""
         table, config, part = self._table, self._config, self.load_range
-        old, new, parts = table.manifest, Manifest.from_config(config, seed), read_checkpoints(table, config)
+        old, new, parts = table.dataset_manifest, Manifest.from_config(config, seed), read_checkpoints(table, config)
         if is_setting_from_resumed_load(config.origin("insertstart")):
             self.previously_loaded = range(
                 _first_written_record([each for each in parts.values() if each], part.first), part.first
@@ -183,7 +182,7 @@ class Checkpointer(NullObserver):
             outdated += [
                 name
                 for name in parts
-                if name != self._name and read_possibly_lost_ranges(table, [name]).written_during_interruptions
+                if name != self._name and read_possibly_lost_record_ranges(table, [name]).written_during_outages
             ]
         if new.is_from_scenario and await self._has_keys_from_other_workloads(old, new):
             new = replace(new, table_had_keys_before_load=True)
@@ -193,7 +192,7 @@ class Checkpointer(NullObserver):
             warn(f"the manifest of {table} was not stored ({reason}), so later commands need its properties")
         self._first = self._start_of_loaded_range(parts)
         if not self.previously_loaded:
-            self.failover_watch.possibly_lost_ranges += read_possibly_lost_ranges(
+            self.failover_watch.possibly_lost_ranges += read_possibly_lost_record_ranges(
                 table, parts.keys() & {self._name}
             ).truncate_at_record(part.first)
         elif (
@@ -217,7 +216,7 @@ class Checkpointer(NullObserver):
             firsts.append(own.first)
         return min([part.first, *firsts])
 
-    def _extra_checkpoint_fields(self) -> dict[str, Any]:
+    def _load_step_info_for_checkpoint(self) -> dict[str, Any]:
         return {}
 
     async def _has_keys_from_other_workloads(self, old: Manifest | None, new: Manifest) -> bool:
@@ -227,7 +226,7 @@ class Checkpointer(NullObserver):
         if self._table.was_empty or await self._table.is_empty():
             return False
         await self._table.refresh_metadata()  # another shard may have stored the manifest and started loading
-        now = self._table.manifest
+        now = self._table.dataset_manifest
         return now is None or now.workload != new.workload or now.table_had_keys_before_load
 
     def progress(self, progress: PhaseProgress) -> None:
@@ -247,7 +246,7 @@ class Checkpointer(NullObserver):
         self._ended_cleanly = (
             ended.done == ended.ok and ended.ok * self.load_range.batch == self._workload.loaded_operations()
         )
-        await self._write_with_timeout()
+        await self._write_checkpoint_with_timeout()
 
     async def ensure_checkpoint_stored(self, notify: Callable[[str], None], warn: Callable[[str], None]) -> None:
         """Write the last checkpoint again if an outage has kept it from being stored."""
@@ -272,22 +271,22 @@ class Checkpointer(NullObserver):
     async def rewind_to(self, record: int) -> None:
         """Rewind the checkpoint to ``record``, overriding any progress stored by this or an earlier command."""
         self._rewound_to_record = record
-        await self._write_with_timeout()
+        await self._write_checkpoint_with_timeout()
 
     async def save_lost_record_ranges(self, lost_ranges: list[range]) -> None:
         """Update the checkpoint after a search for lost records: replace the ranges of possible losses with the ranges
         of actual losses."""
         self.failover_watch.possibly_lost_ranges = self.failover_watch.possibly_lost_ranges.truncate_at_record(
             self.previously_loaded.start
-        ) + PossiblyLostRanges(lost_ranges)
-        await self._write_with_timeout()
+        ) + PossiblyLostRecords(lost_ranges)
+        await self._write_checkpoint_with_timeout()
 
     def _advance_checkpoint_position(self) -> None:
         part = self.load_range
         whole_turns = self._workload.loaded_operations() // part.batch
         self._next = min(part.end, part.first + whole_turns * part.batch * part.shards)
 
-    async def _write_with_timeout(self) -> None:
+    async def _write_checkpoint_with_timeout(self) -> None:
         """Store the checkpoint, giving up after a few seconds if the database is unavailable."""
         with suppress(TimeoutError):
             async with asyncio.timeout(_WRITE_TIMEOUT_S):
@@ -300,7 +299,7 @@ class Checkpointer(NullObserver):
 
     async def _build_checkpoint(self) -> str:
         part = self.load_range._replace(first=self._first, next=self._next)
-        if (end := self._first if self.may_have_lost_records else self._rewound_to_record) is not None:
+        if (end := self._first if self.is_data_loss_suspected else self._rewound_to_record) is not None:
             part = part._replace(next=min(part.next, end))
             await self._delete_checkpoints_beyond(end)
         suspects = self.failover_watch.possibly_lost_ranges.truncate_at_record(
@@ -310,7 +309,7 @@ class Checkpointer(NullObserver):
             **CHECKPOINT_FORMAT.version_field,
             **part._asdict(),
             **suspects.to_checkpoint(),
-            **self._extra_checkpoint_fields(),
+            **self._load_step_info_for_checkpoint(),
         }
         if self.is_unverifiable and self._ended_cleanly and end is None:
             checkpoint["exact"] = True

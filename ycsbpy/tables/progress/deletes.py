@@ -33,8 +33,8 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterable
 
     from ycsbpy.drivers.base import Driver, SyncDriver
-    from ycsbpy.tables.job_view import JobInterface
-    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.job_view import ReadOnlyJobView
+    from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
 __all__ = ["DeletedRanges", "has_deletes", "read_deleted_ranges", "track_deletes"]
@@ -45,7 +45,7 @@ _MAX_CHECKPOINT_LAG_S = 10
 """The longest time by which a run's saved delete progress is assumed to lag behind its actual deletes. If more records
 are missing than this lag explains, data loss is suspected."""
 _MAX_IN_FLIGHT_DELETES = 4096
-_FINAL_READ_TIMEOUT_S = 2.0
+_DELETE_VERIFICATION_TIMEOUT_S = 2.0
 
 
 def has_deletes(workload: Workload) -> bool:
@@ -62,7 +62,7 @@ class DeletedRanges:
 
     certainly_deleted: tuple[range, ...] = ()
     possibly_deleted: tuple[range, ...] = ()
-    suggests_data_loss: bool = False
+    has_unexplained_missing_records: bool = False
     """Whether more records are missing than the benchmark's own deletes are likely to explain."""
 
     def __bool__(self) -> bool:
@@ -90,17 +90,17 @@ class DeletedRanges:
         return f"a run that was killed, or still runs, may have deleted {format_count(count, 'record')}, now in doubt"
 
 
-class _UnfinishedDeleteProgress(NamedTuple):
+class _DeleteCheckpoint(NamedTuple):
     """The last saved progress of a run that deletes records in order, and that was killed or is still running.
 
     - ``next_record_to_delete``: all records below this number are deleted.
     - ``max_concurrent_deletes``: the maximum number of concurrent deletes, which may complete in any order.
-    - ``max_deletes_since_last_save``: an upper estimate of the deletes since the progress was saved.
+    - ``estimated_deletes_since_save``: an upper estimate of the deletes since the progress was saved.
     """
 
     next_record_to_delete: int
     max_concurrent_deletes: int
-    max_deletes_since_last_save: int
+    estimated_deletes_since_save: int
 
 
 def _join_ranges(parts: Iterable[range]) -> tuple[range, ...]:
@@ -108,7 +108,7 @@ def _join_ranges(parts: Iterable[range]) -> tuple[range, ...]:
 
 
 async def read_deleted_ranges(
-    driver: Driver | SyncDriver, table: Table | None, workload: CoreWorkload
+    driver: Driver | SyncDriver, table: BenchmarkTable | None, workload: CoreWorkload
 ) -> DeletedRanges:
     """Return the record ranges deleted by earlier benchmark runs, according to the table's metadata.
 
@@ -134,30 +134,30 @@ async def read_deleted_ranges(
             if await estimate_missing_fraction(driver, workload, part, include_gaps=True)
         ]
     )
-    is_suspect = recorded.suggests_data_loss and bool(doubtful)
+    is_suspect = recorded.has_unexplained_missing_records and bool(doubtful)
     if unfinished is not None:
         more = range(unfinished.next_record_to_delete, await _find_end_of_deleted_range(driver, workload, unfinished))
         is_unlikely = (
             possibly_missing_records(workload).gaps_with_no_acked_inserts().count_records_outside_gaps(more)
-            > unfinished.max_deletes_since_last_save
+            > unfinished.estimated_deletes_since_save
         )
         doubtful, is_suspect = _join_ranges((*doubtful, more)), is_suspect or is_unlikely
     return DeletedRanges(done, doubtful, is_suspect)
 
 
 def _parse_deleted_ranges(
-    stored: dict[str, Any], table: Table
-) -> tuple[DeletedRanges, _UnfinishedDeleteProgress | None]:
+    stored: dict[str, Any], table: BenchmarkTable
+) -> tuple[DeletedRanges, _DeleteCheckpoint | None]:
     if "done" not in stored:  # the legacy format; a killed run has left its heartbeat behind
         oldest = _parse_record_number(stored["oldest"])
         was_killed = any(
             user.numbers for name, user in writers_with_heartbeat(table).items() if name not in table.written_metadata
         )
         killed_run = (
-            _UnfinishedDeleteProgress(
+            _DeleteCheckpoint(
                 next_record_to_delete=oldest,
                 max_concurrent_deletes=MAX_CONSECUTIVE_MISSING_RECORDS,
-                max_deletes_since_last_save=0,
+                estimated_deletes_since_save=0,
             )
             if was_killed
             else None
@@ -167,9 +167,7 @@ def _parse_deleted_ranges(
         _join_ranges(range(_parse_record_number(a), _parse_record_number(b)) for a, b in stored[name])
         for name in ("done", "doubtful")
     )
-    unfinished = (
-        _UnfinishedDeleteProgress(*map(_parse_record_number, stored["unfinished"])) if stored["unfinished"] else None
-    )
+    unfinished = _DeleteCheckpoint(*map(_parse_record_number, stored["unfinished"])) if stored["unfinished"] else None
     return DeletedRanges(done, doubtful, bool(stored["suspect"])), unfinished
 
 
@@ -180,7 +178,7 @@ def _parse_record_number(value: object) -> int:
 
 
 async def _find_end_of_deleted_range(
-    driver: Driver | SyncDriver, workload: CoreWorkload, run: _UnfinishedDeleteProgress
+    driver: Driver | SyncDriver, workload: CoreWorkload, run: _DeleteCheckpoint
 ) -> int:
     """Read records to find out how far an unfinished run got with its sequential deletes. Return the last deleted
     record number plus one."""
@@ -204,13 +202,13 @@ async def _find_end_of_deleted_range(
 class _DeleteTracker:
     """Keeps the table's metadata up to date with the record ranges deleted so far, by this run and earlier ones."""
 
-    def __init__(self, table: Table, workload: CoreWorkload, before: DeletedRanges, in_flight: int) -> None:
+    def __init__(self, table: BenchmarkTable, workload: CoreWorkload, before: DeletedRanges, in_flight: int) -> None:
         self._table, self._workload, self._earlier_deletes, self._in_flight = table, workload, before, in_flight
         self._next_to_delete = initial_record_range(workload).start
         self._max_deletes_per_interval = 0
         """The maximum number of records that the run has deleted between two metadata updates."""
 
-    def _update_next_to_delete(self) -> None:
+    def _update_next_record_to_delete(self) -> None:
         position = max(self._next_to_delete, next_record_to_delete(self._workload))
         if position == self._workload.settings.recordcount:  # without inserts, the records end here at the latest
             position = max(self._next_to_delete, initial_record_range(self._workload).stop)
@@ -220,22 +218,22 @@ class _DeleteTracker:
         )
 
     async def save_progress(self) -> None:
-        self._update_next_to_delete()
+        self._update_next_record_to_delete()
         done = max(initial_record_range(self._workload).start, self._next_to_delete - self._in_flight)
         likely = min(
             MAX_RECORDS_OR_OPERATIONS, 2 * self._in_flight + _MAX_CHECKPOINT_LAG_S * self._max_deletes_per_interval
         )
-        await self._write_deleted_ranges(done, _UnfinishedDeleteProgress(done, self._in_flight, likely))
+        await self._write_deleted_ranges(done, _DeleteCheckpoint(done, self._in_flight, likely))
 
-    async def save_final_ranges(self, driver: Driver | SyncDriver) -> None:
+    async def save_final_deleted_ranges(self, driver: Driver | SyncDriver) -> None:
         """Save the range of deleted records when the run ends.
 
         The last deletes may have failed or never been sent, so reads first confirm how far the deletion really got.
         """
-        self._update_next_to_delete()
+        self._update_next_record_to_delete()
         first, done = initial_record_range(self._workload).start, self._next_to_delete
         with suppress(ClusterError, TimeoutError):
-            async with asyncio.timeout(_FINAL_READ_TIMEOUT_S):
+            async with asyncio.timeout(_DELETE_VERIFICATION_TIMEOUT_S):
                 while last := range(done - 1, max(first, done - MAX_CONSECUTIVE_MISSING_RECORDS) - 1, -1):
                     existing = await records_exist(driver, self._workload, last)
                     if not all(existing):
@@ -244,7 +242,7 @@ class _DeleteTracker:
                     done -= len(last)
         await self._write_deleted_ranges(done, None)
 
-    async def _write_deleted_ranges(self, end: int, unfinished: _UnfinishedDeleteProgress | None) -> None:
+    async def _write_deleted_ranges(self, end: int, unfinished: _DeleteCheckpoint | None) -> None:
         records = initial_record_range(self._workload)
         loaded, inserted = range(records.start, min(end, records.stop)), range(self._workload.settings.recordcount, end)
         now = replace(
@@ -256,7 +254,7 @@ class _DeleteTracker:
             "oldest": end,  # the only key that earlier releases read
             "done": [[part.start, part.stop] for part in now.certainly_deleted],
             "doubtful": [[part.start, part.stop] for part in now.possibly_deleted],
-            "suspect": now.suggests_data_loss,
+            "suspect": now.has_unexplained_missing_records,
             "unfinished": unfinished,
         }
         await self._table.write_metadata(DELETES_METADATA_KEY, json.dumps(entry))
@@ -264,7 +262,7 @@ class _DeleteTracker:
 
 @asynccontextmanager
 async def track_deletes(
-    job: JobInterface, driver: Driver | SyncDriver, table: Table, workload: Workload
+    job: ReadOnlyJobView, driver: Driver | SyncDriver, table: BenchmarkTable, workload: Workload
 ) -> AsyncIterator[None]:
     """Record the run's deletes in the table's metadata once a second, for the duration of the context."""
     if (
@@ -282,4 +280,4 @@ async def track_deletes(
         async with call_every_second(tracker.save_progress):
             yield
     finally:
-        await tracker.save_final_ranges(driver)
+        await tracker.save_final_deleted_ranges(driver)

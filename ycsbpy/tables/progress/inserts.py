@@ -22,7 +22,7 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.formats import VersionedFormat
 from ycsbpy.ops import OpKind
 from ycsbpy.tables.heartbeat import call_every_second
-from ycsbpy.tables.metadata.manifest import INSERTS_METADATA_KEY
+from ycsbpy.tables.metadata.manifest import UNACKED_INSERTS_METADATA_KEY
 from ycsbpy.tables.records.lookup import estimate_missing_fraction, first_unused_record, records_exist
 from ycsbpy.workload.core import CoreWorkload, initial_record_range, insert_tracker, reset_insert_tracking
 from ycsbpy.workload.gaps import MissingRecordRange, MissingRecordRanges
@@ -32,8 +32,8 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Iterable
 
     from ycsbpy.drivers.base import Driver, SyncDriver
-    from ycsbpy.tables.job_view import JobInterface
-    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.job_view import ReadOnlyJobView
+    from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
 __all__ = [
@@ -45,7 +45,7 @@ __all__ = [
 
 INSERT_STATE_FORMAT = VersionedFormat("note of inserts", version_key="format")
 
-_METADATA_KEY_PATTERN = re.compile(rf"{INSERTS_METADATA_KEY}(?:-(?P<shard>[0-9]{{1,4}}))?")
+_UNACKED_INSERTS_KEY_PATTERN = re.compile(rf"{UNACKED_INSERTS_METADATA_KEY}(?:-(?P<shard>[0-9]{{1,4}}))?")
 _READ_BATCH_SIZE = 256
 _PROGRESS_INTERVAL_S = 5.0
 
@@ -82,8 +82,8 @@ class _ShardInsertState(NamedTuple):
     first_pending_insert: _FirstPendingInsert | None
 
 
-def _metadata_key(shard: int) -> str:
-    return f"{INSERTS_METADATA_KEY}-{shard}" if shard else INSERTS_METADATA_KEY
+def _unacked_inserts_metadata_key(shard: int) -> str:
+    return f"{UNACKED_INSERTS_METADATA_KEY}-{shard}" if shard else UNACKED_INSERTS_METADATA_KEY
 
 
 def _serialize_shard_state(entry: _ShardInsertState) -> str:
@@ -140,10 +140,10 @@ def _parse_record_number(value: object) -> int:
     return value
 
 
-def _read_shard_states(table: Table) -> list[_ShardInsertState]:
+def _read_insert_progress_per_shard(table: BenchmarkTable) -> list[_ShardInsertState]:
     entries = []
     for name in table.metadata:
-        if (found := _METADATA_KEY_PATTERN.fullmatch(name)) and (
+        if (found := _UNACKED_INSERTS_KEY_PATTERN.fullmatch(name)) and (
             stored := table.parse_metadata_entry(name, INSERT_STATE_FORMAT)
         ) is not None:
             with suppress(KeyError, TypeError, ValueError):
@@ -183,27 +183,31 @@ def _pending_insert_ranges(pending: _FirstPendingInsert, workload: CoreWorkload,
     return source.records_written_by_inserts(min(pending.insert, end), min(pending.insert, end) + end - pending.record)
 
 
-async def find_end_of_inserted_range(driver: Driver | SyncDriver, table: Table, workload: Workload, loaded: int) -> int:
+async def find_end_of_inserted_range(
+    driver: Driver | SyncDriver, table: BenchmarkTable, workload: Workload, loaded: int
+) -> int:
     """Return one past the highest record number inserted since the initial load, according to the table's metadata.
 
     ``loaded`` is the initial record count. Return 0 if no records were added, or if sample reads show that they are
     gone, for example after a reload by another tool.
     """
-    end = max((entry.end_of_acknowledged_records for entry in _read_shard_states(table)), default=0)
+    end = max((entry.end_of_acknowledged_records for entry in _read_insert_progress_per_shard(table)), default=0)
     if end > loaded and await estimate_missing_fraction(driver, workload, range(loaded, end)) != 1:
         return end
     return 0
 
 
 async def restore_insert_tracking_state(
-    driver: Driver | SyncDriver, table: Table | None, workload: CoreWorkload
+    driver: Driver | SyncDriver, table: BenchmarkTable | None, workload: CoreWorkload
 ) -> None:
     """Make ``workload`` aware of the inserts that earlier runs sent without getting an acknowledgement, so that their
     records are not expected to exist."""
     reset_insert_tracking(workload, MissingRecordRanges(), 0)
-    if table is None or not (entries := _read_shard_states(table)):
+    if table is None or not (entries := _read_insert_progress_per_shard(table)):
         return
-    loaded = 0 if table.manifest is None else table.manifest.total_records  # a load has filled the gaps below
+    loaded = (
+        0 if table.dataset_manifest is None else table.dataset_manifest.total_records
+    )  # a load has filled the gaps below
     acknowledged_end = await find_end_of_inserted_range(
         driver, table, workload, loaded or initial_record_range(workload).stop
     )
@@ -261,13 +265,13 @@ def _add_record_to_gaps(gaps: list[MissingRecordRange], number: int) -> None:
     gaps.append(gap)
 
 
-class _InsertTracker:
+class _UnackedInsertTracker:
     """Persists the list of unacknowledged inserts, so that later runs do not report those records as lost."""
 
-    def __init__(self, table: Table, workload: CoreWorkload, inherited: MissingRecordRanges, end: int) -> None:
+    def __init__(self, table: BenchmarkTable, workload: CoreWorkload, inherited: MissingRecordRanges, end: int) -> None:
         self._table, self._results = table, insert_tracker(workload)
         self._inherited_gaps, self._end = inherited, end
-        self._name = _metadata_key(workload.settings.shard)
+        self._name = _unacked_inserts_metadata_key(workload.settings.shard)
 
     def _build_shard_state(self, *, has_ended: bool) -> _ShardInsertState:
         results = self._results
@@ -309,7 +313,7 @@ def _has_inserts(workload: CoreWorkload) -> bool:
 
 @asynccontextmanager
 async def track_inserts(
-    job: JobInterface, driver: Driver | SyncDriver, table: Table, workload: Workload
+    job: ReadOnlyJobView, driver: Driver | SyncDriver, table: BenchmarkTable, workload: Workload
 ) -> AsyncIterator[None]:
     """Record the run's unacknowledged inserts in the metadata once a second, for the duration of the context."""
     if (
@@ -321,15 +325,17 @@ async def track_inserts(
         yield
         return
     numbering = insert_tracker(workload).numbering
-    inherited = [entry for entry in _read_shard_states(table) if entry.shard % numbering.shards == numbering.shard]
+    inherited = [
+        entry for entry in _read_insert_progress_per_shard(table) if entry.shard % numbering.shards == numbering.shard
+    ]
     end = numbering.firstinsert
     if inherited and not job.settings.insert_from_found:
         with suppress(ClusterError):  # the run itself reports what is wrong with the database
             end = await first_unused_record(driver, workload, end)
-    writer = _InsertTracker(table, workload, _collect_unacknowledged_ranges(inherited, workload, end), end)
+    writer = _UnackedInsertTracker(table, workload, _collect_unacknowledged_ranges(inherited, workload, end), end)
     if await writer.save_progress():
         await table.delete_metadata(
-            *(_metadata_key(entry.shard) for entry in inherited if entry.shard != numbering.shard)
+            *(_unacked_inserts_metadata_key(entry.shard) for entry in inherited if entry.shard != numbering.shard)
         )
     try:
         async with call_every_second(writer.save_progress):

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
     from ycsbpy.config import Config
-    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.table import BenchmarkTable
 
 __all__ = ["retry_after_outage"]
 
@@ -24,19 +24,19 @@ T = TypeVar("T")
 
 _MAX_UNCLASSIFIED_ERROR_RETRIES = 2
 """The maximum number of retries after errors that are not known to be either transient or permanent."""
-_FIRST_PAUSE_S, _MAX_PAUSE_S = 0.1, 60.0
+_INITIAL_RETRY_DELAY_S, _MAX_RETRY_DELAY_S = 0.1, 60.0
 _POLL_INTERVAL_S, _PROGRESS_MESSAGE_DELAY_S = 0.5, 5.0
 
 
 async def retry_after_outage(
-    call: Callable[[], Awaitable[T]], table: Table, config: Config, notify: Callable[[str], None]
+    call: Callable[[], Awaitable[T]], table: BenchmarkTable, config: Config, notify: Callable[[str], None]
 ) -> T:
     """Await an idempotent ``call``, retrying transient database errors with exponential backoff.
 
     Give up if the outage lasts longer than the configured timeout.
     """
     max_outage_s = outage_timeout_s_for_load(config) or None
-    pause_s, paused_s, unclassified = _FIRST_PAUSE_S, 0.0, 0
+    pause_s, paused_s, unclassified = _INITIAL_RETRY_DELAY_S, 0.0, 0
     while True:
         try:
             return await call()
@@ -50,13 +50,13 @@ async def retry_after_outage(
                 raise
             notify(f"retrying after an error: {error}")
             await asyncio.sleep(pause_s)
-            pause_s, paused_s = min(2 * pause_s, _MAX_PAUSE_S), paused_s + pause_s
+            pause_s, paused_s = min(2 * pause_s, _MAX_RETRY_DELAY_S), paused_s + pause_s
             with report_elapsed_time(notify, "waiting for the database:", _PROGRESS_MESSAGE_DELAY_S):
                 if not await _database_responds_within(table, max_outage_s):
                     raise
 
 
-async def _database_responds_within(table: Table, seconds: float | None) -> bool:
+async def _database_responds_within(table: BenchmarkTable, seconds: float | None) -> bool:
     with suppress(TimeoutError):
         async with asyncio.timeout(seconds):
             while True:

@@ -11,9 +11,9 @@ from ycsbpy.ops import Phase
 from ycsbpy.tables.progress.deletes import read_deleted_ranges
 from ycsbpy.tables.records.lost_records import (
     AcknowledgedRecords,
-    LostRecordSearch,
+    DataLossScanner,
     can_map_record_number_to_key,
-    count_nearby_records_to_check,
+    intact_records_needed_to_end_scan,
 )
 from ycsbpy.workload.core import CoreWorkload
 
@@ -22,11 +22,11 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, SyncDriver
-    from ycsbpy.tables.job_view import JobInterface
+    from ycsbpy.tables.job_view import ReadOnlyJobView
     from ycsbpy.tables.metadata.load_parts import ShardLoadRange
     from ycsbpy.tables.progress.checkpoints import Checkpointer
     from ycsbpy.tables.records.lost_records import LostRecords
-    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
 __all__ = ["RepairPlan", "can_detect_lost_records", "plan_repair", "records_have_ttl", "undeleted_ranges"]
@@ -36,7 +36,7 @@ class RepairPlan(NamedTuple):
     """The ranges of lost records, and the configurations of the small loads that rewrite them."""
 
     lost_records: LostRecords
-    configs_to_reinsert_records: list[Config]
+    repair_job_configs: list[Config]
 
 
 def records_have_ttl(config: Config, workload: Workload) -> bool:
@@ -54,7 +54,7 @@ def can_detect_lost_records(config: Config, workload: Workload) -> bool:
 
 
 async def undeleted_ranges(
-    driver: Driver | SyncDriver, table: Table, workload: Workload, records: range
+    driver: Driver | SyncDriver, table: BenchmarkTable, workload: Workload, records: range
 ) -> list[range]:
     """Return the subranges of ``records`` that no run has deleted."""
     if not records or not isinstance(workload, CoreWorkload):
@@ -63,9 +63,9 @@ async def undeleted_ranges(
 
 
 async def plan_repair(
-    job: JobInterface,
+    job: ReadOnlyJobView,
     driver: Driver | SyncDriver,
-    table: Table,
+    table: BenchmarkTable,
     checkpointer: Checkpointer,
     notify: Callable[[str], None],
 ) -> RepairPlan | None:
@@ -76,11 +76,11 @@ async def plan_repair(
     if not can_detect_lost_records(job.config, job.workload):
         return None
     kept = await undeleted_ranges(driver, table, job.workload, checkpointer.previously_loaded)
-    search = LostRecordSearch(
+    search = DataLossScanner(
         driver,
         job.workload,
         AcknowledgedRecords(checkpointer.load_range, kept),
-        count_nearby_records_to_check(job.settings),
+        intact_records_needed_to_end_scan(job.settings),
         notify,
     )
     holes = await search.find_all(checkpointer.failover_watch.possibly_lost_ranges)

@@ -7,7 +7,7 @@ from collections import deque
 from time import monotonic
 from typing import TYPE_CHECKING, TypeGuard
 
-from ycsbpy.tables.metadata.suspect_ranges import PossiblyLostRanges
+from ycsbpy.tables.metadata.suspect_ranges import PossiblyLostRecords
 from ycsbpy.tables.records.lost_records import can_map_record_number_to_key
 from ycsbpy.workload.core import CoreWorkload
 
@@ -37,7 +37,7 @@ class FailoverWatch:
           may be due to another process rather than a failover.
         """
         self._part, self._workload, self._heartbeat_timeout_s = part, workload, heartbeat_timeout_s
-        self.possibly_lost_ranges = PossiblyLostRanges()
+        self.possibly_lost_ranges = PossiblyLostRecords()
         self.server_loss_count = 0
         self.has_lost_metadata = False
         self._positions = deque([part.first], maxlen=_LOAD_PROGRESS_HISTORY_LENGTH)
@@ -45,20 +45,20 @@ class FailoverWatch:
         self._last_window_s = math.inf
         self._stalled_earlier = False
 
-    def on_server_lost(self) -> None:
+    def record_possible_failover(self) -> None:
         """Called when a connection breaks or a server changes its role. Marks the records being written as possibly
         lost."""
         self.server_loss_count += 1
-        part, position = self._part, self._first_unfinished_record()
+        part, position = self._part, self._first_record_not_yet_inserted()
         start = position
         if not can_map_record_number_to_key(self._workload):  # no search can find where the hole begins
             start = max(part.first, min(self._positions[0], position - part.batch * part.shards))
-        self.possibly_lost_ranges += PossiblyLostRanges([range(start, position + 1)])
+        self.possibly_lost_ranges += PossiblyLostRecords([range(start, position + 1)])
 
     def on_time_window_end(self, window: Window | None) -> None:
-        position = self._first_unfinished_record()
+        position = self._first_record_not_yet_inserted()
         if window is not None and any(one.service.max_ns >= _STALL_THRESHOLD_NS for one in window.series.values()):
-            self.possibly_lost_ranges += PossiblyLostRanges(
+            self.possibly_lost_ranges += PossiblyLostRecords(
                 written_during_stalls=[range(self._positions[-1], position)]
             )
         self._positions.append(position)
@@ -68,11 +68,11 @@ class FailoverWatch:
         """Called when the database has lost a recent metadata write. Marks the recently written records as possibly
         lost."""
         self.has_lost_metadata = True
-        lately = [range(self._positions[0], self._first_unfinished_record() + 1)]
+        lately = [range(self._positions[0], self._first_record_not_yet_inserted() + 1)]
         self.possibly_lost_ranges += (
-            PossiblyLostRanges(written_during_stalls=lately)
+            PossiblyLostRecords(written_during_stalls=lately)
             if self.server_loss_count
-            else PossiblyLostRanges(written_during_interruptions=lately)
+            else PossiblyLostRecords(written_during_outages=lately)
         )
 
     def did_failover_cause_metadata_loss(self) -> bool:
@@ -85,7 +85,7 @@ class FailoverWatch:
     def _has_process_stalled(self) -> bool:
         return self._stalled_earlier or monotonic() > self._last_window_s + self._heartbeat_timeout_s
 
-    def _first_unfinished_record(self) -> int:
+    def _first_record_not_yet_inserted(self) -> int:
         """Return the number of the first record whose insert has not finished."""
         workload = self._workload
         ended = (
@@ -95,7 +95,7 @@ class FailoverWatch:
         )
         return min(self._part.end, self._part.record_at_offset(ended))
 
-    def acknowledged_ranges(self) -> list[range]:
+    def inserted_record_ranges(self) -> list[range]:
         """Return the ranges of record numbers that this process has inserted successfully."""
         part, workload = self._part, self._workload
         edges = [0, workload.loaded_operations()]

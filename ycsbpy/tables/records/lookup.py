@@ -45,14 +45,14 @@ MAX_CONSECUTIVE_MISSING_RECORDS = 64
 
 RECORD_SAMPLE_SIZE = 32
 _RECORD_LOOKUPS_PER_BATCH = 64
-_MAX_EXTRA_LOOKUP_BATCHES = 4
-_EXPONENTIAL_PROBE_OFFSETS = [
+_MAX_LOOKUP_BATCHES_PAST_RANGE_END = 4
+_END_OF_TABLE_PROBE_OFFSETS = [
     round((MAX_CONSECUTIVE_MISSING_RECORDS << step) * (1 + place * 0.618034 % 1))
     for step in range(20)
     for place in range(8)
 ]
 
-PROBE_OFFSETS_PAST_LAST_RECORD = [*range(MAX_CONSECUTIVE_MISSING_RECORDS), *_EXPONENTIAL_PROBE_OFFSETS]
+PROBE_OFFSETS_PAST_LAST_RECORD = [*range(MAX_CONSECUTIVE_MISSING_RECORDS), *_END_OF_TABLE_PROBE_OFFSETS]
 """The distances to look ahead from a missing record number, up to about 60 million. If no record exists at any of them,
 the table ends there."""
 
@@ -106,7 +106,7 @@ async def first_existing_record(
 
     if await _record_exists(driver, workload, first := gaps.advance_skipping_gaps(start, 0)):
         return first
-    rounds = _MAX_EXTRA_LOOKUP_BATCHES if search_beyond else 0
+    rounds = _MAX_LOOKUP_BATCHES_PAST_RANGE_END if search_beyond else 0
     near = sorted(
         {(size - 1) * step // _RECORD_LOOKUPS_PER_BATCH for step in range(_RECORD_LOOKUPS_PER_BATCH + 1)} | {size}
     )

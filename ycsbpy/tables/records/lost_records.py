@@ -25,18 +25,18 @@ if TYPE_CHECKING:
     from ycsbpy.config.settings import RunSettings
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.tables.metadata.load_parts import ShardLoadRange
-    from ycsbpy.tables.metadata.suspect_ranges import PossiblyLostRanges
+    from ycsbpy.tables.metadata.suspect_ranges import PossiblyLostRecords
     from ycsbpy.workload.base import Workload
 
 __all__ = [
     "AcknowledgedRecords",
-    "LostRecordSearch",
+    "DataLossScanner",
     "LostRecords",
     "can_map_record_number_to_key",
-    "count_nearby_records_to_check",
+    "intact_records_needed_to_end_scan",
 ]
 
-_MIN_NEARBY_RECORDS_TO_CHECK = 4096
+_MIN_INTACT_RECORDS_TO_END_SCAN = 4096
 _READ_BATCH_SIZE = 256
 _MAX_RECORDS_CHECKED_ONE_BY_ONE = 1_000_000
 """The maximum number of consecutive records to read when measuring the extent of a data loss. Beyond this number,
@@ -47,20 +47,20 @@ _RECORDS_CHECKED_PER_FAILURE, _RECORDS_CHECKED_PER_STALL, _MAX_FAILED_RANGES_CHE
 A stall or a failed insert can indicate a server restart. So the check reads the 64 records written just before each
 such event, and 192 records written during each stall. Only the first 64 failures are checked.
 """
-_EXPONENTIAL_LOOKBACK_FACTORS = [round(2 ** (step / 4)) for step in range(4, 64)]
+_SAMPLE_DISTANCES_BEFORE_FAILOVER = [round(2 ** (step / 4)) for step in range(4, 64)]
 """How far back from a failover to sample for lost records. The distances grow exponentially, in units of at least 4,096
 records."""
 _RETRY_PAUSES_S = (0.5, 2.0)
 _PROGRESS_INTERVAL_S = 5.0
 
 
-def count_nearby_records_to_check(settings: RunSettings) -> int:
+def intact_records_needed_to_end_scan(settings: RunSettings) -> int:
     """Return how many consecutive records must be found intact before a scan for lost records stops.
 
     Concurrent inserts commit out of order, so lost and intact records can be interleaved. More clients therefore need a
     larger number.
     """
-    return max(_MIN_NEARBY_RECORDS_TO_CHECK, 8 * settings.threadcount * settings.batch)
+    return max(_MIN_INTACT_RECORDS_TO_END_SCAN, 8 * settings.threadcount * settings.batch)
 
 
 def can_map_record_number_to_key(workload: Workload) -> bool:
@@ -127,7 +127,7 @@ class LostRecords:
         return f"{text} ({span})" if self.is_count_exact else f"at least {text} ({span})"
 
 
-class LostRecordSearch:
+class DataLossScanner:
     """Finds records that are missing from the database although their inserts succeeded. Its methods raise
     ``ClusterError`` if reads keep failing."""
 
@@ -150,16 +150,16 @@ class LostRecordSearch:
         self._reads = 0
         self._last_progress_s = monotonic()
 
-    async def find_all(self, suspects: PossiblyLostRanges) -> LostRecords:
+    async def find_all(self, suspects: PossiblyLostRecords) -> LostRecords:
         """Find and count the records that the database has lost.
 
         Read the records written around the time of each suspected failover. Also spot-check the rest, and read the
         neighbours of any missing record.
         """
-        spans = [self._records.positions_among_acked_records(span) for span in suspects.written_during_interruptions]
+        spans = [self._records.positions_among_acked_records(span) for span in suspects.written_during_outages]
         spans += [
             range(record_index, record_index + 1)
-            for record_index in await self._find_indexes_of_missing_records(self._choose_spot_checks(suspects))
+            for record_index in await self._find_missing_records(self._choose_records_to_sample(suspects))
         ]
         read_until = 0
         for span in merge_ranges(spans):
@@ -171,28 +171,26 @@ class LostRecordSearch:
                 )
         return self.lost
 
-    async def is_any_lost(self, suspects: PossiblyLostRanges) -> bool:
+    async def is_any_lost(self, suspects: PossiblyLostRecords) -> bool:
         """Return whether any record is found missing. Unlike ``find_all``, stop at the first one."""
-        if await self._find_indexes_of_missing_records(self._choose_spot_checks(suspects)):
+        if await self._find_missing_records(self._choose_records_to_sample(suspects)):
             return True
-        spans = map(self._records.positions_among_acked_records, suspects.written_during_interruptions)
+        spans = map(self._records.positions_among_acked_records, suspects.written_during_outages)
         for around in merge_ranges(range(one.start - self._margin, one.stop + self._margin) for one in spans):
             for start in range(around.start, around.stop, _READ_BATCH_SIZE):
-                if await self._find_indexes_of_missing_records(
-                    range(start, min(around.stop, start + _READ_BATCH_SIZE))
-                ):
+                if await self._find_missing_records(range(start, min(around.stop, start + _READ_BATCH_SIZE))):
                     return True
         return False
 
-    def _choose_spot_checks(self, suspects: PossiblyLostRanges) -> list[int]:
+    def _choose_records_to_sample(self, suspects: PossiblyLostRecords) -> list[int]:
         """Choose records to spot-check for data loss, and return their indexes.
 
         Some are evenly spaced over all loaded records. The rest were written near failovers, stalls and failed inserts.
         """
         records = self._records
         indexes = _evenly_spaced_sample(range(len(records)), RECORD_SAMPLE_SIZE)
-        for span in map(records.positions_among_acked_records, suspects.written_during_interruptions):
-            indexes.update(span.start - distance * self._margin for distance in _EXPONENTIAL_LOOKBACK_FACTORS)
+        for span in map(records.positions_among_acked_records, suspects.written_during_outages):
+            indexes.update(span.start - distance * self._margin for distance in _SAMPLE_DISTANCES_BEFORE_FAILOVER)
         for stall in map(records.positions_among_acked_records, suspects.written_during_stalls):
             indexes.update(
                 range(stall.start - _RECORDS_CHECKED_PER_FAILURE, stall.start),
@@ -219,7 +217,7 @@ class LostRecordSearch:
         while distance < min(max_distance, wanted):
             indexes = next_indexes(_READ_BATCH_SIZE)
             distance += len(indexes)
-            if missing := await self._find_indexes_of_missing_records(indexes):
+            if missing := await self._find_missing_records(indexes):
                 self._add_lost_range(missing[0], missing[-1], len(missing))
                 if distance >= _MAX_RECORDS_CHECKED_ONE_BY_ONE and (skipped := next_indexes(distance // 8)):
                     self._add_lost_range(skipped[0], skipped[-1], 0)
@@ -235,7 +233,7 @@ class LostRecordSearch:
         self.lost.ranges = merge_ranges([*self.lost.ranges, hole], gap=self._margin)
         self.lost.missing_count += missing
 
-    async def _find_indexes_of_missing_records(self, indexes: Sequence[int]) -> list[int]:
+    async def _find_missing_records(self, indexes: Sequence[int]) -> list[int]:
         """Read the given records, and return the indexes of those that are missing.
 
         An index is a position in the sequence of successfully inserted records. Indexes out of range are ignored.

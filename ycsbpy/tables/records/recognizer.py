@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 __all__ = ["BenchmarkDataRecognizer"]
 
-_HASHED_KEY_DETECTION_THRESHOLD = 10**12
+_MIN_NUMBER_IN_HASHED_KEY = 10**12
 """The threshold for recognising hashed YCSB keys, such as ``user6284781860667377211``. Almost all hashes are above it,
 while an application's sequential ids, as in ``user42``, are below it."""
 
@@ -29,7 +29,7 @@ class BenchmarkDataRecognizer:
         self._first_fields = {f"{start}0" for start in field_starts}
         self._loaded_key_numbers = range(0)
         if stored is not None and not stored.is_from_scenario:
-            self._loaded_key_numbers = range(_HASHED_KEY_DETECTION_THRESHOLD, 2**63 + 1)
+            self._loaded_key_numbers = range(_MIN_NUMBER_IN_HASHED_KEY, 2**63 + 1)
             if stored.properties["insertorder"] == "ordered":
                 self._loaded_key_numbers = range(stored.total_records)
 

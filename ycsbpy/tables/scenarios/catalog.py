@@ -13,12 +13,12 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.tables.scenarios.drop import ScenarioTableDropper
-    from ycsbpy.tables.scenarios.ownership import ScenarioObjectInventory
+    from ycsbpy.tables.scenarios.ownership import ScenarioDbObjectInventory
 
-__all__ = ["KeyValueScenarioCatalog", "ScenarioCatalog"]
+__all__ = ["ScenarioKeyValueTable", "ScenarioTableGroup"]
 
 
-class ScenarioCatalog(Catalog):
+class ScenarioTableGroup(Catalog):
     """An adapter that lets commands written for one YCSB table check and drop all of a scenario's tables together.
 
     The tables share one set of metadata, stored under the name in the ``table`` property.
@@ -26,7 +26,7 @@ class ScenarioCatalog(Catalog):
 
     _ycsbpy_drop_is_atomic = True
 
-    def __init__(self, inventory: ScenarioObjectInventory, dropper: ScenarioTableDropper) -> None:
+    def __init__(self, inventory: ScenarioDbObjectInventory, dropper: ScenarioTableDropper) -> None:
         self.inventory, self.dropper = inventory, dropper
         self._catalog, self.table_manager, self.table_names = (
             inventory.catalog,
@@ -37,7 +37,7 @@ class ScenarioCatalog(Catalog):
     async def notes(self, table: str) -> dict[str, str]:
         """Return the key-value metadata that ycsbpy has stored for the table."""
         if table == self.inventory.table:
-            return await self.inventory.read_metadata()
+            return await self.inventory.read_table_metadata()
         return await self._catalog.notes(table)
 
     async def write_note(self, table: str, name: str, text: str) -> None:
@@ -63,7 +63,7 @@ class ScenarioCatalog(Catalog):
         return await self.dropper.drop(selection)
 
 
-class KeyValueScenarioCatalog(ScenarioCatalog):
+class ScenarioKeyValueTable(ScenarioTableGroup):
     """Manages the key-value table behind a benchmark script's ``get`` and ``put`` calls. The table is created on first
     use."""
 

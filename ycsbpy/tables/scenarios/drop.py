@@ -17,8 +17,8 @@ from ycsbpy.drivers.scenario_tables import DdlHookKind
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.scenario.before_drop import drop_with_hooks
 from ycsbpy.tables.metadata.created_objects import CreatedObjects, SchemaCreationState
-from ycsbpy.tables.metadata.kept_objects import KeepOnDropReason
-from ycsbpy.tables.scenarios.legacy import find_objects_from_legacy_load
+from ycsbpy.tables.metadata.kept_objects import ReasonNotToDrop
+from ycsbpy.tables.scenarios.legacy import guess_objects_made_by_legacy_release
 from ycsbpy.tables.scenarios.ownership import format_object_names, use_schema_guard
 
 if TYPE_CHECKING:
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.drivers.scenario_tables import DatabaseObject
     from ycsbpy.tables.metadata.kept_objects import ObjectsKeptOnDrop
-    from ycsbpy.tables.scenarios.ownership import ScenarioObjectInventory, TableOwnership
+    from ycsbpy.tables.scenarios.ownership import ScenarioDbObjectInventory, TableOwnership
 
 __all__ = ["ScenarioTableDropper"]
 
@@ -36,7 +36,7 @@ _TEXT_WRAPPER = textwrap.TextWrapper(79, "  ", "    ", break_long_words=False, b
 
 
 class ScenarioTableDropper:
-    def __init__(self, inventory: ScenarioObjectInventory, driver: DriverBase, *, has_keys: bool) -> None:
+    def __init__(self, inventory: ScenarioDbObjectInventory, driver: DriverBase, *, has_keys: bool) -> None:
         """Prepare to drop the database objects listed in ``inventory``. Set ``has_keys`` to drop the benchmark's
         key-value table too."""
         self._inventory, self._table_manager, self._driver, self._has_keys = (
@@ -56,7 +56,7 @@ class ScenarioTableDropper:
         allowed."""
         ownership, kept = await self._plan_drop(await self._require_ownership())
         doomed = self._format_names_by_object_type(
-            [*await self._existing_key_value_tables(), *ownership.owned_tables], ownership.created_objects.objects
+            [*await self._tables_backing_key_value_api(), *ownership.owned_tables], ownership.created_objects.objects
         )
         if self._should_call_cleanup_hook(ownership):
             doomed.append("whatever before_drop removes")
@@ -86,7 +86,7 @@ class ScenarioTableDropper:
                 raise
             selection.dropped_whole()
             raise ClusterError(f"{error}; gone already: {printable(', '.join(gone), 1000)}") from error
-        if key_table := await self._existing_key_value_tables():
+        if key_table := await self._tables_backing_key_value_api():
             await self._table_manager.drop_key_value_table(self._inventory.table)
         shared, taken = self._remaining_objects.objects, self._removed_by_before_drop
         dropped = self._format_names_by_object_type(
@@ -123,12 +123,12 @@ class ScenarioTableDropper:
         """
         ownership, kept = await self._plan_drop(ownership)
         if (
-            ownership.created_objects.is_legacy_tables_only_format
+            ownership.created_objects.is_incomplete_legacy_list
         ):  # only a drop that the user has asked for lets the schema replace such a table
             kept |= {
-                each: KeepOnDropReason.DOUBTFUL
+                each: ReasonNotToDrop.DOUBTFUL
                 for each in kept
-                if each.kind == "table" and kept[each] is KeepOnDropReason.UNLISTED
+                if each.kind == "table" and kept[each] is ReasonNotToDrop.UNLISTED
             }
         return await self._delete_owned_objects(ownership, kept, notify, is_requested=False)
 
@@ -140,7 +140,9 @@ class ScenarioTableDropper:
         objects = list(ownership.created_objects.objects)
         if self._should_call_cleanup_hook(ownership):
             objects += [
-                each for each, reason in kept.items() if reason.allows_hook_to_replace_object(DdlHookKind.BEFORE_DROP)
+                each
+                for each, reason in kept.items()
+                if reason.allows_script_to_recreate_object(DdlHookKind.BEFORE_DROP)
             ]
         names = [
             *ownership.owned_tables,
@@ -153,7 +155,7 @@ class ScenarioTableDropper:
             )
 
     async def _require_ownership(self) -> TableOwnership:
-        ownership = await self._inventory.read_ownership()
+        ownership = await self._inventory.classify_tables_by_creator()
         if ownership.unowned_tables:
             raise await self._inventory.ownership_error(ownership, "so nothing is dropped")
         return ownership
@@ -164,10 +166,10 @@ class ScenarioTableDropper:
         - a copy of ``ownership`` that lists the objects to drop;
         - the objects to leave in place, each with the reason.
         """
-        created, kept = await self._inventory.verify_objects(ownership)
-        if created.is_legacy_tables_only_format and (created.is_schema_ready or ownership.owned_tables):
-            kept = await find_objects_from_legacy_load(self._table_manager, self._inventory.scenario) | kept
-        of_before_run = [each for each in kept if kept[each] is KeepOnDropReason.BEFORE_RUN]
+        created, kept = await self._inventory.reconcile_with_database(ownership)
+        if created.is_incomplete_legacy_list and (created.is_schema_ready or ownership.owned_tables):
+            kept = await guess_objects_made_by_legacy_release(self._table_manager, self._inventory.scenario) | kept
+        of_before_run = [each for each in kept if kept[each] is ReasonNotToDrop.BEFORE_RUN]
         views = await self._table_manager.dependent_views(of_before_run, ownership.owned_tables, created.objects)
         created = replace(
             created, objects=(*created.objects, *views)
@@ -188,13 +190,13 @@ class ScenarioTableDropper:
             await self._raise_if_tables_have_rows(ownership, kept)
             await inventory.write_created_objects(
                 replace(
-                    ownership.objects_in_metadata or ownership.created_objects,
+                    ownership.stored_list_of_created_objects or ownership.created_objects,
                     schema_state=SchemaCreationState.NOT_CREATED,
                 )
             )
         if self._should_call_cleanup_hook(ownership):
-            rights = inventory.make_ddl_safety_context(DdlHookKind.BEFORE_DROP, ownership, kept, notify)
-            rights.may_remove_user_objects = not self._can_validate_drop_hook(ownership)
+            rights = inventory.make_ddl_permissions(DdlHookKind.BEFORE_DROP, ownership, kept, notify)
+            rights.may_remove_user_objects = not self._can_block_unsafe_cleanup_sql(ownership)
             with use_schema_guard(manager.create_destructive_sql_guard(rights)):
                 drop_proven = partial(self._drop_remaining_scenario_objects, ownership, notify)
                 await drop_with_hooks(inventory.scenario, inventory.workload.config, self._driver, drop_proven, notify)
@@ -216,21 +218,23 @@ class ScenarioTableDropper:
         has run. Tables that the function renamed or replaced are left alone."""
         manager, lasting = self._table_manager, self._table_manager.table_id_that_survives_alter
         present = await manager.fetch_unique_table_ids(ownership.owned_tables)
-        tables = [name for name in present if lasting(present[name]) == lasting(ownership.existing_tables[name])]
+        tables = [
+            name for name in present if lasting(present[name]) == lasting(ownership.existing_table_ids_by_name[name])
+        ]
         objects = await manager.objects_that_still_exist(ownership.created_objects.objects)
-        if self._can_validate_drop_hook(ownership):
+        if self._can_block_unsafe_cleanup_sql(ownership):
             references = {each.reference for each in objects}
             gone = (each for each in ownership.created_objects.objects if each.reference not in references)
             self._removed_by_before_drop = [*set(ownership.owned_tables).difference(tables), *gone]
-        await manager.drop(tables, objects, notify, all_or_nothing=self._can_validate_drop_hook(ownership))
+        await manager.drop(tables, objects, notify, all_or_nothing=self._can_block_unsafe_cleanup_sql(ownership))
 
-    def _can_validate_drop_hook(self, ownership: TableOwnership) -> bool:
+    def _can_block_unsafe_cleanup_sql(self, ownership: TableOwnership) -> bool:
         """Return whether ycsbpy can stop a benchmark script's cleanup code from dropping the user's objects. It can if
         it has recorded every object that the script created."""
         return (
             self._table_manager.supports_non_table_objects
             and self._inventory.workload.needs_load
-            and not ownership.created_objects.is_legacy_tables_only_format
+            and not ownership.created_objects.is_incomplete_legacy_list
         )
 
     def _should_call_cleanup_hook(self, ownership: TableOwnership) -> bool:
@@ -245,10 +249,10 @@ class ScenarioTableDropper:
         return (
             ownership.created_objects.is_schema_ready
             or leaves_no_metadata
-            or (ownership.has_ownership_metadata and self._can_validate_drop_hook(ownership))
+            or (ownership.has_ownership_metadata and self._can_block_unsafe_cleanup_sql(ownership))
         )
 
-    async def _existing_key_value_tables(self) -> list[str]:
+    async def _tables_backing_key_value_api(self) -> list[str]:
         table = self._inventory.table
         return [table] if self._has_keys and await self._table_manager.has_key_value_table(table) else []
 
@@ -256,7 +260,11 @@ class ScenarioTableDropper:
         """Return the tables that a load created but the scenario no longer declares, each with its current identity
         (such as an OID)."""
         return await self._table_manager.fetch_unique_table_ids(
-            [name for name in ownership.created_objects.table_ids_by_name if name not in ownership.existing_tables]
+            [
+                name
+                for name in ownership.created_objects.table_ids_by_name
+                if name not in ownership.existing_table_ids_by_name
+            ]
         )
 
     # -- messages
@@ -274,8 +282,8 @@ class ScenarioTableDropper:
             f"{text}, which tables= does not name any more" for text in self._format_names_by_object_type(proven, [])
         ]
         parents = {*ownership.owned_tables, *(each.name for each in (*ownership.created_objects.objects, *kept))}
-        for reason in KeepOnDropReason:
-            tables = [name for name in unnamed if name not in proven and reason is KeepOnDropReason.REPLACED]
+        for reason in ReasonNotToDrop:
+            tables = [name for name in unnamed if name not in proven and reason is ReasonNotToDrop.REPLACED]
             objects = [each for each in kept if kept[each] is reason and not (each.table and each.table in parents)]
             texts += [f"{text}, {reason.value}" for text in self._format_names_by_object_type(tables, objects)]
         return texts
@@ -288,7 +296,7 @@ class ScenarioTableDropper:
         Redis key prefixes, which serve as tables, are never listed, because a missing prefix looks like an empty one.
         """
         present = {
-            *ownership.existing_tables,
+            *ownership.existing_table_ids_by_name,
             *await self._undeclared_tables(ownership),
             *(each.reference for each in existing),
         }
@@ -312,7 +320,7 @@ class ScenarioTableDropper:
             )
             gone += [name for name in ownership.owned_tables if name not in present]
             gone += [each.name for each in ownership.created_objects.objects if each not in left]
-        if self._should_call_cleanup_hook(ownership) and not self._can_validate_drop_hook(ownership):
+        if self._should_call_cleanup_hook(ownership) and not self._can_block_unsafe_cleanup_sql(ownership):
             gone.append("what before_drop removes")
         return gone
 

@@ -12,8 +12,8 @@ from ycsbpy.formats import VersionedFormat
 from ycsbpy.tables.metadata.manifest import TABLES_EMPTIED_METADATA_KEY
 
 if TYPE_CHECKING:
-    from ycsbpy.tables.scenarios.ownership import ScenarioObjectInventory
-    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.scenarios.ownership import ScenarioDbObjectInventory
+    from ycsbpy.tables.table import BenchmarkTable
 
 __all__ = ["mark_tables_as_possibly_emptied", "save_whether_load_wrote_rows", "save_whether_tables_are_empty"]
 
@@ -21,7 +21,7 @@ _TABLES_EMPTIED_FLAG_JSON = json.dumps(VersionedFormat("note of emptied tables",
 _EMPTY_TABLE_CHECK_TIMEOUT_S = 5.0
 
 
-async def mark_tables_as_possibly_emptied(table: Table) -> None:
+async def mark_tables_as_possibly_emptied(table: BenchmarkTable) -> None:
     """Save a flag that keeps later runs from reporting empty tables as data loss.
 
     Some workloads, such as queue consumers, delete all rows on purpose. The flag is saved before the run, in case the
@@ -30,7 +30,7 @@ async def mark_tables_as_possibly_emptied(table: Table) -> None:
     await table.write_metadata(TABLES_EMPTIED_METADATA_KEY, _TABLES_EMPTIED_FLAG_JSON)
 
 
-async def save_whether_tables_are_empty(table: Table) -> None:
+async def save_whether_tables_are_empty(table: BenchmarkTable) -> None:
     """Record whether a run has left its tables empty, so that later commands do not mistake that for data loss.
 
     Does nothing unless ``mark_tables_as_possibly_emptied`` was called before the run. Raises ``ClusterError`` or
@@ -45,7 +45,7 @@ async def save_whether_tables_are_empty(table: Table) -> None:
             await table.write_metadata(TABLES_EMPTIED_METADATA_KEY, _TABLES_EMPTIED_FLAG_JSON)
 
 
-async def save_whether_load_wrote_rows(table: Table, inventory: ScenarioObjectInventory) -> None:
+async def save_whether_load_wrote_rows(table: BenchmarkTable, inventory: ScenarioDbObjectInventory) -> None:
     if TABLES_EMPTIED_METADATA_KEY in table.metadata:
         await table.delete_metadata(TABLES_EMPTIED_METADATA_KEY)
     created = await inventory.read_created_objects()

@@ -25,7 +25,7 @@ _DRY_RUN_CALLS_PER_FUNCTION = 100
 _MAX_DISTINCT_KEY_PREFIXES = 32
 _MAX_REGEX_CHAR_CLASS_SIZE = 4
 _WORD_PATTERN = re.compile(rb"[A-Za-z_.-]*")
-_WORD_AND_SEPARATOR_PATTERN = re.compile(rb"[A-Za-z_.-]{2,}[/:]")
+_KEY_PREFIX_PATTERN = re.compile(rb"[A-Za-z_.-]{2,}[/:]")
 _PRINTABLE_NON_DIGITS_PATTERN = re.compile(rb"[ -/:-~]+")  # printable, but no digits
 
 
@@ -37,14 +37,14 @@ def make_scenario_key_matcher(config: ScenarioConfig, *, load_only: bool = False
     """
     kinds = defaultdict(list)
     for key in _sample_keys(config, load_only=load_only):
-        kinds[_key_grouping_prefix(key)].append(key)
+        kinds[_extract_key_prefix(key)].append(key)
     if not kinds or len(kinds) > _MAX_DISTINCT_KEY_PREFIXES:
         return None
     patterns = [_common_prefix_regex(keys) for keys in kinds.values()]
     if None in patterns:
         return None
     if isinstance(config.source, ScenarioSourceFile):  # a rare branch may write keys such as b"refund/%d"
-        literals = re.findall(rb"""\bb["'](%s)""" % _WORD_AND_SEPARATOR_PATTERN.pattern, config.source.source)
+        literals = re.findall(rb"""\bb["'](%s)""" % _KEY_PREFIX_PATTERN.pattern, config.source.source)
         patterns += map(re.escape, literals)
     matches = re.compile(b"|".join(filter(None, patterns)), re.DOTALL).match
     return lambda key: matches(key) is not None
@@ -64,10 +64,10 @@ def _sample_keys(config: ScenarioConfig, *, load_only: bool) -> set[bytes]:
     return {key for operation in done for key in operation.written_values_by_key}
 
 
-def _key_grouping_prefix(key: bytes) -> bytes:
+def _extract_key_prefix(key: bytes) -> bytes:
     """Return the prefix by which similar keys are grouped, such as ``order/`` for ``order/17``. If the key does not
     start with a word and a separator, return its first byte."""
-    word = _WORD_AND_SEPARATOR_PATTERN.match(key)
+    word = _KEY_PREFIX_PATTERN.match(key)
     return word[0] if word else key[:1]
 
 
@@ -76,7 +76,7 @@ def _common_prefix_regex(keys: Collection[bytes]) -> bytes | None:
 
     Return ``None`` if the prefix is empty or just a digit, because that would match unrelated keys too.
     """
-    if word := _WORD_AND_SEPARATOR_PATTERN.match(min(keys)):
+    if word := _KEY_PREFIX_PATTERN.match(min(keys)):
         return re.escape(word[0])
     start = _leading_word(min(keys)) or min(keys)[:1]
     while not max(keys).startswith(start):

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.scenario.source_literals import collect_literals
 from ycsbpy.tables.metadata.created_objects import CreatedObjects, SchemaCreationState
-from ycsbpy.tables.metadata.kept_objects import KeepOnDropReason
+from ycsbpy.tables.metadata.kept_objects import ReasonNotToDrop
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.tables.metadata.kept_objects import ObjectsKeptOnDrop
 
-__all__ = ["find_objects_from_legacy_load", "infer_created_objects", "repair_legacy_object_list"]
+__all__ = ["correct_legacy_ownership_metadata", "guess_objects_made_by_legacy_release", "infer_created_objects"]
 
 _LEGACY_VERSION_PREFIXES = ("0.1.", "0.2.", "0.3.", "0.4.", "0.5.")
 
@@ -37,12 +37,12 @@ def infer_created_objects(manifest: str, scenario: Scenario) -> CreatedObjects:
     is_old = str(stored.get("version")).startswith(_LEGACY_VERSION_PREFIXES)
     if is_old and stored["workload"] == f"scenario {scenario.name}":
         return CreatedObjects(
-            schema_state=SchemaCreationState.READY, is_legacy_tables_only_format=True, executed_statement_hashes=None
+            schema_state=SchemaCreationState.READY, is_incomplete_legacy_list=True, executed_statement_hashes=None
         )
     return CreatedObjects(schema_state=SchemaCreationState.READY)
 
 
-async def repair_legacy_object_list(
+async def correct_legacy_ownership_metadata(
     created_objects: CreatedObjects, manager: ScenarioTableManager, scenario: Scenario
 ) -> tuple[CreatedObjects, ObjectsKeptOnDrop]:
     """Correct a list of database objects to drop that a ycsbpy release before 0.7.0 saved.
@@ -50,11 +50,11 @@ async def repair_legacy_object_list(
     Those releases listed too many objects. Entries that the data load may not have created are removed. Return the
     corrected list and the removed entries.
     """
-    created_objects = replace(created_objects, ddl_source_checksums={})
+    created_objects = replace(created_objects, checksums_of_schema_code={})
     if not (created_objects.objects or scenario._before_run_hooks_that_write):
         return created_objects, {}
     load_texts, run_texts = (
-        _string_literals_in_load_hooks(scenario),
+        _string_literals_in_schema_code(scenario),
         collect_literals(scenario._before_run_hooks_that_write),
     )
     created_by_load = _qualified_object_names((await manager.find_objects_named_in_ddl(load_texts)).created)
@@ -65,11 +65,11 @@ async def repair_legacy_object_list(
     kept: ObjectsKeptOnDrop = {}
     for each in created_objects.objects:
         if each.reference in _qualified_object_names(renamed):
-            kept[each] = KeepOnDropReason.DOUBTFUL
+            kept[each] = ReasonNotToDrop.DOUBTFUL
         elif each.reference in created_by_run:
-            kept[each] = KeepOnDropReason.BEFORE_RUN
+            kept[each] = ReasonNotToDrop.BEFORE_RUN
         elif each.reference not in created_by_load and (each.kind == "table" or scenario._before_run_hooks_that_write):
-            kept[each] = KeepOnDropReason.DOUBTFUL
+            kept[each] = ReasonNotToDrop.DOUBTFUL
     doubtful = {manager.table_id_that_survives_alter(each.identity) for each in renamed}
     tables = {
         name: identity
@@ -83,16 +83,16 @@ async def repair_legacy_object_list(
     ), kept
 
 
-async def find_objects_from_legacy_load(manager: ScenarioTableManager, scenario: Scenario) -> ObjectsKeptOnDrop:
+async def guess_objects_made_by_legacy_release(manager: ScenarioTableManager, scenario: Scenario) -> ObjectsKeptOnDrop:
     """Guess from a benchmark script's SQL which existing tables, views and other objects it created. Releases before
     0.6.0 saved no complete list of them."""
     created, renamed = await manager.find_objects_named_in_ddl(
-        [*_string_literals_in_load_hooks(scenario), *collect_literals(scenario._before_run_hooks_that_write)]
+        [*_string_literals_in_schema_code(scenario), *collect_literals(scenario._before_run_hooks_that_write)]
     )
-    return {each: KeepOnDropReason.UNLISTED for each in created if each not in renamed}
+    return {each: ReasonNotToDrop.UNLISTED for each in created if each not in renamed}
 
 
-def _string_literals_in_load_hooks(scenario: Scenario) -> list[str]:
+def _string_literals_in_schema_code(scenario: Scenario) -> list[str]:
     return collect_literals([*scenario.schema_steps.values(), *scenario._after_load_steps.values()])
 
 

@@ -22,9 +22,9 @@ from ycsbpy.drivers.scenario_tables import (
 )
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.tables.metadata.created_objects import CreatedObjects, SchemaCreationState
-from ycsbpy.tables.metadata.kept_objects import KeepOnDropReason, PreservedDbObjectRegistry
-from ycsbpy.tables.metadata.manifest import CREATED_OBJECTS_KEY, MANIFEST_METADATA_KEY, Manifest
-from ycsbpy.tables.scenarios.legacy import infer_created_objects, repair_legacy_object_list
+from ycsbpy.tables.metadata.kept_objects import DoNotDropListStore, ReasonNotToDrop
+from ycsbpy.tables.metadata.manifest import CREATED_TABLES_METADATA_KEY, MANIFEST_METADATA_KEY, Manifest
+from ycsbpy.tables.scenarios.legacy import correct_legacy_ownership_metadata, infer_created_objects
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.workload import ScenarioWorkload
     from ycsbpy.tables.metadata.kept_objects import ObjectsKeptOnDrop
 
-__all__ = ["ScenarioObjectInventory", "TableOwnership", "format_object_names", "use_schema_guard"]
+__all__ = ["ScenarioDbObjectInventory", "TableOwnership", "format_object_names", "use_schema_guard"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,14 +44,14 @@ class TableOwnership:
 
     created_objects: CreatedObjects
     """The tables and other database objects that the benchmark script is known to have created."""
-    objects_in_metadata: CreatedObjects | None
-    objects_with_uncertain_owner: ObjectsKeptOnDrop
+    stored_list_of_created_objects: CreatedObjects | None
+    objects_unsafe_to_drop: ObjectsKeptOnDrop
     """The database objects that an old ycsbpy release listed as created by the benchmark, possibly by mistake. They are
     never dropped."""
-    has_manifest: bool
+    has_saved_load_settings: bool
     """Whether a load has saved its settings (the manifest) in the database, which it does only after creating the
     schema."""
-    existing_tables: Mapping[str, str]
+    existing_table_ids_by_name: Mapping[str, str]
     """Maps the name of each existing scenario table to its identity in the database, such as PostgreSQL's OID."""
     owned_tables: Sequence[str]
     """The existing tables that the scenario is proven to have created."""
@@ -64,19 +64,22 @@ class TableOwnership:
     @property
     def unowned_tables(self) -> list[str]:
         owned_tables = set(self.owned_tables)
-        return [name for name in self.existing_tables if name not in owned_tables]
+        return [name for name in self.existing_table_ids_by_name if name not in owned_tables]
 
     @property
     def has_ownership_metadata(self) -> bool:
-        return self.objects_in_metadata is not None
+        return self.stored_list_of_created_objects is not None
 
     @property
     def has_legacy_metadata(self) -> bool:
         """Whether a ycsbpy release before 0.7.0 wrote the metadata about who created these tables."""
-        return self.objects_in_metadata is not None and self.objects_in_metadata.ddl_source_checksums is None
+        return (
+            self.stored_list_of_created_objects is not None
+            and self.stored_list_of_created_objects.checksums_of_schema_code is None
+        )
 
 
-class ScenarioObjectInventory:
+class ScenarioDbObjectInventory:
     """Tracks which tables and other database objects a scenario has created. It stores their list in the metadata, and
     compares the list with the database."""
 
@@ -92,7 +95,7 @@ class ScenarioObjectInventory:
         self.catalog, self.table_manager, self.table, self.workload = catalog, manager, table, workload
         self.table_names, self.scenario = workload.tables, workload.scenario
         self.uses_metadata = uses_metadata
-        self.kept_object_store = PreservedDbObjectRegistry(
+        self.kept_object_store = DoNotDropListStore(
             catalog, table, self.scenario.name, may_write=uses_metadata and manager.supports_non_table_objects
         )
         self.absent_tables: set[str] = set()
@@ -106,18 +109,18 @@ class ScenarioObjectInventory:
 
     # -- the list of created objects
 
-    async def read_metadata(self) -> dict[str, str]:
+    async def read_table_metadata(self) -> dict[str, str]:
         metadata = await self.catalog.notes(self.table)
-        self._last_created_objects_json = metadata.get(CREATED_OBJECTS_KEY, self._last_created_objects_json)
+        self._last_created_objects_json = metadata.get(CREATED_TABLES_METADATA_KEY, self._last_created_objects_json)
         return metadata
 
     async def read_created_objects(self) -> CreatedObjects | None:
-        return CreatedObjects.parse((await self.read_metadata()).get(CREATED_OBJECTS_KEY, ""), self.table)
+        return CreatedObjects.parse((await self.read_table_metadata()).get(CREATED_TABLES_METADATA_KEY, ""), self.table)
 
     async def write_created_objects(self, created: CreatedObjects) -> None:
         if self.uses_metadata:
             self._last_created_objects_json = created.serialize()
-            await self.catalog.write_note(self.table, CREATED_OBJECTS_KEY, self._last_created_objects_json)
+            await self.catalog.write_note(self.table, CREATED_TABLES_METADATA_KEY, self._last_created_objects_json)
         else:
             self._in_memory_created_objects = created
 
@@ -127,7 +130,7 @@ class ScenarioObjectInventory:
         ycsbpy drops or reloads only the tables on that list, so without it the benchmark's data could not be cleaned
         up.
         """
-        if not self._last_created_objects_json or CREATED_OBJECTS_KEY in await self.read_metadata():
+        if not self._last_created_objects_json or CREATED_TABLES_METADATA_KEY in await self.read_table_metadata():
             return
         state = await self._resolve_ownership(CreatedObjects.parse(self._last_created_objects_json, self.table), "")
         if state.owned_tables:
@@ -137,12 +140,14 @@ class ScenarioObjectInventory:
 
     # -- ownership
 
-    async def read_ownership(self) -> TableOwnership:
-        metadata, table = await self.read_metadata(), self.table
+    async def classify_tables_by_creator(self) -> TableOwnership:
+        metadata, table = await self.read_table_metadata(), self.table
         manifest = Manifest.parse(metadata.get(MANIFEST_METADATA_KEY, ""), table)
         if manifest is not None and not manifest.is_from_scenario:
             raise UsageError(f"the table {printable(table)} belongs to another workload; name another with --table")
-        stored = self._in_memory_created_objects or CreatedObjects.parse(metadata.get(CREATED_OBJECTS_KEY, ""), table)
+        stored = self._in_memory_created_objects or CreatedObjects.parse(
+            metadata.get(CREATED_TABLES_METADATA_KEY, ""), table
+        )
         return await self._resolve_ownership(stored, metadata[MANIFEST_METADATA_KEY] if manifest else "")
 
     async def _resolve_ownership(self, stored: CreatedObjects | None, manifest: str) -> TableOwnership:
@@ -150,8 +155,8 @@ class ScenarioObjectInventory:
         disowned: ObjectsKeptOnDrop = {}
         if stored is None and manifest:
             created = infer_created_objects(manifest, self.scenario)
-        elif created.ddl_source_checksums is None:
-            created, disowned = await repair_legacy_object_list(created, self.table_manager, self.scenario)
+        elif created.checksums_of_schema_code is None:
+            created, disowned = await correct_legacy_ownership_metadata(created, self.table_manager, self.scenario)
         present = await self.table_manager.fetch_unique_table_ids(
             list(dict.fromkeys([*self.table_names, *created.tables_to_create]))
         )
@@ -172,7 +177,7 @@ class ScenarioObjectInventory:
         owned_tables = await self.table_manager.tables_with_unchanged_id(recorded, present)
         return TableOwnership(created, stored, disowned, bool(manifest), present, owned_tables, missing)
 
-    async def verify_objects(self, state: TableOwnership) -> tuple[CreatedObjects, ObjectsKeptOnDrop]:
+    async def reconcile_with_database(self, state: TableOwnership) -> tuple[CreatedObjects, ObjectsKeptOnDrop]:
         """Compare the stored list of the scenario's database objects with the database. Return a pair:
 
         - the objects that the scenario created and that still exist;
@@ -184,21 +189,21 @@ class ScenarioObjectInventory:
         proven = await manager.objects_that_still_exist(state.created_objects.objects)
         owned = {each.reference for each in proven}
         entries = {
-            each: KeepOnDropReason.REPLACED for each in state.created_objects.objects if each.reference not in owned
+            each: ReasonNotToDrop.REPLACED for each in state.created_objects.objects if each.reference not in owned
         }
-        entries |= await self.kept_object_store.read() | state.objects_with_uncertain_owner
+        entries |= await self.kept_object_store.read() | state.objects_unsafe_to_drop
         kept: ObjectsKeptOnDrop = {}
-        for reason in KeepOnDropReason:
+        for reason in ReasonNotToDrop:
             objects = [each for each in entries if entries[each] is reason]
-            has_identity = reason not in (KeepOnDropReason.REPLACED, KeepOnDropReason.INTERRUPTED)
+            has_identity = reason not in (ReasonNotToDrop.REPLACED, ReasonNotToDrop.INTERRUPTED)
             find = manager.objects_that_still_exist if has_identity else manager.find_objects_with_same_names
             kept |= {each: reason for each in await find(objects) if each not in kept and each not in proven}
         return replace(state.created_objects, objects=tuple(proven)), kept
 
-    def make_ddl_safety_context(
+    def make_ddl_permissions(
         self, hook: DdlHookKind, state: TableOwnership, kept: ObjectsKeptOnDrop, notify: Callable[[str], None]
     ) -> ScriptDdlPermissions:
-        replaceable = [each for each, reason in kept.items() if reason.allows_hook_to_replace_object(hook)]
+        replaceable = [each for each, reason in kept.items() if reason.allows_script_to_recreate_object(hook)]
         created = state.created_objects
         rights = ScriptDdlPermissions(
             hook,
@@ -210,14 +215,14 @@ class ScenarioObjectInventory:
             has_table_creation_finished=created.is_schema_ready,
         )
         if hook is not DdlHookKind.SCHEMA:
-            rights.user_tables_with_name_clash = set(created.colliding_user_tables)
+            rights.user_tables_with_name_clash = set(created.user_tables_with_name_clash)
         return rights
 
     async def unowned_table_ids(self, state: TableOwnership) -> set[str]:
         """Return the database's internal ids of all tables that the benchmark did not create. A rename does not change
         these ids."""
         identities = [
-            *(state.existing_tables[name] for name in state.owned_tables),
+            *(state.existing_table_ids_by_name[name] for name in state.owned_tables),
             *(each.identity for each in state.created_objects.objects),
         ]
         return await self.table_manager.table_ids() - {
@@ -241,8 +246,8 @@ class ScenarioObjectInventory:
 
     async def remember_absent_tables(self) -> None:
         if self.uses_metadata and self.table_names:
-            state = await self.read_ownership()
-            if absent := set(self.table_names) - state.existing_tables.keys():
+            state = await self.classify_tables_by_creator()
+            if absent := set(self.table_names) - state.existing_table_ids_by_name.keys():
                 self._table_ids_before_run = await self.unowned_table_ids(state)
                 self.absent_tables = absent
 
@@ -253,7 +258,7 @@ class ScenarioObjectInventory:
         if appeared := await self.table_manager.mark_tables_as_created_by_ycsbpy(
             await self.exclude_user_owned_tables(names, self._table_ids_before_run)
         ):
-            created = (await self.read_ownership()).created_objects
+            created = (await self.classify_tables_by_creator()).created_objects
             await self.write_created_objects(
                 replace(
                     created,
@@ -264,19 +269,19 @@ class ScenarioObjectInventory:
 
     # -- messages
 
-    async def explain_unowned_tables(self, state: TableOwnership) -> str:
+    async def explain_tables_created_by_others(self, state: TableOwnership) -> str:
         """Return a message that explains why some existing tables are not recognised as created by this benchmark."""
         names = self.format_table_names(state.unowned_tables)
         if state.created_objects.schema_state is SchemaCreationState.IN_PROGRESS:
             return f"a load has ended during its schema, and it is not known whether it has created {names}"
-        if other := await self._find_load_that_created_tables(state):
+        if other := await self._name_of_dataset_owning_tables(state):
             return f"a load or a sweep with --table {other} has created {names}"
         reason = f"according to the metadata, this scenario's load has not created {names}"
         if state.created_objects.table_ids_by_name.keys() & state.unowned_tables:
             return f"{reason} (a copy, a restore or a rebuild counts as another one)"
         if (
-            state.objects_in_metadata is not None
-            and state.objects_in_metadata.table_ids_by_name.keys() & state.unowned_tables
+            state.stored_list_of_created_objects is not None
+            and state.stored_list_of_created_objects.table_ids_by_name.keys() & state.unowned_tables
         ):
             return f"before_run may have renamed a table of yours to {names}"
         return reason
@@ -284,28 +289,30 @@ class ScenarioObjectInventory:
     async def ownership_error(self, state: TableOwnership, consequence: str) -> UsageError:
         """Build the error for tables that have the scenario's table names but were created by someone else. The message
         explains how to delete them."""
-        _, kept = await self.verify_objects(state)
-        if interrupted := [str(each) for each, reason in kept.items() if reason is KeepOnDropReason.INTERRUPTED]:
+        _, kept = await self.reconcile_with_database(state)
+        if interrupted := [str(each) for each, reason in kept.items() if reason is ReasonNotToDrop.INTERRUPTED]:
             consequence += f"; an interrupted load may also have left {printable(', '.join(interrupted), 4000)}"
-        if other := await self._find_load_that_created_tables(state):
+        if other := await self._name_of_dataset_owning_tables(state):
             way = f"delete them with ycsbpy drop, the scenario of that load, and --table {other}"
         else:
             way = (
                 "delete them with: "
-                f"{printable(await self.table_manager.manual_drop_statement(list(state.existing_tables)), 1 << 20)}"
+                f"{printable(await self.table_manager.manual_drop_statement(list(state.existing_table_ids_by_name)), 1 << 20)}"
             )
-        return UsageError(f"{await self.explain_unowned_tables(state)}, {consequence}; if nobody needs the data, {way}")
+        return UsageError(
+            f"{await self.explain_tables_created_by_others(state)}, {consequence}; if nobody needs the data, {way}"
+        )
 
-    async def _find_load_that_created_tables(self, state: TableOwnership) -> str:
+    async def _name_of_dataset_owning_tables(self, state: TableOwnership) -> str:
         """Return the ``--table`` value of another ``ycsbpy load`` that has already created tables with the names this
         benchmark needs.
 
         Return an empty string if no single load created them all.
         """
-        foreign = {name: state.existing_tables[name] for name in state.unowned_tables}
+        foreign = {name: state.existing_table_ids_by_name[name] for name in state.unowned_tables}
         with suppress(ClusterError, UsageError):  # the user may lack permission to read the metadata
             for other, text in (
-                await self.table_manager.metadata_of_all_tables_except(self.table, CREATED_OBJECTS_KEY)
+                await self.table_manager.metadata_of_all_tables_except(self.table, CREATED_TABLES_METADATA_KEY)
             ).items():
                 created = CreatedObjects.parse(text, other)
                 if created is not None and len(

@@ -16,8 +16,8 @@ from ycsbpy.drivers.transient_errors import NOT_IDEMPOTENT_ERROR_NAME, READ_MODI
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.runner.stop import REFUSED_CALL
-from ycsbpy.tables.progress.checkpoints import CHECKPOINT_FORMAT, read_checkpoints, read_possibly_lost_ranges
-from ycsbpy.tables.scenarios.catalog import ScenarioCatalog
+from ycsbpy.tables.progress.checkpoints import CHECKPOINT_FORMAT, read_checkpoints, read_possibly_lost_record_ranges
+from ycsbpy.tables.scenarios.catalog import ScenarioTableGroup
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -29,10 +29,10 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.config import ScenarioConfig
     from ycsbpy.scenario.load_steps import LoaderRecordRange
     from ycsbpy.tables.metadata.load_parts import ShardLoadRange
-    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.table import BenchmarkTable
 
 __all__ = [
-    "IdempotencyGuard",
+    "NonIdempotentWriteGuard",
     "ResumePoint",
     "check_tables_not_emptied",
     "reload_advice",
@@ -48,41 +48,42 @@ class ResumePoint(NamedTuple):
     may_write_records_twice: bool = False
 
 
-def reload_advice(table: Table | None, *, has_only_keys: bool = False) -> str:
+def reload_advice(table: BenchmarkTable | None, *, has_only_keys: bool = False) -> str:
     """Return a hint on how to delete partly loaded data and start over, with a ycsbpy command if possible, or else by
     hand."""
     if has_only_keys:
         return "to start over, delete its keys with ycsbpy drop, and load without --resume"
-    if table is not None and isinstance(table.catalog, ScenarioCatalog) and table.catalog.table_names:
+    if table is not None and isinstance(table.catalog, ScenarioTableGroup) and table.catalog.table_names:
         return "start over with load -p dropdata=true, without --resume"
     return "to start over, remove what the load has written, and load without --resume"
 
 
-async def why_load_progress_is_unreliable(table: Table) -> str:
+async def why_load_progress_is_unreliable(table: BenchmarkTable) -> str:
     """Return why the log of committed batches may disagree with the tables after a crash, or an empty string if it is
     reliable."""
-    assert isinstance(table.catalog, ScenarioCatalog)
+    assert isinstance(table.catalog, ScenarioTableGroup)
     return await table.catalog.table_manager.why_not_durable(table.catalog.table_names)
 
 
 async def scenario_resume_point(
-    table: Table, config: ScenarioConfig, this_part: ShardLoadRange, start: int
+    table: BenchmarkTable, config: ScenarioConfig, this_part: ShardLoadRange, start: int
 ) -> ResumePoint:
     """Return where a scenario's load resumes, given a checkpoint at ``start``. Raises ``UsageError`` if it cannot."""
     parts = {name: part for name, part in read_checkpoints(table, config).items() if part is not None}
     log = await table.read_log_of_loaded_batches()
     was_disturbed = any(
-        span.stop > this_part.first + 1 for span in read_possibly_lost_ranges(table, parts).written_during_interruptions
+        span.stop > this_part.first + 1
+        for span in read_possibly_lost_record_ranges(table, parts).written_during_outages
     )
     if was_disturbed and (log is None or await why_load_progress_is_unreliable(table)):
         start = this_part.first  # version 0.4.0 kept the progress of such a load
     if log is not None:
-        return ResumePoint(await _resume_from_batch_log(table, config, log, this_part, start))
+        return ResumePoint(await _find_record_to_resume_from(table, config, log, this_part, start))
     if await table.is_empty():
         return ResumePoint(this_part.first)
     if start == this_part.end:
         return ResumePoint(start)
-    if isinstance(table.catalog, ScenarioCatalog) and await table.catalog.table_manager.is_sharded():
+    if isinstance(table.catalog, ScenarioTableGroup) and await table.catalog.table_manager.is_sharded():
         return ResumePoint(
             this_part.first, may_write_records_twice=True
         )  # one server can lose writes while the metadata's server does not
@@ -91,7 +92,7 @@ async def scenario_resume_point(
     )
 
 
-async def check_tables_not_emptied(table: Table, config: ScenarioConfig) -> None:
+async def check_tables_not_emptied(table: BenchmarkTable, config: ScenarioConfig) -> None:
     """Raise ``UsageError`` if someone has emptied the scenario's tables since they were loaded.
 
     The metadata still lists the records as loaded, so another load would skip them and leave the tables empty.
@@ -103,13 +104,13 @@ async def check_tables_not_emptied(table: Table, config: ScenarioConfig) -> None
         raise UsageError("the tables were emptied since their load; -p dropdata=true, without --resume, reloads them")
 
 
-async def _scenario_tables_exist(table: Table) -> bool:
-    assert isinstance(table.catalog, ScenarioCatalog)
+async def _scenario_tables_exist(table: BenchmarkTable) -> bool:
+    assert isinstance(table.catalog, ScenarioTableGroup)
     return bool(await table.catalog.table_manager.fetch_unique_table_ids(table.catalog.table_names))
 
 
-async def _resume_from_batch_log(
-    table: Table, config: ScenarioConfig, log: CommittedBatchLog, this_part: ShardLoadRange, start: int
+async def _find_record_to_resume_from(
+    table: BenchmarkTable, config: ScenarioConfig, log: CommittedBatchLog, this_part: ShardLoadRange, start: int
 ) -> int:
     if not await _scenario_tables_exist(table):
         return this_part.first  # the load creates the tables again, and empties the log
@@ -122,7 +123,7 @@ async def _resume_from_batch_log(
     reason = ""
     if log.has_partly_committed_batch:
         reason = "a statement of the load has committed a part of a batch"
-    elif _has_incomplete_earlier_load_step(log, steps):
+    elif _did_load_steps_run_out_of_order(log, steps):
         reason = "the database has lost records of a step, and a later step has run without them"
     elif start < this_part.end and not await table.is_empty():
         reason = await why_load_progress_is_unreliable(table)
@@ -131,7 +132,7 @@ async def _resume_from_batch_log(
     return start
 
 
-def _has_incomplete_earlier_load_step(log: CommittedBatchLog, steps: Sequence[LoaderRecordRange]) -> bool:
+def _did_load_steps_run_out_of_order(log: CommittedBatchLog, steps: Sequence[LoaderRecordRange]) -> bool:
     """Return whether a later stage of a data load has committed rows while an earlier stage is incomplete. For example,
     ``orders`` has rows, but ``customers`` is only half loaded."""
     begun = [
@@ -143,7 +144,7 @@ def _has_incomplete_earlier_load_step(log: CommittedBatchLog, steps: Sequence[Lo
 
 
 def _did_previous_load_stop_cleanly(
-    table: Table, parts: dict[str, ShardLoadRange], this_part: ShardLoadRange, start: int
+    table: BenchmarkTable, parts: dict[str, ShardLoadRange], this_part: ShardLoadRange, start: int
 ) -> bool:
     """Return whether the previous load stopped exactly at its checkpoint, ``start``, without writing any later record.
 
@@ -163,10 +164,10 @@ def _did_previous_load_stop_cleanly(
     return bool(furthest)
 
 
-class IdempotencyGuard(NullObserver):
+class NonIdempotentWriteGuard(NullObserver):
     """Stops a resumed load when it attempts a call that is not idempotent."""
 
-    def __init__(self, table: Table | None, stop: StopSignal) -> None:
+    def __init__(self, table: BenchmarkTable | None, stop: StopSignal) -> None:
         self._table, self._stop = table, stop
 
     def progress(self, progress: PhaseProgress) -> None:

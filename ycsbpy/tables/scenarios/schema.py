@@ -15,8 +15,8 @@ from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.scenario.builtin_identity import builtin_scenario_version
 from ycsbpy.scenario.source_literals import checksum_of_sql_in_functions, collect_literals
 from ycsbpy.tables.metadata.created_objects import SchemaCreationState
-from ycsbpy.tables.metadata.kept_objects import KeepOnDropReason
-from ycsbpy.tables.metadata.manifest import is_set_by_user, manifest_properties
+from ycsbpy.tables.metadata.kept_objects import ReasonNotToDrop
+from ycsbpy.tables.metadata.manifest import is_set_by_user, properties_that_define_dataset
 from ycsbpy.tables.scenarios.ownership import use_schema_guard
 
 if TYPE_CHECKING:
@@ -26,29 +26,31 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.load_config import DataLoadingConfig
     from ycsbpy.tables.metadata.created_objects import CreatedObjects
     from ycsbpy.tables.metadata.kept_objects import ObjectsKeptOnDrop
-    from ycsbpy.tables.scenarios.catalog import ScenarioCatalog
-    from ycsbpy.tables.scenarios.ownership import ScenarioObjectInventory, TableOwnership
+    from ycsbpy.tables.scenarios.catalog import ScenarioTableGroup
+    from ycsbpy.tables.scenarios.ownership import ScenarioDbObjectInventory, TableOwnership
 
     Notify = Callable[[str], None]
 
 __all__ = [
     "check_no_user_rows_deleted",
-    "check_recreate_deletes_no_rows",
+    "check_tables_to_recreate_are_empty",
     "create_tables",
     "guard_schema_changes",
     "hooks_changed_since_load",
     "wait_for_tables",
 ]
 
-_SCHEMA_TIMEOUT_S, _TIMEOUT_PER_TABLE_S, _POLL_INTERVAL_S = 120.0, 2.0, 0.1
+_SCHEMA_CREATION_TIMEOUT_S, _TIMEOUT_PER_TABLE_S, _POLL_INTERVAL_S = 120.0, 2.0, 0.1
 """The timing for shards that wait while the first shard creates the tables: the base timeout, the extra timeout per
 table, and the poll interval."""
 _SERVER_RESTART_TIMEOUT_S = 5.0
 _DROPDATA_ADVICE = "; if an earlier version of ycsbpy has created the object, load -p dropdata=true replaces it"
-_IGNORE_MANIFEST_ADVICE = "; --ignore-manifest sends it all the same"
+_HINT_TO_OVERRIDE_SAFETY_CHECK = "; --ignore-manifest sends it all the same"
 
 
-async def _can_reuse_existing_tables(tables: ScenarioCatalog, state: TableOwnership, *, is_only_loader: bool) -> bool:
+async def _can_reuse_existing_tables(
+    tables: ScenarioTableGroup, state: TableOwnership, *, is_only_loader: bool
+) -> bool:
     """Return whether a load can use the existing benchmark tables instead of creating them.
 
     All the tables must exist. A single-process load (``is_only_loader``) does not reuse empty tables, because
@@ -59,7 +61,7 @@ async def _can_reuse_existing_tables(tables: ScenarioCatalog, state: TableOwners
     return not (is_only_loader and await tables.is_empty(tables.inventory.table))
 
 
-def _must_drop_old_objects(inventory: ScenarioObjectInventory, state: TableOwnership) -> bool:
+def _must_drop_previous_schema(inventory: ScenarioDbObjectInventory, state: TableOwnership) -> bool:
     """Return whether the tables and objects of an earlier load must be dropped before the schema is created again.
 
     This is true if ycsbpy knows the benchmark's table names, or if the earlier schema was only half created.
@@ -67,37 +69,39 @@ def _must_drop_old_objects(inventory: ScenarioObjectInventory, state: TableOwner
     return bool(inventory.table_names) or (state.has_ownership_metadata and not state.created_objects.is_schema_ready)
 
 
-async def check_recreate_deletes_no_rows(
-    tables: ScenarioCatalog, state: TableOwnership, *, is_only_loader: bool
+async def check_tables_to_recreate_are_empty(
+    tables: ScenarioTableGroup, state: TableOwnership, *, is_only_loader: bool
 ) -> None:
     """Raise ``UsageError`` if the load would have to drop and recreate tables that still have rows."""
-    may_clear = state.has_ownership_metadata and _must_drop_old_objects(tables.inventory, state)
+    may_clear = state.has_ownership_metadata and _must_drop_previous_schema(tables.inventory, state)
     if may_clear and not await _can_reuse_existing_tables(tables, state, is_only_loader=is_only_loader):
         await tables.dropper.check_tables_empty(state)
 
 
 async def create_tables(
-    tables: ScenarioCatalog, schema: Callable[[], Awaitable[None]], notify: Notify, *, is_only_loader: bool
+    tables: ScenarioTableGroup, schema: Callable[[], Awaitable[None]], notify: Notify, *, is_only_loader: bool
 ) -> None:
     """Create the benchmark's tables by calling ``schema``, unless the existing tables can be reused."""
     inventory = tables.inventory
-    state = await inventory.read_ownership()
+    state = await inventory.classify_tables_by_creator()
     if await _can_reuse_existing_tables(tables, state, is_only_loader=is_only_loader):
         return
-    if _must_drop_old_objects(inventory, state):
+    if _must_drop_previous_schema(inventory, state):
         created_objects, kept = await tables.dropper.drop_empty_tables(state, notify)
         config = inventory.workload.config
-        given = {name: text for name, text in manifest_properties(config).items() if is_set_by_user(config, name)}
+        given = {
+            name: text for name, text in properties_that_define_dataset(config).items() if is_set_by_user(config, name)
+        }
         created_objects = replace(created_objects, tables_to_create=inventory.table_names, properties_for_resume=given)
         await inventory.write_created_objects(replace(created_objects, schema_state=SchemaCreationState.IN_PROGRESS))
     else:
-        created_objects, kept = await inventory.verify_objects(state)
+        created_objects, kept = await inventory.reconcile_with_database(state)
     call = _SchemaChangeSupervisor(
         inventory, DdlHookKind.SCHEMA, replace(state, created_objects=created_objects, owned_tables=()), kept, notify
     )
     async with call.validate_and_track_ddl():
         await schema()
-        await call.reject_load_into_user_tables()
+        await call.reject_load_into_preexisting_tables()
     if call.missing_tables:
         raise RunError(
             f"tables= names {inventory.format_table_names(call.missing_tables)}, "
@@ -106,14 +110,14 @@ async def create_tables(
         )
 
 
-async def wait_for_tables(inventory: ScenarioObjectInventory, notify: Notify) -> None:
+async def wait_for_tables(inventory: ScenarioDbObjectInventory, notify: Notify) -> None:
     """Wait until the first process of a multi-process load has created the benchmark's tables."""
     if not inventory.uses_metadata or not inventory.table_names:
         return
-    limit_s = _SCHEMA_TIMEOUT_S + _TIMEOUT_PER_TABLE_S * len(inventory.table_names)
+    limit_s = _SCHEMA_CREATION_TIMEOUT_S + _TIMEOUT_PER_TABLE_S * len(inventory.table_names)
     for turn in range(round(limit_s / _POLL_INTERVAL_S)):
         if (created_objects := await inventory.read_created_objects()) is not None and created_objects.is_schema_ready:
-            state = await inventory.read_ownership()
+            state = await inventory.classify_tables_by_creator()
             if not state.unowned_tables and not state.missing_tables:
                 return
         if turn == round(2 / _POLL_INTERVAL_S):
@@ -124,21 +128,21 @@ async def wait_for_tables(inventory: ScenarioObjectInventory, notify: Notify) ->
 
 @asynccontextmanager
 async def guard_schema_changes(
-    inventory: ScenarioObjectInventory, hook: DdlHookKind, notify: Notify, *, is_retry: bool = False
+    inventory: ScenarioDbObjectInventory, hook: DdlHookKind, notify: Notify, *, is_retry: bool = False
 ) -> AsyncIterator[DestructiveStatementGuard]:
     """Check and track the DDL that a benchmark script sends within this context.
 
     Statements that would damage tables or other objects which the script did not create are rejected. On exit, the list
     of objects that it has created or rebuilt is saved in the database.
     """
-    state = await inventory.read_ownership()
-    created_objects, kept = await inventory.verify_objects(state)
+    state = await inventory.classify_tables_by_creator()
+    created_objects, kept = await inventory.reconcile_with_database(state)
     if hook is DdlHookKind.BEFORE_RUN and "schema" in hooks_changed_since_load(
         created_objects, inventory.workload.config
     ):
         created_objects = replace(
             created_objects,
-            colliding_user_tables=created_objects.colliding_user_tables
+            user_tables_with_name_clash=created_objects.user_tables_with_name_clash
             | await _user_tables_named_in_schema_ddl(inventory, state, created_objects, kept),
         )
     async with _SchemaChangeSupervisor(
@@ -148,7 +152,10 @@ async def guard_schema_changes(
 
 
 async def _user_tables_named_in_schema_ddl(
-    inventory: ScenarioObjectInventory, state: TableOwnership, created_objects: CreatedObjects, kept: ObjectsKeptOnDrop
+    inventory: ScenarioDbObjectInventory,
+    state: TableOwnership,
+    created_objects: CreatedObjects,
+    kept: ObjectsKeptOnDrop,
 ) -> set[str]:
     """Return the user's existing tables whose names also appear in ``CREATE`` statements in the benchmark script's
     source code."""
@@ -158,34 +165,38 @@ async def _user_tables_named_in_schema_ddl(
         )
     ).created
     known = {
-        *(state.existing_tables[name] for name in state.owned_tables),
+        *(state.existing_table_ids_by_name[name] for name in state.owned_tables),
         *(each.identity for each in (*created_objects.objects, *kept)),
     }
     return {each.reference for each in created if each.kind == "table" and each.identity not in known}
 
 
-async def check_no_user_rows_deleted(inventory: ScenarioObjectInventory, notify: Notify) -> None:
+async def check_no_user_rows_deleted(inventory: ScenarioDbObjectInventory, notify: Notify) -> None:
     """Raise ``UsageError`` if the benchmark's SQL would delete the user's rows because of a table name collision.
 
     For example, the benchmark deletes from ``orders``, but that table existed before the benchmark tried to create it.
     """
-    state, workload = await inventory.read_ownership(), inventory.workload
+    state, workload = await inventory.classify_tables_by_creator(), inventory.workload
     operations = [step for name, step in inventory.scenario.operations.items() if workload.weights[name]]
     guard = inventory.table_manager.create_destructive_sql_guard(
-        inventory.make_ddl_safety_context(DdlHookKind.BEFORE_RUN, state, {}, notify)
+        inventory.make_ddl_permissions(DdlHookKind.BEFORE_RUN, state, {}, notify)
     )
     if reason := await guard.find_write_to_preexisting_table(collect_literals(operations), only_removals=True):
-        raise UsageError(printable(f"nothing was run, because an operation {reason}{_IGNORE_MANIFEST_ADVICE}", 600))
+        raise UsageError(
+            printable(f"nothing was run, because an operation {reason}{_HINT_TO_OVERRIDE_SAFETY_CHECK}", 600)
+        )
 
 
 def hooks_changed_since_load(created_objects: CreatedObjects, config: DataLoadingConfig) -> list[str]:
     """Return the names of the scenario hooks (``schema``, ``after_load``) whose checksums have changed since the
     load."""
-    now = _compute_ddl_source_checksums(config) if created_objects.ddl_source_checksums else {}
-    return [name for name, then in (created_objects.ddl_source_checksums or {}).items() if now.get(name, then) != then]
+    now = _hash_schema_creation_code(config) if created_objects.checksums_of_schema_code else {}
+    return [
+        name for name, then in (created_objects.checksums_of_schema_code or {}).items() if now.get(name, then) != then
+    ]
 
 
-def _compute_ddl_source_checksums(config: DataLoadingConfig) -> dict[str, str]:
+def _hash_schema_creation_code(config: DataLoadingConfig) -> dict[str, str]:
     """Return checksums of a benchmark script's DDL functions, to detect when the user edits them.
 
     The result is empty for built-in benchmarks, so that a ycsbpy upgrade is not mistaken for an edit.
@@ -202,7 +213,7 @@ class _SchemaChangeSupervisor:
 
     def __init__(
         self,
-        inventory: ScenarioObjectInventory,
+        inventory: ScenarioDbObjectInventory,
         hook: DdlHookKind,
         before: TableOwnership,
         kept: ObjectsKeptOnDrop,
@@ -220,18 +231,18 @@ class _SchemaChangeSupervisor:
         self._planned_objects: ObjectsKeptOnDrop = {}
         self.missing_tables: Sequence[str] = ()
         """The tables in ``tables=`` that the schema function did not create."""
-        self._permissions = rights = inventory.make_ddl_safety_context(hook, before, kept, notify)
+        self._permissions = rights = inventory.make_ddl_permissions(hook, before, kept, notify)
         if hook is DdlHookKind.BEFORE_RUN:
             rights.may_remove_user_objects = not inventory.uses_metadata or (
-                created_objects.is_legacy_tables_only_format and not inventory.table_names
+                created_objects.is_incomplete_legacy_list and not inventory.table_names
             )
-            rights.hint_for_rejected_sql = _IGNORE_MANIFEST_ADVICE
+            rights.hint_for_rejected_sql = _HINT_TO_OVERRIDE_SAFETY_CHECK
         else:
             rights.persist_names_before_create = self._persist_names_before_create
-            rights.hint_for_rejected_sql = _DROPDATA_ADVICE if created_objects.is_legacy_tables_only_format else ""
+            rights.hint_for_rejected_sql = _DROPDATA_ADVICE if created_objects.is_incomplete_legacy_list else ""
         if hook is DdlHookKind.AFTER_LOAD:
             rights.save_ddl_progress_for_resume = lambda: inventory.write_created_objects(
-                self._with_sent_ddl_checksums(self._created_objects)
+                self._add_executed_statement_hashes(self._created_objects)
             )
             if is_retry or inventory.workload.config.is_resumed_load():
                 rights.ddl_hashes_of_interrupted_load = created_objects.executed_statement_hashes
@@ -253,7 +264,7 @@ class _SchemaChangeSupervisor:
             raise
         await asyncio.shield(self._record_created_objects(has_failed=False))
 
-    async def reject_load_into_user_tables(self) -> None:
+    async def reject_load_into_preexisting_tables(self) -> None:
         """Raise ``UsageError`` if the load would write to a user's table because of a name collision.
 
         For example, ``CREATE TABLE IF NOT EXISTS orders`` does nothing if the user already has that table, which would
@@ -264,7 +275,7 @@ class _SchemaChangeSupervisor:
         if (
             self._permissions.user_tables_with_name_clash
             and self._inventory.uses_metadata
-            and not self._created_objects.is_legacy_tables_only_format
+            and not self._created_objects.is_incomplete_legacy_list
         ):
             texts = collect_literals(self._inventory.scenario.load_steps)
             if reason := await self._guard.find_write_to_preexisting_table(texts):
@@ -282,19 +293,19 @@ class _SchemaChangeSupervisor:
             before.created_objects,
             table_ids_by_name={
                 **before.created_objects.table_ids_by_name,
-                **{name: lasting(before.existing_tables[name]) for name in before.owned_tables},
+                **{name: lasting(before.existing_table_ids_by_name[name]) for name in before.owned_tables},
             },
             objects=tuple(each._replace(identity=lasting(each.identity)) for each in before.created_objects.objects),
         )
         if (
             self._permissions.hook_running_the_ddl is not DdlHookKind.SCHEMA
             and before.has_ownership_metadata
-            and self._created_objects != before.objects_in_metadata
+            and self._created_objects != before.stored_list_of_created_objects
         ):
             await self._inventory.write_created_objects(self._created_objects)
 
     async def _persist_names_before_create(self, objects: Sequence[DatabaseObject]) -> None:
-        self._planned_objects |= dict.fromkeys(objects, KeepOnDropReason.INTERRUPTED)
+        self._planned_objects |= dict.fromkeys(objects, ReasonNotToDrop.INTERRUPTED)
         await self._inventory.kept_object_store.write(self._planned_objects | self._kept_objects)
 
     async def _save_created_objects_on_failure(self, error: BaseException) -> None:
@@ -320,27 +331,27 @@ class _SchemaChangeSupervisor:
         claimable = await inventory.exclude_user_owned_tables(
             owned_objects.tables, self._permissions.preexisting_table_ids
         )
-        created_objects = self._with_sent_ddl_checksums(
+        created_objects = self._add_executed_statement_hashes(
             replace(self._created_objects, objects=tuple(owned_objects.other_schema_objects))
         )
         if hook is DdlHookKind.SCHEMA:
-            created_objects = await self._with_created_tables(created_objects, claimable, has_failed=has_failed)
+            created_objects = await self._add_new_tables_to_inventory(created_objects, claimable, has_failed=has_failed)
         else:
-            created_objects = await self._with_altered_tables(created_objects, claimable)
+            created_objects = await self._refresh_ids_of_altered_tables(created_objects, claimable)
         if hook.is_called_during_data_load and not has_failed:
             ran = {
                 name: text
-                for name, text in _compute_ddl_source_checksums(inventory.workload.config).items()
+                for name, text in _hash_schema_creation_code(inventory.workload.config).items()
                 if name == hook.value
             }
             created_objects = replace(
-                created_objects, ddl_source_checksums={**(created_objects.ddl_source_checksums or {}), **ran}
+                created_objects, checksums_of_schema_code={**(created_objects.checksums_of_schema_code or {}), **ran}
             )
         if hook.is_called_during_data_load or created_objects != self._created_objects:
             await inventory.write_created_objects(created_objects)
         await inventory.kept_object_store.write(self._objects_to_keep_on_drop(owned_objects))
 
-    async def _with_created_tables(
+    async def _add_new_tables_to_inventory(
         self, created_objects: CreatedObjects, names: Sequence[str], *, has_failed: bool
     ) -> CreatedObjects:
         created = await self._table_manager.mark_tables_as_created_by_ycsbpy(names)
@@ -348,15 +359,17 @@ class _SchemaChangeSupervisor:
         created_objects = replace(
             created_objects,
             table_ids_by_name={**created_objects.table_ids_by_name, **created},
-            colliding_user_tables=frozenset(self._permissions.user_tables_with_name_clash),
+            user_tables_with_name_clash=frozenset(self._permissions.user_tables_with_name_clash),
         )
         if not has_failed and not self.missing_tables:
-            return replace(created_objects, schema_state=SchemaCreationState.READY, ddl_source_checksums={})
+            return replace(created_objects, schema_state=SchemaCreationState.READY, checksums_of_schema_code={})
         if has_failed and self.missing_tables and self._guard.may_have_unfinished_statements:
             return replace(created_objects, schema_state=SchemaCreationState.IN_PROGRESS)
         return created_objects
 
-    async def _with_altered_tables(self, created_objects: CreatedObjects, names: Sequence[str]) -> CreatedObjects:
+    async def _refresh_ids_of_altered_tables(
+        self, created_objects: CreatedObjects, names: Sequence[str]
+    ) -> CreatedObjects:
         manager, before = self._table_manager, self._ownership_before
         self._inventory.absent_tables -= (
             await manager.fetch_unique_table_ids(sorted(self._inventory.absent_tables))
@@ -370,7 +383,7 @@ class _SchemaChangeSupervisor:
             created_objects,
             table_ids_by_name={
                 **created_objects.table_ids_by_name,
-                **{name: before.existing_tables[name] for name in before.owned_tables},
+                **{name: before.existing_table_ids_by_name[name] for name in before.owned_tables},
                 **present,
             },
         )
@@ -383,15 +396,15 @@ class _SchemaChangeSupervisor:
             if each not in self._permissions.objects_script_may_recreate
         }
         kept |= {
-            each: reasons.get(each.reference, KeepOnDropReason.DOUBTFUL)
+            each: reasons.get(each.reference, ReasonNotToDrop.DOUBTFUL)
             for each in owned_objects.objects_script_may_recreate
         }
-        kept |= dict.fromkeys(owned_objects.created_by_before_run_hook, KeepOnDropReason.BEFORE_RUN)
+        kept |= dict.fromkeys(owned_objects.created_by_before_run_hook, ReasonNotToDrop.BEFORE_RUN)
         if self._guard.may_have_unfinished_statements:
             kept |= self._planned_objects
         return kept
 
-    def _with_sent_ddl_checksums(self, created_objects: CreatedObjects) -> CreatedObjects:
+    def _add_executed_statement_hashes(self, created_objects: CreatedObjects) -> CreatedObjects:
         return (
             created_objects
             if created_objects.executed_statement_hashes is None

@@ -21,12 +21,12 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.load import ScenarioDataLoader
     from ycsbpy.scenario.load_config import DataLoadingConfig
     from ycsbpy.tables.metadata.load_parts import ShardLoadRange
-    from ycsbpy.tables.table import Table
+    from ycsbpy.tables.table import BenchmarkTable
 
 __all__ = [
     "MultiStepLoadCheckpointer",
     "check_load_steps_unchanged",
-    "describe_added_load_steps",
+    "describe_steps_added_since_load",
     "describe_unfinished_load",
 ]
 
@@ -37,7 +37,7 @@ class MultiStepLoadCheckpointer(Checkpointer):
 
     is_multi_step_load = True
 
-    def __init__(self, table: Table, load: ScenarioDataLoader) -> None:
+    def __init__(self, table: BenchmarkTable, load: ScenarioDataLoader) -> None:
         super().__init__(table, load.config, load)
         self._load = load
         self._end_of_records = load.config.assign_records_to_load_steps()[-1].record_numbers.stop
@@ -59,9 +59,9 @@ class MultiStepLoadCheckpointer(Checkpointer):
     async def mark_load_complete(self) -> None:
         """Store the checkpoint that marks the load as complete."""
         self._next = self.load_range.end
-        await self._write_with_timeout()
+        await self._write_checkpoint_with_timeout()
 
-    async def rewind_if_batches_were_lost(self) -> int:
+    async def rewind_checkpoint_to_lost_batch(self) -> int:
         """Move the checkpoint back to the first batch that the database acknowledged but then lost, and return the
         number of lost records.
 
@@ -80,27 +80,27 @@ class MultiStepLoadCheckpointer(Checkpointer):
     def _start_of_loaded_range(self, parts: dict[str, ShardLoadRange | None]) -> int:
         return 0
 
-    def _extra_checkpoint_fields(self) -> dict[str, Any]:
+    def _load_step_info_for_checkpoint(self) -> dict[str, Any]:
         return {
-            "steps": _record_counts_by_load_step(self._load.config),
+            "steps": _count_records_per_load_step(self._load.config),
             "after": self._load.config.after_load_hook_names,
         }
 
 
-def _record_counts_by_load_step(config: DataLoadingConfig) -> list[list[str | int]]:
+def _count_records_per_load_step(config: DataLoadingConfig) -> list[list[str | int]]:
     return [
         [numbered.load_function.name, len(numbered.record_numbers)]
         for numbered in config.assign_records_to_load_steps()
     ]
 
 
-def check_load_steps_unchanged(table: Table, config: DataLoadingConfig) -> None:
+def check_load_steps_unchanged(table: BenchmarkTable, config: DataLoadingConfig) -> None:
     """Raise ``UsageError`` if a load cannot resume because edits to the benchmark script have invalidated its
     checkpoint.
 
     Examples are reordering the data-loading functions, or changing their record counts.
     """
-    counts = _record_counts_by_load_step(config)
+    counts = _count_records_per_load_step(config)
     parts = {name: part for name, part in read_checkpoints(table, config).items() if part is not None}
     was_extended = not config.loads_data_in_stages and any(part.recordcount == counts[0][1] for part in parts.values())
     for name, part in parts.items():
@@ -116,15 +116,17 @@ def check_load_steps_unchanged(table: Table, config: DataLoadingConfig) -> None:
             )
 
 
-def describe_added_load_steps(table: Table, config: DataLoadingConfig, parts: list[ShardLoadRange]) -> str:
+def describe_steps_added_since_load(
+    table: BenchmarkTable, config: DataLoadingConfig, parts: list[ShardLoadRange]
+) -> str:
     """Return a message if the benchmark script was edited to load more than the table has; otherwise an empty string.
 
     This detects a new data-loading function, a higher record count, and new post-load DDL. Renamed and removed
     functions are ignored.
     """
-    assert table.manifest is not None
-    as_loaded = config.with_value("recordcount", table.manifest.properties["recordcount"], "")
-    now = _record_counts_by_load_step(cast("DataLoadingConfig", as_loaded))
+    assert table.dataset_manifest is not None
+    as_loaded = config.with_value("recordcount", table.dataset_manifest.properties["recordcount"], "")
+    now = _count_records_per_load_step(cast("DataLoadingConfig", as_loaded))
     end = max(part.recordcount for part in parts)
     stored = _checkpointed_load_steps(table)
     if not stored or (
@@ -147,7 +149,7 @@ def describe_added_load_steps(table: Table, config: DataLoadingConfig, parts: li
     return ""
 
 
-def _checkpointed_load_steps(table: Table) -> list[Any] | None:
+def _checkpointed_load_steps(table: BenchmarkTable) -> list[Any] | None:
     """Return the name and record count of each load step, as stored in the table's checkpoint, or ``None`` if it lists
     no steps."""
     checkpoints = (
@@ -158,7 +160,7 @@ def _checkpointed_load_steps(table: Table) -> list[Any] | None:
     return next((checkpoint["steps"] for checkpoint in checkpoints if "steps" in checkpoint), None)
 
 
-def describe_unfinished_load(table: Table, parts: list[ShardLoadRange]) -> str:
+def describe_unfinished_load(table: BenchmarkTable, parts: list[ShardLoadRange]) -> str:
     """Return a message that names the step and record at which a multi-step load was interrupted. Return an empty
     string if the load is complete or has no steps."""
     steps, number = _checkpointed_load_steps(table), first_unwritten_record(parts, 0)

@@ -24,11 +24,11 @@ HOLE = [200, 203, 204]
 
 @pytest.fixture(autouse=True)
 def _short_stretches(monkeypatch):
-    monkeypatch.setattr(lost_records, "_MIN_NEARBY_RECORDS_TO_CHECK", 32)
+    monkeypatch.setattr(lost_records, "_MIN_INTACT_RECORDS_TO_END_SCAN", 32)
     monkeypatch.setattr(lost_records, "_READ_BATCH_SIZE", 16)
-    monkeypatch.setattr(lost_records, "_EXPONENTIAL_LOOKBACK_FACTORS", [])
+    monkeypatch.setattr(lost_records, "_SAMPLE_DISTANCES_BEFORE_FAILOVER", [])
     monkeypatch.setattr(lost_records, "_RETRY_PAUSES_S", (0,))
-    monkeypatch.setattr(after_load, "_REPLICA_LAG_PAUSES_S", (0,))
+    monkeypatch.setattr(after_load, "_REPLICA_LAG_RETRY_DELAYS_S", (0,))
 
 
 @pytest.fixture
@@ -37,7 +37,7 @@ def losing(server, table, monkeypatch):
 
     async def end_with_loss(keeper, summary):
         with monkeypatch.context() as patched:
-            patched.setattr(keeper.failover_watch, "_first_unfinished_record", lambda: 210)
+            patched.setattr(keeper.failover_watch, "_first_record_not_yet_inserted", lambda: 210)
             current_connection_log().record_lost_connection("the server")
         await asyncio.to_thread(lose, server, table, HOLE)
         monkeypatch.setattr(Checkpointer, "store_final_checkpoint", end)

@@ -143,7 +143,7 @@ def test_a_load_tells_if_the_database_loses_its_notes(server, table, loss, exit_
 
     end = Checkpointer.store_final_checkpoint
     monkeypatch.setattr(Checkpointer, "store_final_checkpoint", end_with_loss)
-    monkeypatch.setattr(heartbeat.Heartbeat, "check_and_renew", lambda _: asyncio.sleep(0))
+    monkeypatch.setattr(heartbeat.Heartbeat, "check_table_intact_and_renew", lambda _: asyncio.sleep(0))
     monkeypatch.setattr(heartbeat, "HEARTBEAT_INTERVAL_S", 0.05)
     assert why in said(server, "load", exit_code, table=table, recordcount=5)
 
@@ -157,7 +157,7 @@ def test_a_load_without_notes_looks_at_its_records(server, table, monkeypatch):
 
     look = after_load.estimate_missing_fraction
     monkeypatch.setattr(after_load, "estimate_missing_fraction", look_after_loss)
-    monkeypatch.setattr(after_load, "_REPLICA_LAG_PAUSES_S", (0, 0))
+    monkeypatch.setattr(after_load, "_REPLICA_LAG_RETRY_DELAYS_S", (0, 0))
     output = said(server, "load --ignore-manifest", 1, table=table, **{**SHAPE, "recordcount": 10})
     assert "Records lost: 1 acknowledged record is gone (number 0); load the table again" in output
 
