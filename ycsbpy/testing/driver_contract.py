@@ -128,7 +128,7 @@ def _skip_without_scans(session: Session) -> None:
         pytest.skip("this driver has no scans")
 
 
-def _lowest_scan_key(session: Session) -> bytes:
+def _start_key_for_full_scan(session: Session) -> bytes:
     """Return the start key for scanning a whole table. Skips the test if the driver has no scans."""
     _skip_without_scans(session)
     return b"\0" if capabilities_of(session.driver).data_limits.any_bytes else b"!"
@@ -300,7 +300,7 @@ class DriverContract:
         assert session.scan(table, b"user5", 1).rows == expected[-1:]
 
     def test_a_scan_of_nothing_is_ok_and_empty(self, session: Session, table: str) -> None:
-        assert list(session.scan(table, _lowest_scan_key(session), 10).rows or []) == []
+        assert list(session.scan(table, _start_key_for_full_scan(session), 10).rows or []) == []
         session.insert(table, b"user1", self.record())
         assert list(session.scan(table, b"user2", 10).rows or []) == []
         assert list(session.scan(table, b"user1", 0).rows or []) == []
@@ -310,11 +310,11 @@ class DriverContract:
         for key in (b"a", b"b"):
             session.insert(table, key, record)
         name = self.fields[2]
-        assert session.scan(table, _lowest_scan_key(session), 5, [name]).rows == [{name: record[name]}] * 2
+        assert session.scan(table, _start_key_for_full_scan(session), 5, [name]).rows == [{name: record[name]}] * 2
 
     def test_a_scan_orders_keys_by_their_bytes(self, session: Session, table: str) -> None:
         keys = [b"\0", b"A", b"Z", b"a", b"a\0", b"ab", b"\x7f", b"\x80", b"\xff", b"\xff\xff"]
-        first = _lowest_scan_key(session)
+        first = _start_key_for_full_scan(session)
         if not capabilities_of(session.driver).data_limits.any_bytes:
             keys = [b"0", b"A", b"Z", b"_", b"a", b"a-c", b"ab", b"~", "é".encode()]
         for key in random.Random(1).sample(keys, len(keys)):  # noqa: S311  the same order each time
@@ -324,7 +324,7 @@ class DriverContract:
         assert result.keys is None or list(result.keys) == keys
 
     def test_a_scan_stays_in_its_table(self, session: Session, table: str, neighbours: Sequence[str]) -> None:
-        first = _lowest_scan_key(session)
+        first = _start_key_for_full_scan(session)
         for other in neighbours:
             for key in (b"", b"\0", b"user5", b"\xff"):
                 session.insert(other, b"user" + key, self.record("other"))
@@ -389,7 +389,7 @@ class DriverContract:
         """Check that 150 random calls give the same results as an in-memory reference database."""
         reference, rng = MemoryTables(self.fields), random.Random(20)  # noqa: S311  the same calls each time
         for _ in range(150):
-            call = self._random_call(rng, table, capabilities_of(session.driver).data_limits)
+            call = self._random_driver_method_call(rng, table, capabilities_of(session.driver).data_limits)
             kind, arguments = call[0], call[1:]
             if kind is OpKind.SCAN and not capabilities_of(session.driver).data_limits.scans:
                 continue
@@ -405,7 +405,7 @@ class DriverContract:
             rows = None if actual.rows is None else list(actual.rows)
             assert actual._replace(rows=rows) == expected, f"{kind.name} {arguments}"
 
-    def _random_call(self, rng: random.Random, table: str, limits: DataLimits) -> tuple[Any, ...]:
+    def _random_driver_method_call(self, rng: random.Random, table: str, limits: DataLimits) -> tuple[Any, ...]:
         key = b"k%d" % rng.randrange(20)
         some = rng.sample(self.fields, rng.randint(1, len(self.fields)))
         read_fields = rng.choice([None, some])
@@ -429,7 +429,7 @@ class DriverContract:
         for _ in range(60):
             kind = rng.choice([OpKind.READ, OpKind.UPDATE, OpKind.INSERT, OpKind.DELETE, OpKind.READ_MODIFY_WRITE])
             rows = [
-                self._random_row(rng, kind, capabilities_of(session.driver).data_limits)
+                self._random_operation(rng, kind, capabilities_of(session.driver).data_limits)
                 for _ in range(rng.randint(1, 12))
             ]
             if kind is OpKind.READ_MODIFY_WRITE:  # all records are read before any is written
@@ -444,7 +444,7 @@ class DriverContract:
                     expected = actual
                 assert actual == expected, f"{kind.name} {row.key!r}"
 
-    def _random_row(self, rng: random.Random, kind: OpKind, limits: DataLimits) -> Operation:
+    def _random_operation(self, rng: random.Random, kind: OpKind, limits: DataLimits) -> Operation:
         some = sorted(rng.sample(self.fields, rng.randint(1, len(self.fields))), key=list(self.fields).index)
         values = {name: _random_value(rng, limits) for name in some}
         return Operation(0, kind, b"k%d" % rng.randrange(15), fields=rng.choice([None, some]), values=values)

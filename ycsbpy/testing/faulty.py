@@ -105,21 +105,29 @@ class ScriptedDriver(Driver):
         self.closed += 1
 
     async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
-        return await self._run_scripted_call(OpKind.READ, table, key, lambda: self.tables.read(table, key, fields))
+        return await self._execute_with_injected_faults(
+            OpKind.READ, table, key, lambda: self.tables.read(table, key, fields)
+        )
 
     async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
-        return await self._run_scripted_call(
+        return await self._execute_with_injected_faults(
             OpKind.SCAN, table, start_key, lambda: self.tables.scan(table, start_key, count, fields)
         )
 
     async def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
-        return await self._run_scripted_call(OpKind.INSERT, table, key, lambda: self.tables.insert(table, key, values))
+        return await self._execute_with_injected_faults(
+            OpKind.INSERT, table, key, lambda: self.tables.insert(table, key, values)
+        )
 
     async def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
-        return await self._run_scripted_call(OpKind.UPDATE, table, key, lambda: self.tables.update(table, key, values))
+        return await self._execute_with_injected_faults(
+            OpKind.UPDATE, table, key, lambda: self.tables.update(table, key, values)
+        )
 
     async def delete(self, table: str, key: bytes) -> Result:
-        return await self._run_scripted_call(OpKind.DELETE, table, key, lambda: self.tables.delete(table, key))
+        return await self._execute_with_injected_faults(
+            OpKind.DELETE, table, key, lambda: self.tables.delete(table, key)
+        )
 
     async def read_modify_write(
         self, table: str, key: bytes, fields: Sequence[str] | None, values: Mapping[str, bytes]
@@ -134,9 +142,11 @@ class ScriptedDriver(Driver):
                 else self.tables.update(table, key, values)._replace(row=read.row)
             )
 
-        return await self._run_scripted_call(OpKind.READ_MODIFY_WRITE, table, key, serve)
+        return await self._execute_with_injected_faults(OpKind.READ_MODIFY_WRITE, table, key, serve)
 
-    async def _run_scripted_call(self, kind: OpKind, table: str, key: bytes, serve: Callable[[], Result]) -> Result:
+    async def _execute_with_injected_faults(
+        self, kind: OpKind, table: str, key: bytes, serve: Callable[[], Result]
+    ) -> Result:
         call = Call(len(self.calls), kind, table, key, self.clock.now_ns())
         self.calls.append(call)
         step = self._scripted_behaviour_for(call)

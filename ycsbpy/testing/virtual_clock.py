@@ -17,7 +17,7 @@ __all__ = ["VirtualClock"]
 T = TypeVar("T")
 
 
-class _IdleAwareLoop(asyncio.SelectorEventLoop):
+class _RunUntilIdleEventLoop(asyncio.SelectorEventLoop):
     """An event loop that can run until no callback is ready."""
 
     _has_new_callbacks = False
@@ -73,7 +73,7 @@ class VirtualClock(Clock):
     def run(self, main: Coroutine[Any, Any, T]) -> T:
         """Run ``main`` to its end and return its result. Raises ``RuntimeError`` if all tasks wait for something other
         than this clock."""
-        loop = _IdleAwareLoop()
+        loop = _RunUntilIdleEventLoop()
         try:
             task = loop.create_task(main)
             while not task.done():
