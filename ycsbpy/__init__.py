@@ -77,7 +77,7 @@ __all__ = [
     "write_document",
 ]
 
-_NAMES_BY_MODULE = {
+_EXPORTED_NAMES_BY_MODULE = {
     "ycsbpy._native.workload": ("Draw",),
     "ycsbpy.api": (
         "capacity",
@@ -108,7 +108,7 @@ _NAMES_BY_MODULE = {
     "ycsbpy.workload.base": ("Workload",),
     "ycsbpy.workload.core": ("CoreWorkload",),
 }
-_MODULE_BY_NAME = {name: home for home, names in _NAMES_BY_MODULE.items() for name in names}
+_MODULE_BY_EXPORTED_NAME = {name: home for home, names in _EXPORTED_NAMES_BY_MODULE.items() for name in names}
 
 sys.meta_path.append(MovedModuleFinder())
 _notebook.render_summary_html = lambda summary: import_module("ycsbpy.report.notebook").html(summary)
@@ -117,8 +117,8 @@ _notebook.render_summary_html = lambda summary: import_module("ycsbpy.report.not
 if not TYPE_CHECKING:  # otherwise, type checkers would accept every name
 
     def __getattr__(name: str) -> object:
-        if name in _MODULE_BY_NAME:
-            value = getattr(import_module(_MODULE_BY_NAME[name]), name)
+        if name in _MODULE_BY_EXPORTED_NAME:
+            value = getattr(import_module(_MODULE_BY_EXPORTED_NAME[name]), name)
             globals()[name] = value
             return value
         raise AttributeError(f"module 'ycsbpy' has no attribute {name!r}")

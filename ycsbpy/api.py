@@ -102,7 +102,7 @@ def load(
     On the main thread, Ctrl-C, SIGTERM and SIGHUP stop the load instead of your program. The summary then has the
     results so far, and its ``stopped_by`` is ``interrupt``.
     """
-    call = _ApiCall(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
+    call = _BenchmarkRequest(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
     try:
         with call.override_workload_table_name():
             return _last_phase_summary(call.run(call.build_resume_job() if resume else call.build_job("load")))
@@ -137,7 +137,9 @@ def run(
     - ``check``: run the scenario's consistency checks afterwards. A failure is listed in ``summary.problems``, with
       ``exit_code`` set to 3.
     """
-    call = _ApiCall(files, database, {"check": check, **(properties or {}), **more}, driver, workload, workers, save)
+    call = _BenchmarkRequest(
+        files, database, {"check": check, **(properties or {}), **more}, driver, workload, workers, save
+    )
     earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
     with call.override_workload_table_name():
         return _last_phase_summary(call.run(call.build_job("run"), earlier, junit))
@@ -160,7 +162,7 @@ async def load_async(
 
     ``stop.request()`` stops the load, which then returns the results so far. The other arguments are those of ``load``.
     """
-    call = _ApiCall(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
+    call = _BenchmarkRequest(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
     try:
         with call.override_workload_table_name():
             job = await asyncio.to_thread(call.build_resume_job) if resume else call.build_job("load")
@@ -190,7 +192,9 @@ async def run_async(
 
     Call ``stop.request()`` to end the run early with the results so far.
     """
-    call = _ApiCall(files, database, {"check": check, **(properties or {}), **more}, driver, workload, workers, save)
+    call = _BenchmarkRequest(
+        files, database, {"check": check, **(properties or {}), **more}, driver, workload, workers, save
+    )
     earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
     with call.override_workload_table_name():
         return _last_phase_summary(
@@ -223,12 +227,12 @@ def capacity(
     The result is ``report.capacity.rate``. If the search has no result, ``report.capacity`` is ``None``, and the error
     messages in ``report.headlines`` give the reason.
     """
-    call = _ApiCall(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
+    call = _BenchmarkRequest(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
     earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
     search = make_capacity_search_executor(minutes, call.make_job_executor(), max_rate)
     with call.override_workload_table_name():
         job = build_capacity_job(
-            call.database_name, call.build_config(), minutes, driver=driver, workload=call.custom_workload
+            call.database_name, call.build_workload_config(), minutes, driver=driver, workload=call.custom_workload
         )
         return call.run(job, earlier, junit, search)
 
@@ -256,8 +260,8 @@ def replay(
 
     The other arguments are those of ``load``.
     """
-    call = _ApiCall(files, database, {**(properties or {}), **more}, driver, report_path=save)
-    config = call.build_config()
+    call = _BenchmarkRequest(files, database, {**(properties or {}), **more}, driver, report_path=save)
+    config = call.build_workload_config()
     with prepare_trace_replay(
         trace, call.database_name, config, speed=speed, preload=preload, keep_misses=keep_misses, driver=driver
     ) as job:
@@ -282,13 +286,13 @@ def verify_data(
 
     Raises ``DataIntegrityError`` if a record is missing or wrong, and ``ClusterError`` if a record cannot be read.
     """
-    call = _ApiCall(files, database, {**(properties or {}), **more}, driver, None, workers, save)
+    call = _BenchmarkRequest(files, database, {**(properties or {}), **more}, driver, None, workers, save)
     if driver is not None and not driver.needs_tikv:
         _reject_loop_bound_driver(driver, "name the database instead")
     names = [str(log) for log in ((logs,) if isinstance(logs, str | Path) else logs)]
     result = verified(
         call.database_name,
-        call.build_config(),
+        call.build_workload_config(),
         call.run,
         logs=names,
         driver=driver,
@@ -318,10 +322,10 @@ def drop(
     """
     from ycsbpy.commands import drop as dropping
 
-    call = _ApiCall(files, database, {**(properties or {}), **more}, driver)
+    call = _BenchmarkRequest(files, database, {**(properties or {}), **more}, driver)
     if driver is not None and not driver.needs_tikv:
         _reject_loop_bound_driver(driver, "name the database instead")
-    return dropping.drop(call.database_name, call.build_config(), all_keys=all_keys, driver=driver)
+    return dropping.drop(call.database_name, call.build_workload_config(), all_keys=all_keys, driver=driver)
 
 
 def table(summary: Summary) -> str:
@@ -332,7 +336,7 @@ def table(summary: Summary) -> str:
 
 
 @dataclass(frozen=True, slots=True)
-class _ApiCall:
+class _BenchmarkRequest:
     """Turns the arguments that all API functions share into a job, and runs it."""
 
     workload_sources: Files
@@ -340,7 +344,7 @@ class _ApiCall:
     property_values: Mapping[str, object]
     driver: Driver | SyncDriver | None = None
     workload: Workload | Scenario | None = None
-    worker_count_or_address: str | int | None = None
+    worker_count_or_dask_address: str | int | None = None
     report_path: str | Path | None = None
 
     def __post_init__(self) -> None:
@@ -359,7 +363,7 @@ class _ApiCall:
     def custom_workload(self) -> Workload | None:
         return self.workload if isinstance(self.workload, Workload) else None
 
-    def build_config(self) -> Config:
+    def build_workload_config(self) -> Config:
         files = (
             [self.workload_sources]
             if isinstance(self.workload_sources, str | Path | Scenario)
@@ -386,20 +390,22 @@ class _ApiCall:
 
     def override_workload_table_name(self) -> AbstractContextManager[None]:
         workload = self.custom_workload
-        return nullcontext() if workload is None else override_table(workload, self.build_config())
+        return nullcontext() if workload is None else override_table(workload, self.build_workload_config())
 
     def build_job(self, command: Command) -> Job:
         return build_job(
-            command, self.database_name, self.build_config(), driver=self.driver, workload=self.custom_workload
+            command, self.database_name, self.build_workload_config(), driver=self.driver, workload=self.custom_workload
         )
 
     def build_resume_job(self) -> Job:
         if self.custom_workload is not None:
             raise UsageError("resume: the workload is made from the stored properties; name it instead of passing it")
-        return build_resume_job(self.database_name, self.build_config(), driver=self.driver)
+        return build_resume_job(self.database_name, self.build_workload_config(), driver=self.driver)
 
     def make_job_executor(self) -> JobExecutor:
-        return make_worker_executor(None if self.worker_count_or_address is None else str(self.worker_count_or_address))
+        return make_worker_executor(
+            None if self.worker_count_or_dask_address is None else str(self.worker_count_or_dask_address)
+        )
 
     def run(
         self,
@@ -408,16 +414,16 @@ class _ApiCall:
         junit: str | Path | None = None,
         executor: JobExecutor | None = None,
     ) -> Document:
-        job = self._with_report_files(job, baseline, junit)
+        job = self._job_with_report_paths(job, baseline, junit)
         return _finalize_report(job, _run_and_wait(job, executor or self.make_job_executor()))
 
     async def run_async(
         self, job: Job, stop: StopSignal | None, baseline: Baseline | None = None, junit: str | Path | None = None
     ) -> Document:
-        job = self._with_report_files(job, baseline, junit)
+        job = self._job_with_report_paths(job, baseline, junit)
         return _finalize_report(job, await self.make_job_executor()(job, stop=stop))
 
-    def _with_report_files(self, job: Job, baseline: Baseline | None, junit: str | Path | None) -> Job:
+    def _job_with_report_paths(self, job: Job, baseline: Baseline | None, junit: str | Path | None) -> Job:
         file = "" if self.report_path is None else str(self.report_path)
         json_file, html_file = ("", file) if file.endswith(".html") else (file, "")
         return with_report_files(job, json_file, html_file, baseline, str(junit or ""))

@@ -77,7 +77,7 @@ _OLD_TO_NEW_PARAMETER_NAMES = {
 }
 """The old signatures of deprecated functions and classes. Each value maps the old parameter names, in their old order,
 to the current names."""
-_RENAMED_KEYWORDS = {
+_RENAMED_KEYWORD_ARGUMENTS = {
     "ycsbpy.cluster.playground": {"Playground.__init__": ("say", "notify"), "Playground.attach": ("say", "notify")},
     "ycsbpy.commands.walk": {"walk": ("say", "notify")},
     "ycsbpy.drivers.base": {"modified": ("found", "reads")},
@@ -115,13 +115,13 @@ class MovedModuleFinder:
 def install_deprecated_aliases(path: str) -> None:
     """Install the deprecated aliases of a module's names, class members and keyword arguments."""
     module = sys.modules[path]
-    for qualified_name, (old, new) in _RENAMED_KEYWORDS.get(path, {}).items():
-        owner, name = _resolve_member_owner(module, qualified_name)
+    for qualified_name, (old, new) in _RENAMED_KEYWORD_ARGUMENTS.get(path, {}).items():
+        owner, name = _resolve_dotted_name(module, qualified_name)
         there = vars(owner)[name]
         function = _with_keyword_alias(getattr(there, "__func__", there), old, new)
         setattr(owner, name, classmethod(function) if isinstance(there, classmethod) else function)
     for qualified_name, new in _RENAMED_MEMBERS.get(path, {}).items():
-        owner, name = _resolve_member_owner(module, qualified_name)
+        owner, name = _resolve_dotted_name(module, qualified_name)
         setattr(owner, name, _DeprecatedMember(qualified_name, new))
     if path in _DEPRECATED_NAMES:
         _add_deprecated_names(module, _DEPRECATED_NAMES[path])
@@ -158,7 +158,7 @@ def _warn_deprecated(old: str, new: str) -> None:
     warnings.warn(f"{old} is deprecated; use {new}", DeprecationWarning, stacklevel=level)
 
 
-def _resolve_member_owner(module: ModuleType, qualified_name: str) -> tuple[Any, str]:
+def _resolve_dotted_name(module: ModuleType, qualified_name: str) -> tuple[Any, str]:
     owner, _, name = qualified_name.rpartition(".")
     return getattr(module, owner) if owner else module, name
 

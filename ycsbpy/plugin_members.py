@@ -11,7 +11,7 @@ from __future__ import annotations
 import inspect
 from typing import Any
 
-__all__ = ["OverridableProperty", "has_attribute_of_type", "overrides_method"]
+__all__ = ["AssignablePropertyDescriptor", "has_attribute_of_type", "overrides_method"]
 
 _MISSING_ATTRIBUTE = object()
 
@@ -49,7 +49,7 @@ def has_attribute_of_type(plugin: object, name: str, kind: Any) -> bool:
         return False
 
 
-class OverridableProperty:
+class AssignablePropertyDescriptor:
     """Wraps a base class's read-only property, so that a plugin can still assign to an attribute of the same name."""
 
     def __init__(self, replaced: property) -> None:

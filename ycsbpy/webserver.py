@@ -132,7 +132,7 @@ async def serve_http(listener: socket.socket, handler: Handler, host: str) -> As
     listener.setblocking(False)
     server = HTTPServer(_ConnectionDelegate(guarded), max_body_size=sys.maxsize)
     stop = add_accept_handler(
-        listener, lambda accepted, address: server.handle_stream(_HttpOnlyStream(accepted), address)
+        listener, lambda accepted, address: server.handle_stream(_StreamThatRejectsNonHttp(accepted), address)
     )
     try:
         yield
@@ -142,7 +142,7 @@ async def serve_http(listener: socket.socket, handler: Handler, host: str) -> As
         await server.close_all_connections()
 
 
-class _HttpOnlyStream(IOStream):
+class _StreamThatRejectsNonHttp(IOStream):
     """A connection that rejects non-HTTP data, such as a TLS handshake, at once. Tornado's own stream would keep
     waiting for the end of the HTTP headers."""
 

@@ -41,7 +41,7 @@ from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Outcome, Result
-from ycsbpy.plugin_members import OverridableProperty
+from ycsbpy.plugin_members import AssignablePropertyDescriptor
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -295,5 +295,5 @@ def modified(reads: Sequence[Result], written: Sequence[Result]) -> list[Result]
 
 
 for _name in ("modifies_in_two_calls", "unwrapped"):
-    setattr(DriverBase, _name, OverridableProperty(getattr(DriverBase, _name)))
+    setattr(DriverBase, _name, AssignablePropertyDescriptor(getattr(DriverBase, _name)))
 install_deprecated_aliases(__name__)

@@ -55,7 +55,7 @@ def make_worker_executor(workers_spec: str | None) -> JobExecutor:
             return await run_job_async(job, notify=notify_and_record, workers=workers, **options)
         except ClusterError as error:  # such as a server that has no connections to spare for further processes
             if (
-                workers.worker_count_or_address != AUTO_WORKERS_KEYWORD
+                workers.worker_count_or_dask_address != AUTO_WORKERS_KEYWORD
                 or job.command != "run"
                 or workers.pool is None
                 or workers.pool.has_started
@@ -73,7 +73,7 @@ def make_launcher(job: Job, workers_spec: str | None) -> _WorkerLauncher:
     """Parse the ``--workers`` value and return a launcher. Raises ``UsageError`` if the job cannot run on those
     workers."""
     workers = _WorkerLauncher((workers_setting(job.config) or "1") if workers_spec is None else workers_spec)
-    workers_spec = workers.worker_count_or_address
+    workers_spec = workers.worker_count_or_dask_address
     if workers_spec != AUTO_WORKERS_KEYWORD and not workers.uses_remote_workers:
         if not (workers_spec.isascii() and workers_spec.isdecimal()):
             raise UsageError(
@@ -102,26 +102,26 @@ async def check_dask_workers_usable(workers_spec: str | None) -> None:
 class _WorkerLauncher:
     """Starts the local processes or Dask tasks that ``--workers`` specifies. Implements ``WorkerLauncher``."""
 
-    worker_count_or_address: str
+    worker_count_or_dask_address: str
     shown_status_lines: set[str] = field(default_factory=set)
     """The status lines already shown, so that the workers' duplicates can be suppressed."""
     pool: WorkerPool | None = None
 
     @property
     def uses_remote_workers(self) -> bool:
-        return "://" in self.worker_count_or_address
+        return "://" in self.worker_count_or_dask_address
 
     async def start(self, running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack) -> WorkerPool | None:
         if self.uses_remote_workers:
             from ycsbpy.fleet.dask_workers import connect_to_dask_workers
 
-            links = await stack.enter_async_context(connect_to_dask_workers(self.worker_count_or_address))
+            links = await stack.enter_async_context(connect_to_dask_workers(self.worker_count_or_dask_address))
             count = self._limit_worker_count(running, len(links))
-        elif self.worker_count_or_address == AUTO_WORKERS_KEYWORD:
+        elif self.worker_count_or_dask_address == AUTO_WORKERS_KEYWORD:
             count = _auto_worker_count(running, database)
         else:
-            count = self._limit_worker_count(running, int(self.worker_count_or_address))
-        job = running.job = _adjust_job_for_workers(running.job, count, self.worker_count_or_address)
+            count = self._limit_worker_count(running, int(self.worker_count_or_dask_address))
+        job = running.job = _adjust_job_for_workers(running.job, count, self.worker_count_or_dask_address)
         if count == 1 and not self.uses_remote_workers:
             return None
 
@@ -157,7 +157,7 @@ class _WorkerLauncher:
         what, max_workers = min(limits.items(), key=lambda limit: limit[1])
         if max_workers < count:
             running.warn(
-                f"--workers {self.worker_count_or_address}: uses {max_workers} of {count}, "
+                f"--workers {self.worker_count_or_dask_address}: uses {max_workers} of {count}, "
                 f"because of only {format_count(max_workers, what)}"
             )
         return min(max_workers, count)
