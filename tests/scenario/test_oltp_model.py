@@ -93,7 +93,7 @@ def test_a_bad_parameter_gets_one_line(words, named):
 def test_a_parameter_without_effect_is_named(command, name, value):
     [warning] = (
         load_config_with_scenario(["oltp_point_select"], [f"{name}={value}"])
-        .with_defaults_for_command(command)
+        .with_load_or_run_defaults(command)
         .warnings
     )
     assert warning.startswith(name)
@@ -109,5 +109,5 @@ def test_an_option_of_sysbench_gets_its_parameter():
 )
 def test_a_small_load_has_large_batches_unless_shards_divide_it(properties, rows):
     assert (
-        load_config_with_scenario(["oltp"], properties).with_defaults_for_command("load").integer("batch.size") == rows
+        load_config_with_scenario(["oltp"], properties).with_load_or_run_defaults("load").integer("batch.size") == rows
     )

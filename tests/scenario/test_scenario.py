@@ -230,7 +230,7 @@ def test_a_configuration_carries_its_file(tmp_path):
 
 def test_a_load_knows_its_size_and_its_first_missing_record():
     workload = (
-        load_config_with_scenario(["economy"], ["insertstart=100"]).with_defaults_for_command("load").make_workload(1)
+        load_config_with_scenario(["economy"], ["insertstart=100"]).with_load_or_run_defaults("load").make_workload(1)
     )
     assert workload.load_bytes() == 900 * len("economy:account00000000001000")
     drawn, progress = [workload.draw(Phase.LOAD, number) for number in range(4)], []

@@ -31,7 +31,7 @@ def test_a_copy_is_planned_like_the_original(tmp_path, model, command, propertie
     copy.write_text(builtin_scenario_paths()[model].read_text().replace(f'"{model}"', '"mine"'))
 
     def plan(name):
-        config = load_config_with_scenario([name], properties.split()).with_defaults_for_command(command)
+        config = load_config_with_scenario([name], properties.split()).with_load_or_run_defaults(command)
         settings = config.everything() | dict.fromkeys(["table", "workload", "scenario.checksum"])
         return (
             settings,

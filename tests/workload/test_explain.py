@@ -13,7 +13,7 @@ from ycsbpy.config import load_config
 from ycsbpy.ops import Operation, OpKind, Phase
 from ycsbpy.workload.base import Workload
 from ycsbpy.workload.core import CoreWorkload
-from ycsbpy.workload.explain import explain
+from ycsbpy.workload.explain import estimate_workload_stats
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -34,7 +34,7 @@ class Own(Workload):
 
 
 def explained(*properties: str, file: str = "workloada", drawn: int = 5_000) -> WorkloadEstimates:
-    return explain(CoreWorkload.from_config(load_config((file,), properties), 7), sample_size=drawn)
+    return estimate_workload_stats(CoreWorkload.from_config(load_config((file,), properties), 7), sample_size=drawn)
 
 
 def test_records_and_sizes() -> None:

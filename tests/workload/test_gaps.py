@@ -5,7 +5,7 @@ from hypothesis import strategies as st
 
 from ycsbpy.config import make_config
 from ycsbpy.ops import OpKind, Phase
-from ycsbpy.workload.core import CoreWorkload, insert_tracker, possibly_missing_records, with_record_range
+from ycsbpy.workload.core import CoreWorkload, get_insert_tracker, possibly_missing_records, with_record_range
 from ycsbpy.workload.gaps import MissingRecordRange, MissingRecordRanges
 
 NUMBERS = st.sets(st.integers(0, 60))
@@ -74,7 +74,7 @@ def test_a_workload_knows_its_failed_inserts(phases, shard):
             else:
                 failed.add(record)
         assert possibly_missing_records(workload) == gaps_of(failed)
-        assert insert_tracker(workload).end == end
+        assert get_insert_tracker(workload).end == end
 
 
 def test_the_next_step_of_a_search_fills_the_last_gap_and_keeps_the_others():

@@ -315,7 +315,7 @@ def parts(tmp_path, monkeypatch):
 def test_the_parts_of_a_trace_have_their_own_formats(parts):
     reader = TraceReader(list(PARTS), "usertable")
     expected = [(INSERT, b"a"), (READ, b"a"), (READ, b"a"), (DELETE, b"b"), (SCAN, b"c")]
-    assert [(request.kind, request.key) for request in reader] == expected
+    assert [(request.operation_type, request.key) for request in reader] == expected
     assert next(iter(TraceReader("2.csv", "usertable"))).value_size == 10
     assert reader.warnings() == ["empty.csv contains no operations"]
     assert ycsbpy.replay(list(PARTS), database="memory", operationcount=10).by_kind["SCAN"].done == 2

@@ -127,7 +127,7 @@ def prepare_trace_replay(
         config = _fit_field_length_to_trace(store, config, data_limits, database)
         warnings = _trace_warnings(reader, store, config, can_expire=can_expire, is_sorted=not streams)
         workload.warnings = tuple(f"{reader.name}: {line}" for line in warnings)
-        records = workload.select_records_to_preload(keep_misses=keep_misses) if preload else 0
+        records = workload.plan_preload_and_count_records(keep_misses=keep_misses) if preload else 0
         job = Job.from_config("run", database, config, driver=driver, workload=workload)
         truncated_at = None if streams or reader.is_at_end else store.operation_count
         runner = partial(_run_replay, times, stream, truncated_at, _explain_missing_records(store, preload=preload))

@@ -200,7 +200,7 @@ class SweepDatasetPlanner:
         taken = {name for each in pair for name in found[each].dataset_properties or ()}
         taken -= PROPERTY_TABLE.keys() - DATA_SIZE_PROPERTIES
         if isinstance(case.config, ScenarioConfig):  # for loads by earlier releases, the result has a warning instead
-            taken -= case.config.legacy_table_properties().keys()
+            taken -= case.config.defaults_for_legacy_metadata().keys()
         if names := [name for name in differing_settings(settings) if name in taken]:
             sizes = [variant_name({name: values[name] for name in names}) for values in settings]
             first, second = _make_distinguishing_labels(*pair)

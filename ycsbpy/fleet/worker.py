@@ -29,7 +29,7 @@ from ycsbpy.runner.common_start import PhaseStartBarrier
 from ycsbpy.runner.phase_runner import run_in_process
 from ycsbpy.runner.stop import INTERRUPT, StopSignal
 from ycsbpy.tables.records.lookup import first_unused_record
-from ycsbpy.workload.core import CoreWorkload, insert_tracker
+from ycsbpy.workload.core import CoreWorkload, get_insert_tracker
 from ycsbpy.workload.table_override import copy_user_chosen_table_name
 
 if TYPE_CHECKING:
@@ -176,7 +176,7 @@ class Worker:
             local_free = await first_unused_record(request.driver, last, workload.appends_from)
             free = max(filter(None, await self._barrier.all_gather(local_free)))
             if isinstance(last, CoreWorkload):
-                insert_tracker(last).mark_unsent_records_missing(free)
+                get_insert_tracker(last).mark_unsent_records_missing(free)
         fresh = workload if step.seed is None else copy_user_chosen_table_name(workload, workload.with_seed(step.seed))
         return copy_user_chosen_table_name(workload, fresh.with_inserts_from(free)) if free else fresh
 

@@ -83,7 +83,7 @@ def build_resume_job(database: str, config: Config, *, driver: DriverBase | None
     """
     if not is_dataset_metadata_enabled(database, config, driver):
         if isinstance(config, ConfigWithWorkload):
-            config.with_defaults_for_command("load")  # may raise a more specific error
+            config.with_load_or_run_defaults("load")  # may raise a more specific error
         raise NotSupportedError("--resume: needs a database that stores load checkpoints, without --ignore-manifest")
 
     def make(rest: Config) -> Job:

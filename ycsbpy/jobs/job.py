@@ -146,7 +146,7 @@ class Job:
         if config.text("history"):
             config = config_for_linearizability_check(config)
         if isinstance(config, ConfigWithWorkload):
-            config = config.with_defaults_for_command(command)
+            config = config.with_load_or_run_defaults(command)
         slos = parse_slos(config)
         if command == "run" and not config.was_set("allowerrors") and any(one.name == "errors" for one in slos):
             config = config.with_value("allowerrors", "100%", "the SLO for errors")  # the SLO is the limit
@@ -282,7 +282,7 @@ class Job:
         if self.is_workload_user_supplied:  # then the properties do not say what was measured
             context["workload_class"] = type(self.workload).__name__
         if isinstance(self.config, ConfigWithWorkload):
-            context |= self.config.group_params_by_usage()
+            context |= self.config.list_load_and_unused_params()
         warnings = tuple(warnings)
         for warning in (*self.warnings, *warnings):
             if isinstance(warning, NoEffectWarning):

@@ -84,7 +84,7 @@ def check_driver_supports_job(job: Job, driver: DriverBase, intent: JobToValidat
     """
     capabilities, workload = capabilities_of(driver), job.workload
     _check_data_limits(job, capabilities.data_limits)
-    workload._ycsbpy_check_driver_supported(driver)  # noqa: SLF001  ours
+    workload._ycsbpy_reject_incompatible_driver(driver)  # noqa: SLF001  ours
     make_data_lifecycle(workload).check_database_supports_workload(capabilities, intent)
     if job.outputs.history:
         require_async_driver(driver)

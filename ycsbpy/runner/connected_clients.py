@@ -56,7 +56,7 @@ class ConnectedClients:
         if self.operation_pregenerator is not None:
             self.workload = self.operation_pregenerator.workload_for_rest_of_phase()
         driver = get_underlying_driver(self.driver)
-        connect = self.workload._ycsbpy_maybe_connect_clients(  # noqa: SLF001
+        connect = self.workload._ycsbpy_try_open_client_sessions(  # noqa: SLF001
             self.driver, self.plan.phase, self.plan.active_client_count
         )
         if not await self.stop_signal.unless_requested(connect) and capabilities_of(driver).can_preconnect_clients:
@@ -121,7 +121,7 @@ async def _try_connect_native_engine(
     from ycsbpy.runner.engine import connect_native_engine
 
     plan, workload, ahead = clients.plan, clients.workload, None
-    if statements := workload._ycsbpy_as_single_sql_statement(clients.driver, plan.phase):  # noqa: SLF001  ours
+    if statements := workload._ycsbpy_get_single_statement_op(clients.driver, plan.phase):  # noqa: SLF001  ours
         await clients.stop_signal.unless_requested(workload._ycsbpy_before_phase(clients.driver, plan.phase))  # noqa: SLF001
         adapter = clients.engine_adapter = adapter.create_adapter_for_custom_sql(statements)
     if workload.native_source is None:

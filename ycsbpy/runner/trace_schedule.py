@@ -11,7 +11,7 @@ from ycsbpy.clock import NS_PER_SECOND
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.workload.trace_store import DiskList
+    from ycsbpy.workload.trace_store import DiskBackedList
 
 __all__ = ["TraceSchedule"]
 
@@ -24,7 +24,7 @@ class TraceSchedule:
 
     end_ns = NEVER_NS
 
-    def __init__(self, seconds: Sequence[float] | DiskList, speed: float = 1.0) -> None:
+    def __init__(self, seconds: Sequence[float] | DiskBackedList, speed: float = 1.0) -> None:
         self._seconds, self._count = seconds, len(seconds)
         self._first: float = seconds[0]
         self._scale = NS_PER_SECOND / speed

@@ -105,13 +105,13 @@ class ScenarioConfig(DataLoadingConfig):
         names = scenario._argument_names([*scenario.load_steps, *_data_size_callbacks(scenario), *hooks])  # noqa: SLF001  ours
         return [name for name in names if name in scenario.parameters]
 
-    def params_affecting_only_ddl(self) -> Sequence[str]:
+    def schema_only_setting_names(self) -> Sequence[str]:
         """Return the names of the script's parameters that affect the table definitions but not the loaded rows, such
         as an index option."""
         load_arguments = {argument.name for step in self.scenario.load_steps for argument in step.arguments}
         return [name for name in self.params_affecting_loaded_data() if name not in load_arguments]
 
-    def legacy_table_properties(self) -> Mapping[str, str]:
+    def defaults_for_legacy_metadata(self) -> Mapping[str, str]:
         if (identity := builtin_scenario_version(self.source)) is None:
             return {}
         added = (
@@ -122,7 +122,7 @@ class ScenarioConfig(DataLoadingConfig):
         earlier = dict(identity.legacy_parameter_defaults)
         return {name: earlier.get(name, self.properties[name].default or "") for name in added}
 
-    def group_params_by_usage(self) -> Mapping[str, list[str]]:
+    def list_load_and_unused_params(self) -> Mapping[str, list[str]]:
         scenario = self.scenario
         operations = scenario.operations.values()
         idle = [*scenario.checks.values(), *(step for step in operations if not self.number(f"weight.{step.name}"))]
@@ -135,14 +135,14 @@ class ScenarioConfig(DataLoadingConfig):
             "unused_parameters": [name for name in scenario.parameters if name not in used],
         }
 
-    def params_reducible_after_load(self) -> Collection[str]:
+    def params_selecting_data_subset(self) -> Collection[str]:
         return self.scenario._subset_parameters  # noqa: SLF001  ours
 
     def check_drop_allowed(self) -> None:
         if name := traits.param_selecting_existing_tables(self.scenario, self):
             raise self.error(name, "ycsbpy never drops tables that another tool has prepared; use that tool's cleanup")
 
-    def with_defaults_for_command(self, command: Command) -> Config:
+    def with_load_or_run_defaults(self, command: Command) -> Config:
         """Return the configuration with the defaults and warnings for ``ycsbpy load`` or ``ycsbpy run`` added."""
         if command == "load" and (name := traits.param_selecting_existing_tables(self.scenario, self)):
             raise self.error(name, "is for tables that another tool has prepared; leave it out to load ycsbpy's own")
@@ -159,7 +159,7 @@ class ScenarioConfig(DataLoadingConfig):
         check_inputs = scenario._argument_names(scenario.checks.values())  # noqa: SLF001  ours
         return [
             f"{name}: has no effect: no operation of this run uses it"
-            for name in self.group_params_by_usage()["unused_parameters"]
+            for name in self.list_load_and_unused_params()["unused_parameters"]
             if self.was_set(name) and not self.is_example(name) and name not in check_inputs
         ]
 

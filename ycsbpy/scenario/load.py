@@ -250,7 +250,7 @@ class ScenarioDataLoader(ScenarioWorkload):
             return {}
         return {task.step.name: task.loaded_records for task in self._tasks}
 
-    async def _ycsbpy_maybe_connect_clients(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
+    async def _ycsbpy_try_open_client_sessions(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
         scenario_tables = capabilities_of(driver).create_table_manager
         if self.scenario.loads_in_blocks and scenario_tables is not None:
             await self._read_progress_and_order_batches(scenario_tables(driver))
@@ -258,7 +258,7 @@ class ScenarioDataLoader(ScenarioWorkload):
             self._is_statement_idempotent = (
                 await scenario_tables(driver).make_is_idempotent_predicate() if scenario_tables else lambda _: False
             )
-        return await super()._ycsbpy_maybe_connect_clients(driver, phase, clients)
+        return await super()._ycsbpy_try_open_client_sessions(driver, phase, clients)
 
     async def _read_progress_and_order_batches(self, scenario_tables: ScenarioTableManager) -> None:
         """Read the log of already committed batches, and choose the order in which to send the batches."""

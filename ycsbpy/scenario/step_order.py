@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
-from ycsbpy.workload.key_order import PerKeySequencer, SameKeyWaitHandle
+from ycsbpy.workload.key_order import PerKeyQueueWaiter, PerKeySequencer
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -33,7 +33,7 @@ class LoadStepBarrier(PerKeySequencer):
         self._ended = {kind: asyncio.Event() for kind in operations}
         self._has_clients = asyncio.Event()
 
-    def new_client_handle(self) -> SameKeyWaitHandle:
+    def new_client_handle(self) -> PerKeyQueueWaiter:
         """Create the object with which one client waits at this barrier."""
         self._has_clients.set()
         return _BarrierWaiter(self)
@@ -63,7 +63,7 @@ class LoadStepBarrier(PerKeySequencer):
             event.set()
 
 
-class _BarrierWaiter(SameKeyWaitHandle):
+class _BarrierWaiter(PerKeyQueueWaiter):
     def __init__(self, order: LoadStepBarrier) -> None:
         super().__init__(order)
         self._opened = order.step_started

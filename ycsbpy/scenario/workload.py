@@ -102,7 +102,7 @@ class ScenarioWorkload(OperationChooser, Workload):
             notify(f"creating the schema: {name} …")
             await call_hook(step, self.scenario, self.config, driver, only_reads=False)
 
-    def _ycsbpy_as_single_sql_statement(self, driver: DriverBase, phase: Phase) -> SingleStatementOperation | None:
+    def _ycsbpy_get_single_statement_op(self, driver: DriverBase, phase: Phase) -> SingleStatementOperation | None:
         names = self.operation_names(phase)
         if phase == Phase.LOAD or len(names) != 1 or "sql" not in capabilities_of(driver).supported_query_apis:
             return None
@@ -123,7 +123,7 @@ class ScenarioWorkload(OperationChooser, Workload):
                     step, self.scenario, self.config, driver, only_reads=True
                 )
 
-    async def _ycsbpy_maybe_connect_clients(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
+    async def _ycsbpy_try_open_client_sessions(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
         await self._ycsbpy_before_phase(driver, phase)
         table = make_table_handle(self.scenario, self.config, driver)
         if table.has_session_per_client:
@@ -153,7 +153,7 @@ class ScenarioWorkload(OperationChooser, Workload):
                 "schema; choose the schema or the database in the URL, or write it before the name everywhere"
             )
 
-    def _ycsbpy_check_driver_supported(self, driver: DriverBase) -> None:
+    def _ycsbpy_reject_incompatible_driver(self, driver: DriverBase) -> None:
         if not isinstance(driver, Driver) or not capabilities_of(driver).has_key_value_api:
             raise NotSupportedError(f"the driver {driver.name} has no key-value API, which scenarios need")
         self._supported_apis = capabilities_of(driver).supported_query_apis

@@ -98,7 +98,7 @@ def _load_state_from_checkpoints(table: BenchmarkTable, config: Config, records:
     if records is None:
         records = range(min(part.first for part in parts), max(part.end for part in parts))
     elif (
-        isinstance(config, DataLoadingConfig) and config.params_reducible_after_load()
+        isinstance(config, DataLoadingConfig) and config.params_selecting_data_subset()
     ):  # a subset has records all over the load
         records = range(max(part.recordcount for part in parts))
     planned = min(records.stop, max(part.recordcount for part in parts))  # runs have inserted the later records

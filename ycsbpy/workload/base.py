@@ -217,7 +217,7 @@ class Workload(ABC):
         """Set the random seed for the bytes of written values, so that each job writes different data. Keys and
         operation types are unaffected. The initial seed is 0."""
 
-    def _ycsbpy_as_single_sql_statement(self, driver: DriverBase, phase: Phase) -> SingleStatementOperation | None:
+    def _ycsbpy_get_single_statement_op(self, driver: DriverBase, phase: Phase) -> SingleStatementOperation | None:
         """If the phase's only operation is a single SQL statement, return it in a form that the native engine can run;
         otherwise ``None``. The driver need not be open."""
         return None
@@ -225,12 +225,12 @@ class Workload(ABC):
     async def _ycsbpy_before_phase(self, driver: DriverBase, phase: Phase) -> None:  # noqa: B027  optional
         """Called before a phase's clients connect, so that the workload can fetch data that its operations need."""
 
-    async def _ycsbpy_maybe_connect_clients(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
+    async def _ycsbpy_try_open_client_sessions(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
         """Called before a phase is timed, so that the workload can connect its own clients. Return True if it did, or
         False to leave connecting to the driver."""
         return False
 
-    def _ycsbpy_check_driver_supported(self, driver: DriverBase) -> None:  # noqa: B027  optional
+    def _ycsbpy_reject_incompatible_driver(self, driver: DriverBase) -> None:  # noqa: B027  optional
         """Raise an error if the driver cannot run the workload's custom operations. The driver need not be open."""
 
 

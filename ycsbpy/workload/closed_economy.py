@@ -67,12 +67,12 @@ class BankTransferWorkload(CoreWorkload):
         if not isinstance(driver, Driver):
             raise NotSupportedError(f"closedeconomy: {driver.name} cannot change two records together")
         change = driver.change if overrides_method(driver, Driver, "change") else partial(Driver.change, driver)
-        return {OpKind.READ_MODIFY_WRITE: lambda operation: change(self.table, *self.transfer(operation))}
+        return {OpKind.READ_MODIFY_WRITE: lambda operation: change(self.table, *self.plan_transfer(operation))}
 
-    def _ycsbpy_check_driver_supported(self, driver: DriverBase) -> None:
+    def _ycsbpy_reject_incompatible_driver(self, driver: DriverBase) -> None:
         self.own_calls(driver, Phase.RUN)
 
-    def transfer(self, operation: Operation) -> tuple[Sequence[bytes], Callable[[Sequence[Row]], Sequence[Row]]]:
+    def plan_transfer(self, operation: Operation) -> tuple[Sequence[bytes], Callable[[Sequence[Row]], Sequence[Row]]]:
         """Return the two account keys of a transfer, and a function that maps their old rows to the new ones.
 
         The first account pays, up to its balance.

@@ -13,7 +13,7 @@ from ycsbpy._native.workload import ABSENT_KEY_FLAG, IntegrityChecker, Operation
 from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.ops import OpKind, Outcome, Phase
 from ycsbpy.workload.base import Workload
-from ycsbpy.workload.explain import WorkloadEstimates, explain
+from ycsbpy.workload.explain import WorkloadEstimates, estimate_workload_stats
 from ycsbpy.workload.gaps import MissingRecordRanges
 from ycsbpy.workload.insert_tracker import InsertSequenceSettings, InsertTracker
 
@@ -30,12 +30,12 @@ _LOAD, _INSERT, _OK = Phase.LOAD, OpKind.INSERT, Outcome.OK
 """Enum members cached for the hot path, because CPython 3.11 calls a function for each lookup."""
 _WRITER_ID_BITS = 32
 _READ_ABSENT_KIND_NAME = "READ_ABSENT"
-_METHODS_BYPASSED_BY_ENGINE = ("draw", "draw_as", "completed", "check", "for_thread", "own_calls")
+_PYTHON_ONLY_WORKLOAD_METHODS = ("draw", "draw_as", "completed", "check", "for_thread", "own_calls")
 """The ``Workload`` methods that are bypassed when the native engine generates operations itself. If a subclass
 overrides one, its operations must be generated in Python."""
-_PRESPLIT_SAMPLE_KEYS = 100_000
-_MAX_ROWS_TO_SAMPLE = 1000
-_MAX_BYTES_TO_SAMPLE = 1 << 24
+_PRESPLIT_KEY_SAMPLE_SIZE = 100_000
+_MAX_ROWS_FOR_ROW_SIZE_ESTIMATE = 1000
+_MAX_BYTES_FOR_ROW_SIZE_ESTIMATE = 1 << 24
 
 
 class CoreWorkload(Workload):
@@ -67,7 +67,7 @@ class CoreWorkload(Workload):
             self.kind_names = (*self.kind_names, _READ_ABSENT_KIND_NAME)
         self._deletes = settings.proportions[OpKind.DELETE] > 0
         self._follows_settings = all(
-            getattr(type(self), name) is getattr(CoreWorkload, name) for name in _METHODS_BYPASSED_BY_ENGINE
+            getattr(type(self), name) is getattr(CoreWorkload, name) for name in _PYTHON_ONLY_WORKLOAD_METHODS
         )
         if self._follows_settings:
             self.finds_all = not self._deletes
@@ -139,19 +139,19 @@ class CoreWorkload(Workload):
         return [*names, _READ_ABSENT_KIND_NAME] if self.absent_share and OpKind.READ.name in names else names
 
     def explanation(self) -> WorkloadEstimates:
-        return explain(self)
+        return estimate_workload_stats(self)
 
     def loaded_operations(self) -> int:
         return self._source.loaded_record_count
 
     def load_keys(self) -> Sequence[bytes]:
         first, count = self.settings.insertstart, self.settings.insertcount
-        return [self.key(number) for number in range(first, first + count, max(1, count // _PRESPLIT_SAMPLE_KEYS))]
+        return [self.key(number) for number in range(first, first + count, max(1, count // _PRESPLIT_KEY_SAMPLE_SIZE))]
 
     def load_bytes(self) -> int:
         columns = {name: index for index, name in enumerate(self.settings.fieldnames)}
         count, size, rows = self.settings.insertcount, 0, 0
-        while rows < min(count, _MAX_ROWS_TO_SAMPLE) and size < _MAX_BYTES_TO_SAMPLE:
+        while rows < min(count, _MAX_ROWS_FOR_ROW_SIZE_ESTIMATE) and size < _MAX_BYTES_FOR_ROW_SIZE_ESTIMATE:
             row = self._draw(Phase.LOAD, rows)
             size += len(self.table) + 1 + len(row.key) + len(encode_row(row.values or {}, columns))
             rows += 1
@@ -203,10 +203,10 @@ def initial_record_range(workload: CoreWorkload) -> range:
 
 def next_record_to_delete(workload: CoreWorkload) -> int:
     """Return the number of the record that the next delete removes, which is the oldest remaining record."""
-    return insert_tracker(workload).source.oldest_live_record
+    return get_insert_tracker(workload).source.oldest_live_record
 
 
-def insert_tracker(workload: CoreWorkload) -> InsertTracker:
+def get_insert_tracker(workload: CoreWorkload) -> InsertTracker:
     """Return the object that tracks which of the workload's inserts the database has not acknowledged."""
     return workload._ycsbpy_results  # noqa: SLF001
 
@@ -215,7 +215,7 @@ def possibly_missing_records(workload: Workload) -> MissingRecordRanges:
     """Return the records that may be missing, according to the table's metadata and the workload's unacknowledged
     inserts."""
     return (
-        insert_tracker(workload).possibly_missing_records()
+        get_insert_tracker(workload).possibly_missing_records()
         if isinstance(workload, CoreWorkload)
         else MissingRecordRanges()
     )
@@ -226,7 +226,7 @@ def reset_insert_tracking(workload: CoreWorkload, gaps: MissingRecordRanges, end
 
     ``gaps`` are the records that may be missing, and ``end`` is one past the highest record number known to exist.
     """
-    insert_tracker(workload).reset_for_new_job(workload.source, workload._ycsbpy_numbering, gaps, end)  # noqa: SLF001
+    get_insert_tracker(workload).reset_for_new_job(workload.source, workload._ycsbpy_numbering, gaps, end)  # noqa: SLF001
 
 
 def with_record_range(workload: CoreWorkload, records: range, skipped: MissingRecordRanges) -> CoreWorkload:

@@ -16,12 +16,12 @@ if TYPE_CHECKING:
     from ycsbpy._native.workload import OperationSource
     from ycsbpy.config.settings import WorkloadSettings
 
-__all__ = ["WorkloadEstimates", "explain"]
+__all__ = ["WorkloadEstimates", "estimate_workload_stats"]
 
 SAMPLED_OPERATION_COUNT = 10_000
 HOT_KEY_COUNT = 10
 MIB = 1 << 20
-_MAX_SAMPLE_BYTES, _FIELD_OVERHEAD_BYTES = 2048 * MIB, 500
+_MAX_BYTES_OF_SAMPLED_RECORDS, _FIELD_OVERHEAD_BYTES = 2048 * MIB, 500
 """The size limit for the sample records generated to estimate a workload's statistics, and the per-field overhead
 counted toward that limit."""
 REGION_MIB = 256
@@ -73,12 +73,18 @@ class _ExplainableWorkload(Protocol):
     def source(self) -> OperationSource: ...
 
 
-def explain(workload: _ExplainableWorkload, *, sample_size: int = SAMPLED_OPERATION_COUNT) -> WorkloadEstimates:
+def estimate_workload_stats(
+    workload: _ExplainableWorkload, *, sample_size: int = SAMPLED_OPERATION_COUNT
+) -> WorkloadEstimates:
     """Sample the first operations of a load and of a run, and summarize their sizes, mix and key skew."""
     settings = workload.settings
     sample_size = min(
         sample_size,
-        max(10, _MAX_SAMPLE_BYTES // (settings.largest_record + _FIELD_OVERHEAD_BYTES * len(settings.fieldnames))),
+        max(
+            10,
+            _MAX_BYTES_OF_SAMPLED_RECORDS
+            // (settings.largest_record + _FIELD_OVERHEAD_BYTES * len(settings.fieldnames)),
+        ),
     )
     source = workload.source.clone()
     columns = {name: index for index, name in enumerate(settings.fieldnames)}

@@ -79,7 +79,7 @@ class MissingRecordRanges:
         """The total length of all ranges of possibly missing records."""
         return sum(len(gap.records) for gap in self)
 
-    def gaps_with_no_acked_inserts(self) -> MissingRecordRanges:
+    def fully_unacknowledged_ranges(self) -> MissingRecordRanges:
         return MissingRecordRanges(tuple(gap for gap in self if gap.has_only_unacked_inserts))
 
     def clip_to_range(self, records: range) -> MissingRecordRanges:

@@ -47,9 +47,9 @@ class InsertTracker:
         self.end = 0
         """One past the highest record number that is known to be acknowledged."""
         self._previous_source_gaps = MissingRecordRanges()
-        self._track_operation_source(source, numbering)
+        self._start_tracking_generator(source, numbering)
 
-    def _track_operation_source(self, source: OperationSource, numbering: InsertSequenceSettings) -> None:
+    def _start_tracking_generator(self, source: OperationSource, numbering: InsertSequenceSettings) -> None:
         self.source, self.numbering = source, numbering
         self.finished_inserts = 0
         """The number of inserts from ``source`` that have finished, counted up to the first one still in flight."""
@@ -60,12 +60,12 @@ class InsertTracker:
     def switch_operation_source(self, source: OperationSource, numbering: InsertSequenceSettings) -> None:
         """Start tracking the inserts of a new operation generator, such as a reseeded copy. The previous generator's
         unacknowledged inserts are remembered."""
-        self.fetch_insert_results()
+        self.update_from_finished_inserts()
         self._previous_source_gaps = (
             self.unacked_inserts_of_this_job() | self._in_flight_insert_ranges()
         ).merge_closest_ranges(MAX_MISSING_RECORD_RANGES)
         self.earlier_gaps = self.exclude_reinserted_records(self.earlier_gaps)
-        self._track_operation_source(source, numbering)
+        self._start_tracking_generator(source, numbering)
 
     def reset_for_new_job(
         self, source: OperationSource, numbering: InsertSequenceSettings, earlier_gaps: MissingRecordRanges, end: int
@@ -76,9 +76,9 @@ class InsertTracker:
         record number known to exist.
         """
         self.earlier_gaps, self.end, self._previous_source_gaps = earlier_gaps, end, MissingRecordRanges()
-        self._track_operation_source(source, numbering)
+        self._start_tracking_generator(source, numbering)
 
-    def fetch_insert_results(self) -> None:
+    def update_from_finished_inserts(self) -> None:
         """Update this tracker with the inserts that have succeeded or failed since the last call, by querying the C++
         operation generator."""
         source, settled = self.source, self.source.finished_insert_count
@@ -105,7 +105,7 @@ class InsertTracker:
         Processes that share a run insert interleaved record numbers. For example, if one inserts 0, 2, 4 and the other
         stops after 1, record 3 is missing.
         """
-        self.fetch_insert_results()
+        self.update_from_finished_inserts()
         first = self.source.issued_insert_count
         unsent = self.source.records_written_by_inserts(
             first, first + max(0, end - self.record_number_of_insert(first))
@@ -126,13 +126,13 @@ class InsertTracker:
 
     def unacked_inserts_of_this_job(self) -> MissingRecordRanges:
         """Return the ranges of records whose inserts failed or had an unknown outcome in this job, as of the last
-        ``fetch_insert_results``."""
+        ``update_from_finished_inserts``."""
         return self.exclude_reinserted_records(self._previous_source_gaps) | self._failed
 
     def possibly_missing_records(self) -> MissingRecordRanges:
         """Return all records that may be missing, because their inserts are still in flight, or failed in this run or
         an earlier one."""
-        self.fetch_insert_results()
+        self.update_from_finished_inserts()
         return (
             self.exclude_reinserted_records(self.earlier_gaps)
             | self.unacked_inserts_of_this_job()

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.ops import Operation
 
-__all__ = ["PerKeySequencer", "SameKeyWaitHandle"]
+__all__ = ["PerKeyQueueWaiter", "PerKeySequencer"]
 
 _READ_KINDS = frozenset((OpKind.READ, OpKind.SCAN))
 _POLL_INTERVAL_S = 0.1
@@ -44,12 +44,12 @@ class PerKeySequencer:
         self.waits = 0
         """The number of operations that had to wait for an earlier operation on the same key."""
 
-    def new_client_handle(self) -> SameKeyWaitHandle:
+    def new_client_handle(self) -> PerKeyQueueWaiter:
         """Create a handle for one client, with which it waits for earlier operations on the same key."""
-        return SameKeyWaitHandle(self)
+        return PerKeyQueueWaiter(self)
 
 
-class SameKeyWaitHandle:
+class PerKeyQueueWaiter:
     """Lets one client wait until the earlier operations on the same key have finished.
 
     Not thread-safe: all client threads must hold the same mutex when they call ``enqueue_operation`` or

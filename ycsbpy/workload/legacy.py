@@ -46,7 +46,7 @@ _WORKLOAD_ATTRIBUTE_TYPES: Mapping[str, Any] = {
     "native_source": OperationSource | None,
     "strict_data": IntegrityChecker | None,
 }
-_METHOD_RETURN_TYPES: Mapping[str, tuple[tuple[Phase, ...], Any]] = {
+_PLUGIN_METHOD_RETURN_TYPES: Mapping[str, tuple[tuple[Phase, ...], Any]] = {
     "operation_names": ((Phase.RUN,), Collection),
     "load_bytes": ((), Real),
 }
@@ -69,11 +69,13 @@ def adapt_legacy_workload_plugin(workload: Workload) -> Workload:
         return workload
     overridden = {name for name in _WORKLOAD_MEMBERS if getattr_static(workload, name) is not vars(Workload)[name]}
     usable = {
-        name for name in overridden if name in _API_MEMBERS_IN_FIRST_RELEASE or _is_compatible_override(workload, name)
+        name
+        for name in overridden
+        if name in _API_MEMBERS_IN_FIRST_RELEASE or _matches_workload_interface(workload, name)
     }
     if usable == overridden:
         return workload
-    forwarded = {name: _make_proxy_property(workload, name) for name in usable}
+    forwarded = {name: _property_forwarding_to_workload(workload, name) for name in usable}
     proxy: Workload = type(type(workload).__name__, (Workload,), {**forwarded, "__module__": __name__})()
     return proxy
 
@@ -86,15 +88,15 @@ def settings_of(workload: Workload) -> WorkloadSettings | None:
     return settings
 
 
-def _is_compatible_override(workload: Workload, name: str) -> bool:
+def _matches_workload_interface(workload: Workload, name: str) -> bool:
     if name in _WORKLOAD_ATTRIBUTE_TYPES:
         return has_attribute_of_type(workload, name, _WORKLOAD_ATTRIBUTE_TYPES[name])
     if not overrides_method(workload, Workload, name):
         return False
     method = getattr(workload, name)
-    if name not in _METHOD_RETURN_TYPES or _is_defined_by_ycsbpy(method):
+    if name not in _PLUGIN_METHOD_RETURN_TYPES or _is_defined_by_ycsbpy(method):
         return True
-    arguments, kind = _METHOD_RETURN_TYPES[name]
+    arguments, kind = _PLUGIN_METHOD_RETURN_TYPES[name]
     return isinstance(method(*arguments), kind)
 
 
@@ -102,7 +104,7 @@ def _is_defined_by_ycsbpy(defined: object) -> bool:
     return str(getattr(defined, "__module__", "")).startswith("ycsbpy.")
 
 
-def _make_proxy_property(workload: Workload, name: str) -> property:
+def _property_forwarding_to_workload(workload: Workload, name: str) -> property:
     def copying(*arguments: int) -> Workload:
         method: Callable[..., Workload] = getattr(workload, name)
         return adapt_legacy_workload_plugin(copy_user_chosen_table_name(workload, method(*arguments)))

@@ -53,16 +53,16 @@ class ConfigWithWorkload(Config, ABC):
         """Return the workload's parameters that determine what a load writes."""
 
     @abstractmethod
-    def params_affecting_only_ddl(self) -> Sequence[str]:
+    def schema_only_setting_names(self) -> Sequence[str]:
         """Return the workload's parameters that affect only the schema, and not the records."""
 
     @abstractmethod
-    def legacy_table_properties(self) -> Mapping[str, str]:
+    def defaults_for_legacy_metadata(self) -> Mapping[str, str]:
         """Return fallback values for newer parameters, which are missing from the metadata of tables loaded by older
         ycsbpy versions."""
 
     @abstractmethod
-    def params_reducible_after_load(self) -> Collection[str]:
+    def params_selecting_data_subset(self) -> Collection[str]:
         """Return the workload's parameters that may be lower in a run than in the load, such as a number of
         warehouses."""
 
@@ -72,7 +72,7 @@ class ConfigWithWorkload(Config, ABC):
         them."""
 
     @abstractmethod
-    def group_params_by_usage(self) -> Mapping[str, list[str]]:
+    def list_load_and_unused_params(self) -> Mapping[str, list[str]]:
         """Classify the workload's parameters, so that reports can show which runs are comparable.
 
         The key ``load_parameters`` lists those that determine the loaded records, and ``unused_parameters`` those that
@@ -80,7 +80,7 @@ class ConfigWithWorkload(Config, ABC):
         """
 
     @abstractmethod
-    def with_defaults_for_command(self, command: Command) -> Config:
+    def with_load_or_run_defaults(self, command: Command) -> Config:
         """Return the configuration with the defaults for ``load`` or ``run`` applied."""
 
 

@@ -30,7 +30,7 @@ __all__ = [
     "with_default_table",
 ]
 
-_TABLE_OVERRIDE_ATTRIBUTE = "_ycsbpy_given_table"
+_WORKLOAD_ATTR_FOR_USER_TABLE = "_ycsbpy_given_table"
 """The name of the attribute in which a workload object remembers the table that the user chose, as with ``--table``."""
 
 
@@ -80,14 +80,14 @@ def override_table(workload: Workload, config: Config) -> Iterator[None]:
         usage.reference_count -= 1
         if not usage.reference_count:
             del _overrides_by_workload_id[id(workload)]
-            if vars(workload).pop(_TABLE_OVERRIDE_ATTRIBUTE, None) is not None:
+            if vars(workload).pop(_WORKLOAD_ATTR_FOR_USER_TABLE, None) is not None:
                 object.__setattr__(workload, "table", usage.original_table)
 
 
 def copy_user_chosen_table_name(original: Workload, copy: Workload) -> Workload:
     """Point ``copy`` at the same user-chosen table (``--table``) as ``original``, if there is one, and return
     ``copy``."""
-    if (table := getattr(original, _TABLE_OVERRIDE_ATTRIBUTE, None)) is not None:
+    if (table := getattr(original, _WORKLOAD_ATTR_FOR_USER_TABLE, None)) is not None:
         _set_table_name(copy, table)
     return copy
 
@@ -146,4 +146,4 @@ def _set_table_name(workload: Workload, table: str) -> None:
     reports this case."""
     with suppress(AttributeError):
         object.__setattr__(workload, "table", table)  # works on frozen dataclasses too
-        vars(workload)[_TABLE_OVERRIDE_ATTRIBUTE] = table
+        vars(workload)[_WORKLOAD_ATTR_FOR_USER_TABLE] = table

@@ -26,18 +26,18 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.workload.trace_formats.reader import TraceStream
-    from ycsbpy.workload.trace_store import DiskList
+    from ycsbpy.workload.trace_store import DiskBackedList
 
 __all__ = ["ReplayWorkload", "TraceWorkload", "generate_trace_lines"]
 
-_MAX_TRACE_OPERATIONS_TO_SKIP = 100_000_000
-_MAX_TRACE_BYTES_TO_SKIP = 10**12
+_MAX_OPS_TO_FAST_FORWARD = 100_000_000
+_MAX_BYTES_TO_FAST_FORWARD = 10**12
 _MAX_PROGRESS_MESSAGES = 20
 _WRITE_KINDS = frozenset((OpKind.UPDATE, OpKind.INSERT, OpKind.READ_MODIFY_WRITE))
 _LOAD_PHASE = Phase.LOAD  # enum lookups are slow in Python 3.11
 _RANDOM_BUFFER_BYTES = 2**22
 _BYTE_TO_PRINTABLE_ASCII = bytes(0x20 + byte % 64 for byte in range(256))
-_RANDOM_BUFFER_STRIDE_BYTES = (
+_VALUE_SPACING_IN_RANDOM_BUFFER = (
     2_592_223  # odd, and near the golden section of the noise, so that neighbours share no bytes
 )
 
@@ -62,7 +62,7 @@ def generate_trace_lines(
     """
     names = workload.operation_names(phase)
     inserts = phase != Phase.LOAD and (OpKind.INSERT.name in names or OpKind.BATCH_INSERT.name in names)
-    max_skipped = min(_MAX_TRACE_OPERATIONS_TO_SKIP, _MAX_TRACE_BYTES_TO_SKIP // max(1, record_bytes))
+    max_skipped = min(_MAX_OPS_TO_FAST_FORWARD, _MAX_BYTES_TO_FAST_FORWARD // max(1, record_bytes))
     if inserts and first > max_skipped:
         raise UsageError(f"--from: the limit is {max_skipped}, because the keys depend on all earlier inserts")
     for number in range(0 if inserts else first, first + count):
@@ -112,11 +112,11 @@ class ReplayWorkload(Workload):
         )
         if as_text:
             self._random_pool = self._random_pool.translate(_BYTE_TO_PRINTABLE_ASCII)
-        self._preload_keys: DiskList | list[tuple[bytes, int | None]] = []
+        self._preload_keys: DiskBackedList | list[tuple[bytes, int | None]] = []
         self._load_bytes = 0
         self._ycsbpy_value_seed = 0
 
-    def select_records_to_preload(self, *, keep_misses: bool) -> int:
+    def plan_preload_and_count_records(self, *, keep_misses: bool) -> int:
         """Set up the load phase to write the records that the trace expects to exist, and return their number."""
         self._preload_keys, size, without_size = self._store.keys_to_preload(keep_misses=keep_misses)
         self._load_bytes = size + without_size * len(self._fields) * self._field_length
@@ -155,7 +155,7 @@ class ReplayWorkload(Workload):
             )
         return {OpKind.INSERT: lambda op: insert(self.table, op.key, op.values or {}, op.key_number or None)}
 
-    def _ycsbpy_check_driver_supported(self, driver: DriverBase) -> None:
+    def _ycsbpy_reject_incompatible_driver(self, driver: DriverBase) -> None:
         self.own_calls(driver, Phase.RUN)
 
     def _ycsbpy_set_value_seed(self, seed: int) -> None:
@@ -168,7 +168,7 @@ class ReplayWorkload(Workload):
         return {name: self._generate_value(index, self._field_length) for index, name in enumerate(self._fields, first)}
 
     def _generate_value(self, number: int, size: int) -> bytes:
-        start = (number + self._ycsbpy_value_seed) * _RANDOM_BUFFER_STRIDE_BYTES % _RANDOM_BUFFER_BYTES
+        start = (number + self._ycsbpy_value_seed) * _VALUE_SPACING_IN_RANDOM_BUFFER % _RANDOM_BUFFER_BYTES
         while start + size > len(self._random_pool):  # a stream can have larger values than its beginning
             self._random_pool += self._random_pool[:_RANDOM_BUFFER_BYTES]
         return self._random_pool[start : start + size]

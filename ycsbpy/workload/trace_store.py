@@ -23,10 +23,10 @@ from ycsbpy.workload.trace_formats.request import TraceRequest
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-__all__ = ["DiskBackedTrace", "DiskList"]
+__all__ = ["DiskBackedList", "DiskBackedTrace"]
 
-_MAX_BLOCK_ROWS = 256
-_MAX_BLOCK_BYTES = 2**17
+_MAX_ITEMS_PER_SQLITE_BLOB = 256
+_MAX_BYTES_PER_SQLITE_BLOB = 2**17
 
 
 class DiskBackedTrace:
@@ -35,7 +35,7 @@ class DiskBackedTrace:
 
     def __init__(self) -> None:
         self._file = _TemporaryDatabase()
-        self._times, self._operations = DiskList(self._file), DiskList(self._file)
+        self._times, self._operations = DiskBackedList(self._file), DiskBackedList(self._file)
         self.size = self.max_value_bytes = self.misses = 0
         """The total bytes of all values, the bytes of the largest value, and the number of reads recorded as misses."""
         self.kinds: set[int] = set()
@@ -68,7 +68,7 @@ class DiskBackedTrace:
 
     def sort_by_timestamp(self) -> None:
         """Sort the operations by time, but keep the file order of operations on the same key."""
-        with self._temporary_operations_table():
+        with self._unpack_into_temp_table():
             self._times.clear()
             self._operations.clear()
             self.size = self.misses = 0  # they are counted again
@@ -80,20 +80,20 @@ class DiskBackedTrace:
 
     def spread_equal_timestamps(self) -> None:
         """Spread operations with whole-second timestamps evenly within their second. The trace must be sorted."""
-        recorded, self._times = self._times, DiskList(self._file)
+        recorded, self._times = self._times, DiskBackedList(self._file)
         seconds = ((second, sum(1 for _ in operations)) for second, operations in groupby(recorded))
         self._times.extend(second + index / count for second, count in seconds for index in range(count))
         recorded.clear()
 
-    def operations(self) -> DiskList:
+    def operations(self) -> DiskBackedList:
         """Return the operations as ``(kind, key, size, ttl, details)`` rows."""
         return self._operations
 
-    def timestamps(self) -> DiskList:
+    def timestamps(self) -> DiskBackedList:
         """Return the timestamp of each operation."""
         return self._times
 
-    def keys_to_preload(self, *, keep_misses: bool) -> tuple[DiskList, int, int]:
+    def keys_to_preload(self, *, keep_misses: bool) -> tuple[DiskBackedList, int, int]:
         """Find the keys that must be loaded before a replay, because the trace uses them without inserting them first.
 
         With ``keep_misses``, a key is excluded if its first use was a read that found nothing, so that the replayed
@@ -105,7 +105,7 @@ class DiskBackedTrace:
         - the total bytes of these keys and their known values
         - the number of keys whose value size is unknown
         """
-        with self._temporary_operations_table(with_details=False):
+        with self._unpack_into_temp_table(with_details=False):
             self._file.query(
                 "CREATE TABLE needed AS SELECT key, CASE WHEN size > 0 THEN size WHEN largest > 0 THEN largest "
                 "WHEN largest = 0 THEN (SELECT CAST(avg(size) AS INT) FROM trace WHERE size > 0) END AS size "
@@ -115,7 +115,7 @@ class DiskBackedTrace:
                 *(OpKind.INSERT, keep_misses, OpKind.READ),
             )
         [(size, sized)] = self._file.query("SELECT total(size) + total(length(key)), count(size) FROM needed")
-        needed = DiskList(self._file)
+        needed = DiskBackedList(self._file)
         needed.extend(self._file.stream_query("SELECT key, size FROM needed ORDER BY rowid"))
         self._file.query("DROP TABLE needed")
         return needed, int(size), len(needed) - sized
@@ -125,7 +125,7 @@ class DiskBackedTrace:
         self._file.close()
 
     @contextmanager
-    def _temporary_operations_table(self, *, with_details: bool = True) -> Iterator[None]:
+    def _unpack_into_temp_table(self, *, with_details: bool = True) -> Iterator[None]:
         """Provide a temporary SQLite table named ``trace``, with one row per operation."""
         self._file.query("CREATE TABLE trace (at REAL, kind, key, size, ttl, details)")
         rows = (
@@ -143,16 +143,16 @@ def _split_into_blocks(requests: Iterable[TraceRequest]) -> Iterator[list[TraceR
     size = 0
     for request in requests:
         block.append(request)
-        if request.packed_arguments is not None:
-            size += len(request.packed_arguments)
-        if len(block) == _MAX_BLOCK_ROWS or size > _MAX_BLOCK_BYTES:
+        if request.serialized_fields_and_values is not None:
+            size += len(request.serialized_fields_and_values)
+        if len(block) == _MAX_ITEMS_PER_SQLITE_BLOB or size > _MAX_BYTES_PER_SQLITE_BLOB:
             yield block
             block, size = [], 0
     if block:
         yield block
 
 
-class DiskList:
+class DiskBackedList:
     """A disk-backed list of values that ``marshal`` can serialize. One block is cached, so sequential reads are fast.
     Any thread may read."""
 
@@ -171,7 +171,7 @@ class DiskList:
     def extend(self, rows: Iterable[Any]) -> None:
         """Append rows to the list. Rows should be small, because 256 of them are buffered in memory at a time."""
         rest = iter(rows)
-        while block := list(islice(rest, _MAX_BLOCK_ROWS)):
+        while block := list(islice(rest, _MAX_ITEMS_PER_SQLITE_BLOB)):
             self.append_block(block)
 
     def clear(self) -> None:
@@ -219,17 +219,17 @@ class _TemporaryDatabase:
 
     def query(self, statement: str, *values: int | bytes) -> list[Any]:
         """Run a statement, and return all of its rows."""
-        with self._lock_and_translate_errors():
+        with self._exclusive_access():
             return self._database.execute(statement, values).fetchall()
 
     def stream_query(self, selection: str) -> Iterator[Any]:
         """Run a query and yield its rows one at a time."""
-        with self._lock_and_translate_errors():
+        with self._exclusive_access():
             yield from self._database.execute(selection)
 
     def insert(self, statement: str, rows: Iterable[Sequence[Any]]) -> None:
         """Run a statement for each row."""
-        with self._lock_and_translate_errors():
+        with self._exclusive_access():
             self._database.executemany(statement, rows)
 
     def close(self) -> None:
@@ -238,7 +238,7 @@ class _TemporaryDatabase:
             self._database.close()
 
     @contextmanager
-    def _lock_and_translate_errors(self) -> Iterator[None]:
+    def _exclusive_access(self) -> Iterator[None]:
         try:
             with self._lock:
                 yield

@@ -94,7 +94,9 @@ async def _record_range_after_deletes(
     """
     wanted = initial_record_range(workload)
     start = deleted.first_undeleted_record(wanted.start)
-    last = possibly_missing_records(workload).gaps_with_no_acked_inserts().advance_skipping_gaps(start, len(wanted) - 1)
+    last = (
+        possibly_missing_records(workload).fully_unacknowledged_ranges().advance_skipping_gaps(start, len(wanted) - 1)
+    )
     return range(start, min(last + 1, await first_unused_record(driver, workload, max(start, wanted.stop))))
 
 

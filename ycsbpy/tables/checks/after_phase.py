@@ -14,7 +14,7 @@ from ycsbpy.runner.run_problems import sum_outcomes_except_inserts
 from ycsbpy.tables.checks.before_run import are_missing_records_allowed
 from ycsbpy.tables.progress.deletes import has_deletes
 from ycsbpy.tables.records.lookup import estimate_missing_fraction, first_unused_record
-from ycsbpy.workload.core import CoreWorkload, initial_record_range, insert_tracker, next_record_to_delete
+from ycsbpy.workload.core import CoreWorkload, get_insert_tracker, initial_record_range, next_record_to_delete
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver, SyncDriver
@@ -93,8 +93,8 @@ def _count_ops_on_uninserted_records(workload: CoreWorkload) -> int:
 
     Their "not found" results are expected, and do not indicate data loss.
     """
-    results = insert_tracker(workload)
-    results.fetch_insert_results()
+    results = get_insert_tracker(workload)
+    results.update_from_finished_inserts()
     passed_gaps = results.unacked_inserts_of_this_job().clip_to_range(range(next_record_to_delete(workload)))
     return workload.source.missing_record_access_count + sum(gap.max_missing_record_count for gap in passed_gaps)
 

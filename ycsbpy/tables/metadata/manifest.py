@@ -92,7 +92,7 @@ def _defaults_for_omitted_properties(config: Config) -> dict[str, str]:
     the behaviour of older releases, which lacked these properties."""
     return {
         **_KEY_LENGTH_DEFAULTS,
-        **(config.legacy_table_properties() if isinstance(config, ConfigWithWorkload) else {}),
+        **(config.defaults_for_legacy_metadata() if isinstance(config, ConfigWithWorkload) else {}),
     }
 
 
@@ -115,7 +115,7 @@ def _parameters_affecting_load(config: Config) -> list[str]:
 def _parameters_affecting_ddl(config: Config) -> list[str]:
     """Return the names of the scenario parameters that affect how tables are created, but not which records are
     loaded."""
-    names = config.params_affecting_only_ddl() if isinstance(config, ConfigWithWorkload) else ()
+    names = config.schema_only_setting_names() if isinstance(config, ConfigWithWorkload) else ()
     return [name for name in _parameters_affecting_load(config) if name in names]
 
 
@@ -299,7 +299,7 @@ class Manifest:
     def size_params_reduced_since_load(self, config: Config) -> dict[str, str]:
         """Return the size parameters that the user has set below their loaded values, such as ``warehouses=2`` after a
         load of 10. The run then uses only part of the data."""
-        names = config.params_reducible_after_load() if isinstance(config, ConfigWithWorkload) else ()
+        names = config.params_selecting_data_subset() if isinstance(config, ConfigWithWorkload) else ()
         loaded = {name: int(text) for name, text in self.properties.items() if name in names and text.isdecimal()}
         lower = (name for name in loaded if is_set_by_user(config, name) and config.integer(name) < loaded[name])
         return {name: str(config.integer(name)) for name in lower}

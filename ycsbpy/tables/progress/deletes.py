@@ -138,7 +138,7 @@ async def read_deleted_ranges(
     if unfinished is not None:
         more = range(unfinished.next_record_to_delete, await _find_end_of_deleted_range(driver, workload, unfinished))
         is_unlikely = (
-            possibly_missing_records(workload).gaps_with_no_acked_inserts().count_records_outside_gaps(more)
+            possibly_missing_records(workload).fully_unacknowledged_ranges().count_records_outside_gaps(more)
             > unfinished.estimated_deletes_since_save
         )
         doubtful, is_suspect = _join_ranges((*doubtful, more)), is_suspect or is_unlikely

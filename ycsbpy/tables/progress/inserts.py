@@ -24,7 +24,7 @@ from ycsbpy.ops import OpKind
 from ycsbpy.tables.heartbeat import call_every_second
 from ycsbpy.tables.metadata.manifest import UNACKED_INSERTS_METADATA_KEY
 from ycsbpy.tables.records.lookup import estimate_missing_fraction, first_unused_record, records_exist
-from ycsbpy.workload.core import CoreWorkload, initial_record_range, insert_tracker, reset_insert_tracking
+from ycsbpy.workload.core import CoreWorkload, get_insert_tracker, initial_record_range, reset_insert_tracking
 from ycsbpy.workload.gaps import MissingRecordRange, MissingRecordRanges
 from ycsbpy.workload.insert_tracker import MAX_MISSING_RECORD_RANGES, InsertSequenceSettings
 
@@ -235,8 +235,8 @@ async def resolve_unacknowledged_inserts(
     If it is only known that, say, 3 inserts in a range failed, the range is read to find them. Only 3 missing records
     are then skipped, because a fourth would be real data loss.
     """
-    known = insert_tracker(workload).possibly_missing_records().clip_to_range(records)
-    all_reads = min(max_reads, known.record_count - known.gaps_with_no_acked_inserts().record_count)
+    known = get_insert_tracker(workload).possibly_missing_records().clip_to_range(records)
+    all_reads = min(max_reads, known.record_count - known.fully_unacknowledged_ranges().record_count)
     gaps: list[MissingRecordRange] = []
     reads, last_progress_s = 0, time.monotonic()
     for gap in known:
@@ -269,13 +269,13 @@ class _UnackedInsertTracker:
     """Persists the list of unacknowledged inserts, so that later runs do not report those records as lost."""
 
     def __init__(self, table: BenchmarkTable, workload: CoreWorkload, inherited: MissingRecordRanges, end: int) -> None:
-        self._table, self._results = table, insert_tracker(workload)
+        self._table, self._results = table, get_insert_tracker(workload)
         self._inherited_gaps, self._end = inherited, end
         self._name = _unacked_inserts_metadata_key(workload.settings.shard)
 
     def _build_shard_state(self, *, has_ended: bool) -> _ShardInsertState:
         results = self._results
-        results.fetch_insert_results()
+        results.update_from_finished_inserts()
         self._inherited_gaps = results.exclude_reinserted_records(self._inherited_gaps)
         may_be_sent = not has_ended or results.finished_inserts < results.source.issued_insert_count
         pending = None
@@ -324,7 +324,7 @@ async def track_inserts(
     ):
         yield
         return
-    numbering = insert_tracker(workload).numbering
+    numbering = get_insert_tracker(workload).numbering
     inherited = [
         entry for entry in _read_insert_progress_per_shard(table) if entry.shard % numbering.shards == numbering.shard
     ]

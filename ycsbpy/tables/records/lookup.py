@@ -21,7 +21,7 @@ from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.ops import Outcome
 from ycsbpy.runner.blocking import run_in_thread_until_done
-from ycsbpy.workload.core import CoreWorkload, insert_tracker, possibly_missing_records
+from ycsbpy.workload.core import CoreWorkload, get_insert_tracker, possibly_missing_records
 from ycsbpy.workload.gaps import MissingRecordRanges
 
 if TYPE_CHECKING:
@@ -64,8 +64,8 @@ async def first_unused_record(driver: Driver | SyncDriver, workload: Workload, s
         return start
     free = start
     if isinstance(workload, CoreWorkload):
-        results = insert_tracker(workload)
-        results.fetch_insert_results()
+        results = get_insert_tracker(workload)
+        results.update_from_finished_inserts()
         free = max(start, results.end)
     while True:
         free = await _bisect_end_of_records(driver, workload, free)
@@ -99,7 +99,7 @@ async def first_existing_record(
     - ``size``: how many record numbers to search.
     - ``search_beyond``: also probe higher numbers, in larger steps, in case the whole range has been deleted.
     """
-    gaps = possibly_missing_records(workload).gaps_with_no_acked_inserts()
+    gaps = possibly_missing_records(workload).fully_unacknowledged_ranges()
 
     async def exist_at(offsets: Iterable[int]) -> list[bool]:
         return await records_exist(driver, workload, [gaps.advance_skipping_gaps(start, offset) for offset in offsets])

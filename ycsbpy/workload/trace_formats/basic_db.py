@@ -68,7 +68,7 @@ class BasicDbFormat(LineFormat):
             self._tables.add(table)
         fields, values = None, None
         if kind in ("INSERT", "UPDATE"):
-            values = _parse_values(kind, inside.removesuffix(" "))
+            values = _parse_field_value_pairs(kind, inside.removesuffix(" "))
         elif inside.strip().lower() != "<all fields>":
             fields = inside.split() or None
         details = pack_request_arguments((fields, values, scan_length)) if fields or values or count else None
@@ -86,7 +86,7 @@ class BasicDbFormat(LineFormat):
         return [tables] * (self._tables != {self._table}) + [skipped] * bool(self._skipped)
 
 
-def _parse_values(kind: str, text: str) -> dict[str, bytes]:
+def _parse_field_value_pairs(kind: str, text: str) -> dict[str, bytes]:
     first_field, equals, _ = text[: _MAX_FIELD_NAME_LENGTH + 1].partition("=")
     if not equals or (beginning_of_field := _field_start_pattern(first_field)) is None:
         raise _syntax_error(kind)

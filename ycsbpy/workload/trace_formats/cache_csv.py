@@ -59,7 +59,7 @@ _KIND_BY_COMMAND = {
     **dict.fromkeys(("append", "prepend", "incr", "decr"), int(OpKind.UPDATE)),
     "delete": int(OpKind.DELETE),
 }
-_MAX_OP_COUNT = 1_000_000
+_MAX_REQUESTS_PER_CSV_ROW = 1_000_000
 _MAX_PARSE_CACHE_ENTRIES, _MAX_CACHED_CELL_LENGTH = 4096, 32
 _Number = TypeVar("_Number")
 _KEY_PADDING_BYTE = b"."
@@ -99,7 +99,9 @@ class CacheCsvFormat(LineFormat):
         self._size = self._column_parser(indexes.get("size"), partial(_parse_int, maximum=MAX_ROW_BYTES))
         self._key_size = self._column_parser(indexes.get("keysize"), partial(_parse_int, maximum=MAX_KEY_BYTES))
         self._ttl = self._column_parser(indexes.get("ttl"), partial(_parse_int, maximum=MAX_TTL))
-        self._count = self._column_parser(indexes.get("opcount"), partial(_parse_int, maximum=_MAX_OP_COUNT, default=1))
+        self._count = self._column_parser(
+            indexes.get("opcount"), partial(_parse_int, maximum=_MAX_REQUESTS_PER_CSV_ROW, default=1)
+        )
         self._has_times = "optime" in indexes
 
     def parse_line(self, line: str, number: int) -> list[TraceRequest]:

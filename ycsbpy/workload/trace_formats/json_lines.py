@@ -97,7 +97,7 @@ class JsonLinesFormat(LineFormat):
         size = _parse_int(members, "size", MAX_ROW_BYTES) if "size" in members else None
         ttl = _parse_int(members, "ttl", MAX_TTL) if "ttl" in members else None
         fields = _parse_fields(members) if "fields" in members else None
-        values = _parse_values(members, is_legacy_latin1) if "values" in members else None
+        values = _parse_field_values_to_write(members, is_legacy_latin1) if "values" in members else None
         if kind in _WRITE_KINDS and values is None and size is None:
             raise ValueError(
                 f'{_operation_name_with_article(kind)} needs "values", {_VALUES_SYNTAX_HINT}, or a "size" in bytes'
@@ -161,7 +161,7 @@ def _parse_fields(members: dict[str, Any]) -> list[str] | None:
     raise field_error(members, "fields", 'a list of names, such as ["field0"]')
 
 
-def _parse_values(members: dict[str, Any], is_legacy_latin1: bool) -> dict[str, bytes] | None:
+def _parse_field_values_to_write(members: dict[str, Any], is_legacy_latin1: bool) -> dict[str, bytes] | None:
     if (values := members["values"]) is None:
         return None
     try:

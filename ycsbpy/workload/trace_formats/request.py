@@ -38,13 +38,13 @@ class TraceRequest(NamedTuple):
     """One operation parsed from a trace."""
 
     timestamp_s: float | None
-    kind: int
+    operation_type: int
     key: bytes
     value_size: int | None = None
     """The value's size in bytes, for traces that record sizes instead of the actual values. For a read, 0 means a
     miss."""
     ttl: int = 0
-    packed_arguments: bytes | None = None
+    serialized_fields_and_values: bytes | None = None
     """The fields, values and scan length, serialized by ``pack_request_arguments``."""
 
 
