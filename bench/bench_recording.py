@@ -40,7 +40,7 @@ from ycsbpy._native.recording import (
     SIGNIFICANT_DIGITS,
     LatencyCounts,
     LatencyRecorder,
-    SampleQueue,
+    LatencySampleQueue,
 )
 
 if TYPE_CHECKING:
@@ -103,8 +103,8 @@ def in_hdrhistogram() -> Callable[[int], object]:
 
 def with_samples() -> Callable[[int], object]:
     values = latencies(VALUES // 10)
-    samples = SampleQueue([[("READ", "OK", True)] * 4] * 6, wide=True, totals=False)
-    samples.configure_timestamps(0, paced=True)
+    samples = LatencySampleQueue([[("READ", "OK", True)] * 4] * 6, wide=True, totals=False)
+    samples.set_clock_offset_and_pacing(0, paced=True)
     record = LatencyRecorder(6, 4, response=True, samples=samples).record
 
     def run(times: int) -> None:

@@ -11,7 +11,7 @@ from libcpp.string cimport string
 from libcpp.string_view cimport string_view
 from libcpp.vector cimport vector
 
-from cxx_calls cimport KeyValueCall, CallKind, CallQueue, KeyValueRow, InteractiveTxnState, RowMutation, now_ns
+from cxx_calls cimport KeyValueCall, CallKind, KeyValueCallQueue, KeyValueRow, InteractiveTxnState, RowMutation, now_ns
 
 include "future.pxi"
 
@@ -111,7 +111,7 @@ cdef _PendingCall COMPLETED_CALL = make_completed_call(None)
 
 @cython.final
 cdef class TikvCallSender:
-    cdef shared_ptr[CallQueue] queue
+    cdef shared_ptr[KeyValueCallQueue] queue
     cdef vector[KeyValueCall*] unsent
     cdef vector[KeyValueCall*] ended
     cdef list running  # pending calls, indexed by call number
@@ -123,11 +123,11 @@ cdef class TikvCallSender:
     cdef object problem  # the error message after `close`; None while open
     cdef bint will_flush
     cdef int64_t timeout_ns
-    cdef readonly size_t in_flight
+    cdef readonly size_t pending_call_count
     cdef readonly int64_t total_event_loop_lag_ns
 
     def __cinit__(self, loop, contract, int64_t timeout_ns):
-        self.queue = make_shared[CallQueue]()
+        self.queue = make_shared[KeyValueCallQueue]()
         self.running = []
         self.lock_holders = set()
         self.loop = loop
@@ -152,14 +152,14 @@ cdef class TikvCallSender:
         if self.renewal_timer is not None:
             self.renewal_timer.cancel()
         for pending in self.take_completed_calls():
-            pending.end(None)
+            pending.mark_done(None)
         for pending in self.running:
             if pending is not None:
                 is_write = pending.call.kind in (CallKind.write, CallKind.swap)
                 pending.call.outcome = UNKNOWN if is_write else FAILED
                 pending.call.error = b"interrupted"
                 pending.call.detail = problem.encode()
-                self.complete_call(pending.call).end(None)
+                self.complete_call(pending.call).mark_done(None)
 
     def _receive_completed_calls(self):
         cdef list completed = self.take_completed_calls()
@@ -178,7 +178,7 @@ cdef class TikvCallSender:
                 pending.resume_task(self.done_future)
         except BaseException:  # tasks pass on SystemExit and KeyboardInterrupt
             for pending in completed:
-                pending.end(None)
+                pending.mark_done(None)
             raise
         finally:
             self.flush()
@@ -198,13 +198,13 @@ cdef class TikvCallSender:
                 self.keep_locks_alive(transaction)
 
     cdef list take_completed_calls(self):
-        self.queue.get().ended.take(self.ended)
+        self.queue.get().ended.dequeue_all_into(self.ended)
         return [self.complete_call(self.ended[position]) for position in range(self.ended.size())]
 
     cdef _PendingCall complete_call(self, KeyValueCall* call):
         cdef _PendingCall pending = self.running[call.number]
         self.running[call.number] = None
-        self.in_flight -= is_awaited_by_caller(call)
+        self.pending_call_count -= is_awaited_by_caller(call)
         error = None
         if call.outcome != 0:
             error = self.contract.AccessError(
@@ -229,7 +229,7 @@ cdef class TikvCallSender:
         while <size_t> len(self.running) <= call.number:
             self.running.append(None)
         self.running[call.number] = pending
-        self.in_flight += is_awaited_by_caller(call)
+        self.pending_call_count += is_awaited_by_caller(call)
         self.unsent.push_back(call)
         if not self.will_flush:
             self.will_flush = True
@@ -240,12 +240,12 @@ cdef class TikvCallSender:
         """Finish a call that need not or cannot go to TiKV. Its future raises `error`, or succeeds if `error` is
         None."""
         self.queue.get().release(pending.call)
-        pending.end(error)
+        pending.mark_done(error)
         return pending
 
 
 @cython.final
-cdef class NativeTableAccess:
+cdef class TikvTableClient:
     cdef TikvCallSender caller
     cdef bytes prefix
     cdef bytes end
@@ -276,7 +276,7 @@ cdef class NativeTableAccess:
         self.operation = UINT32_MAX  # not counted under any kind of operation
 
     def counted_as(self, uint16_t kind):
-        cdef NativeTableAccess copy = NativeTableAccess(
+        cdef TikvTableClient copy = TikvTableClient(
             self.caller,
             self.prefix,
             self.end,
@@ -424,7 +424,7 @@ cdef class Transaction:
     - any call that takes pessimistic locks.
     """
 
-    cdef NativeTableAccess access
+    cdef TikvTableClient access
     cdef InteractiveTxnState state
     cdef dict writes  # buffered values by key; None deletes the key
     cdef dict locked  # values of the locked keys; None if the key is absent
@@ -433,7 +433,7 @@ cdef class Transaction:
     cdef object failure  # if set, the transaction can only be rolled back
     cdef bint has_ended
 
-    def __cinit__(self, NativeTableAccess access not None, bint pessimistic):
+    def __cinit__(self, TikvTableClient access not None, bint pessimistic):
         self.access = access
         self.state.is_pessimistic = pessimistic
         self.writes = {}

@@ -25,7 +25,7 @@ cdef inline string_view as_string_view(bytes data) noexcept:
     return string_view(PyBytes_AS_STRING(data), PyBytes_GET_SIZE(data))
 
 
-cdef class StatementCounter:
+cdef class PerStatementStats:
     """Counters for one SQL statement or Redis command of an operation."""
 
     cdef public uint64_t count
@@ -44,7 +44,7 @@ cdef class StatementCounter:
         self.max_ns = max(self.max_ns, ns)
 
 
-cdef class DatabaseChannel:
+cdef class NativeDbConnection:
     """The base class of native SQL and Redis connections. It does the socket I/O and enforces timeouts.
 
     A subclass implements the wire protocol and tracks the pending requests.
@@ -122,9 +122,9 @@ cdef class DatabaseChannel:
             return
         cdef Py_ssize_t taken = self.stream.write_from(string_view(out.at(0), min(out.size(), <size_t> WRITE_SIZE)))
         if taken < 0:
-            return self.close_with_error("connection_lost", self.stream.problem().decode("utf-8", "replace"))
+            return self.close_with_error("connection_lost", self.stream.last_error().decode("utf-8", "replace"))
         out.drop_front(taken)
-        cdef bint is_blocked = out.size() != 0 or self.stream.has_unsent()
+        cdef bint is_blocked = out.size() != 0 or self.stream.has_unsent_bytes()
         if is_blocked and not self.is_blocked:
             self.loop.add_writer(self.fd, self._on_writable)
         elif self.is_blocked and not is_blocked:
@@ -142,7 +142,7 @@ cdef class DatabaseChannel:
             while self.is_open and arrived == READ_SIZE:
                 arrived = self.stream.read_into(buffer, READ_SIZE)
                 if arrived < 0:
-                    raise RuntimeError(self.stream.problem().decode("utf-8", "replace"))
+                    raise RuntimeError(self.stream.last_error().decode("utf-8", "replace"))
                 self.buffer_and_parse(string_view(buffer, arrived))
         except OverflowError:
             return self.close_with_error(

@@ -11,7 +11,7 @@ cdef class OperationDispenserBase:
     cdef readonly object shard
     cdef readonly object schedule
     cdef readonly object deadline_ns
-    cdef public uint64_t assigned_operation_count
+    cdef public uint64_t issued_operation_count
     cdef public uint64_t operations_begun
     cdef public uint64_t late_operations_dropped
     cdef readonly str stopped_by
@@ -36,14 +36,14 @@ cdef class OperationDispenserBase:
         self._late_start_ns = 0
 
     cpdef next_operation_number(self):
-        if self.stopped_by or self.assigned_operation_count == self._max_count:
+        if self.stopped_by or self.issued_operation_count == self._max_count:
             return None
-        self.assigned_operation_count += 1
-        return self._first + (self.assigned_operation_count - 1) * self._step
+        self.issued_operation_count += 1
+        return self._first + (self.issued_operation_count - 1) * self._step
 
     cpdef rate_limited_start_ns(self, number, due_ns, now_ns):
         if (
-            self._catch_up == "burst" or now_ns - due_ns <= kLateThresholdNs or self.stopped_by
+            self._catch_up == "burst" or now_ns - due_ns <= kStartDelayToleranceNs or self.stopped_by
             or self.is_past_deadline(now_ns)
         ):
             return due_ns
@@ -52,7 +52,7 @@ cdef class OperationDispenserBase:
             return None
         gap = self.schedule.times.interarrival_ns(number) * self._step
         # Catch up at twice the planned rate, and compensate for timers that fire late.
-        self._late_start_ns = max(now_ns - kLateThresholdNs, self._late_start_ns + gap // 2)
+        self._late_start_ns = max(now_ns - kStartDelayToleranceNs, self._late_start_ns + gap // 2)
         return self._late_start_ns
 
     cpdef bint try_begin_operation(self, now_ns) except -1:

@@ -65,9 +65,9 @@ cdef extern from "tikv/worker/calls.hpp" namespace "ycsbpy::engine" nogil:
     cdef cppclass CrossThreadCallQueue:
         int fd()
         void put(vector[KeyValueCall*]&) except +
-        void take(vector[KeyValueCall*]&)
+        void dequeue_all_into(vector[KeyValueCall*]&)
 
-    cdef cppclass CallQueue:
+    cdef cppclass KeyValueCallQueue:
         CrossThreadCallQueue sent
         CrossThreadCallQueue ended
         KeyValueCall* allocate_call(CallKind) except +

@@ -25,8 +25,8 @@ cdef extern from "servers/worker/byte_stream.hpp" namespace "ycsbpy::servers" no
     cdef cppclass ByteStream:
         Py_ssize_t read_into(char*, size_t) except +
         Py_ssize_t write_from(string_view) except +
-        bool has_unsent()
-        const char* problem()
+        bool has_unsent_bytes()
+        const char* last_error()
 
 
 cdef extern from "servers/sql/scenario_statements.hpp" namespace "ycsbpy::sql" nogil:
@@ -79,7 +79,7 @@ cdef extern from "servers/sql/scenario_statements.hpp" namespace "ycsbpy::sql" n
         bool is_uncached
         size_t statements_evicted
         void send(uint64_t, string_view) except +
-        void describe(string_view) except +
+        void request_statement_types(string_view) except +
         size_t receive(string_view) except +
         void write_disconnect_message() except +
 

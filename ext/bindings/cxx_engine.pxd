@@ -40,7 +40,7 @@ cdef extern from "tikv/worker/plan.hpp" namespace "ycsbpy" nogil:
     cdef cppclass CxxLatencyRecorder "ycsbpy::LatencyRecorder":
         pass
 
-    cdef cppclass CxxSampleQueue "ycsbpy::SampleQueue":
+    cdef cppclass CxxLatencySampleQueue "ycsbpy::LatencySampleQueue":
         pass
 
     cdef cppclass CxxIntegrityChecker "ycsbpy::integrity::IntegrityChecker":
@@ -50,7 +50,7 @@ cdef extern from "tikv/worker/plan.hpp" namespace "ycsbpy" nogil:
 cdef extern from "tikv/worker/plan.hpp" namespace "ycsbpy::engine" nogil:
     const uint64_t kNoCount
 
-    cdef cppclass CallQueue:
+    cdef cppclass KeyValueCallQueue:
         pass
 
     cdef cppclass RecorderIndexByKind:
@@ -79,7 +79,7 @@ cdef extern from "tikv/worker/plan.hpp" namespace "ycsbpy::engine" nogil:
         CatchUp catch_up
         int64_t timeout_ns
         CxxOperationQueue* queue
-        CxxSampleQueue* samples
+        CxxLatencySampleQueue* samples
         bool samples_inner
         uint64_t batch_size
         RecorderIndexByKind recorded_as
@@ -103,7 +103,7 @@ cdef extern from "tikv/worker/plan.hpp" namespace "ycsbpy::engine" nogil:
         TransactionOptions transactions
         CxxIntegrityChecker* strict
         TlsFiles tls
-        shared_ptr[CallQueue] calls
+        shared_ptr[KeyValueCallQueue] calls
 
 
 cdef extern from "tikv/worker/messages.hpp" namespace "ycsbpy::engine" nogil:
@@ -209,13 +209,13 @@ cdef extern from "tikv/worker/engine.hpp" namespace "ycsbpy::engine" nogil:
         RegionScanSummary update_regions(string_view, uint32_t) except +
         void set_store_address(uint64_t, const string&) except +
         vector[uint64_t] stores_without_address() except +
-        PdQueryBatch wait_for_pd_queries(int64_t) except +
-        void complete_pd_queries(string) except +
+        PdQueryBatch dequeue_pd_queries_to_send(int64_t) except +
+        void notify_pd_queries_finished(string) except +
         void set_pd_leader(const string&, uint64_t) except +
         optional[LockResolveRequest] take_lock_resolver_request(int64_t) except +
-        void deliver_lock_resolution(LockResolution) except +
-        vector[LostStore] lost_stores() except +
-        cppmap[uint64_t, string] store_addresses() except +
-        vector[StoreStatsRow] take_store_request_stats() except +
+        void resume_txn_after_lock_resolution(LockResolution) except +
+        vector[LostStore] unresponsive_stores() except +
+        cppmap[uint64_t, string] addresses_by_store_id() except +
+        vector[StoreStatsRow] drain_request_stats_by_store() except +
         vector[TimeBreakdownRow] take_latency_breakdown() except +
         vector[SampledRequest] take_key_sample() except +

@@ -28,7 +28,7 @@ cdef extern from "common/generators/rng.hpp" namespace "ycsbpy" nogil:
 
 cdef extern from "common/generators/operation.hpp" namespace "ycsbpy" nogil:
     const size_t kOpKinds
-    const uint64_t kAbsentKeyFlag
+    const uint64_t kNonexistentRecordIdBit
 
     cdef enum class OpKind(uint8_t):
         read
@@ -76,9 +76,9 @@ cdef extern from "common/generators/workload_spec.hpp" namespace "ycsbpy" nogil:
     LengthDistribution parse_field_length_distribution "ycsbpy::names::parse_field_length_distribution"(
         string_view
     ) except +
-    KeyOrder key_order "ycsbpy::names::key_order"(string_view) except +
+    KeyOrder parse_key_order "ycsbpy::names::parse_key_order"(string_view) except +
 
-    ctypedef struct NumericProperties:
+    ctypedef struct NumericWorkloadSettings:
         uint64_t recordcount
         uint64_t insertstart
         uint64_t insertcount
@@ -163,7 +163,7 @@ cdef extern from "common/generators/live_keys.hpp" namespace "ycsbpy" nogil:
         uint64_t missing_record_access_count()
         vector[pair[uint64_t, uint64_t]] failed_insert_ranges(uint64_t, uint64_t) except +
         vector[pair[uint64_t, uint64_t]] records_written_by_inserts(uint64_t, uint64_t) except +
-        void acknowledge(uint64_t, bool) except +
+        void report_insert_result(uint64_t, bool) except +
 
 
 cdef extern from "common/generators/loaded_records.hpp" namespace "ycsbpy" nogil:
@@ -171,7 +171,7 @@ cdef extern from "common/generators/loaded_records.hpp" namespace "ycsbpy" nogil
         uint64_t loaded_record_count()
         uint64_t first_unfinished_insert_number()
         vector[pair[uint64_t, uint64_t]] failed_insert_ranges(uint64_t, uint64_t) except +
-        void acknowledge(uint64_t, bool) except +
+        void report_insert_result(uint64_t, bool) except +
 
 
 cdef extern from "common/generators/operation_source.hpp" namespace "ycsbpy" nogil:

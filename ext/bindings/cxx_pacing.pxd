@@ -5,7 +5,7 @@ from libcpp.vector cimport vector
 
 
 cdef extern from "common/pacing/schedule.hpp" namespace "ycsbpy::pacing" nogil:
-    const int64_t kLateThresholdNs
+    const int64_t kStartDelayToleranceNs
     const int64_t kNever
 
     cdef enum class CatchUp(uint8_t):

@@ -54,4 +54,4 @@ cdef extern from "common/phase/operation_queue.hpp" namespace "ycsbpy::engine" n
         bool is_full() except +
         int not_full_event_fd()
         bool is_exhausted() except +
-        uint64_t same_key_wait_count() except +
+        uint64_t count_ops_delayed_by_busy_key() except +

@@ -49,8 +49,8 @@ cdef extern from "common/recording/coarse_counts.hpp" namespace "ycsbpy" nogil:
         uint64_t value_at_percentile(double) except +
         uint64_t count_at_or_below(uint64_t) except +
 
-    cdef cppclass CxxCoarseHistogram "ycsbpy::CoarseHistogram":
-        CxxCoarseHistogram() except +
+    cdef cppclass CxxLowResolutionHistogram "ycsbpy::LowResolutionHistogram":
+        CxxLowResolutionHistogram() except +
         void add(const HdrCounts&)
         void add_packed "add"(const PackedHistogram&) except +
         string pack() except +
@@ -60,8 +60,8 @@ cdef extern from "common/recording/samples.hpp" namespace "ycsbpy" nogil:
     cdef cppclass Sample:
         pass
 
-    cdef cppclass CxxSampleQueue "ycsbpy::SampleQueue":
-        CxxSampleQueue() except +
+    cdef cppclass CxxLatencySampleQueue "ycsbpy::LatencySampleQueue":
+        CxxLatencySampleQueue() except +
         bool is_full()
         void wait_while_queue_is_full() except +
         vector[vector[Sample]] take(int64_t) except +
@@ -84,7 +84,7 @@ cdef extern from "common/recording/sample_csv.hpp" namespace "ycsbpy" nogil:
 
 cdef extern from "common/recording/recorder.hpp" namespace "ycsbpy" nogil:
     cdef cppclass CxxLatencyRecorder "ycsbpy::LatencyRecorder":
-        CxxLatencyRecorder(size_t, size_t, bool, CxxSampleQueue*) except +
+        CxxLatencyRecorder(size_t, size_t, bool, CxxLatencySampleQueue*) except +
         void record(size_t, size_t, int64_t, int64_t, int64_t) except +
         void record_unsent_operation(size_t, int64_t, int64_t) except +
         void flush_samples() except +

@@ -41,7 +41,7 @@ cdef extern from "servers/worker/server_engine.hpp" namespace "ycsbpy::servers" 
         bool handshake() except +
         string read(size_t) except +
         size_t write(const string&) except +
-        bool has_unsent()
+        bool has_unsent_bytes()
         string peer_certificate() except +
 
     cdef struct SqlStatementMetrics:
@@ -50,14 +50,14 @@ cdef extern from "servers/worker/server_engine.hpp" namespace "ycsbpy::servers" 
         int64_t sum_ns, max_ns, backoff_ns
         uint64_t rows, empty_queries, empty_writes, bytes_read, bytes_written, evictions, retries
 
-    cdef cppclass CxxDatabaseLoadGenerator "ycsbpy::servers::DatabaseLoadGenerator"(CxxLoadGeneratorBase):
-        CxxDatabaseLoadGenerator(const DatabaseBenchmarkSettings&, const CxxOperationSource&, QueryCallback) except +
+    cdef cppclass CxxNonTikvLoadGenerator "ycsbpy::servers::NonTikvLoadGenerator"(CxxLoadGeneratorBase):
+        CxxNonTikvLoadGenerator(const DatabaseBenchmarkSettings&, const CxxOperationSource&, QueryCallback) except +
         void add(uint32_t, uint32_t, uint64_t, CxxNonBlockingSocket&, const vector[string]&) except +
         int lost_connection_event_fd()
         vector[uint64_t] take_lost_connections() except +
         vector[pair[uint64_t, int]] take_interrupted_connections() except +
         void set_connect_error(uint32_t, const string&) except +
-        void send_update_to_all_threads(const vector[string]&) except +
+        void broadcast_cluster_change(const vector[string]&) except +
         vector[SqlStatementMetrics] statement_counts() except +
         void disconnect() except +
 

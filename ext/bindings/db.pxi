@@ -60,7 +60,7 @@ cdef class _KeyCallCounts:
 
 
 @cython.final
-cdef class CallCounters:
+cdef class DbCallCounters:
     cdef readonly CallSums db_call_stats
     cdef readonly dict custom_event_counts
     cdef readonly dict expected_error_counts
@@ -108,14 +108,14 @@ cdef class DbHandleBase:
 
     cdef readonly object _table
     cdef readonly object _session
-    cdef readonly CallCounters _call_counters
-    cdef readonly DbHandleBase _parent_db  # in a transaction: the db of the enclosing operation
+    cdef readonly DbCallCounters _db_call_counters
+    cdef readonly DbHandleBase _non_txn_db  # in a transaction: the db of the enclosing operation
     cdef readonly Py_ssize_t _pending_calls  # calls that were made and have not ended
     cdef public Py_ssize_t _writes_possibly_applied  # writes that may have taken effect
     cdef public object _unhandled_db_error
-    cdef public object _unawaited_error  # the exception for a coroutine that nobody has awaited
+    cdef public object _missing_await_error  # the exception for a coroutine that nobody has awaited
     cdef public dict _txn_event_counts  # a transaction's event counts; discarded if it is retried
-    cdef public dict _txn_expected_error_counts  # a transaction's expected outcomes; discarded if it is retried
+    cdef public dict _txn_tolerated_error_counts  # a transaction's expected outcomes; discarded if it is retried
     cdef size_t _written  # bytes written by a transaction; counted when it commits
     cdef Py_ssize_t _in_flight
     cdef int64_t _code_since_ns
@@ -154,7 +154,7 @@ cdef class DbHandleBase:
         return self.track_key_value_call("db.delete_many", call, WRITE, total_key_value_bytes(different), 1)
 
     def compare_and_swap(self, key, expected, value, *, ttl=None):
-        call = (self._parent_db or self)._session.compare_and_swap(key, expected, value, ttl=ttl)
+        call = (self._non_txn_db or self)._session.compare_and_swap(key, expected, value, ttl=ttl)
         return self.track_key_value_call("db.compare_and_swap", call, SWAP, bytes_length(key) + bytes_length(value), 1)
 
     def sql(self, text, /, *values):
@@ -173,7 +173,7 @@ cdef class DbHandleBase:
     def _measure_db_request(self, call):
         return self.track_call(call, REPLY, None, 0)
 
-    def _measure_scan(self, call):
+    def _wrap_scan_with_metrics(self, call):
         return self.track_key_value_call("db.scan", call, PAIRS, None, 0)
 
     def _wrap_with_error_tracking(self, calls, writes):
@@ -186,7 +186,7 @@ cdef class DbHandleBase:
         cdef _BufferedInsertAwaitable call = _BufferedInsertAwaitable.__new__(_BufferedInsertAwaitable)
         call.db = self
         self._pending_calls += 1
-        self._call_counters.db_call_stats.calls += 1
+        self._db_call_counters.db_call_stats.calls += 1
         self.count_bytes_written(size)
         return call
 
@@ -208,7 +208,7 @@ cdef class DbHandleBase:
         return call
 
     cdef int add_response_to_call_stats(self, CallCategory category, subject, response) except -1:
-        cdef CallSums* db_call_stats = &self._call_counters.db_call_stats
+        cdef CallSums* db_call_stats = &self._db_call_counters.db_call_stats
         if category == VALUE and response is None:
             db_call_stats.keys_absent += 1
         elif category == VALUE:
@@ -242,36 +242,36 @@ cdef class DbHandleBase:
         return 0
 
     cdef void count_bytes_written(self, size_t size) noexcept:
-        if self._parent_db is None:
-            self._call_counters.db_call_stats.bytes_written += size
+        if self._non_txn_db is None:
+            self._db_call_counters.db_call_stats.bytes_written += size
         else:
             self._written += size
 
-    cdef CallCounters call_counters(self):
-        if self._call_counters is None:  # a scenario's check, whose counters are never read
-            self._call_counters = CallCounters()
-        return self._call_counters
+    cdef DbCallCounters call_counters(self):
+        if self._db_call_counters is None:  # a scenario's check, whose counters are never read
+            self._db_call_counters = DbCallCounters()
+        return self._db_call_counters
 
     cdef void pause_python_code_timer(self) noexcept:
         """Stop timing the scenario's Python code, because the operation now waits for the database."""
-        cdef DbHandleBase operation_db = self if self._parent_db is None else self._parent_db
+        cdef DbHandleBase operation_db = self if self._non_txn_db is None else self._non_txn_db
         cdef int64_t own_ns
         if operation_db._in_flight == 0 and operation_db._code_since_ns != 0:
             own_ns = monotonic_ns() - operation_db._code_since_ns
-            operation_db._call_counters.db_call_stats.own_ns += own_ns
-            if self._parent_db is not None and self._has_called:
-                operation_db._call_counters.db_call_stats.own_in_transactions_ns += own_ns
+            operation_db._db_call_counters.db_call_stats.own_ns += own_ns
+            if self._non_txn_db is not None and self._has_called:
+                operation_db._db_call_counters.db_call_stats.own_in_transactions_ns += own_ns
         self._has_called = True
         operation_db._in_flight += 1
 
     cdef void resume_python_code_timer(self) noexcept:
-        cdef DbHandleBase operation_db = self if self._parent_db is None else self._parent_db
+        cdef DbHandleBase operation_db = self if self._non_txn_db is None else self._non_txn_db
         operation_db._in_flight -= 1
         if operation_db._in_flight == 0:
             operation_db._code_since_ns = monotonic_ns()
 
     cdef int check_unhandled_errors(self) except -1:
-        if self._pending_calls or self._unhandled_db_error is not None or self._unawaited_error is not None:
+        if self._pending_calls or self._unhandled_db_error is not None or self._missing_await_error is not None:
             self._raise_unhandled_errors()
         return 0
 
@@ -294,7 +294,7 @@ cdef class _MeasuredDbCall(_DelegatingCoroutine):
     cdef int64_t began_ns
 
     cdef object start_coroutine(self):
-        cdef CallCounters call_counters = self.db.call_counters()
+        cdef DbCallCounters call_counters = self.db.call_counters()
         self.db._writes_possibly_applied += self.writes
         if self.category != COMPOSITE:
             call_counters.db_call_stats.calls += 1
@@ -384,7 +384,7 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
     cdef int64_t commit_began_ns
 
     cdef object start_coroutine(self):
-        cdef CallCounters call_counters = self.outer.call_counters()
+        cdef DbCallCounters call_counters = self.outer.call_counters()
         call_counters.db_call_stats.transactions += 1
         self.began_ns = monotonic_ns()
         return self.start_attempt()
@@ -394,8 +394,8 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
         self.state = WORKING
         self.db = None
         self.db = type(self.outer)(table, self.outer._session.begin(**self.mode))
-        self.db._parent_db = self.outer
-        self.db._call_counters = self.outer._call_counters
+        self.db._non_txn_db = self.outer
+        self.db._db_call_counters = self.outer._db_call_counters
         if self.draw is None:
             return self.work(self.db, *self.arguments)
         if self.conflicts:
@@ -403,11 +403,11 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
         return self.work(self.db, self.draw)
 
     cdef object on_result(self, response):
-        cdef CallSums* db_call_stats = &self.outer._call_counters.db_call_stats
+        cdef CallSums* db_call_stats = &self.outer._db_call_counters.db_call_stats
         if self.state == WORKING:
             self.db.check_unhandled_errors()
-            if self.outer._unawaited_error is not None:
-                raise self.outer._unawaited_error
+            if self.outer._missing_await_error is not None:
+                raise self.outer._missing_await_error
             self.response = response
             self.state = COMMITTING
             self.db.pause_python_code_timer()
@@ -415,14 +415,14 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
             return self.delegate_to(self.db._session.commit())
         self.outer.resume_python_code_timer()
         if self.state == COMMITTING:
-            self.outer._call_counters.counters_for_kv_method("commit").record_call(self.commit_began_ns, False)
+            self.outer._db_call_counters.counters_for_kv_method("commit").record_call(self.commit_began_ns, False)
             db_call_stats.bytes_written += self.db._written
             self.record_event_and_error_counts()
             return self.response
         self.conflicts += 1
         db_call_stats.repeated_transactions += 1
         db_call_stats.paused_ns += monotonic_ns() - self.failed_ns
-        self.outer._unawaited_error = None  # the conflict may have come between making a coroutine and awaiting it
+        self.outer._missing_await_error = None  # the conflict may have come between making a coroutine and awaiting it
         return self.delegate_to(self.start_attempt())
 
     cdef object on_error(self, error):
@@ -435,7 +435,7 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
         if self.state == WORKING:
             self.db.pause_python_code_timer()
         else:
-            self.outer._call_counters.counters_for_kv_method("commit").record_call(self.commit_began_ns, True)
+            self.outer._db_call_counters.counters_for_kv_method("commit").record_call(self.commit_began_ns, True)
         self.state = BACKING_OFF
         self.failed_ns = monotonic_ns()
         seconds = (self.failed_ns - self.began_ns) / 1e9
@@ -443,9 +443,9 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
 
     cdef int record_event_and_error_counts(self) except -1:
         if self.db._txn_event_counts is not None:
-            merge_counter_dicts(self.outer._call_counters.custom_event_counts, self.db._txn_event_counts)
-        if self.db._txn_expected_error_counts is not None:
-            merge_counter_dicts(self.outer._call_counters.expected_error_counts, self.db._txn_expected_error_counts)
+            merge_counter_dicts(self.outer._db_call_counters.custom_event_counts, self.db._txn_event_counts)
+        if self.db._txn_tolerated_error_counts is not None:
+            merge_counter_dicts(self.outer._db_call_counters.expected_error_counts, self.db._txn_tolerated_error_counts)
         return 0
 
 

@@ -1,12 +1,12 @@
 # Resumes a client's coroutine directly when a native call completes, bypassing its asyncio task. Part of workload.pyx.
 #
 # For each future that is not asyncio's own type, a task looks up four attributes and creates a callback. So the task
-# waits for one `FastCoroutineWrapper` as long as its coroutine awaits only native calls (future.pxi). Anything
+# waits for one `DirectlyResumedCoroutine` as long as its coroutine awaits only native calls (future.pxi). Anything
 # else, such as a sleep or the coroutine's end, is passed on to the task.
 
 
 @cython.final
-cdef class FastCoroutineWrapper:
+cdef class DirectlyResumedCoroutine:
     """Wraps a coroutine so that database responses resume it directly, which saves asyncio's scheduling overhead.
 
     The asyncio task that runs the wrapper stays asleep in the meantime. It wakes only when the coroutine ends or awaits

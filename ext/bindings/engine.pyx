@@ -17,12 +17,12 @@ from libcpp.string_view cimport string_view
 from libcpp.vector cimport vector
 
 from cxx_engine cimport (
-    CallQueue,
+    KeyValueCallQueue,
     CxxTikvLoadGenerator,
     CxxOperationSource,
     CxxLoadGeneratorBase,
     CxxLatencyRecorder,
-    CxxSampleQueue,
+    CxxLatencySampleQueue,
     CxxIntegrityChecker,
     PhaseKind,
     ErrorReportEntry,
@@ -49,7 +49,7 @@ from cxx_engine cimport (
 from cxx_pacing cimport CatchUp, Schedule as CxxSchedule
 from cxx_queue cimport CxxOperationQueue, OperationBlock, QueuedOperationInfo, OpKind, QueueSettings, now_ns
 from cxx_servers cimport (
-    QueryCallback, ByteStream, CxxDatabaseLoadGenerator, CxxNonBlockingSocket, DatabaseBenchmarkSettings, TlsCheck, TlsContext, TlsOptions, make_tls,
+    QueryCallback, ByteStream, CxxNonTikvLoadGenerator, CxxNonBlockingSocket, DatabaseBenchmarkSettings, TlsCheck, TlsContext, TlsOptions, make_tls,
 )
 
 
@@ -110,7 +110,7 @@ cdef class TikvLoadGenerator(LoadGeneratorBase):
         plan.tls.ca, plan.tls.cert, plan.tls.key = tls
         capsule = source._cpp_pointer_capsule()
         if PyCapsule_IsValid(capsule, "ycsbpy.CallQueue"):
-            plan.calls = dereference(<shared_ptr[CallQueue]*> PyCapsule_GetPointer(capsule, "ycsbpy.CallQueue"))
+            plan.calls = dereference(<shared_ptr[KeyValueCallQueue]*> PyCapsule_GetPointer(capsule, "ycsbpy.CallQueue"))
             self._engine.reset(new CxxTikvLoadGenerator(plan))
             return
         cdef CxxOperationSource* drawn = <CxxOperationSource*> PyCapsule_GetPointer(capsule, "ycsbpy.OperationSource")
@@ -136,16 +136,16 @@ cdef class TikvLoadGenerator(LoadGeneratorBase):
     def stores_without_address(self):
         return self.require_native().stores_without_address()
 
-    def wait_for_pd_queries(self, int64_t wait_ns):
+    def dequeue_pd_queries_to_send(self, int64_t wait_ns):
         cdef CxxTikvLoadGenerator* engine = self.require_native()
         cdef PdQueryBatch wanted
         with nogil:
-            wanted = engine.wait_for_pd_queries(wait_ns)
+            wanted = engine.dequeue_pd_queries_to_send(wait_ns)
         ranges = [(<bytes> one.start, <bytes> one.end) for one in merge_ranges(wanted.ranges)]
         return ranges, wanted.stores, wanted.pd_leader
 
-    def complete_pd_queries(self, str problem not None=""):
-        self.require_native().complete_pd_queries(problem.encode())
+    def notify_pd_queries_finished(self, str problem not None=""):
+        self.require_native().notify_pd_queries_finished(problem.encode())
 
     def set_pd_leader(self, str address not None, uint64_t cluster_id):
         self.require_native().set_pd_leader(address.encode(), cluster_id)
@@ -169,7 +169,7 @@ cdef class TikvLoadGenerator(LoadGeneratorBase):
             query.deadline_ns,
         )
 
-    def deliver_lock_resolution(
+    def resume_txn_after_lock_resolution(
         self, lock_ticket, state, *, int64_t pause_ns=0, uint64_t commit_ts=0, str problem not None=""
     ):
         cdef LockResolution response
@@ -181,25 +181,25 @@ cdef class TikvLoadGenerator(LoadGeneratorBase):
         response.pause_ns = pause_ns
         response.commit_ts = commit_ts
         response.problem = problem.encode()
-        self.require_native().deliver_lock_resolution(response)
+        self.require_native().resume_txn_after_lock_resolution(response)
 
-    def lost_stores(self):
+    def unresponsive_stores(self):
         cdef CxxTikvLoadGenerator* engine = self.require_native()
         cdef vector[LostStore] stores
         with nogil:
-            stores = engine.lost_stores()
+            stores = engine.unresponsive_stores()
         return [
             (store.id, store.address.decode(errors="replace"), store.since_ns, store.operations) for store in stores
         ]
 
-    def store_addresses(self):
-        return {one.first: one.second.decode(errors="replace") for one in self.require_native().store_addresses()}
+    def addresses_by_store_id(self):
+        return {one.first: one.second.decode(errors="replace") for one in self.require_native().addresses_by_store_id()}
 
-    def take_store_request_stats(self):
+    def drain_request_stats_by_store(self):
         cdef CxxTikvLoadGenerator* engine = self.require_native()
         cdef vector[StoreStatsRow] rows
         with nogil:
-            rows = engine.take_store_request_stats()
+            rows = engine.drain_request_stats_by_store()
         return [(row.id, <bytes> row.service, row.failed) for row in rows]
 
     def take_latency_breakdown(self):

@@ -72,11 +72,11 @@ cdef class _Future:
         """Cancel the wait for the result. The engine still executes the call."""
         if self.is_done:
             return False
-        self.end(_asyncio.CancelledError() if msg is None else _asyncio.CancelledError(msg))
+        self.mark_done(_asyncio.CancelledError() if msg is None else _asyncio.CancelledError(msg))
         return True
 
     @cython.final
-    cdef end(self, error):
+    cdef mark_done(self, error):
         """Mark the future as done, and schedule its callback on the event loop."""
         if not self.is_done:
             self.is_done = True

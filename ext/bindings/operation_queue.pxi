@@ -48,20 +48,20 @@ cdef class OperationQueue:
     cdef int64_t _last_due_ns
     cdef size_t _record_bytes
     cdef bint _names_in_values, _text_keys, _text_values, _scans, _has_ttls, _are_statements
-    cdef readonly uint64_t operations_added
-    cdef readonly str unsupported_reason
-    cdef readonly object unsupported_operation
+    cdef readonly uint64_t added_operation_count
+    cdef readonly str last_rejection_reason
+    cdef readonly object last_rejected_operation
 
     def __cinit__(self, record_constraints, limits, *, size_t max_bytes, cbool blind_updates, cbool keeps_key_order, bint has_ttls,
                   due_ns):
         cdef QueueSettings settings
-        settings.fields = [name.encode() for name in record_constraints.fields]
+        settings.fields = [name.encode() for name in record_constraints.configured_field_names]
         settings.max_bytes = max_bytes
         settings.blind_updates = blind_updates
         settings.keeps_key_order = keeps_key_order
         settings.has_due_times = due_ns is not None
         self._queue.reset(new CxxOperationQueue(settings))
-        self._field_numbers = {name: number for number, name in enumerate(record_constraints.fields)}
+        self._field_numbers = {name: number for number, name in enumerate(record_constraints.configured_field_names)}
         self._is_plain_name, self._unsupported_batch_reason = (
             record_constraints.is_supported_field_name, record_constraints.unsupported_batch_reason
         )
@@ -72,7 +72,7 @@ cdef class OperationQueue:
         self._record_bytes = limits.record_bytes or 1 << 30
         self._has_ttls, self._due_ns = has_ttls, due_ns
         self._are_statements = record_constraints.operations_are_raw_sql
-        self.unsupported_reason = ""
+        self.last_rejection_reason = ""
 
     def _cpp_pointer_capsule(self):
         """Return a PyCapsule with the C++ object that the engine uses to serialise this queue's keys and values."""
@@ -88,7 +88,7 @@ cdef class OperationQueue:
             elif (
                 (unsupported_reason := self.try_add_batch(drawn) if are_batches else self.try_add_operation(drawn, None)) is not None
             ):
-                self.unsupported_reason, self.unsupported_operation = unsupported_reason, drawn
+                self.last_rejection_reason, self.last_rejected_operation = unsupported_reason, drawn
                 return
             head.number = number
             head.rows = len(drawn) if are_batches else 1
@@ -96,7 +96,7 @@ cdef class OperationQueue:
                 head.due_ns = self._due_ns(number)
                 head.gap_ns, self._last_due_ns = head.due_ns - self._last_due_ns, head.due_ns
             self._block.finish_adding_operation(head)
-            self.operations_added += 1
+            self.added_operation_count += 1
             if self._block.size() >= MAX_BLOCK_BYTES or now_ns() >= until_ns:
                 return
 
@@ -224,5 +224,5 @@ cdef class OperationQueue:
     def is_exhausted(self):
         return dereference(self._queue).is_exhausted()
 
-    def same_key_wait_count(self):
-        return dereference(self._queue).same_key_wait_count()
+    def count_ops_delayed_by_busy_key(self):
+        return dereference(self._queue).count_ops_delayed_by_busy_key()

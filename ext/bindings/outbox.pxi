@@ -21,7 +21,7 @@ cdef class SqlSendBatcher:
     cdef int64_t began_ns  # arrival time of the response that led to the first held statement
     cdef object __weakref__
 
-    cdef process_response(self, SqlChannel channel):
+    cdef process_response(self, NativeSqlConnection channel):
         cdef int64_t now = now_ns()
         if self.pending_channels and now - self.began_ns > MAX_SEND_DELAY_NS:
             self.send_pending()
@@ -45,7 +45,7 @@ cdef class SqlSendBatcher:
 
         Time in the buffer does not count, because slow scenario code could otherwise cause false timeouts.
         """
-        cdef SqlChannel channel
+        cdef NativeSqlConnection channel
         cdef int64_t now = now_ns()
         pending_channels, self.pending_channels = self.pending_channels, []
         for channel in pending_channels:

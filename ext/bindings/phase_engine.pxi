@@ -34,7 +34,9 @@ cdef class LoadGeneratorBase:
         samples = given.pop("samples", None)
         if samples is not None:
             self._keep_alive.append(samples)
-            plan.samples = <CxxSampleQueue*> PyCapsule_GetPointer(samples._cpp_pointer_capsule(), "ycsbpy.SampleQueue")
+            plan.samples = <CxxLatencySampleQueue*> PyCapsule_GetPointer(
+                samples._cpp_pointer_capsule(), "ycsbpy.SampleQueue"
+            )
         plan.samples_inner = given.pop("samples_inner", False)
         plan.batch_size = given.pop("batch_size", 1)
         plan.absent_as = given.pop("absent_as", 0)
@@ -78,7 +80,7 @@ cdef class LoadGeneratorBase:
     def thread_error(self):
         return self.require_engine().thread_error().decode(errors="replace")
 
-    def operation_totals(self):
+    def operation_and_error_counts(self):
         cdef CxxLoadGeneratorBase* engine = self.require_engine()
         cdef PhaseTotals totals
         with nogil:
@@ -137,13 +139,13 @@ cdef class LoadGeneratorBase:
 
     # Only TiKV has stores.
 
-    def lost_stores(self):
+    def unresponsive_stores(self):
         return []
 
-    def store_addresses(self):
+    def addresses_by_store_id(self):
         return {}
 
-    def take_store_request_stats(self):
+    def drain_request_stats_by_store(self):
         return []
 
     def take_latency_breakdown(self):

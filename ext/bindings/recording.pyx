@@ -26,9 +26,9 @@ from libcpp.vector cimport vector
 
 from cxx_recording cimport (
     CountsSpan,
-    CxxCoarseHistogram,
+    CxxLowResolutionHistogram,
     CxxLatencyRecorder,
-    CxxSampleQueue,
+    CxxLatencySampleQueue,
     HdrCounts,
     PackedHistogram,
     Sample,
@@ -106,7 +106,7 @@ cdef class CoarseCounts:
         return _base64.b64encode(self._packed).decode("ascii")
 
     def __add__(self, CoarseCounts other not None):
-        cdef CxxCoarseHistogram counts
+        cdef CxxLowResolutionHistogram counts
         counts.add_packed(PackedHistogram(self._packed))
         counts.add_packed(PackedHistogram(other._packed))
         return histogram_from_bytes(counts.pack())
@@ -208,7 +208,7 @@ cdef class LatencyCounts:
         return (<const char*> used.data())[:used.size() * sizeof(uint64_t)] if used.size() else b""
 
     def coarse(self):
-        cdef CxxCoarseHistogram joined
+        cdef CxxLowResolutionHistogram joined
         joined.add(dereference(self._counts))
         return histogram_from_bytes(joined.pack())
 
@@ -279,8 +279,8 @@ def add_sparse_histogram(counters, bytes sparse_bytes not None):
 
 
 @cython.final
-cdef class SampleQueue:
-    cdef unique_ptr[CxxSampleQueue] _queue
+cdef class LatencySampleQueue:
+    cdef unique_ptr[CxxLatencySampleQueue] _queue
     cdef unique_ptr[SampleCsvFormatter] _text
     cdef vector[SampleName] _names
     cdef size_t _outcomes
@@ -302,10 +302,10 @@ cdef class SampleQueue:
         self._outcomes = len(names[0]) if names else 0
         self._wide = wide
         self._totals = totals
-        self._queue = make_unique[CxxSampleQueue]()
-        self.configure_timestamps(0, paced=False)
+        self._queue = make_unique[CxxLatencySampleQueue]()
+        self.set_clock_offset_and_pacing(0, paced=False)
 
-    def configure_timestamps(self, int64_t offset_ns, *, cbool paced):
+    def set_clock_offset_and_pacing(self, int64_t offset_ns, *, cbool paced):
         self._text = make_unique[SampleCsvFormatter](
             self._names, <size_t> self._outcomes, offset_ns, self._wide, paced, self._totals
         )
@@ -315,14 +315,14 @@ cdef class SampleQueue:
         return (<bytes> dereference(self._text).header()).decode()
 
     def take_csv_lines(self, int64_t wait_ns):
-        cdef CxxSampleQueue* queue = self._queue.get()
+        cdef CxxLatencySampleQueue* queue = self._queue.get()
         cdef vector[vector[Sample]] blocks
         cdef string made
         cdef cbool ended
         with nogil:
             ended = queue.is_closed()
             blocks = queue.take(wait_ns)
-        # read it after waiting, because ``configure_timestamps`` may have replaced it
+        # read it after waiting, because ``set_clock_offset_and_pacing`` may have replaced it
         cdef SampleCsvFormatter* text = self._text.get()
         with nogil:
             for i in range(blocks.size()):
@@ -344,19 +344,19 @@ cdef class SampleQueue:
 @cython.final
 cdef class LatencyRecorder:
     cdef unique_ptr[CxxLatencyRecorder] _recorder
-    cdef SampleQueue _samples
+    cdef LatencySampleQueue _samples
     cdef int _kinds
     cdef int _outcomes
     cdef cbool _response
 
-    def __cinit__(self, int kinds, int outcomes, *, cbool response, SampleQueue samples=None):
+    def __cinit__(self, int kinds, int outcomes, *, cbool response, LatencySampleQueue samples=None):
         if kinds < 1 or outcomes < 1 or kinds > 1000 or outcomes > 1000:
             raise ValueError("kinds, outcomes: must be from 1 to 1000")
         self._kinds = kinds
         self._outcomes = outcomes
         self._response = response
         self._samples = samples
-        cdef CxxSampleQueue* queue = samples._queue.get() if samples is not None else NULL
+        cdef CxxLatencySampleQueue* queue = samples._queue.get() if samples is not None else NULL
         self._recorder = make_unique[CxxLatencyRecorder](<size_t> kinds, <size_t> outcomes, response, queue)
 
     def record(self, int kind, int outcome, int64_t intended_ns, int64_t start_ns, int64_t end_ns):
@@ -378,7 +378,7 @@ cdef class LatencyRecorder:
 
         The wait is brief, so that the event loop can still be stopped. It releases the GIL, which the writer needs.
         """
-        cdef CxxSampleQueue* queue = self._samples._queue.get()
+        cdef CxxLatencySampleQueue* queue = self._samples._queue.get()
         with nogil:
             queue.wait_while_queue_is_full()
 

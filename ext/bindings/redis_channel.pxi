@@ -61,7 +61,7 @@ set_send_slot(<PyTypeObject*> RedisRequest, poll_future)
 
 
 @cython.final
-cdef class RedisChannel(DatabaseChannel):
+cdef class NativeRedisConnection(NativeDbConnection):
     cdef SendBuffer out
     cdef ScenarioReplyParser parser
     cdef object errors
@@ -185,11 +185,11 @@ cdef class RedisChannel(DatabaseChannel):
         cdef RedisRequest request
         for request in self.completed:
             request.value = request.replies
-            request.end(None)
+            request.mark_done(None)
         for request in self.waiting:
-            request.end(self.errors.make_connection_lost_error(error, detail, True))
+            request.mark_done(self.errors.make_connection_lost_error(error, detail, True))
             if error == "result_too_large":  # this error applies only to the oldest call
                 error, detail = "connection_lost", f"the connection was closed for another call: {detail}"
         for request in self.unsent:
-            request.end(self.errors.make_connection_lost_error("connection_lost", detail, False))
+            request.mark_done(self.errors.make_connection_lost_error("connection_lost", detail, False))
         self.unsent, self.waiting, self.completed, self.arrays = [], _deque(), [], []

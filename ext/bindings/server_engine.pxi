@@ -62,7 +62,7 @@ cdef class NativeTlsContext:
 
 
 @cython.final
-cdef class NativeSocket:
+cdef class NonBlockingSocket:
     cdef unique_ptr[CxxNonBlockingSocket] _socket
 
     def __cinit__(self, int fd):
@@ -85,8 +85,8 @@ cdef class NativeSocket:
     def write(self, bytes data not None):
         return self.require_native().write(data)
 
-    def has_unsent(self):
-        return self.require_native().has_unsent()
+    def has_unsent_bytes(self):
+        return self.require_native().has_unsent_bytes()
 
     def peer_certificate(self):
         return <bytes> self.require_native().peer_certificate()
@@ -102,7 +102,7 @@ cdef class NativeSocket:
 
 @cython.final
 @cython.no_gc_clear
-cdef class DatabaseLoadGenerator(LoadGeneratorBase):
+cdef class NonTikvLoadGenerator(LoadGeneratorBase):
     def __init__(self, source, str codec not None, reply, *, uint64_t max_message_bytes, **general):
         cdef DatabaseBenchmarkSettings plan
         self.fill_phase_settings(&plan, source, general)
@@ -113,15 +113,15 @@ cdef class DatabaseLoadGenerator(LoadGeneratorBase):
             source._cpp_pointer_capsule(), "ycsbpy.OperationSource"
         )
         self._engine.reset(
-            new CxxDatabaseLoadGenerator(
+            new CxxNonTikvLoadGenerator(
                 plan, dereference(drawn), make_query_callback(call_python_handler, <void*> reply)
             )
         )
 
-    cdef CxxDatabaseLoadGenerator* require_native(self) except NULL:
-        return <CxxDatabaseLoadGenerator*> self.require_engine()
+    cdef CxxNonTikvLoadGenerator* require_native(self) except NULL:
+        return <CxxNonTikvLoadGenerator*> self.require_engine()
 
-    def add_connection(self, uint32_t thread, uint32_t pool, uint64_t slot_id, NativeSocket wire not None, login):
+    def add_connection(self, uint32_t thread, uint32_t pool, uint64_t slot_id, NonBlockingSocket wire not None, login):
         self.require_native().add(thread, pool, slot_id, dereference(wire.require_native()), encode_items_as_bytes(login))
         wire.close()
 
@@ -137,17 +137,17 @@ cdef class DatabaseLoadGenerator(LoadGeneratorBase):
     def set_connect_error(self, uint32_t pool, str problem not None):
         self.require_native().set_connect_error(pool, problem.encode(errors="replace"))
 
-    def send_update_to_all_threads(self, update):
-        self.require_native().send_update_to_all_threads(encode_items_as_bytes(update))
+    def broadcast_cluster_change(self, update):
+        self.require_native().broadcast_cluster_change(encode_items_as_bytes(update))
 
     def statement_counts(self):
-        cdef CxxDatabaseLoadGenerator* engine = self.require_native()
+        cdef CxxNonTikvLoadGenerator* engine = self.require_native()
         cdef vector[SqlStatementMetrics] counts
         with nogil:
             counts = engine.statement_counts()
         return counts
 
     def disconnect(self):
-        cdef CxxDatabaseLoadGenerator* engine = self.require_native()
+        cdef CxxNonTikvLoadGenerator* engine = self.require_native()
         with nogil:
             engine.disconnect()

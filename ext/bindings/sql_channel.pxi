@@ -23,7 +23,7 @@ cdef enum:  # `SqlStatementCategory` in ycsbpy/databases/sql/statements/parsing.
     READS
     WRITES
     CONTROLS_TRANSACTION
-    COMMITS
+    COMMITS_TRANSACTION
     UNKNOWN_EFFECT
 
 
@@ -85,7 +85,7 @@ cdef Rows decode_result_rows(Reply* reply, bint skips_row_decoding=False):
 
 
 @cython.final
-cdef class SqlChannel(DatabaseChannel):
+cdef class NativeSqlConnection(NativeDbConnection):
     cdef public bint has_committed
     cdef public bint has_prepared_statements
     cdef unique_ptr[StatementCodec] codec
@@ -132,7 +132,7 @@ cdef class SqlChannel(DatabaseChannel):
     def prepare(self, SqlStatement statement not None, tuple values not None, double seconds):
         if statement.id == 0:
             return self.done_future
-        cdef SqlRequest request = statement.request(values, <int64_t> (seconds * 1e9), None)
+        cdef SqlRequest request = statement.build_request(values, <int64_t> (seconds * 1e9), None)
         request.only_prepares = True
         self.submit(request)
         return request
@@ -151,7 +151,7 @@ cdef class SqlChannel(DatabaseChannel):
         cdef StatementCodec* codec = self.codec.get()
         cdef SqlStatement statement = request.statement
         if request.txn_error_state is not None and request.txn_error_state.failure is not None:
-            return request.end(request.txn_error_state.failure)
+            return request.mark_done(request.txn_error_state.failure)
         if not self.is_open:
             return request.fail(self.errors.make_connection_lost_error("connection_lost", self.problem, True))
         if request.is_done:  # it was cancelled
@@ -243,7 +243,7 @@ cdef class SqlChannel(DatabaseChannel):
             codec.parameters.resize(len(types))
             for position in range(codec.parameters.size()):
                 codec.parameters[position].oid = types[position]
-            codec.describe(as_string_view(text))
+            codec.request_statement_types(as_string_view(text))
         self.send_output()
 
     cdef bint handle_type_lookup_reply(self, Reply* reply) except -1:
@@ -307,7 +307,9 @@ cdef class SqlChannel(DatabaseChannel):
             if error is None:
                 self.close_with_error("connection_lost", text)
             elif reply.has_run and self.type_queries is None and self.current.statement.effect == UNKNOWN_EFFECT:
-                return self.errors.on_partial_failure(error, self.current.statement.text, self.was_in_transaction)
+                return self.errors.mark_error_if_maybe_committed(
+                    error, self.current.statement.text, self.was_in_transaction
+                )
             return error
         return None
 
@@ -342,6 +344,6 @@ cdef class SqlChannel(DatabaseChannel):
         if request is not None:
             failure = self.errors.make_connection_lost_error(error, detail, self.cannot_commit)
             self.finish_current_statement(request, failure)
-            request.end(failure)
+            request.mark_done(failure)
         while self.queued:
             self.start_request(self.queued.pop(0))

@@ -52,7 +52,7 @@ cdef bint has_non_primitive_values(tuple values) except -1:
 cdef class SqlStatement:
     cdef bytes text
     cdef int effect
-    cdef StatementCounter counts
+    cdef PerStatementStats counts
     cdef uint64_t id
     cdef Py_ssize_t placeholder_count
     cdef vector[Py_ssize_t] parameter_order
@@ -61,7 +61,7 @@ cdef class SqlStatement:
     cdef readonly object parameter_types
     cdef list chosen_types  # cached `types.chosen`
     cdef vector[Py_ssize_t] origins
-    cdef readonly object rewriter
+    cdef readonly object sql_text_rewriter
     cdef bint is_uncached
     cdef public bint restarts_transaction
     cdef public bint skips_row_decoding
@@ -69,7 +69,7 @@ cdef class SqlStatement:
 
     def __cinit__(
         self, *, bytes text not None, uint64_t id, int effect, parameter_order, bint returns_modified_rows, plain_value,
-        StatementCounter counts not None, parameter_types=None, origins=(), rewriter=None, bint is_uncached=False,
+        PerStatementStats counts not None, parameter_types=None, origins=(), sql_text_rewriter=None, bint is_uncached=False,
     ):
         self.loop = _asyncio.get_running_loop()
         self.counts = counts
@@ -82,14 +82,14 @@ cdef class SqlStatement:
         self.plain_value = plain_value
         self.parameter_types = parameter_types
         self.origins = origins
-        self.rewriter = rewriter
+        self.sql_text_rewriter = sql_text_rewriter
         self.is_uncached = is_uncached
         if parameter_types is not None:
             self.chosen_types = parameter_types.chosen
             if self.origins.size() != self.parameter_order.size():
                 raise ValueError("each parameter needs an origin")
 
-    cdef SqlRequest request(self, tuple values, int64_t timeout_ns, TransactionErrorState txn_error_state):
+    cdef SqlRequest build_request(self, tuple values, int64_t timeout_ns, TransactionErrorState txn_error_state):
         """Bind the values, and return an unsent request. Raises TypeError for wrong values."""
         if len(values) != self.placeholder_count:
             raise TypeError(
@@ -99,12 +99,12 @@ cdef class SqlStatement:
             )
         cdef SqlRequest request
         if (
-            self.rewriter is not None and has_non_primitive_values(values)
-            and (shaped := self.rewriter.rewrite_for_values(values)) is not None
+            self.sql_text_rewriter is not None and has_non_primitive_values(values)
+            and (shaped := self.sql_text_rewriter.rewrite_for_values(values)) is not None
         ):
-            request = (<SqlStatement?> shaped[0]).request(shaped[1], timeout_ns, txn_error_state)
+            request = (<SqlStatement?> shaped[0]).build_request(shaped[1], timeout_ns, txn_error_state)
             request.origin = self
-            if self.rewriter.needs_column_types:
+            if self.sql_text_rewriter.needs_column_types:
                 request.deferred_values = values
             return request
         request = SqlRequest.__new__(SqlRequest)
@@ -139,7 +139,7 @@ cdef class SqlRequest(_Future):
     def fail(self, error):
         if self.txn_error_state is not None and self.txn_error_state.failure is None:
             self.txn_error_state.failure = error
-        self.end(error)
+        self.mark_done(error)
 
     cdef int set_parameter(self, Parameter* parameter, value) except -1:
         cdef int is_too_large = 0
@@ -177,7 +177,9 @@ cdef class SqlRequest(_Future):
             self.set_text_parameter(parameter, self.keep_parameter_value_alive(value.isoformat(" ")))
             parameter.kind = KIND_DATETIME
         elif value is not None:
-            self.set_custom_type_parameter(parameter, self.keep_parameter_value_alive(self.statement.plain_value(value)))
+            self.set_custom_type_parameter(
+                parameter, self.keep_parameter_value_alive(self.statement.plain_value(value))
+            )
         return 0
 
     cdef int set_custom_type_parameter(self, Parameter* parameter, plain) except -1:
@@ -208,7 +210,7 @@ cdef class SqlRequest(_Future):
                 continue
             parameter.oid = chosen
             if (
-                parameter.kind >= KIND_LIST and (text := statement.parameter_types.text_of_list(self.values[position], chosen))
+                parameter.kind >= KIND_LIST and (text := statement.parameter_types.encode_list_parameter(self.values[position], chosen))
             ):
                 self.set_text_parameter(parameter, self.keep_parameter_value_alive(text))
         return is_complete
@@ -219,9 +221,9 @@ cdef class SqlRequest(_Future):
         For example, the column's type decides whether the SQL must convert a datetime to another time zone. Return
         False if the column types have not been fetched yet.
         """
-        if self.origin.rewriter.needs_column_types:
+        if self.origin.sql_text_rewriter.needs_column_types:
             return False
-        cdef SqlRequest fitted = self.origin.request(self.deferred_values, self.timeout_ns, self.txn_error_state)
+        cdef SqlRequest fitted = self.origin.build_request(self.deferred_values, self.timeout_ns, self.txn_error_state)
         self.statement, self.values, self.converted = fitted.statement, fitted.values, fitted.converted
         self.parameters.swap(fitted.parameters)
         self.deferred_values = None
@@ -229,7 +231,7 @@ cdef class SqlRequest(_Future):
 
     cdef object make_type_lookup_queries(self, bint is_in_transaction):
         if self.deferred_values is not None:
-            return self.origin.rewriter.fetch_column_types()
+            return self.origin.sql_text_rewriter.fetch_column_types()
         cdef size_t position
         cdef SqlStatement statement = self.statement
         kinds = [

@@ -26,8 +26,8 @@ cdef class BufferedInsert:
     cdef public Py_ssize_t placeholder_count
     cdef public Py_ssize_t row_bytes
     cdef public object table
-    cdef public object prerequisite_tables
-    cdef public bint has_table_info
+    cdef public object tables_to_insert_first
+    cdef public bint is_table_schema_known
 
 
 @cython.final
@@ -59,7 +59,7 @@ cdef class InsertBuffer:
         self.last_batches = {}
 
     @property
-    def unbatched_rows(self):
+    def unbatched_row_list(self):
         self.append_last_row_to_unbatched()
         return self.pending_rows
 
@@ -70,7 +70,7 @@ cdef class InsertBuffer:
     def try_add(self, text, tuple values not None):
         cdef BufferedInsert insert_statement = self.inserts.get(text)
         cdef Py_ssize_t size = 0
-        if insert_statement is None or not insert_statement.has_table_info or insert_statement.placeholder_count != len(
+        if insert_statement is None or not insert_statement.is_table_schema_known or insert_statement.placeholder_count != len(
             values
         ):
             return None
@@ -92,7 +92,7 @@ cdef class InsertBuffer:
         self.last_insert, self.last_values = insert_statement, values
         self.size += size + insert_statement.row_bytes
 
-    def batch_pending_rows(self):
+    def group_new_rows_into_batches(self):
         self.record += 1
         if self.pending_rows:
             for insert_statement, values in self.pending_rows:
@@ -142,7 +142,7 @@ cdef class InsertBuffer:
             if later.record != self.record:
                 continue
             if (
-                batch.insert_statement.table is None or later.insert_statement.table in batch.insert_statement.prerequisite_tables
+                batch.insert_statement.table is None or later.insert_statement.table in batch.insert_statement.tables_to_insert_first
             ):
                 return False
         return True
@@ -166,7 +166,9 @@ def build_multirow_insert(
     cdef size_t end = 0
     text.append_bytes(as_string_view(head))
     while row < batch.rows:
-        request = single.request(tuple(batch.values[row * placeholder_count : (row + 1) * placeholder_count]), 0, None)
+        request = single.build_request(
+            tuple(batch.values[row * placeholder_count : (row + 1) * placeholder_count]), 0, None
+        )
         has_literals = write_with_literals(
             text, as_string_view(request.statement.text).substr(len(head)), request.parameters
         )

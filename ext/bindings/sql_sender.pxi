@@ -5,7 +5,7 @@
 cdef class SqlSender:
     cdef readonly object session_factory
     cdef public TransactionErrorState txn_error_state
-    cdef public SqlChannel _channel
+    cdef public NativeSqlConnection _channel
     cdef public object _connect_task  # the task that makes a connection
     cdef public bint _has_committed
     cdef readonly bint _is_connection_released
@@ -54,8 +54,8 @@ cdef class SqlSender:
                     transaction.release()
         self.return_connection_to_pool()
 
-    def _detach_channel(self):
-        return self.detach_channel()
+    def _detach_connection(self):
+        return self.detach_connection()
 
     cdef ensure_transaction_begun(self):
         """Do nothing. Transactions override this hook to send BEGIN before their first statement."""
@@ -65,13 +65,13 @@ cdef class SqlSender:
         self._is_connection_released = True
         if self._connect_task is not None:
             self._stop_connecting()
-        channel = self.detach_channel()
+        channel = self.detach_connection()
         if channel is not None:
             self.session_factory.pool.give_back(channel)
 
     @cython.final
-    cdef SqlChannel detach_channel(self):
-        cdef SqlChannel channel = self._channel
+    cdef NativeSqlConnection detach_connection(self):
+        cdef NativeSqlConnection channel = self._channel
         if channel is None:
             return None
         self._channel = None
@@ -85,11 +85,11 @@ cdef class SqlSender:
     @cython.final
     cdef SqlStatement get_parsed_statement(self, text):
         statement = self.known.get(text)
-        return self.session_factory.statement(text) if statement is None else statement
+        return self.session_factory.parse_and_cache_statement(text) if statement is None else statement
 
     @cython.final
     cdef SqlRequest send(self, SqlStatement statement, values):
-        cdef SqlRequest request = statement.request(tuple(values), self.timeout_ns, self.txn_error_state)
+        cdef SqlRequest request = statement.build_request(tuple(values), self.timeout_ns, self.txn_error_state)
         if self._channel is None and self._connect_task is None and not self._is_connection_released:
             self._channel = self.session_factory.pool.take_idle()
         if self._channel is None:
@@ -125,7 +125,7 @@ cdef class SqlTransactionBase(SqlSender):
 
     def commit(self):
         if self.has_ended or not self._has_begun:
-            return self._commit_without_statements()
+            return self._commit_empty_or_key_value_txn()
         self.has_ended = True
         cdef SqlRequest request = self.send(self.get_parsed_statement("COMMIT"), ())
         request.commits = self
@@ -135,14 +135,14 @@ cdef class SqlTransactionBase(SqlSender):
         cdef SqlSender outer = self._owning_session
         self.has_ended = True
         if outer._channel is None and outer._connect_task is None and not outer._is_connection_released:
-            outer._channel = self.detach_channel()
+            outer._channel = self.detach_connection()
         self.return_connection_to_pool()
         outer._has_committed |= self._has_committed
 
     def _send_transaction_control(self, text):
         return self.send(self.get_parsed_statement(text), ())
 
-    def _ensure_begun(self):
+    def _ensure_transaction_begun(self):
         self.ensure_transaction_begun()
 
     cdef ensure_transaction_begun(self):
@@ -152,7 +152,7 @@ cdef class SqlTransactionBase(SqlSender):
         texts = ("BEGIN",) if is_usual else self._sql_to_begin_transaction()
         self._has_begun = True
         if self._owning_session._channel is not None and self._owning_session._channel.is_reusable():
-            self._channel = self._owning_session.detach_channel()
+            self._channel = self._owning_session.detach_connection()
         for text in texts:
             # nobody waits for it; if it fails, so do the statements after it
             self.send(self.get_parsed_statement(text), ())

@@ -25,12 +25,12 @@ cdef class OperationChooser:
 
 
 @cython.final
-cdef class ClientContext:
+cdef class CurrentDbHandleHolder:
     cdef public DbHandleBase db
 
 
 cdef class ScenarioFunctionCaller:
-    cdef readonly CallCounters call_counters
+    cdef readonly DbCallCounters call_counters
     cdef object _function
     cdef object _table
     cdef object _access
@@ -42,7 +42,7 @@ cdef class ScenarioFunctionCaller:
     cdef object _done
 
     def __init__(self, function, table, OperationRngFactory source not None, dict mode, *, db_type, client, done):
-        self.call_counters = CallCounters()
+        self.call_counters = DbCallCounters()
         self._function = function
         self._table = table
         self._access = table.backend
@@ -54,7 +54,7 @@ cdef class ScenarioFunctionCaller:
         self._done = done
 
     def execute(self, Operation operation not None):
-        cdef _OperationExecution execution = _OperationExecution.__new__(_OperationExecution)
+        cdef _ScenarioOperationCoroutine execution = _ScenarioOperationCoroutine.__new__(_ScenarioOperationCoroutine)
         execution.step = self
         execution.number = operation.number
         calls = self._access.session() if self._has_sessions else self._access
@@ -63,18 +63,18 @@ cdef class ScenarioFunctionCaller:
 
 
 @cython.final
-cdef class _OperationExecution(_DelegatingCoroutine):
+cdef class _ScenarioOperationCoroutine(_DelegatingCoroutine):
     """An awaitable that runs one benchmark operation by calling the user's Python function."""
 
     cdef ScenarioFunctionCaller step
     cdef uint64_t number
     cdef DbHandleBase db
-    cdef ClientContext client
+    cdef CurrentDbHandleHolder client
 
     cdef object start_coroutine(self):
         cdef ScenarioFunctionCaller step = self.step
         cdef _RetryingTransaction transaction
-        self.db._call_counters = step.call_counters
+        self.db._db_call_counters = step.call_counters
         self.db._code_since_ns = monotonic_ns()
         self.client = get_value(step._client)
         if self.client is not None:
@@ -139,5 +139,5 @@ cdef class RecordRangeLoader(_DelegatingCoroutine):
         raise error
 
 
-set_send_slot(<PyTypeObject*> _OperationExecution, resume_delegating_coroutine)
+set_send_slot(<PyTypeObject*> _ScenarioOperationCoroutine, resume_delegating_coroutine)
 set_send_slot(<PyTypeObject*> RecordRangeLoader, resume_delegating_coroutine)

@@ -34,24 +34,24 @@ from cxx_generators cimport (
     OpKind,
     RowField,
     RowReader,
-    NumericProperties,
+    NumericWorkloadSettings,
     WorkloadSpec,
     cxx_fnv64,
     parse_field_length_distribution,
     fill_deterministic,
     header_size,
     matches_deterministic_value,
-    kAbsentKeyFlag,
+    kNonexistentRecordIdBit,
     kEmptyRow,
     kOpKinds,
-    key_order,
+    parse_key_order,
     parse_request_distribution,
     parse_scan_length_distribution,
     string_view,
     write_header,
 )
 from cxx_integrity cimport CxxIntegrityChecker, IntegrityFinding, kIntegrityHeaderBytes
-from cxx_pacing cimport CatchUp, Schedule as CxxSchedule, RateStage, kLateThresholdNs, kNever
+from cxx_pacing cimport CatchUp, Schedule as CxxSchedule, RateStage, kStartDelayToleranceNs, kNever
 
 from sys import intern as _intern
 
@@ -66,13 +66,13 @@ PHASE_LOAD = 1
 PHASE_RUN = 2
 PHASE_WARMUP = 3
 
-ABSENT_KEY_FLAG = kAbsentKeyFlag
+NONEXISTENT_RECORD_ID_BIT = kNonexistentRecordIdBit
 INTEGRITY_HEADER_BYTES = kIntegrityHeaderBytes
 
-LATE_THRESHOLD_NS = kLateThresholdNs
+START_DELAY_TOLERANCE_NS = kStartDelayToleranceNs
 NEVER_NS = kNever
 BACKLOG_POLICY_SEND_AT_ONCE = <int> CatchUp.burst
-BACKLOG_POLICY_SPEED_UP = <int> CatchUp.paced
+BACKLOG_POLICY_DOUBLE_SEND_RATE = <int> CatchUp.paced
 BACKLOG_POLICY_DROP = <int> CatchUp.none
 
 
@@ -129,7 +129,7 @@ cdef PhaseKind to_phase_enum(int phase_kind) except *:
 
 cdef int _set_numeric_parameters(WorkloadSpec& spec, dict numbers) except -1:
     """Copy numeric workload properties into `spec`. Raises ``TypeError`` if one is missing or unknown."""
-    cdef NumericProperties* target = <NumericProperties*> &spec
+    cdef NumericWorkloadSettings* target = <NumericWorkloadSettings*> &spec
     names = (<dict> target[0]).keys()
     if numbers.keys() != names:
         raise TypeError(f"missing or unknown parameters: {', '.join(sorted(numbers.keys() ^ names))}")
@@ -194,7 +194,7 @@ cdef class OperationSource:
         spec.fieldlengthdistribution = parse_field_length_distribution(as_string_view(fieldlengthdistribution.encode()))
         spec.fieldlengthhistogram = fieldlengthhistogram
         spec.keyprefix = keyprefix.encode()
-        spec.key_order = key_order(as_string_view(insertorder.encode()))
+        spec.key_order = parse_key_order(as_string_view(insertorder.encode()))
         spec.go_ycsb_values = go_ycsb_values
         spec.zipfian_exponent = zipfian_exponent
         spec.absentreadfraction = absentreadfraction
@@ -288,10 +288,10 @@ cdef class OperationSource:
         return values
 
     def acknowledge(self, uint64_t key_number, cbool ok):
-        self.require_native().existing_records().acknowledge(key_number, ok)
+        self.require_native().existing_records().report_insert_result(key_number, ok)
 
     def acknowledge_load_insert(self, uint64_t number, cbool ok):
-        self.require_native().load_progress().acknowledge(number, ok)
+        self.require_native().load_progress().report_insert_result(number, ok)
 
     @property
     def loaded_record_count(self):
@@ -376,8 +376,8 @@ def fnv64(uint64_t number):
     return cxx_fnv64(number)
 
 
-def key_name(uint64_t number, *, str prefix not None, uint64_t zeropadding, str order not None):
-    cdef KeyOrder names_order = key_order(as_string_view(order.encode()))
+def format_record_key(uint64_t number, *, str prefix not None, uint64_t zeropadding, str order not None):
+    cdef KeyOrder names_order = parse_key_order(as_string_view(order.encode()))
     cdef unique_ptr[KeyFormatter] names = (
         make_unique[KeyFormatter](<string> prefix.encode(), <size_t> zeropadding, names_order)
     )
@@ -577,7 +577,7 @@ cdef class IntegrityChecker:
         cdef CxxIntegrityChecker* data = self.require_native()
         cdef string name = path
         with nogil:
-            data.log().save(name, data.writer_id(), began_ns, ended_ns)
+            data.acknowledged_writes().save(name, data.writer_id(), began_ns, ended_ns)
 
     def load_write_log(self, bytes path not None):
         cdef CxxIntegrityChecker* data = self.require_native()

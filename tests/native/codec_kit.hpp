@@ -51,10 +51,10 @@ class Rig {
                        return query.at(0) == "error" ? CodecArgs{query.at(1), query.at(2), "2", "0"} : response(query);
                    }),
           _codec(setup.codec(_context)),
-          _session(_codec->open(setup.login)) {}
+          _session(_codec->create_session(setup.login)) {}
 
     [[nodiscard]] servers::Session& session() { return *_session; }
-    [[nodiscard]] servers::Call& call() { return _client.call; }
+    [[nodiscard]] servers::DatabaseRequest& call() { return _client.call; }
     [[nodiscard]] bool is_closed() const { return _is_closed; }
     [[nodiscard]] bool is_waiting() const { return _is_waiting; }
 

@@ -168,7 +168,7 @@ class Peer {
 
     Connection<Peer> connection;
     std::map<std::uint64_t, Exactly> payloads;
-    std::map<std::uint64_t, std::unique_ptr<hpack::Block>> blocks;
+    std::map<std::uint64_t, std::unique_ptr<hpack::EncodedHeaders>> blocks;
     std::map<std::uint32_t, std::unique_ptr<grpc::Call>> calls;
 
   private:
@@ -232,15 +232,17 @@ class Harness {
         return std::make_unique<Peer>(words[2] == "client" ? Role::client : Role::server, config);
     }
 
-    [[nodiscard]] static hpack::Block block(Bytes bytes, hpack::Block::Huffman huffman) {
-        hpack::Block out(huffman);
+    [[nodiscard]] static hpack::EncodedHeaders block(Bytes bytes, hpack::EncodedHeaders::Huffman huffman) {
+        hpack::EncodedHeaders out(huffman);
         const Words strings = split(as_text(bytes), '\0');
         for (std::size_t i = 0; i + 2 < strings.size(); i += 3) {
             out.add(strings[i].substr(1), strings[i + 1].substr(1), strings[i + 2] == "1");
         }
         return out;
     }
-    [[nodiscard]] static hpack::Block block(Bytes bytes) { return block(bytes, hpack::Block::Huffman::when_shorter); }
+    [[nodiscard]] static hpack::EncodedHeaders block(Bytes bytes) {
+        return block(bytes, hpack::EncodedHeaders::Huffman::when_shorter);
+    }
 
     [[nodiscard]] static std::string gather(Peer& peer, std::size_t places, std::size_t limit) {
         std::vector<iovec> out(places);
@@ -283,7 +285,7 @@ class Harness {
     [[nodiscard]] static std::string trailers(Peer& peer, const Words& words, Bytes bytes) {
         const std::uint64_t tag = number(words[3]);
         auto& made = peer.blocks[tag];
-        made = std::make_unique<hpack::Block>(block(bytes));
+        made = std::make_unique<hpack::EncodedHeaders>(block(bytes));
         const bool taken = peer.connection.send_trailers(number32(words[2]), *made, tag);
         if (!taken) {
             peer.blocks.erase(tag);
@@ -297,7 +299,7 @@ class Harness {
         return record({{"failure", failure ? json(static_cast<std::uint32_t>(failure.code)) : "null"},
                        {"reason", failure ? json(failure.reason) : "null"},
                        {"can_open", json(connection.can_open_stream())},
-                       {"open_streams", json(static_cast<std::uint64_t>(connection.open_streams()))},
+                       {"open_streams", json(static_cast<std::uint64_t>(connection.open_stream_count()))},
                        {"settled", json(connection.has_peer_settings())},
                        {"wants_write", json(connection.wants_write())},
                        {"queued", json(connection.unsent_byte_count(id))},
@@ -346,7 +348,7 @@ class Harness {
 
     /// Open a stream with a call of the method `path` on it: "call <peer> <unary 0/1> <message limit>".
     [[nodiscard]] static std::string call(Peer& peer, const Words& words, std::string_view path) {
-        const hpack::Block head = grpc::encode_request_headers({path, "localhost", "grpc-c++-ycsbpy/test"});
+        const hpack::EncodedHeaders head = grpc::encode_request_headers({path, "localhost", "grpc-c++-ycsbpy/test"});
         const std::uint32_t id = peer.connection.open(head, 0);
         if (id != 0) {
             auto made = std::make_unique<grpc::Call>(number32(words[3]));
@@ -371,8 +373,9 @@ class Harness {
             return decode(bytes);
         }
         if (verb == "encode") {
-            const auto huffman = words[1] == "1" ? hpack::Block::Huffman::when_shorter : hpack::Block::Huffman::never;
-            const hpack::Block made = block(bytes, huffman);
+            const auto huffman =
+                words[1] == "1" ? hpack::EncodedHeaders::Huffman::when_shorter : hpack::EncodedHeaders::Huffman::never;
+            const hpack::EncodedHeaders made = block(bytes, huffman);
             return hex(made.bytes());
         }
         if (verb == "huffman-encode") {

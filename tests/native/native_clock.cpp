@@ -87,7 +87,7 @@ void put_in_order(std::vector<Sample>& samples) {
 }
 
 Ran run_with(World& world, TikvPhasePlan plan, Directory directory, const WorkloadSpec& spec = workload()) {
-    SampleQueue queue;
+    LatencySampleQueue queue;
     queue.close();  // it is read after the run, so it must not block
     plan.samples = &queue;
     SharedEngineState shared(plan);
@@ -100,12 +100,12 @@ Ran run_with(World& world, TikvPhasePlan plan, Directory directory, const Worklo
     ran.dropped = worker.dropped_operation_count();
     ran.errors = worker.errors().total();
     ran.error_rows = worker.errors().rows();
-    ran.attempts = worker.attempts().counts();
-    ran.worst_lag_ns = worker.worst_lag_ns();
+    ran.attempts = worker.failed_attempts().counts();
+    ran.worst_lag_ns = worker.max_schedule_lag_ns();
     ran.unresponsive_stores = worker.store_health().unresponsive_stores(ran.ended_ns);
     ran.recorded = worker.recorder().operation_count();
     worker.recorder().flush_samples();
-    for (const SampleQueue::Block& block : queue.take(0)) {
+    for (const LatencySampleQueue::Block& block : queue.take(0)) {
         ran.samples.insert(ran.samples.end(), block.begin(), block.end());
     }
     for (Sample& sample : ran.samples) {

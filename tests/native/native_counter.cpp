@@ -177,7 +177,7 @@ void threads_delete_each_key_once() {
         threads.emplace_back([&] {
             for (int k = 0; k < 2500; ++k) {
                 deleted[keys.take_record_to_delete()].fetch_add(1);
-                const ExistingRecords::Range live = keys.range();
+                const ExistingRecords::Range live = keys.live_index_range();
                 CHECK(live.front <= live.limit);
             }
         });
@@ -188,7 +188,8 @@ void threads_delete_each_key_once() {
     for (int i = 0; i < 10'000; ++i) {
         CHECK(deleted[i].load() == 1);
     }
-    CHECK(keys.range().size() == 0 && keys.take_record_to_delete() == 10'000 && keys.take_record_to_delete() == 10'000);
+    CHECK(keys.live_index_range().size() == 0 && keys.take_record_to_delete() == 10'000 &&
+          keys.take_record_to_delete() == 10'000);
 }
 
 /// The numbers of a shard's inserts are the same for all threads, whichever of them counts a block first.

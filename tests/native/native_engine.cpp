@@ -85,10 +85,10 @@ Outcomes run(const TikvPhasePlan& plan, const std::string& address, Disturb&& di
     engine.start(loop::now_ns(), -1);
     std::thread guide([&] {
         while (engine.is_running()) {
-            if (!engine.wait_for_pd_queries(10'000'000).empty()) {
+            if (!engine.dequeue_pd_queries_to_send(10'000'000).empty()) {
                 tell(engine.regions(), address);
                 engine.set_pd_leader(address, 1);
-                engine.complete_pd_queries("");
+                engine.notify_pd_queries_finished("");
             }
         }
     });
@@ -313,7 +313,7 @@ void a_lost_connection_is_no_question_for_pd() {
     engine.start(loop::now_ns(), -1);
     engine.join();
     CHECK(engine.totals().recorded == 3'000 && engine.attempts().contains("connection_lost"));
-    CHECK(engine.wait_for_pd_queries(0).empty());
+    CHECK(engine.dequeue_pd_queries_to_send(0).empty());
     stores.stop();
     server.join();
 }
@@ -375,9 +375,9 @@ void a_slow_resolver_holds_no_thread_up() {
 void a_writer_that_stands_still_does_not_keep_the_run_from_ending() {
     nullstore::FakeTikvStores stores(1, row_of_two());
     std::thread server([&] { stores.run(); });
-    SampleQueue samples;
+    LatencySampleQueue samples;
     while (!samples.is_full()) {
-        samples.put(SampleQueue::Block(1));
+        samples.put(LatencySampleQueue::Block(1));
     }
     TikvPhasePlan plan = plan_of(kNoCount);
     plan.samples = &samples;

@@ -24,7 +24,7 @@ string frame(unsigned type, unsigned flags, unsigned stream, const string& paylo
     return big_endian(payload.size(), 3) + big_endian(type, 1) + big_endian(flags, 1) + big_endian(stream, 4) + payload;
 }
 
-string headers(unsigned stream, const http2::hpack::Block& block, bool ends) {
+string headers(unsigned stream, const http2::hpack::EncodedHeaders& block, bool ends) {
     return frame(1, ends ? 5 : 4, stream, string(http2::as_text(block.bytes())));
 }
 

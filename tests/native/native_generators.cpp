@@ -225,7 +225,7 @@ void operations_are_well_formed() {
                 }
                 CHECK(reader.done());
                 if (op.kind == OpKind::insert) {
-                    source.existing_records().acknowledge(op.record, i % 5 != 0);
+                    source.existing_records().report_insert_result(op.record, i % 5 != 0);
                 }
             }
         }
@@ -245,7 +245,7 @@ void drawing_does_not_allocate_once_warm() {
         const std::size_t size = source.format_key_into(op.record, buffer.data());
         source.write_row(op, {buffer.data(), size}, buffer.data() + size);
         if (op.kind == OpKind::insert) {
-            source.existing_records().acknowledge(op.record, true);
+            source.existing_records().report_insert_result(op.record, true);
         }
     }
     CHECK(allocations == before);
@@ -259,7 +259,7 @@ void copies_share_the_counters() {
     CHECK(op.record == 1000);
     second.generate(PhaseKind::run, 0, op);
     CHECK(op.record == 1001 && first.existing_records().issued_insert_count() == 2);
-    second.existing_records().acknowledge(1000, true);
+    second.existing_records().report_insert_result(1000, true);
     CHECK(first.existing_records().readable_range_end() == 1001);
 }
 

@@ -112,7 +112,7 @@ void settle(Peer& a, Peer& b, std::vector<std::byte>& wire) {
     }
 }
 
-hpack::Block request() {
+hpack::EncodedHeaders request() {
     return grpc::encode_request_headers({"/s/m", "here", "agent"});
 }
 
@@ -145,7 +145,7 @@ void handlers_may_reset_what_they_hear_of() {
     };
     pair.settle_all();
     CHECK(pair.server.received == 0 && pair.client.closes == 1 && pair.client.releases == 1);
-    CHECK(pair.client.connection.open_streams() == 0 && pair.server.connection.open_streams() == 0);
+    CHECK(pair.client.connection.open_stream_count() == 0 && pair.server.connection.open_stream_count() == 0);
     CHECK(!pair.client.connection.failure() && !pair.server.connection.failure());
 }
 
@@ -164,7 +164,8 @@ void handlers_may_open_as_many_as_they_like() {
     };
     CHECK(pair.client.connection.open(head, 77, true) == 1);
     pair.settle_all();
-    CHECK(opened == 500 && pair.client.connection.open_streams() == 0 && pair.server.connection.open_streams() == 0);
+    CHECK(opened == 500 && pair.client.connection.open_stream_count() == 0 &&
+          pair.server.connection.open_stream_count() == 0);
 }
 
 void handlers_may_disconnect() {
@@ -186,7 +187,7 @@ void handlers_may_disconnect() {
     };
     pair.settle_all();
     CHECK(pair.client.closes == 3 && pair.client.releases == 3 && pair.client.received == 1000);
-    CHECK(!pair.client.connection.wants_write() && pair.client.connection.open_streams() == 0);
+    CHECK(!pair.client.connection.wants_write() && pair.client.connection.open_stream_count() == 0);
 }
 
 void handlers_may_send_when_a_buffer_comes_back() {
@@ -223,7 +224,7 @@ void a_reset_between_two_pieces_of_a_frame() {
     const auto other = pair.client.connection.open(request(), 0, true);  // in the same slot
     CHECK(other == 3 && pair.client.received == 5000);
     CHECK(pair.client.connection.receive(Bytes(out).last(5000), 0));
-    CHECK(pair.client.received == 5000 && pair.client.connection.open_streams() == 1);
+    CHECK(pair.client.received == 5000 && pair.client.connection.open_stream_count() == 1);
 }
 
 // ---- memory
@@ -261,9 +262,9 @@ void a_long_stream_takes_no_memory() {
 
 void short_calls_take_no_memory() {
     Pair pair;
-    const hpack::Block head = request();
-    const hpack::Block answer = grpc::encode_response_headers();
-    const hpack::Block end = grpc::trailers(grpc::StatusCode::ok);
+    const hpack::EncodedHeaders head = request();
+    const hpack::EncodedHeaders answer = grpc::encode_response_headers();
+    const hpack::EncodedHeaders end = grpc::trailers(grpc::StatusCode::ok);
     std::vector<std::byte> message = bytes_of(105);
     grpc::write_prefix(message.data(), 100);
     grpc::Call call;
@@ -288,7 +289,7 @@ void short_calls_take_no_memory() {
         pair.settle_all();
     }
     CHECK(allocations == before);
-    CHECK(finished == 2000 && pair.client.connection.open_streams() == 0);
+    CHECK(finished == 2000 && pair.client.connection.open_stream_count() == 0);
 }
 
 void payloads_are_not_copied() {

@@ -97,7 +97,7 @@ void threads_lose_nothing() {
     const SavedWriteLog saved(kFile);
     CHECK(saved.last_logged_record_plus_one() == kThreads * kWrites);
     for (std::uint64_t record = 7; record != kThreads * kWrites; ++record) {
-        CHECK(saved.last(record).write_id() == record / kThreads + 1);
+        CHECK(saved.last_write_to(record).write_id() == record / kThreads + 1);
     }
     for (std::uint64_t record = 0; record != 7; ++record) {
         CHECK(saved.find_possible_last_writes(record).size() ==

@@ -125,7 +125,7 @@ void recorders_keep_cells_apart() {
 /// order of its thread.
 void samples_come_out_once() {
     constexpr std::int64_t kEach = 700'000;
-    SampleQueue queue;
+    LatencySampleQueue queue;
     std::array<std::thread, 2> threads;
     for (std::size_t kind = 0; kind < threads.size(); ++kind) {
         threads[kind] = std::thread([&queue, kind] {
@@ -143,7 +143,7 @@ void samples_come_out_once() {
     SampleCsvFormatter text({{"A", "OK", true}, {"B", "OK", true}}, 1, 0, false, false, false);
     std::string line;
     while (next[0] < kEach || next[1] < kEach) {
-        for (const SampleQueue::Block& block : queue.take(1'000'000)) {
+        for (const LatencySampleQueue::Block& block : queue.take(1'000'000)) {
             for (const Sample& sample : block) {
                 CHECK(sample.kind < 2 && sample.start == next[sample.kind]);
                 ++next[sample.kind];

@@ -94,9 +94,9 @@ void only_news_is_copied() {
     all.back() = reported(kRegions - 1, 2);
     CHECK(map.update_regions(all));
     const auto after = map.latest_snapshot().first;
-    const auto& old = before.first->leaves();
+    const auto& old = before.first->search_tree_leaves();
     const auto copied = std::ranges::count_if(
-        after->leaves(), [&](const auto& leaf) { return std::ranges::find(old, leaf) == old.end(); });
+        after->search_tree_leaves(), [&](const auto& leaf) { return std::ranges::find(old, leaf) == old.end(); });
     CHECK(copied == 2 && RegionCacheReader(map).find("0")->version == 2 &&
           RegionCacheReader(map).find("x")->version == 2);
 }
@@ -201,7 +201,7 @@ void it_does_what_the_model_does() {
                       map.latest_snapshot().first->uncached_range_around(keys[i]).contains(keys[i]));
             }
             std::size_t count = 0;
-            for (const auto& leaf : map.latest_snapshot().first->leaves()) {
+            for (const auto& leaf : map.latest_snapshot().first->search_tree_leaves()) {
                 CHECK(!leaf->regions().empty());
                 count += leaf->regions().size();
             }
@@ -233,7 +233,7 @@ void threads_read_while_others_write() {
                     const tikv::CachedRegion* const known = holders[place];
                     if (known != nullptr) {
                         CHECK(known->id == i + place + 1 && known->version == known->store_id);
-                        CHECK(known->start() == keys[place] && !known->rpc_context().empty());
+                        CHECK(known->start_key() == keys[place] && !known->rpc_context().empty());
                     }
                 }
             }

@@ -13,9 +13,9 @@
 #include "servers/worker/server_engine.cpp"
 
 using namespace kit;
-using servers::Call;
 using servers::DatabaseBenchmarkSettings;
-using servers::DatabaseLoadGenerator;
+using servers::DatabaseRequest;
+using servers::NonTikvLoadGenerator;
 
 namespace {
 
@@ -26,10 +26,10 @@ class ByteSession final : public servers::Session {
     [[nodiscard]] bool can_start_operation() const noexcept override {
         return _kind == "shared" || (_kind == "own" && _calls.empty());
     }
-    void begin_call(Call& call) override {
+    void begin_call(DatabaseRequest& call) override {
         _calls.push_back(&call);
         if (call.is_write()) {
-            Call::mark_write_sent(call.rows);
+            DatabaseRequest::mark_write_sent(call.rows);
         }
         out.append_byte('?');
     }
@@ -39,7 +39,7 @@ class ByteSession final : public servers::Session {
         }
         for (const char reply : bytes) {
             servers::expect(!_calls.empty() && (reply == 'y' || reply == 'n'), "nonsense");
-            Call& call = *_calls.front();
+            DatabaseRequest& call = *_calls.front();
             for (servers::Row& row : call.rows) {
                 reply == 'y' ? call.mark_succeeded(row) : call.on_error({&row, 1}, "no", "");
             }
@@ -51,11 +51,11 @@ class ByteSession final : public servers::Session {
 
   private:
     std::string _kind;
-    std::deque<Call*> _calls;
+    std::deque<DatabaseRequest*> _calls;
 };
 
 struct ByteCodec final : servers::Codec {
-    [[nodiscard]] std::unique_ptr<servers::Session> open(const CodecArgs& login) override {
+    [[nodiscard]] std::unique_ptr<servers::Session> create_session(const CodecArgs& login) override {
         return std::make_unique<ByteSession>(login.at(0));
     }
 };
@@ -63,7 +63,7 @@ struct ByteCodec final : servers::Codec {
 /// The server's end of a connection. It gives one reply to each request, and closes after `requests` of them.
 class Peer {
   public:
-    Peer(DatabaseLoadGenerator& engine, std::uint32_t thread, const char* kind, std::string reply,
+    Peer(NonTikvLoadGenerator& engine, std::uint32_t thread, const char* kind, std::string reply,
          std::uint64_t requests = engine::kNoCount) {
         int ends[2];
         CHECK(socketpair(AF_UNIX, SOCK_STREAM, 0, ends) == 0 && fcntl(ends[0], F_SETFL, O_NONBLOCK) == 0);
@@ -129,7 +129,7 @@ struct Phase {
     }
 
     std::deque<Peer> peers;
-    DatabaseLoadGenerator engine;
+    NonTikvLoadGenerator engine;
 };
 
 void threads_share_the_operations() {

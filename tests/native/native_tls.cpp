@@ -166,7 +166,7 @@ void bytes_come_back(const Identity& who, int version) {
         CHECK(count == -1 || count > 0);
         if (count > 0) {
             back.append(reinterpret_cast<const char*>(room.data()), static_cast<std::size_t>(count));
-        } else if (at == sent.size() && !wire.has_unsent()) {
+        } else if (at == sent.size() && !wire.has_unsent_bytes()) {
             wait_for(wire.fd(), POLLIN);
         }
     }
@@ -179,7 +179,7 @@ void it_fails(const Identity& who, const Identity& trusted, const std::string& h
     const loop::TlsContext context({certificate_of(trusted), {}, {}});
     loop::TcpOrTlsSocket wire = wire_to(host + echo.address().substr(echo.address().find(':')), context);
     CHECK(shake(wire) == loop::TlsSession::Handshake::failed);
-    CHECK(wire.problem("").find(words) != std::string::npos);
+    CHECK(wire.error_message("").find(words) != std::string::npos);
 }
 
 void files_that_cannot_be_used(const Identity& one, const Identity& other) {

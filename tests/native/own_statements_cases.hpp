@@ -50,7 +50,7 @@ inline std::string text_of(const sql::Reply& reply) {
 inline std::string result_of(std::unique_ptr<sql::StatementCodec>& codec, const Exchange& exchange,
                              std::string_view replies, std::size_t step) {
     codec->parameters.assign(exchange.parameters, {sql::Type::text, 0, 0, "value"});
-    exchange.is_described ? codec->describe("the statement") : codec->send(exchange.id, "the statement");
+    exchange.is_described ? codec->request_statement_types("the statement") : codec->send(exchange.id, "the statement");
     std::string result = "waiting";
     try {
         fuzz::feed_in_steps(replies, step, [&](std::string_view bytes) { return codec->receive(bytes); });

@@ -16,7 +16,7 @@ from hypothesis import strategies as st
 from op_sources import DISTRIBUTIONS, WORKLOADS, parameters, seen
 from oracle import LOAD, RUN, WARMUP, Oracle
 
-from ycsbpy._native.workload import OperationSource, fnv64, key_name
+from ycsbpy._native.workload import OperationSource, fnv64, format_record_key
 
 A_MILLION = 1_000_000
 DIGEST_OF_A_MILLION = 4201998271292678904
@@ -286,7 +286,7 @@ ORDERS = ("hashed", "ordered", "hashed-big-endian")
 def test_key_names(number: int, zeropadding: int, order: str) -> None:
     model = Oracle(**parameters(zeropadding=zeropadding, insertorder=order))
     assert fnv64(number) == oracle.fnv(number)
-    assert key_name(number, prefix="user", zeropadding=zeropadding, order=order) == model.key(number)
+    assert format_record_key(number, prefix="user", zeropadding=zeropadding, order=order) == model.key(number)
 
 
 @pytest.mark.parametrize("as_go_ycsb", [False, True])

@@ -35,7 +35,7 @@ from ycsbpy._native.workload import (
     Operation,
     OperationSource,
     fnv64,
-    key_name,
+    format_record_key,
 )
 
 UPDATE_ONLY = (0.0, 1.0, 0.0, 0.0, 0.0, 0.0)
@@ -329,17 +329,17 @@ def test_digest_lets_other_threads_run() -> None:
 def test_keys_are_those_of_java_ycsb() -> None:
     assert fnv64(0) == 6284781860667377211
     assert fnv64(1) == 8517097267634966620
-    assert key_name(0, prefix="user", zeropadding=1, order="hashed") == b"user6284781860667377211"
-    assert key_name(1, prefix="user", zeropadding=1, order="hashed") == b"user8517097267634966620"
-    assert key_name(1, prefix="user", zeropadding=1, order="ordered") == b"user1"
-    assert key_name(1, prefix="user", zeropadding=8, order="ordered") == b"user00000001"
+    assert format_record_key(0, prefix="user", zeropadding=1, order="hashed") == b"user6284781860667377211"
+    assert format_record_key(1, prefix="user", zeropadding=1, order="hashed") == b"user8517097267634966620"
+    assert format_record_key(1, prefix="user", zeropadding=1, order="ordered") == b"user1"
+    assert format_record_key(1, prefix="user", zeropadding=8, order="ordered") == b"user00000001"
 
 
 def test_keys_are_those_of_go_ycsb() -> None:
     """The expected values are the output of go-ycsb's ``util.Hash64``."""
     golden = {0: 6284781860667377211, 1: 6284782960179005422, 42: 6284810447969710697, 1000000: 2740105236383194386}
     for number, hashed in golden.items():
-        key = key_name(number, prefix="user", zeropadding=1, order="hashed-big-endian")
+        key = format_record_key(number, prefix="user", zeropadding=1, order="hashed-big-endian")
         assert key == f"user{hashed}".encode()
 
 
@@ -352,7 +352,7 @@ def test_keys_are_those_of_go_ycsb() -> None:
 def test_key_names(number: int, prefix: str, zeropadding: int, order: str) -> None:
     swapped = int.from_bytes(number.to_bytes(8, "little"), "big")
     shown = {"hashed": fnv64(number), "ordered": number, "hashed-big-endian": fnv64(swapped)}[order]
-    key = key_name(number, prefix=prefix, zeropadding=zeropadding, order=order)
+    key = format_record_key(number, prefix=prefix, zeropadding=zeropadding, order=order)
     assert key == (prefix + str(shown).zfill(zeropadding)).encode()
     drawn = source(0, keyprefix=prefix, zeropadding=zeropadding, insertorder=order)
     assert drawn.draw(PHASE_LOAD, number).key == key

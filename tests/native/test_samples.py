@@ -7,7 +7,7 @@ import threading
 import pytest
 from processes import until
 
-from ycsbpy._native.recording import LatencyRecorder, SampleQueue
+from ycsbpy._native.recording import LatencyRecorder, LatencySampleQueue
 
 NAMES = [
     [("READ", "OK", True), ("READ", "FAILED", False)],
@@ -17,9 +17,9 @@ BLOCK, BOUND = 4096, 256
 NO_WAIT = 0
 
 
-def queue(*, wide: bool = False, totals: bool = False, paced: bool = False, offset_ns: int = 0) -> SampleQueue:
-    made = SampleQueue(NAMES, wide=wide, totals=totals)
-    made.configure_timestamps(offset_ns, paced=paced)
+def queue(*, wide: bool = False, totals: bool = False, paced: bool = False, offset_ns: int = 0) -> LatencySampleQueue:
+    made = LatencySampleQueue(NAMES, wide=wide, totals=totals)
+    made.set_clock_offset_and_pacing(offset_ns, paced=paced)
     return made
 
 
@@ -105,4 +105,4 @@ def test_a_closed_queue_lets_everybody_go() -> None:
 
 def test_names_have_as_many_outcomes_for_each_kind() -> None:
     with pytest.raises(ValueError, match="as many outcomes"):
-        SampleQueue([[("A", "OK", True)], []], wide=False, totals=False)
+        LatencySampleQueue([[("A", "OK", True)], []], wide=False, totals=False)

@@ -5,7 +5,7 @@ from hypothesis import strategies as st
 
 from ycsbpy._native import workload as native
 from ycsbpy.runner.dispenser import OperationDispenser, PlannedOperationCounts
-from ycsbpy.runner.pacing import LATE_THRESHOLD_NS, Schedule
+from ycsbpy.runner.pacing import START_DELAY_TOLERANCE_NS, Schedule
 
 
 def per_second(rate: int) -> Schedule:
@@ -64,11 +64,13 @@ def test_late_operations_start_at_once_or_paced_or_never() -> None:
     for number in range(9):
         due = number * 10**8
         assert burst.rate_limited_start_ns(number, due, now) == due
-        assert paced.rate_limited_start_ns(number, due, now) == now - LATE_THRESHOLD_NS + number * 10**8 // 2
+        assert paced.rate_limited_start_ns(number, due, now) == now - START_DELAY_TOLERANCE_NS + number * 10**8 // 2
         assert none.rate_limited_start_ns(number, due, now) is None
     assert none.late_operations_dropped == 9
     for dispenser in (paced, none):
-        assert dispenser.rate_limited_start_ns(20, now - LATE_THRESHOLD_NS, now) == now - LATE_THRESHOLD_NS
+        assert (
+            dispenser.rate_limited_start_ns(20, now - START_DELAY_TOLERANCE_NS, now) == now - START_DELAY_TOLERANCE_NS
+        )
 
 
 def test_given_up_operations_are_dropped() -> None:

@@ -1,4 +1,4 @@
-"""A coroutine behind a ``FastCoroutineWrapper`` meets the same asyncio as one that its task resumes. Each test runs
+"""A coroutine behind a ``DirectlyResumedCoroutine`` meets the same asyncio as one that its task resumes. Each test runs
 both."""
 
 import asyncio
@@ -7,7 +7,7 @@ import contextvars
 import pytest
 import uvloop
 
-from ycsbpy._native.workload import FastCoroutineWrapper
+from ycsbpy._native.workload import DirectlyResumedCoroutine
 
 
 class Call(asyncio.Future):
@@ -28,7 +28,7 @@ def loop_factory(request):
     return request.param
 
 
-@pytest.fixture(params=[FastCoroutineWrapper, lambda coroutine: coroutine], ids=["shortcut", "plain"])
+@pytest.fixture(params=[DirectlyResumedCoroutine, lambda coroutine: coroutine], ids=["shortcut", "plain"])
 def run(request, loop_factory):
     """Run a function as a task. Its first answer comes before the function begins, so that the shortcut is taken."""
 
@@ -61,7 +61,7 @@ def test_the_task_makes_no_step_for_an_answer(loop_factory):
         assert [await answered(number) for number in range(5)] == [0, 1, 2, 3, 4]
 
     async def main():
-        await CountingSteps(FastCoroutineWrapper(client()))
+        await CountingSteps(DirectlyResumedCoroutine(client()))
 
     with asyncio.Runner(loop_factory=loop_factory) as runner:
         runner.run(main())

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, ClassVar, Self
 
 import pytest
 
-from ycsbpy._native.recording import SampleQueue
+from ycsbpy._native.recording import LatencySampleQueue
 from ycsbpy.clock import NS_PER_SECOND, SystemClock
 from ycsbpy.config import make_config
 from ycsbpy.drivers.base import SyncDriver
@@ -193,7 +193,7 @@ def test_a_failed_test_or_an_exit_in_a_client_reaches_the_caller(where: str) -> 
 
 def test_threads_put_down_every_operation() -> None:
     names = [[(f"{kind.name}/{outcome.name}", "", True) for outcome in Outcome] for kind in OpKind]
-    samples = SampleQueue(names, wide=False, totals=False)
+    samples = LatencySampleQueue(names, wide=False, totals=False)
     answer = Result(Outcome.FAILED, error="no")
     plan = PhasePlan(Phase.RUN, 5000, 8)
     driver = Blocking(lambda number: OK if number % 3 else answer)

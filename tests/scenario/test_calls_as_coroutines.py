@@ -110,7 +110,7 @@ def test_nothing_of_an_operation_is_left(transaction):
     run(mixed, transaction=transaction, count=30, threadcount=3)
     gc.collect()
     left = Counter(type(one).__name__ for one in gc.get_objects())
-    assert [left[name] for name in ("_MeasuredDbCall", "_OperationExecution")] == [0, 0]
+    assert [left[name] for name in ("_MeasuredDbCall", "_ScenarioOperationCoroutine")] == [0, 0]
     assert not any(isinstance(one, Db) for one in gc.get_objects())
 
 

@@ -79,4 +79,6 @@ def run_engine(
     counts = Counter(
         {(kind, outcome): latencies.total for (kind, outcome, _), latencies in recorder.take_histograms().items()}
     )
-    return Ended(engine.operation_totals(), counts, engine.errors(), engine.failed_attempts_by_error(), engine)
+    return Ended(
+        engine.operation_and_error_counts(), counts, engine.errors(), engine.failed_attempts_by_error(), engine
+    )

@@ -38,15 +38,15 @@ from ycsbpy.cli.entry import main
 in_phases = []
 atexit.register(lambda: print(json.dumps([sorted(sys.modules), in_phases])))
 if sys.argv.pop(1) == "True":
-    from ycsbpy.runner.phases import _PhaseRun
+    from ycsbpy.runner.phases import _BenchmarkPhaseExecutor
 
-    async def run(phase, run=_PhaseRun.run):
+    async def run(phase, run=_BenchmarkPhaseExecutor.run):
         before = set(sys.modules)
         summary = await run(phase)
         in_phases.append(sorted(sys.modules.keys() - before))
         return summary
 
-    _PhaseRun.run = run
+    _BenchmarkPhaseExecutor.run = run
 main()
 """
 

@@ -25,7 +25,7 @@ class TikvCallSender:
         """Fail all pending and future calls with this error message. The engine must have stopped."""
 
     @property
-    def in_flight(self) -> int:
+    def pending_call_count(self) -> int:
         """The number of pending calls, excluding rollbacks and heartbeats."""
 
     @property
@@ -33,7 +33,7 @@ class TikvCallSender:
         """The total time that completed calls have waited for Python to process their results."""
 
 @final
-class NativeTableAccess:
+class TikvTableClient:
     """Reads and writes one TiKV table through the native engine.
 
     The table's stored keys begin with ``prefix`` and are below ``end``. ``ttl`` is the default time to live of puts.
@@ -63,7 +63,7 @@ class NativeTableAccess:
     def compare_and_swap(
         self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
     ) -> Awaitable[tuple[bool, bytes | None]]: ...
-    def counted_as(self, kind: int) -> NativeTableAccess: ...
+    def counted_as(self, kind: int) -> TikvTableClient: ...
     def begin(self, *, pessimistic: bool = False) -> Transaction: ...
 
 @final

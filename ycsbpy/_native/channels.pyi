@@ -7,10 +7,10 @@ from asyncio import Task
 from collections.abc import Awaitable, Callable, Generator, Iterable, Sequence
 from typing import Any, Self, final
 
-from ycsbpy._native.engine import NativeSocket
+from ycsbpy._native.engine import NonBlockingSocket
 from ycsbpy.drivers.access import Transaction
 
-class StatementCounter:
+class PerStatementStats:
     """Execution counts and latencies of one SQL statement or Redis command.
 
     ``sum_ns`` and ``max_ns`` are the total and the highest latency. ``keys_absent`` counts the requested keys that did
@@ -28,7 +28,7 @@ class StatementCounter:
     """The total bytes of data that this Redis command has stored, over all its executions. Updated by the caller."""
     def record_call(self, ns: int, has_failed: bool) -> None: ...
 
-class DatabaseChannel:
+class NativeDbConnection:
     """An authenticated connection to a server. It closes if a reply times out or cannot be parsed."""
 
     before_closing: Callable[[Any], None] | None
@@ -73,7 +73,7 @@ class SqlStatement:
     - ``parameter_order``: the order in which to send the caller's values. For example, (1, 0) swaps two values.
     - ``returns_modified_rows``: whether the statement returns the rows that it changed (``RETURNING``).
     - ``plain_value``: converts a value that the native code cannot encode, or raises ``TypeError``.
-    - ``rewriter``: adapts the SQL text to special values, such as lists.
+    - ``sql_text_rewriter``: adapts the SQL text to special values, such as lists.
 
     Only for PostgreSQL:
 
@@ -93,7 +93,7 @@ class SqlStatement:
     @property
     def parameter_types(self) -> Any: ...
     @property
-    def rewriter(self) -> Any: ...
+    def sql_text_rewriter(self) -> Any: ...
     def __new__(
         cls,
         *,
@@ -103,10 +103,10 @@ class SqlStatement:
         parameter_order: Sequence[int],
         returns_modified_rows: bool,
         plain_value: Callable[[object], object],
-        counts: StatementCounter,
+        counts: PerStatementStats,
         parameter_types: object = None,
         origins: Sequence[int] = (),
-        rewriter: object = None,
+        sql_text_rewriter: object = None,
         is_uncached: bool = False,
     ) -> Self: ...
 
@@ -118,7 +118,7 @@ class SqlRequest:
         """Fail a request that has not been sent."""
 
 @final
-class SqlChannel(DatabaseChannel):
+class NativeSqlConnection(NativeDbConnection):
     """A connection to an SQL server that executes one statement at a time, in the order of ``submit``.
 
     The argument ``errors`` is a factory that turns server errors and disconnects into Python exceptions; see
@@ -133,7 +133,7 @@ class SqlChannel(DatabaseChannel):
 
     def __init__(
         self,
-        wire: NativeSocket,
+        wire: NonBlockingSocket,
         fd: int,
         server: str,
         *,
@@ -170,7 +170,7 @@ class SqlSender:
 
     session_factory: Any
     txn_error_state: TransactionErrorState | None
-    _channel: SqlChannel | None
+    _channel: NativeSqlConnection | None
     _connect_task: Task[None] | None
     _has_committed: bool
     _is_connection_released: bool
@@ -192,7 +192,7 @@ class SqlSender:
     ) -> Transaction: ...
     def raise_if_transaction_open(self) -> None: ...
     def release(self) -> None: ...
-    def _detach_channel(self) -> SqlChannel | None:
+    def _detach_connection(self) -> NativeSqlConnection | None:
         """Detach the connection from this session. Return the connection if it can be reused."""
 
 class SqlTransactionBase(SqlSender):
@@ -221,7 +221,7 @@ class SqlTransactionBase(SqlSender):
     def commit(self) -> Awaitable[object]:
         """Commit the transaction, and release its connection if the commit succeeds."""
 
-    def _ensure_begun(self) -> None:
+    def _ensure_transaction_begun(self) -> None:
         """Begin the transaction on the server if necessary. Raises if the transaction cannot accept statements."""
 
     def _send_transaction_control(self, text: str) -> Awaitable[Rows]:
@@ -237,12 +237,12 @@ class BufferedInsert:
 
     It is ``None`` if the insert may have other effects, such as a trigger, that make reordering unsafe.
     """
-    prerequisite_tables: frozenset[str] | None
+    tables_to_insert_first: frozenset[str] | None
     """The table of this ``INSERT``, and the tables that its foreign keys reference.
 
     A bulk load uses this set to reorder inserts without violating foreign keys.
     """
-    has_table_info: bool
+    is_table_schema_known: bool
     """Whether the table's definition was fetched from the server. The native code buffers no rows until then."""
 
 @final
@@ -259,7 +259,7 @@ class InsertBuffer:
 
     def __init__(self, inserts: dict[str, Any], max_bytes: int) -> None: ...
     @property
-    def unbatched_rows(self) -> list[tuple[Any, tuple[object, ...]]]:
+    def unbatched_row_list(self) -> list[tuple[Any, tuple[object, ...]]]:
         """The buffered rows that have not yet been grouped into bulk inserts, as (statement, values).
 
         The caller may modify the list.
@@ -280,7 +280,7 @@ class InsertBuffer:
     def close(self) -> None:
         """Discard the buffered batches, and make ``try_add`` reject further rows."""
 
-    def batch_pending_rows(self) -> None:
+    def group_new_rows_into_batches(self) -> None:
         """Group the newly buffered rows into batches by ``INSERT`` statement.
 
         Call this after adding all rows of one logical record, such as an order and its order lines.
@@ -331,7 +331,7 @@ class RedisRequest:
         """The total size of the strings in the replies."""
 
 @final
-class RedisChannel(DatabaseChannel):
+class NativeRedisConnection(NativeDbConnection):
     """A Redis connection that pipelines all commands of one event loop iteration in one write.
 
     - ``seconds``: the timeout of a request.
@@ -340,7 +340,7 @@ class RedisChannel(DatabaseChannel):
     """
 
     def __init__(
-        self, wire: NativeSocket, fd: int, server: str, *, seconds: float, max_bytes: int, errors: Any
+        self, wire: NonBlockingSocket, fd: int, server: str, *, seconds: float, max_bytes: int, errors: Any
     ) -> None: ...
     def send_commands(self, commands: bytes, count: int) -> RedisRequest:
         """Queue ``count`` encoded commands (at least one), and return an awaitable for their replies."""

@@ -1,6 +1,6 @@
 """The C++ load generators, which run one phase of a workload on threads that do not need the GIL.
 
-``TikvLoadGenerator`` is for TiKV, and relies on Python to send its routing lookups to PD. ``DatabaseLoadGenerator`` is
+``TikvLoadGenerator`` is for TiKV, and relies on Python to send its routing lookups to PD. ``NonTikvLoadGenerator`` is
 for all other databases, and relies on Python to open its connections.
 """
 
@@ -42,18 +42,18 @@ class OperationQueue:
         """
 
     @property
-    def operations_added(self) -> int:
+    def added_operation_count(self) -> int:
         """The number of operations added to the queue so far."""
 
     @property
-    def unsupported_reason(self) -> str:
+    def last_rejection_reason(self) -> str:
         """Why the native engine cannot run the last generated operation, such as "is a batch of scans"; or empty.
 
         Once this is set, no more operations may be added.
         """
 
     @property
-    def unsupported_operation(self) -> Any:
+    def last_rejected_operation(self) -> Any:
         """The operation that this queue rejected because the C++ load generator does not support it, or ``None``."""
 
     def generate_operations(
@@ -86,7 +86,7 @@ class OperationQueue:
     def is_exhausted(self) -> bool:
         """Return whether a client has reached the end of the queue, after which no more operations will come."""
 
-    def same_key_wait_count(self) -> int:
+    def count_ops_delayed_by_busy_key(self) -> int:
         """Return how many operations were delayed by an earlier operation on the same key."""
 
 class LoadGeneratorBase:
@@ -134,7 +134,7 @@ class LoadGeneratorBase:
     def join(self) -> None:
         """Wait for the threads to end."""
 
-    def operation_totals(self) -> dict[str, int | str]:
+    def operation_and_error_counts(self) -> dict[str, int | str]:
         """Return the counters of all threads combined.
 
         - ``begun``, ``recorded``: the numbers of operations started and measured.
@@ -154,9 +154,9 @@ class LoadGeneratorBase:
     def failed_attempts_by_error(self) -> dict[str, int]:
         """Return the number of failed attempts by error name, including attempts that were retried."""
 
-    def lost_stores(self) -> list[tuple[int, str, int, int]]: ...
-    def store_addresses(self) -> dict[int, str]: ...
-    def take_store_request_stats(self) -> list[tuple[int, bytes, int]]: ...
+    def unresponsive_stores(self) -> list[tuple[int, str, int, int]]: ...
+    def addresses_by_store_id(self) -> dict[int, str]: ...
+    def drain_request_stats_by_store(self) -> list[tuple[int, bytes, int]]: ...
     def take_latency_breakdown(self) -> list[tuple[int, str, int]]: ...
     def take_key_sample(self) -> list[tuple[bytes, int, int]]: ...
     def merge_latencies_into(self, recorder: LatencyRecorder) -> None:
@@ -243,7 +243,7 @@ class TikvLoadGenerator(LoadGeneratorBase):
     def stores_without_address(self) -> list[int]:
         """Return the ids of the stores that lead Regions but whose address is unknown."""
 
-    def wait_for_pd_queries(self, wait_ns: int) -> tuple[list[tuple[bytes, bytes]], list[int], bool]:
+    def dequeue_pd_queries_to_send(self, wait_ns: int) -> tuple[list[tuple[bytes, bytes]], list[int], bool]:
         """Return the lookups that the engine needs Python to send to PD.
 
         If there are none, wait up to ``wait_ns``, unless the phase has ended. The tuple has:
@@ -253,7 +253,7 @@ class TikvLoadGenerator(LoadGeneratorBase):
         - whether to look up PD's leader again, because timestamp requests fail.
         """
 
-    def complete_pd_queries(self, problem: str = "") -> None:
+    def notify_pd_queries_finished(self, problem: str = "") -> None:
         """Notify the engine that its last PD queries are complete.
 
         Pass the results to ``TikvLoadGenerator.update_regions``, ``set_store_address`` and ``set_pd_leader`` first.
@@ -270,7 +270,7 @@ class TikvLoadGenerator(LoadGeneratorBase):
 
         Returns ``None`` after ``wait_ns``, or if the phase has ended. Otherwise returns a tuple of:
 
-        - the request's id, to pass to ``deliver_lock_resolution`` with the result;
+        - the request's id, to pass to ``resume_txn_after_lock_resolution`` with the result;
         - the transaction's start timestamp;
         - the encoded ``LockInfo`` of the blocking lock, or empty bytes for a status lookup;
         - whether the lock blocks a write;
@@ -279,7 +279,7 @@ class TikvLoadGenerator(LoadGeneratorBase):
         - the deadline, in ``time.monotonic_ns()``.
         """
 
-    def deliver_lock_resolution(
+    def resume_txn_after_lock_resolution(
         self,
         lock_ticket: tuple[int, int, int, int],
         state: int | None,
@@ -297,16 +297,16 @@ class TikvLoadGenerator(LoadGeneratorBase):
         - ``problem``: the error message on failure.
         """
 
-    def lost_stores(self) -> list[tuple[int, str, int, int]]:
+    def unresponsive_stores(self) -> list[tuple[int, str, int, int]]:
         """Return the stores that have not responded for at least a second.
 
         Each is (id, address, time of the first failure, number of operations that have waited for it since then).
         """
 
-    def store_addresses(self) -> dict[int, str]:
+    def addresses_by_store_id(self) -> dict[int, str]:
         """Return the addresses of the stores that lead Regions, by store id."""
 
-    def take_store_request_stats(self) -> list[tuple[int, bytes, int]]:
+    def drain_request_stats_by_store(self) -> list[tuple[int, bytes, int]]:
         """Return and reset the request statistics of each store.
 
         Each entry is (store id, service times as packed ``CoarseCounts``, number of failed requests).
@@ -333,7 +333,7 @@ class NativeTlsContext:
     def __init__(self, *, ca: bytes, ca_folder: bytes, cert: bytes, key: bytes, check: str, http2: bool) -> None: ...
 
 @final
-class NativeSocket:
+class NonBlockingSocket:
     """Owns a connected, non-blocking socket with optional TLS. Methods raise ``RuntimeError`` if it disconnects."""
 
     def __init__(self, fd: int) -> None: ...
@@ -347,14 +347,14 @@ class NativeSocket:
     def write(self, data: bytes) -> int:
         """Write without blocking, and return the number of bytes accepted."""
 
-    def has_unsent(self) -> bool: ...
+    def has_unsent_bytes(self) -> bool: ...
     def peer_certificate(self) -> bytes:
         """Return the server's certificate in DER format; empty without TLS."""
 
     def close(self) -> None: ...
 
 @final
-class DatabaseLoadGenerator(LoadGeneratorBase):
+class NonTikvLoadGenerator(LoadGeneratorBase):
     """The C++ load generator for databases other than TiKV. It runs one load, warm-up or run.
 
     - ``codec``: the name of the wire protocol's implementation in ``ext/servers/worker/codecs.cpp``.
@@ -372,7 +372,7 @@ class DatabaseLoadGenerator(LoadGeneratorBase):
         **general: Any,
     ) -> None: ...
     def add_connection(
-        self, thread: int, pool: int, slot_id: int, wire: NativeSocket, login: Sequence[bytes | str | int]
+        self, thread: int, pool: int, slot_id: int, wire: NonBlockingSocket, login: Sequence[bytes | str | int]
     ) -> None:
         """Hand an authenticated connection to an engine thread. ``slot_id`` identifies it if it is later lost."""
 
@@ -390,7 +390,7 @@ class DatabaseLoadGenerator(LoadGeneratorBase):
     def set_connect_error(self, pool: int, problem: str) -> None:
         """Set the error message for requests that time out because a pool cannot connect. An empty string clears it."""
 
-    def send_update_to_all_threads(self, update: Sequence[bytes | str | int]) -> None:
+    def broadcast_cluster_change(self, update: Sequence[bytes | str | int]) -> None:
         """Pass a database-specific update, such as a change of the cluster's topology, to every engine thread."""
 
     def statement_counts(self) -> list[dict[str, Any]]:

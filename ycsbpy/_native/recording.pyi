@@ -110,7 +110,7 @@ class CoarseCounts:
         """Create a histogram from its binary encoding (without base64). Raises ``ValueError`` if that is invalid."""
 
 @final
-class SampleQueue:
+class LatencySampleQueue:
     """A queue of samples, one per operation, from the recorders to the writer of a CSV file.
 
     It holds about a million samples. If it is full, recorders wait for the writer. Samples are never dropped.
@@ -129,7 +129,7 @@ class SampleQueue:
         - whether to repeat the line as ``TOTAL``.
         """
 
-    def configure_timestamps(self, offset_ns: int, *, paced: bool) -> None:
+    def set_clock_offset_and_pacing(self, offset_ns: int, *, paced: bool) -> None:
         """Configure the timestamps of the CSV lines. Call this before anything is recorded.
 
         ``offset_ns`` is the wall clock minus the recorder's clock. ``paced`` is whether operations have scheduled start
@@ -161,7 +161,9 @@ class LatencyRecorder:
     the same thread, or while that thread is stopped.
     """
 
-    def __init__(self, kinds: int, outcomes: int, *, response: bool, samples: SampleQueue | None = None) -> None: ...
+    def __init__(
+        self, kinds: int, outcomes: int, *, response: bool, samples: LatencySampleQueue | None = None
+    ) -> None: ...
     def record(self, kind: int, outcome: int, intended_ns: int, start_ns: int, end_ns: int) -> None:
         """Record one operation's service time (from ``start_ns``) and response time (from ``intended_ns``).
 

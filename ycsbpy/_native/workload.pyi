@@ -53,7 +53,7 @@ class Operation:
     """Fields to write."""
     scan_length: int
 
-ABSENT_KEY_FLAG: Final[int]
+NONEXISTENT_RECORD_ID_BIT: Final[int]
 """A flag bit in ``Operation.key_number`` that makes a read miss on purpose.
 
 The read uses a key that is never written, and that sorts next to the record's real key.
@@ -283,7 +283,7 @@ class Draw:
         """Return random printable bytes, like the values of the core workload."""
 
 def fnv64(number: int) -> int: ...
-def key_name(number: int, *, prefix: str, zeropadding: int, order: str) -> bytes: ...
+def format_record_key(number: int, *, prefix: str, zeropadding: int, order: str) -> bytes: ...
 def encode_row(values: Mapping[str, bytes], columns: Mapping[str, int], any_names: bool = False) -> bytes:
     """Encode field values as a row in go-ycsb's format.
 
@@ -306,12 +306,12 @@ def decode_row(
     Raises ``ValueError`` with the position of the error if the row is invalid.
     """
 
-LATE_THRESHOLD_NS: Final[int]
+START_DELAY_TOLERANCE_NS: Final[int]
 """The delay after its scheduled start beyond which an operation counts as late."""
 NEVER_NS: Final[int]
 """The due time that means "never", for operations beyond the end of the schedule."""
 BACKLOG_POLICY_SEND_AT_ONCE: Final[int]
-BACKLOG_POLICY_SPEED_UP: Final[int]
+BACKLOG_POLICY_DOUBLE_SEND_RATE: Final[int]
 BACKLOG_POLICY_DROP: Final[int]
 
 @final
@@ -423,7 +423,7 @@ class OperationDispenserBase:
     shard: Any
     schedule: Any
     deadline_ns: Final[int | None]
-    assigned_operation_count: int
+    issued_operation_count: int
     operations_begun: int
     late_operations_dropped: int
     """The number of operations that were dropped because they were late."""
@@ -461,7 +461,7 @@ def bind_driver_methods(
     """Wrap each driver method in a function that takes an ``Operation`` and passes on its key, fields and values."""
 
 @final
-class FastCoroutineWrapper(Coroutine[Any, Any, None]):
+class DirectlyResumedCoroutine(Coroutine[Any, Any, None]):
     """Wraps a coroutine so that a database response resumes it directly, bypassing asyncio's task scheduling.
 
     This only saves CPU time; the coroutine behaves as it would without the wrapper.
@@ -521,21 +521,21 @@ class OperationChooser:
     def draw(self, phase: int, number: int) -> Operation: ...
 
 @final
-class CallCounters:
+class DbCallCounters:
     """Counts the database calls, keys, bytes and retries of one scenario function. See ``measure.call_counts``."""
 
     db_call_stats: Final[dict[str, int]]
     custom_event_counts: Final[dict[str, int]]
     expected_error_counts: Final[dict[str, int]]
     statements: Mapping[str, Any]
-    """The ``StatementCounter`` of each statement or command, by its text."""
+    """The ``PerStatementStats`` of each statement or command, by its text."""
     stats_by_kv_method: Final[dict[str, Any]]
     """The counters of each key-value method: ``count``, ``failed``, ``sum_ns``, ``max_ns`` and ``places`` (call
     sites)."""
     def count_retried_statement(self, backoff_ns: int) -> None: ...
 
 @final
-class ClientContext:
+class CurrentDbHandleHolder:
     """Holds the database handle of a client's current operation. Tasks that the client starts share this object."""
 
     db: DbHandleBase | None
@@ -551,7 +551,7 @@ class ScenarioFunctionCaller:
     A subclass must define ``_result_of_error``, which converts the function's exceptions to results.
     """
 
-    call_counters: Final[CallCounters]
+    call_counters: Final[DbCallCounters]
 
     def __init__(
         self,
@@ -561,7 +561,7 @@ class ScenarioFunctionCaller:
         mode: dict[str, object] | None,
         *,
         db_type: type[DbHandleBase],
-        client: ContextVar[ClientContext | None],
+        client: ContextVar[CurrentDbHandleHolder | None],
         done: object,
     ) -> None: ...
     async def execute(self, operation: Operation) -> Any: ...
@@ -583,14 +583,14 @@ class DbHandleBase:
 
     _table: Any
     _session: Any
-    _call_counters: CallCounters | None
-    _parent_db: DbHandleBase | None
+    _db_call_counters: DbCallCounters | None
+    _non_txn_db: DbHandleBase | None
     _pending_calls: int
     _writes_possibly_applied: int
     _unhandled_db_error: Any
-    _unawaited_error: Exception | None
+    _missing_await_error: Exception | None
     _txn_event_counts: dict[str, int] | None
-    _txn_expected_error_counts: dict[str, int] | None
+    _txn_tolerated_error_counts: dict[str, int] | None
 
     def __init__(self, table: object, calls: object) -> None: ...
     def get(self, key: bytes, *, lock: bool = True) -> Coroutine[Any, Any, bytes | None]:
@@ -627,7 +627,7 @@ class DbHandleBase:
         deleted."""
 
     def _measure_db_request(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...
-    def _measure_scan(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...
+    def _wrap_scan_with_metrics(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...
     def _wrap_with_error_tracking(self, calls: Awaitable[_Item], writes: int) -> Coroutine[Any, Any, _Item]:
         """Wrap a coroutine, so that the operation reports an error if the coroutine fails or is never awaited.
 

@@ -617,7 +617,7 @@ def _report_unknown_property(
     if not lenient:
         raise error
     warning = PropertyWarning(error)
-    warning.names = (name,)
+    warning.property_names = (name,)
     return warning
 
 

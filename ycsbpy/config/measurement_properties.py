@@ -7,7 +7,7 @@ from ycsbpy.config.values import Kind
 
 __all__ = ["MEASUREMENT_PROPERTIES"]
 
-_GO_YCSB_ONLY, _JAVA_YCSB_ONLY, _GO_AND_JAVA_YCSB = (Tool.GO,), (Tool.JAVA,), (Tool.GO, Tool.JAVA)
+_TOOLS_GO_YCSB, _TOOLS_JAVA_YCSB, _TOOLS_BOTH_YCSBS = (Tool.GO,), (Tool.JAVA,), (Tool.GO, Tool.JAVA)
 _MEASUREMENT_DOC_SECTION = Section.MEASUREMENT
 _JAVA_CLASS_PREFIX_BY_EXPORTER = {"text": "Text", "json": "JSON", "jsonarray": "JSONArray"}
 
@@ -33,20 +33,20 @@ MEASUREMENT_PROPERTIES = (
         "response time, measured from when it was scheduled, which corrects for coordinated omission. both shows "
         "both. A number sets status.interval instead, as in go-ycsb.",
         _MEASUREMENT_DOC_SECTION,
-        _GO_AND_JAVA_YCSB,
+        _TOOLS_BOTH_YCSBS,
         minimum=0,
         maximum=1e9,
         differs="with a target rate both are always recorded, and op alone suffers from coordinated omission",
         affects_result=False,
     ),
-    _bool_property("status", "true", "Print a status line every status.interval seconds.", _JAVA_YCSB_ONLY),
+    _bool_property("status", "true", "Print a status line every status.interval seconds.", _TOOLS_JAVA_YCSB),
     Property(
         "status.interval",
         Kind.DURATION,
         "10",
         "Seconds between status lines; 0 means none.",
         _MEASUREMENT_DOC_SECTION,
-        _JAVA_YCSB_ONLY,
+        _TOOLS_JAVA_YCSB,
         minimum=0,
         maximum=1e9,
         flag="--interval",
@@ -58,7 +58,7 @@ MEASUREMENT_PROPERTIES = (
         "",
         "Name of this run in its report.",
         _MEASUREMENT_DOC_SECTION,
-        _JAVA_YCSB_ONLY,
+        _TOOLS_JAVA_YCSB,
         example="before the upgrade",
         affects_result=False,
     ),
@@ -69,7 +69,7 @@ MEASUREMENT_PROPERTIES = (
         "Histograms are always recorded (1 ns to 1 h, 3 digits). raw, csv and hdrhistogram+raw are the same: they "
         "also write a line for every operation during the run.",
         _MEASUREMENT_DOC_SECTION,
-        _GO_AND_JAVA_YCSB,
+        _TOOLS_BOTH_YCSBS,
         choices=("hdrhistogram", "histogram", "hdrhistogram+histogram", "hdrhistogram+raw", "timeseries", "raw", "csv"),
         refused=(
             Refusal(
@@ -82,18 +82,18 @@ MEASUREMENT_PROPERTIES = (
     _path_property(
         "measurement.output_file",
         "File for the tables or, with measurementtype=raw, for the raw lines, instead of stdout. It is overwritten.",
-        _GO_YCSB_ONLY,
+        _TOOLS_GO_YCSB,
     ),
     _path_property(
         "measurement.raw.output_file",
         "File for the raw lines of measurementtype=raw. It is overwritten.",
-        _JAVA_YCSB_ONLY,
+        _TOOLS_JAVA_YCSB,
     ),
     _bool_property(
         "measurement.raw.no_summary",
         "false",
         "measurementtype=raw: print no table at the end. An exporter still prints.",
-        _JAVA_YCSB_ONLY,
+        _TOOLS_JAVA_YCSB,
     ),
     Property(
         "outputstyle",
@@ -102,7 +102,7 @@ MEASUREMENT_PROPERTIES = (
         "Style of the tables on stdout: lines, a table, or JSON. With json, nothing else is on stdout; each "
         "interval and the final result is an array on its own line.",
         _MEASUREMENT_DOC_SECTION,
-        _GO_YCSB_ONLY,
+        _TOOLS_GO_YCSB,
         choices=("plain", "table", "json"),
         affects_result=False,
     ),
@@ -125,7 +125,7 @@ MEASUREMENT_PROPERTIES = (
         "Print the final results in a format of Java YCSB: text, json or jsonarray. With none, outputstyle applies. "
         "Everything else goes to stderr.",
         _MEASUREMENT_DOC_SECTION,
-        _JAVA_YCSB_ONLY,
+        _TOOLS_JAVA_YCSB,
         choices=("none", *_JAVA_CLASS_PREFIX_BY_EXPORTER),
         aliases=tuple(
             (f"{package}.measurements.exporter.{java}MeasurementsExporter", ours)
@@ -136,14 +136,14 @@ MEASUREMENT_PROPERTIES = (
         differs="YCSB's text output lacks most of the metrics in the tables",
         affects_result=False,
     ),
-    _path_property("exportfile", "File for the final results instead of stdout. It is overwritten.", _JAVA_YCSB_ONLY),
+    _path_property("exportfile", "File for the final results instead of stdout. It is overwritten.", _TOOLS_JAVA_YCSB),
     Property(
         "hdrhistogram.percentiles",
         Kind.LIST,
         None,
         "Percentiles that tables and exporters show.",
         _MEASUREMENT_DOC_SECTION,
-        _JAVA_YCSB_ONLY,
+        _TOOLS_JAVA_YCSB,
         minimum=1,
         maximum=100,
         example="50,99,99.999",
@@ -154,7 +154,7 @@ MEASUREMENT_PROPERTIES = (
         "histogram.percentiles.export",
         "false",
         "Write the latency distribution of each operation, in microseconds, to OPERATION-percentiles.txt.",
-        _GO_YCSB_ONLY,
+        _TOOLS_GO_YCSB,
     ),
     Property(
         "histogram.percentiles.export.filepath",
@@ -162,7 +162,7 @@ MEASUREMENT_PROPERTIES = (
         "./",
         "Prefix for the names of those files.",
         _MEASUREMENT_DOC_SECTION,
-        _GO_YCSB_ONLY,
+        _TOOLS_GO_YCSB,
         affects_result=False,
     ),
     _path_property(
@@ -209,9 +209,9 @@ MEASUREMENT_PROPERTIES = (
         "hdrhistogram.fileoutput",
         "false",
         "Write an interval log for each operation, OPERATION.hdr. For YCSB's unit, set hdrhistogram.unit=us.",
-        _JAVA_YCSB_ONLY,
+        _TOOLS_JAVA_YCSB,
     ),
-    _path_property("hdrhistogram.output.path", "Prefix for the names of those logs.", _JAVA_YCSB_ONLY),
+    _path_property("hdrhistogram.output.path", "Prefix for the names of those logs.", _TOOLS_JAVA_YCSB),
     Property(
         "hdrhistogram.unit",
         Kind.CHOICE,

@@ -10,10 +10,10 @@ __all__ = ["NoEffectWarning", "PropertyWarning", "no_effect_warning"]
 
 
 class PropertyWarning(str):
-    """A warning message. ``names`` has the properties that the warning is about."""
+    """A warning message. ``property_names`` has the properties that the warning is about."""
 
-    __slots__ = ("names",)
-    names: tuple[str, ...]
+    __slots__ = ("property_names",)
+    property_names: tuple[str, ...]
 
 
 class NoEffectWarning(PropertyWarning):
@@ -28,6 +28,6 @@ def no_effect_warning(names: str | list[str], reason: str, text: str = "", *, wh
     names = [names] if isinstance(names, str) else names
     origin = f"{where}: " if where else ""
     warning = NoEffectWarning(text or f"{origin}{', '.join(names)}: has no effect: {reason}")
-    warning.names = tuple(names)
+    warning.property_names = tuple(names)
     warning.reasons = dict.fromkeys(names, reason)
     return warning

@@ -44,7 +44,7 @@ MAX_FIELD_BYTES = 2**30
 MAX_PRE_SPLIT_REGIONS = 10_000
 """The maximum number of Regions into which a load splits its table."""
 
-_GO_YCSB_ONLY, _JAVA_YCSB_ONLY, _GO_AND_JAVA_YCSB = (Tool.GO,), (Tool.JAVA,), (Tool.GO, Tool.JAVA)
+_TOOLS_GO_YCSB, _TOOLS_JAVA_YCSB, _TOOLS_BOTH_YCSBS = (Tool.GO,), (Tool.JAVA,), (Tool.GO, Tool.JAVA)
 _RECORDS_DOC_SECTION, _OPERATIONS_DOC_SECTION, _RUN_DOC_SECTION = Section.RECORDS, Section.OPERATIONS, Section.RUN
 _IGNORED_PROPERTIES_DOC_SECTION = Section.PEERS
 _UNSUPPORTED_JAVA_WORKLOADS = tuple(
@@ -69,7 +69,7 @@ def _define_count_property(
         default,
         meaning,
         section,
-        _GO_AND_JAVA_YCSB,
+        _TOOLS_BOTH_YCSBS,
         minimum=0,
         maximum=MAX_RECORDS_OR_OPERATIONS,
         example=example,
@@ -79,19 +79,19 @@ def _define_count_property(
     )
 
 
-def _fraction_property(name: str, default: str, meaning: str, tools: tuple[Tool, ...] = _GO_AND_JAVA_YCSB) -> Property:
+def _fraction_property(name: str, default: str, meaning: str, tools: tuple[Tool, ...] = _TOOLS_BOTH_YCSBS) -> Property:
     return Property(name, Kind.FLOAT, default, meaning, _OPERATIONS_DOC_SECTION, tools, minimum=0, maximum=1)
 
 
 def _operation_weight_property(
-    name: str, default: str, meaning: str, tools: tuple[Tool, ...] = _GO_AND_JAVA_YCSB
+    name: str, default: str, meaning: str, tools: tuple[Tool, ...] = _TOOLS_BOTH_YCSBS
 ) -> Property:
     """Define an operation's weight in the mix. The weights are normalised to a sum of 1."""
     return Property(name, Kind.FLOAT, default, meaning, _OPERATIONS_DOC_SECTION, tools, minimum=0, maximum=1e9)
 
 
 def _bool_property(
-    name: str, default: str, meaning: str, section: Section, tools: tuple[Tool, ...] = _GO_AND_JAVA_YCSB
+    name: str, default: str, meaning: str, section: Section, tools: tuple[Tool, ...] = _TOOLS_BOTH_YCSBS
 ) -> Property:
     return Property(name, Kind.BOOL, default, meaning, section, tools)
 
@@ -129,7 +129,7 @@ _DATASET_PROPERTIES = (
         "The workload: core, to which all other properties belong; closedeconomy, which transfers money between "
         "accounts; the name of a workload registered by a package; or your own class as MODULE:CLASS.",
         _RECORDS_DOC_SECTION,
-        _GO_AND_JAVA_YCSB,
+        _TOOLS_BOTH_YCSBS,
         aliases=(("site.ycsb.workloads.CoreWorkload", "core"), ("com.yahoo.ycsb.workloads.CoreWorkload", "core")),
         minimum=1,
         differs="YCSB has none and refuses to start",
@@ -186,7 +186,7 @@ _DATASET_PROPERTIES = (
         "usertable",
         "The table. In TiKV, it is the part of each key before the colon.",
         _RECORDS_DOC_SECTION,
-        _GO_AND_JAVA_YCSB,
+        _TOOLS_BOTH_YCSBS,
         minimum=1,
         flag="--table",
     ),
@@ -219,7 +219,7 @@ _DATASET_PROPERTIES = (
         "10",
         "Fields in a record.",
         _RECORDS_DOC_SECTION,
-        _GO_AND_JAVA_YCSB,
+        _TOOLS_BOTH_YCSBS,
         minimum=1,
         maximum=100_000,
     ),
@@ -229,7 +229,7 @@ _DATASET_PROPERTIES = (
         "field",
         "Prefix of the field names; a number from 0 follows.",
         _RECORDS_DOC_SECTION,
-        _JAVA_YCSB_ONLY,
+        _TOOLS_JAVA_YCSB,
         maximum=1024,
     ),
     Property(
@@ -238,7 +238,7 @@ _DATASET_PROPERTIES = (
         "100",
         "Length of each value in bytes; the maximum if lengths vary.",
         _RECORDS_DOC_SECTION,
-        _GO_AND_JAVA_YCSB,
+        _TOOLS_BOTH_YCSBS,
         minimum=0,
         maximum=MAX_FIELD_BYTES,
     ),
@@ -248,7 +248,7 @@ _DATASET_PROPERTIES = (
         "1",
         "Minimum length of a value in bytes, if lengths are uniform or zipfian.",
         _RECORDS_DOC_SECTION,
-        _JAVA_YCSB_ONLY,
+        _TOOLS_JAVA_YCSB,
         minimum=0,
         maximum=MAX_FIELD_BYTES,
     ),
@@ -259,7 +259,7 @@ _DATASET_PROPERTIES = (
         "Distribution of value lengths: always fieldlength (constant), between minfieldlength and fieldlength "
         "(uniform, or zipfian with more short values), or as defined by a histogram file.",
         _RECORDS_DOC_SECTION,
-        _GO_AND_JAVA_YCSB,
+        _TOOLS_BOTH_YCSBS,
         choices=("constant", "uniform", "zipfian", "histogram"),
     ),
     Property(
@@ -270,7 +270,7 @@ _DATASET_PROPERTIES = (
         "further lines have a bucket, a tab and a count. Bucket 0 stands for BlockSize bytes, bucket 1 for twice "
         "as many, and so on.",
         _RECORDS_DOC_SECTION,
-        _GO_AND_JAVA_YCSB,
+        _TOOLS_BOTH_YCSBS,
         minimum=1,
     ),
     Property(
@@ -279,7 +279,7 @@ _DATASET_PROPERTIES = (
         "user",
         "Prefix of each key.",
         _RECORDS_DOC_SECTION,
-        _GO_YCSB_ONLY,
+        _TOOLS_GO_YCSB,
         maximum=8192,
     ),
     Property(
@@ -315,7 +315,7 @@ _DATASET_PROPERTIES = (
         "1",
         "Minimum number of digits in a key; shorter numbers are padded with zeros.",
         _RECORDS_DOC_SECTION,
-        _GO_AND_JAVA_YCSB,
+        _TOOLS_BOTH_YCSBS,
         minimum=0,
         maximum=4096,
     ),
@@ -326,7 +326,7 @@ _DATASET_PROPERTIES = (
         "Whether keys contain the hash of the record number, which spreads neighbours over the table, or the "
         "number itself.",
         _RECORDS_DOC_SECTION,
-        _GO_AND_JAVA_YCSB,
+        _TOOLS_BOTH_YCSBS,
         choices=("hashed", "ordered"),
     ),
     Property(
@@ -347,7 +347,7 @@ _DATASET_PROPERTIES = (
         "with its record, its writer, a sequence number and a checksum, and --log lists the acknowledged writes for "
         "ycsbpy verify data. Use the same setting for load and run.",
         _RECORDS_DOC_SECTION,
-        _GO_AND_JAVA_YCSB,
+        _TOOLS_BOTH_YCSBS,
         choices=("false", "true", "strict"),
         aliases=(("no", "false"), ("off", "false"), ("0", "false"), ("yes", "true"), ("on", "true"), ("1", "true")),
     ),
@@ -372,7 +372,7 @@ _OPERATION_PROPERTIES = (
         "false",
         "List all field names when all fields are read; this matters for some databases.",
         _OPERATIONS_DOC_SECTION,
-        _JAVA_YCSB_ONLY,
+        _TOOLS_JAVA_YCSB,
     ),
     _bool_property(
         "writeallfields", "false", "Update all fields of a record; if false, one random field.", _OPERATIONS_DOC_SECTION
@@ -386,7 +386,7 @@ _OPERATION_PROPERTIES = (
         "record), the newest (latest), a hot set (hotspot), newer ones more often (exponential), or each in turn "
         "(sequential).",
         _OPERATIONS_DOC_SECTION,
-        _GO_AND_JAVA_YCSB,
+        _TOOLS_BOTH_YCSBS,
         choices=("uniform", "zipfian", "zipfian-exact", "latest", "hotspot", "exponential", "sequential"),
     ),
     Property(
@@ -424,7 +424,7 @@ _OPERATION_PROPERTIES = (
         "exponential: percentage of operations on the newest part of the table. As in YCSB, the actual percentage "
         "is slightly higher.",
         _OPERATIONS_DOC_SECTION,
-        _GO_AND_JAVA_YCSB,
+        _TOOLS_BOTH_YCSBS,
         minimum=0,
         maximum=100,
     ),
@@ -437,7 +437,7 @@ _OPERATION_PROPERTIES = (
         "1",
         "Minimum number of records in a scan.",
         _OPERATIONS_DOC_SECTION,
-        _GO_AND_JAVA_YCSB,
+        _TOOLS_BOTH_YCSBS,
         minimum=1,
         maximum=2**31 - 1,
     ),
@@ -447,7 +447,7 @@ _OPERATION_PROPERTIES = (
         "1000",
         "Maximum number of records in a scan.",
         _OPERATIONS_DOC_SECTION,
-        _GO_AND_JAVA_YCSB,
+        _TOOLS_BOTH_YCSBS,
         minimum=1,
         maximum=2**31 - 1,
     ),
@@ -458,7 +458,7 @@ _OPERATION_PROPERTIES = (
         "Distribution of scan lengths between minscanlength and maxscanlength: uniform, or zipfian (short scans "
         "more often).",
         _OPERATIONS_DOC_SECTION,
-        _GO_AND_JAVA_YCSB,
+        _TOOLS_BOTH_YCSBS,
         choices=("uniform", "zipfian"),
     ),
 )
@@ -478,7 +478,7 @@ _RUN_PROPERTIES = (
         "1",
         "Number of concurrent clients. Each has one operation in flight.",
         _RUN_DOC_SECTION,
-        _GO_AND_JAVA_YCSB,
+        _TOOLS_BOTH_YCSBS,
         minimum=1,
         maximum=100_000,
         flag="--threads",
@@ -525,7 +525,7 @@ _RUN_PROPERTIES = (
         "Maximum duration of a load or run; 0 means no limit. The flag also overrides an operationcount from property "
         "files.",
         _RUN_DOC_SECTION,
-        _GO_AND_JAVA_YCSB,
+        _TOOLS_BOTH_YCSBS,
         flag="--duration",
         minimum=0,
         maximum=1e9,
@@ -537,7 +537,7 @@ _RUN_PROPERTIES = (
         "0",
         "Seconds of unmeasured warm-up before a run, with the same operations and target rate. A load has no warm-up.",
         _RUN_DOC_SECTION,
-        _GO_YCSB_ONLY,
+        _TOOLS_GO_YCSB,
         minimum=0,
         maximum=1e9,
         flag="--warmup",
@@ -625,7 +625,7 @@ _RUN_PROPERTIES = (
         "Batch size: the records per request, all with the same kind of operation. operationcount, recordcount and "
         "target count records; the last request may be smaller.",
         _RUN_DOC_SECTION,
-        _GO_YCSB_ONLY,
+        _TOOLS_GO_YCSB,
         minimum=1,
         maximum=65536,
     ),
@@ -636,7 +636,7 @@ _RUN_PROPERTIES = (
         "Maximum number of retries of a failed insert, after any error. Unless you set this, a load retries transient "
         "errors until it gives up.",
         _RUN_DOC_SECTION,
-        _GO_AND_JAVA_YCSB,
+        _TOOLS_BOTH_YCSBS,
         minimum=0,
         maximum=2**31 - 1,
     ),
@@ -646,7 +646,7 @@ _RUN_PROPERTIES = (
         "3",
         "Seconds before each retry, varied randomly by 20 %.",
         _RUN_DOC_SECTION,
-        _GO_AND_JAVA_YCSB,
+        _TOOLS_BOTH_YCSBS,
         minimum=0,
         maximum=3600,
     ),
@@ -662,14 +662,14 @@ _RUN_PROPERTIES = (
 )
 
 _IGNORED_PROPERTIES = (
-    _define_ignored_property("db", "the database is an argument of load and run", _GO_AND_JAVA_YCSB),
-    _define_ignored_property("dotransactions", "the command, load or run, decides", _GO_AND_JAVA_YCSB),
-    _define_ignored_property("command", "the command, load or run, decides", _GO_YCSB_ONLY),
+    _define_ignored_property("db", "the database is an argument of load and run", _TOOLS_BOTH_YCSBS),
+    _define_ignored_property("dotransactions", "the command, load or run, decides", _TOOLS_BOTH_YCSBS),
+    _define_ignored_property("command", "the command, load or run, decides", _TOOLS_GO_YCSB),
     _define_ignored_property(
-        "silence", "errors are always counted and shown by name", _GO_YCSB_ONLY, "true", Kind.BOOL
+        "silence", "errors are always counted and shown by name", _TOOLS_GO_YCSB, "true", Kind.BOOL
     ),
     _define_ignored_property(
-        "verbose", "ycsbpy trace prints the operations, and -v all properties", _GO_YCSB_ONLY, "false", Kind.BOOL
+        "verbose", "ycsbpy trace prints the operations, and -v all properties", _TOOLS_GO_YCSB, "false", Kind.BOOL
     ),
     Property(
         "dropdata",
@@ -677,58 +677,58 @@ _IGNORED_PROPERTIES = (
         "false",
         "",
         _IGNORED_PROPERTIES_DOC_SECTION,
-        _GO_YCSB_ONLY,
+        _TOOLS_GO_YCSB,
         ignored="TiKV's tables are never dropped before a load; ycsbpy drop deletes a table",
         extensible=True,  # other databases replace this property
     ),
-    _define_ignored_property("debug.pprof", "there is no profiler", _GO_YCSB_ONLY),
+    _define_ignored_property("debug.pprof", "there is no profiler", _TOOLS_GO_YCSB),
     _define_ignored_property(
         "core_workload_insertion_keep_going_on_error",
         "a failed insert is counted and the load goes on; see allowerrors",
-        _JAVA_YCSB_ONLY,
+        _TOOLS_JAVA_YCSB,
         "true",
         Kind.BOOL,
     ),
     _define_ignored_property(
         "spin.sleep",
         "the timer is accurate to tens of microseconds without spinning",
-        _JAVA_YCSB_ONLY,
+        _TOOLS_JAVA_YCSB,
         "false",
         Kind.BOOL,
     ),
     _define_ignored_property(
         "histogram.buckets",
         "histograms have a fixed resolution: 3 digits from 1 ns to 1 h",
-        _JAVA_YCSB_ONLY,
+        _TOOLS_JAVA_YCSB,
         "1000",
         Kind.INT,
     ),
     _define_ignored_property(
-        "measurement.histogram.verbose", "--json FILE keeps the histograms", _JAVA_YCSB_ONLY, "false", Kind.BOOL
+        "measurement.histogram.verbose", "--json FILE keeps the histograms", _TOOLS_JAVA_YCSB, "false", Kind.BOOL
     ),
-    _define_ignored_property("measurement.trackjvm", "there is no JVM", _JAVA_YCSB_ONLY, "false", Kind.BOOL),
-    _define_ignored_property("timeseries.granularity", "see status.interval", _JAVA_YCSB_ONLY, "1000", Kind.INT),
+    _define_ignored_property("measurement.trackjvm", "there is no JVM", _TOOLS_JAVA_YCSB, "false", Kind.BOOL),
+    _define_ignored_property("timeseries.granularity", "see status.interval", _TOOLS_JAVA_YCSB, "1000", Kind.INT),
     _define_ignored_property(
         "reportlatencyforeacherror",
         "the latencies of failed operations are always recorded separately",
-        _JAVA_YCSB_ONLY,
+        _TOOLS_JAVA_YCSB,
         "false",
         Kind.BOOL,
     ),
     _define_ignored_property(
-        "latencytrackederrors", "the latencies of failed operations are always recorded separately", _JAVA_YCSB_ONLY
+        "latencytrackederrors", "the latencies of failed operations are always recorded separately", _TOOLS_JAVA_YCSB
     ),
-    _define_ignored_property("htrace.*", "there is no HTrace", _JAVA_YCSB_ONLY),
+    _define_ignored_property("htrace.*", "there is no HTrace", _TOOLS_JAVA_YCSB),
     _define_ignored_property(
-        "basicdb.*", "the memory driver has no settings; ycsbpy trace prints the operations", _JAVA_YCSB_ONLY
+        "basicdb.*", "the memory driver has no settings; ycsbpy trace prints the operations", _TOOLS_JAVA_YCSB
     ),
-    _define_ignored_property("columnfamily", "only some of YCSB's databases read it", _JAVA_YCSB_ONLY),
-    _define_ignored_property("maxscanrate", "only YCSB's Bigtable client reads it", _JAVA_YCSB_ONLY, "0", Kind.FLOAT),
+    _define_ignored_property("columnfamily", "only some of YCSB's databases read it", _TOOLS_JAVA_YCSB),
+    _define_ignored_property("maxscanrate", "only YCSB's Bigtable client reads it", _TOOLS_JAVA_YCSB, "0", Kind.FLOAT),
     _define_ignored_property(
-        "scanoptimelimit", "only YCSB's Bigtable client reads it", _JAVA_YCSB_ONLY, "0", Kind.FLOAT
+        "scanoptimelimit", "only YCSB's Bigtable client reads it", _TOOLS_JAVA_YCSB, "0", Kind.FLOAT
     ),
     _define_ignored_property(
-        "discardscannedrecord", "only YCSB's Bigtable client reads it", _JAVA_YCSB_ONLY, "false", Kind.BOOL
+        "discardscannedrecord", "only YCSB's Bigtable client reads it", _TOOLS_JAVA_YCSB, "false", Kind.BOOL
     ),
 )
 

@@ -7,7 +7,8 @@ from ycsbpy.config.values import Kind
 
 __all__ = ["RATE_PROPERTIES"]
 
-_RUN_DOC_SECTION, _GO_AND_JAVA_YCSB = Section.RUN, (Tool.GO, Tool.JAVA)
+_RUN_DOC_SECTION = Section.RUN
+_TOOLS_BOTH_YCSBS = (Tool.GO, Tool.JAVA)
 
 RATE_PROPERTIES = (
     Property(
@@ -17,7 +18,7 @@ RATE_PROPERTIES = (
         "Target rate in operations per second, across all clients. Operations start on a fixed schedule (open loop); "
         "0 means as fast as possible (closed loop).",
         _RUN_DOC_SECTION,
-        _GO_AND_JAVA_YCSB,
+        _TOOLS_BOTH_YCSBS,
         minimum=0,
         maximum=1e9,
         flag="--target",

@@ -8,7 +8,7 @@ from ycsbpy.deprecated import RENAMED_DRIVERS
 
 __all__ = ["TIKV_PROPERTIES"]
 
-_GO_YCSB_ONLY = (Tool.GO,)
+_TOOLS_GO_YCSB = (Tool.GO,)
 _TIKV_DOC_SECTION = Section.TIKV
 
 TIKV_PROPERTIES = (
@@ -18,7 +18,7 @@ TIKV_PROPERTIES = (
         None,
         "Addresses of PD, HOST:PORT, separated by commas.",
         _TIKV_DOC_SECTION,
-        _GO_YCSB_ONLY,
+        _TOOLS_GO_YCSB,
         minimum=1,
         flag="--pd",
         example="127.0.0.1:2379",
@@ -43,7 +43,7 @@ TIKV_PROPERTIES = (
         "raw",
         "TiKV's interface: raw, or txn, where each operation and each batch is one transaction.",
         _TIKV_DOC_SECTION,
-        _GO_YCSB_ONLY,
+        _TOOLS_GO_YCSB,
         choices=("raw", "txn", "coprocessor"),
         refused=(Refusal("the coprocessor interface is not supported; use raw or txn", ("coprocessor",)),),
     ),
@@ -54,7 +54,7 @@ TIKV_PROPERTIES = (
         "Whether to use async commit: a transaction succeeds after its prewrite, and its keys are committed in the "
         "background. Only for tikv.type=txn.",
         _TIKV_DOC_SECTION,
-        _GO_YCSB_ONLY,
+        _TOOLS_GO_YCSB,
     ),
     Property(
         "tikv.one_pc",
@@ -62,7 +62,7 @@ TIKV_PROPERTIES = (
         "true",
         "Whether to use one-phase commit if one request can write all keys. Only for tikv.type=txn.",
         _TIKV_DOC_SECTION,
-        _GO_YCSB_ONLY,
+        _TOOLS_GO_YCSB,
     ),
     Property(
         "tikv.pessimistic",
@@ -108,7 +108,7 @@ TIKV_PROPERTIES = (
         "The API version that the cluster is configured for. Versions other than V1 need tikv.driver=native. With V2, "
         "TiKV keeps old values until something, such as TiDB, raises PD's GC safe point.",
         _TIKV_DOC_SECTION,
-        _GO_YCSB_ONLY,
+        _TOOLS_GO_YCSB,
         choices=("V1", "V1TTL", "V2"),
     ),
     Property(
@@ -126,7 +126,7 @@ TIKV_PROPERTIES = (
         "other drivers one. native uses at least one per OS thread, and fewer if the limit of open files (ulimit -Hn) "
         "is too low.",
         _TIKV_DOC_SECTION,
-        _GO_YCSB_ONLY,
+        _TOOLS_GO_YCSB,
         minimum=0,
         maximum=1024,
         differs="go-ycsb opens 128, which needs up to twice the CPU time because fewer operations share a packet",
@@ -138,7 +138,7 @@ TIKV_PROPERTIES = (
         "Maximum number of commands per message of tikv.driver=native. Messages never wait for more commands. The "
         "other drivers send each operation separately.",
         _TIKV_DOC_SECTION,
-        _GO_YCSB_ONLY,
+        _TOOLS_GO_YCSB,
         minimum=1,
         maximum=65536,
     ),

@@ -50,7 +50,8 @@ def expand_references(text: str, values: Mapping[str, str]) -> tuple[str, dict[s
         value = values.get(name, os.environ.get(name))
         if count > _MAX_REFERENCES or len(value or "") > _MAX_VARIABLE_VALUE_CHARS:
             raise ValueError(
-                f"a value can use ${{…}} {_MAX_REFERENCES} times, each for up to {_MAX_VARIABLE_VALUE_CHARS:,} characters"
+                f"a value can use ${{…}} {_MAX_REFERENCES} times, "
+                f"each for up to {_MAX_VARIABLE_VALUE_CHARS:,} characters"
             )
         used[name] = value is not None
         return replaced(value or "", (*ancestors, name))

@@ -40,7 +40,8 @@ class StatementProfile(NamedTuple):
     - ``statement``: the statement's text. Empty if only whole operations are timed, as in YCSB workloads.
     - ``call_stats``: the statement's call count and summed latency.
     - ``time_in_statement_ns``: the total wait for the statement. Less than the summed latency if calls overlapped.
-    - ``parent_operation_count``, ``parent_operation_total_ns``, ``parent_operation_min_ns``: statistics of the enclosing operations.
+    - ``parent_operation_count``, ``parent_operation_total_ns``, ``parent_operation_min_ns``: statistics of the
+      enclosing operations.
 
     Statements that differ only in a table number (``sbtest1``, ``sbtest2``) share one profile. ``statement_texts``
     lists these variants.

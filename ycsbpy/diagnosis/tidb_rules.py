@@ -113,7 +113,10 @@ def detect_slow_timestamps(server: ServerMetrics, operation: Breakdown) -> Bottl
 
 def diagnose_throttling(server: ServerMetrics, operation: Breakdown) -> BottleneckCause:
     """Report that TiDB throttles statements because their resource group has used up its request units."""
-    evidence = f"{format_percent_of_latency(_operation_time_spent_on(server, operation, 'quota'))} is spent waiting for request units"
+    evidence = (
+        f"{format_percent_of_latency(_operation_time_spent_on(server, operation, 'quota'))} "
+        "is spent waiting for request units"
+    )
     advice = "Raise RU_PER_SEC of the user's resource group, or read the result as what that group allows"
     return BottleneckCause(Finding("resource_group", "Resource group", evidence, advice))
 

@@ -489,7 +489,10 @@ def detect_latency_of_unknown_cause(server: ServerMetrics, operation: Breakdown)
     causes = ["large requests or responses", "a proxy", "a server that pauses or lacks a core"]
     if "server" in operation.parts_ns:
         causes = ["the server's own work", *["its disk or replicas"] * _is_write(call), "locks", *causes[::2]]
-    evidence = f"{call.name} takes {format_latency(ns / call.call_stats.count)} more than the round trip and all that was measured"
+    evidence = (
+        f"{call.name} takes {format_latency(ns / call.call_stats.count)} "
+        "more than the round trip and all that was measured"
+    )
     advice = format_possible_causes(*causes, test="Compare with --threads 1, and with a run on the server's machine")
     return BottleneckCause(Finding(UNEXPLAINED_TIME_RULE_ID, "Unexplained time", evidence, advice), call)
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING, Self
 
-from ycsbpy._native.channels import StatementCounter
+from ycsbpy._native.channels import PerStatementStats
 from ycsbpy.config.masking import make_record_text_printable
 from ycsbpy.drivers.access import AccessError, KeyValueApi
 from ycsbpy.drivers.call_sites import MAX_CALL_SITE_SAMPLES, record_call_site
@@ -66,7 +66,7 @@ class StatementError(AccessError):
         self.may_have_written = outcome == Outcome.UNKNOWN
 
 
-class StatementCountersByText(dict[str, StatementCounter]):
+class StatementCountersByText(dict[str, PerStatementStats]):
     """Per-statement statistics for one operation kind, keyed by statement text.
 
     To limit its size, the dictionary tracks 200 distinct statements, and all further statements share one counter. The
@@ -79,14 +79,14 @@ class StatementCountersByText(dict[str, StatementCounter]):
         """The scenario's source lines that sent each statement."""
         self._groups: set[str] = set()
 
-    def counter_for_statement(self, text: str) -> StatementCounter:
+    def counter_for_statement(self, text: str) -> PerStatementStats:
         name = make_record_text_printable(statement_name(text))
         if name not in self:
             if OTHER_STATEMENTS not in self:  # skip the cost of grouping once the limit is reached
                 self._groups.add(statement_group_key(name))
             if len(self._groups) > _MAX_TRACKED_SQL_PATTERNS or len(self) >= _MAX_STATEMENTS:
                 name = OTHER_STATEMENTS
-        counts = self.setdefault(name, StatementCounter())
+        counts = self.setdefault(name, PerStatementStats())
         if counts.count < MAX_CALL_SITE_SAMPLES:
             record_call_site(self.call_sites.setdefault(name, set()))
         return counts

@@ -497,7 +497,7 @@ def _build_sweep_case(
     warnings = (
         warning
         for warning in config.warnings
-        if not isinstance(warning, PropertyWarning) or for_other_drivers.isdisjoint(warning.names)
+        if not isinstance(warning, PropertyWarning) or for_other_drivers.isdisjoint(warning.property_names)
     )
     config = replace(config, warnings=tuple(warnings))
     secret = config.secret_names()

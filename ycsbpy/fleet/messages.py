@@ -1,8 +1,8 @@
 """The messages between the parent process and its workers, sent over a socket or through Dask.
 
 1. The parent sends ``AssignShard``. Each worker validates its share of the job.
-2. The workers wait at a barrier: each sends ``WaitingForOtherWorkers``. The parent drops the old table if requested, and replies
-   with ``ResumeWorkerMessage``.
+2. The workers wait at a barrier: each sends ``WaitingForOtherWorkers``. The parent drops the old table if requested,
+   and replies with ``ResumeWorkerMessage``.
 3. The workers open their drivers and prepare the table.
 4. After another barrier, each worker connects its clients and sends ``ClientsReady``.
 5. When all are ready, the parent sends ``PhaseStartTime``.
@@ -84,8 +84,8 @@ class AssignShard:
 class ResumeWorkerMessage:
     """Lets a worker continue once all workers have reached a barrier.
 
-    ``payloads_from_all_workers`` has the value that each worker sent in its ``WaitingForOtherWorkers`` message, or ``None`` for a worker that
-    has ended.
+    ``payloads_from_all_workers`` has the value that each worker sent in its ``WaitingForOtherWorkers`` message, or
+    ``None`` for a worker that has ended.
     """
 
     payloads_from_all_workers: tuple[object, ...]
@@ -145,8 +145,8 @@ class ProblemDetected:
 
 @dataclass(frozen=True, slots=True)
 class WaitingForOtherWorkers:
-    """Signals that a worker is waiting at a barrier for the other workers. The parent passes ``payload_for_all_workers`` on to
-    all workers when it releases them."""
+    """Signals that a worker is waiting at a barrier for the other workers. The parent passes
+    ``payload_for_all_workers`` on to all workers when it releases them."""
 
     payload_for_all_workers: object
 

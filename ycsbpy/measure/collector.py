@@ -26,7 +26,7 @@ from ycsbpy.ops import KIND_NAMES, OpKind, Outcome
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-    from ycsbpy._native.recording import SampleQueue
+    from ycsbpy._native.recording import LatencySampleQueue
     from ycsbpy.measure.sinks import HistogramSink
     from ycsbpy.measure.windows import StoreWindow
 
@@ -46,7 +46,7 @@ HistogramsByKey = dict[HistogramKey, LatencyCounts]
 
 
 def new_latency_recorder(
-    *, paced: bool, samples: SampleQueue | None = None, names: Sequence[str] = KIND_NAMES
+    *, paced: bool, samples: LatencySampleQueue | None = None, names: Sequence[str] = KIND_NAMES
 ) -> LatencyRecorder:
     """Create a latency recorder with a histogram for each operation name and outcome.
 

@@ -59,7 +59,8 @@ def make_optional_mergeable_field(rule: Callable[[Any, Any], Any]) -> Any:
 
 
 def merge_fields(left: _DataclassT, right: _DataclassT) -> _DataclassT:
-    """Merge two instances of a dataclass, using the merge function that each field declares with ``make_mergeable_field``.
+    """Merge two instances of a dataclass, using the merge function that each field declares with
+    ``make_mergeable_field``.
 
     Other fields keep the value of ``left``.
     """

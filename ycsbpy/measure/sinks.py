@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Protocol
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ycsbpy._native.recording import SampleQueue
+    from ycsbpy._native.recording import LatencySampleQueue
     from ycsbpy.measure.summary import Series
 
 __all__ = ["HistogramSink", "MeasurementSinks"]
@@ -44,7 +44,7 @@ class MeasurementSinks:
     the update inside each read-modify-write.
     """
 
-    samples: SampleQueue | None = None
+    samples: LatencySampleQueue | None = None
     histogram_sinks: tuple[HistogramSink, ...] = ()
     logs_read_modify_write_steps: bool = False
     retains_full_time_series: bool = False
@@ -61,6 +61,6 @@ class MeasurementSinks:
         operations.
         """
         if self.samples is not None:
-            self.samples.configure_timestamps(started_wall_ns - origin_ns, paced=paced)
+            self.samples.set_clock_offset_and_pacing(started_wall_ns - origin_ns, paced=paced)
         for sink in self.histogram_sinks:
             sink.on_phase_start(started_wall_ns)

@@ -39,7 +39,7 @@ LARGE_CLUSTER_MIN_REGIONS = 100
 MIN_REGIONS_TO_BALANCE = 5
 """An empty store counts as an imbalance only if another store has at least this many Regions. With fewer, PD does not
 move any."""
-MAX_IDS_SHOWN_PER_MESSAGE = 5
+MAX_IDS_PER_MESSAGE = 5
 SCHEDULING_HALTED_MESSAGE = "halt-scheduling is true, so PD does not move Regions"
 LATE_HEARTBEAT_S = 15.0
 """The age at which a heartbeat counts as late. Stores send one every 10 s, and stay Up until they have missed two."""
@@ -273,7 +273,10 @@ def _format_region_ids(ids: Sequence[int]) -> str:
     """Format Region ids as ``Region 7``, or ``12 Regions (7, 8, 9, 10, 11, …)``."""
     if len(ids) == 1:
         return f"Region {ids[0]}"
-    return f"{len(ids)} Regions ({', '.join(map(str, ids[:MAX_IDS_SHOWN_PER_MESSAGE]))}{', …' if len(ids) > MAX_IDS_SHOWN_PER_MESSAGE else ''})"
+    return (
+        f"{len(ids)} Regions "
+        f"({', '.join(map(str, ids[:MAX_IDS_PER_MESSAGE]))}{', …' if len(ids) > MAX_IDS_PER_MESSAGE else ''})"
+    )
 
 
 def _region_problems(region: RegionFacts, snapshot: Snapshot) -> Iterator[tuple[str, str]]:
@@ -433,7 +436,7 @@ def _imbalance_hints(snapshot: Snapshot, stores: list[StoreFacts], tolerance: fl
     slow = [f"{store}: {rate['add-peer']:g}" for store, rate in limits.items() if 0 < rate.get("add-peer", 0) <= 15]
     limits_apply = snapshot.schedule.get("store-limit-version", "v1") == "v1"
     if slow and limits_apply and snapshot.operators:
-        yield f"store limits allow only a few new replicas per minute ({', '.join(slow[:MAX_IDS_SHOWN_PER_MESSAGE])})"
+        yield f"store limits allow only a few new replicas per minute ({', '.join(slow[:MAX_IDS_PER_MESSAGE])})"
     empty = sum(region.size_mib <= MAX_EMPTY_REGION_SIZE_MIB for region in snapshot.regions)
     if empty and len(snapshot.regions) >= LARGE_CLUSTER_MIN_REGIONS:
         rule = f"PD does not move empty Regions if a cluster has {LARGE_CLUSTER_MIN_REGIONS} Regions or more"

@@ -10,7 +10,7 @@ import asyncio
 from contextlib import nullcontext
 from typing import TYPE_CHECKING
 
-from ycsbpy._native.workload import ClientLoop, FastCoroutineWrapper, ScenarioFunctionCaller
+from ycsbpy._native.workload import ClientLoop, DirectlyResumedCoroutine, ScenarioFunctionCaller
 from ycsbpy.runner.driver_calls import (
     check_driver_return_type,
     make_dispatch_table,
@@ -109,7 +109,7 @@ class _CoroutineClients(ClientLoop):
         directly on a database response, bypassing asyncio's scheduler."""
         client = self.run_client(number)
         if self._phase.call_counters and all(hasattr(asyncio, name) for name in _ASYNCIO_PRIVATE_FUNCTIONS):
-            return asyncio.create_task(FastCoroutineWrapper(client))
+            return asyncio.create_task(DirectlyResumedCoroutine(client))
         return asyncio.create_task(client)
 
     async def run_client(self, number: int) -> None:

@@ -141,7 +141,9 @@ class NativeEngineStatsReader:
         self._engine = engine
 
     def request_counts(self) -> Attempts:
-        return Attempts(int(self._engine.operation_totals()["requests"]), self._engine.failed_attempts_by_error())
+        return Attempts(
+            int(self._engine.operation_and_error_counts()["requests"]), self._engine.failed_attempts_by_error()
+        )
 
     def collect_latencies_and_counters(
         self, recorder: LatencyRecorder, inner_recorder: LatencyRecorder
@@ -153,13 +155,13 @@ class NativeEngineStatsReader:
         """
         engine = self._engine
         engine.merge_latencies_into(recorder)
-        totals = engine.operation_totals()  # read after the latencies, to cover every recorded operation
+        totals = engine.operation_and_error_counts()  # read after the latencies, to cover every recorded operation
         engine.merge_rmw_latencies_into(inner_recorder)
         stores = {
             store_id: StoreWindow(CoarseCounts.unpack(service), failed)
-            for store_id, service, failed in engine.take_store_request_stats()
+            for store_id, service, failed in engine.drain_request_stats_by_store()
         }
-        lost = [LostStore(*store) for store in engine.lost_stores()]
+        lost = [LostStore(*store) for store in engine.unresponsive_stores()]
         errors = [
             (kind, outcome, name, count, sanitize_for_output(text))
             for kind, outcome, name, count, text in engine.errors()
@@ -169,9 +171,9 @@ class NativeEngineStatsReader:
             begun, violations, example, errors, lost, stores, engine.take_latency_breakdown(), engine.take_key_sample()
         )
 
-    def store_addresses(self) -> dict[int, str]:
+    def addresses_by_store_id(self) -> dict[int, str]:
         """Return the addresses of the TiKV nodes that host Region leaders, keyed by store id."""
-        return self._engine.store_addresses()
+        return self._engine.addresses_by_store_id()
 
 
 class NativeEngineRunner(NativeEngineStatsReader):
@@ -222,14 +224,14 @@ class NativeEngineRunner(NativeEngineStatsReader):
         stopped_by = stop.reason
         if not stopped_by and deadline_ns is not None:
             stopped_by, stopped_ns = "time limit", deadline_ns
-        totals = engine.operation_totals()
+        totals = engine.operation_and_error_counts()
         begun, dropped = int(totals["begun"]), int(totals["dropped"])
         return EngineResult(_collect_client_stats(engine, origin_ns), begun, dropped, stopped_by, stopped_ns)
 
 
 def _collect_client_stats(engine: LoadGeneratorBase, origin_ns: int) -> FinalClientStats:
     return FinalClientStats(
-        ended_ns=int(engine.operation_totals()["ended_ns"]) or origin_ns,
+        ended_ns=int(engine.operation_and_error_counts()["ended_ns"]) or origin_ns,
         request_attempts=NativeEngineStatsReader(engine).request_counts(),
         client_cpu_usage=ClientLoad.of(engine.thread_cpu_times()),
     )

@@ -159,7 +159,7 @@ class OperationPregenerator:
         until = time.monotonic() + _INITIAL_QUEUE_FILL_TIMEOUT_S
         while (
             not self._is_generation_done
-            and self.queue.operations_added < count
+            and self.queue.added_operation_count < count
             and not self.queue.is_full()
             and time.monotonic() < until
         ):
@@ -189,7 +189,7 @@ class OperationPregenerator:
                     has_space.clear()
                     await has_space.wait()
                     continue
-                first = self.queue.operations_added
+                first = self.queue.added_operation_count
                 if waiting_since_ns := self._generate_and_enqueue(self._generate, self._count):
                     self._add_time_waited_for_generator(state, first, waiting_since_ns)
                 await asyncio.sleep(0)
@@ -208,7 +208,9 @@ class OperationPregenerator:
             queue.generate_operations(
                 generate,
                 plan.phase,
-                plan.shard.to_global_operation_numbers(queue.operations_added, count - queue.operations_added),
+                plan.shard.to_global_operation_numbers(
+                    queue.added_operation_count, count - queue.added_operation_count
+                ),
                 plan.batch_size > 1,
             )
         except _NondeterministicInsertKeyError:
@@ -216,7 +218,7 @@ class OperationPregenerator:
         except Exception as error:  # noqa: BLE001  ``why_engine_stopped_early`` raises it, if the phase gets that far
             self._error = error
         self._is_generation_done = (
-            self._error is not None or bool(self._unsupported_reason()) or queue.operations_added == self._count
+            self._error is not None or bool(self._unsupported_reason()) or queue.added_operation_count == self._count
         )
         return queue.submit_buffered_operations()
 
@@ -239,7 +241,7 @@ class OperationPregenerator:
         Call this after the engine has stopped. If an exception in the workload stopped it, that exception is re-raised.
         """
         if self._workload.key_order is not None:
-            self._workload.key_order.waits += self.queue.same_key_wait_count()
+            self._workload.key_order.waits += self.queue.count_ops_delayed_by_busy_key()
         if not self.queue.is_exhausted():
             return ""
         if self._error is not None:
@@ -250,8 +252,8 @@ class OperationPregenerator:
         """Return the remaining operations as a workload, so that the Python driver can finish a run that the C++ engine
         cannot. Operations that were already generated but not sent come first."""
         generated = self._unsent_operations
-        if not generated and self.queue.unsupported_reason:
-            generated = [self.queue.unsupported_operation]
+        if not generated and self.queue.last_rejection_reason:
+            generated = [self.queue.last_rejected_operation]
         generated = [*generated, *self._order_dependent_inserts]
         if self._plan.batch_size > 1:
             generated = [operation for batch in generated for operation in batch]
@@ -262,9 +264,12 @@ class OperationPregenerator:
     def _unsupported_reason(self) -> str:
         if self._order_dependent_inserts:
             return "the workload's inserts depend on the order of generation, and a timed run must leave none unsent"
-        if not self.queue.unsupported_reason:
+        if not self.queue.last_rejection_reason:
             return ""
-        return f"operation {self._operation_number_at(self.queue.operations_added):,} {self.queue.unsupported_reason}"
+        return (
+            f"operation {self._operation_number_at(self.queue.added_operation_count):,} "
+            f"{self.queue.last_rejection_reason}"
+        )
 
 
 class _PartlyPregeneratedWorkload(Workload):

@@ -14,7 +14,7 @@ from fractions import Fraction
 from typing import TYPE_CHECKING
 
 from ycsbpy._native import workload as native
-from ycsbpy._native.workload import LATE_THRESHOLD_NS
+from ycsbpy._native.workload import START_DELAY_TOLERANCE_NS
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.load_steps import batch_count_to_record_count, record_count_to_batch_count
 
@@ -24,15 +24,15 @@ if TYPE_CHECKING:
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.trace_schedule import TraceSchedule
 
-__all__ = ["CATCH_UP_POLICIES", "LATE_THRESHOLD_NS", "Schedule", "make_send_schedule"]
+__all__ = ["CATCH_UP_POLICIES", "START_DELAY_TOLERANCE_NS", "Schedule", "make_send_schedule"]
 
 CATCH_UP_POLICIES = {
     "burst": native.BACKLOG_POLICY_SEND_AT_ONCE,
-    "paced": native.BACKLOG_POLICY_SPEED_UP,
+    "paced": native.BACKLOG_POLICY_DOUBLE_SEND_RATE,
     "none": native.BACKLOG_POLICY_DROP,
 }
-"""Maps each catch-up policy to its native constant. Operations more than ``LATE_THRESHOLD_NS`` behind schedule are sent
-at once (``burst``), sent at twice the target rate (``paced``), or dropped (``none``)."""
+"""Maps each catch-up policy to its native constant. Operations more than ``START_DELAY_TOLERANCE_NS`` behind schedule
+are sent at once (``burst``), sent at twice the target rate (``paced``), or dropped (``none``)."""
 
 _MAX_WAIT_TIME_BUCKETS = 1000
 _INT64_LIMIT = 2**63

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from ycsbpy._native.recording import LatencyRecorder
-    from ycsbpy._native.workload import CallCounters, ClientContext
+    from ycsbpy._native.workload import CurrentDbHandleHolder, DbCallCounters
     from ycsbpy.clock import Clock
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.measure.sinks import MeasurementSinks
@@ -100,9 +100,9 @@ class PhaseState:
         """Records the reads and updates inside of read-modify-writes."""
         self.errors = ErrorLog(self.workload.kind_names)
         self.checks = DbResponseVerifier(self.errors)
-        self.call_counters: dict[str, CallCounters] = {}
+        self.call_counters: dict[str, DbCallCounters] = {}
         """The database call statistics of each scenario operation, by operation name."""
-        self.scenario_clients: list[ClientContext] = []
+        self.scenario_clients: list[CurrentDbHandleHolder] = []
         self.retries: InsertRetrier | None = None
         if plan.insert_retries.max_retries or plan.insert_retries.backoff_delays_s:
             self.retries = InsertRetrier(plan, workload, clock, deadline)
@@ -127,7 +127,7 @@ class PhaseState:
         """Map the ``Db`` handle of each running scenario operation to the operation's name."""
         names: dict[object, str] = {tally: name for name, tally in self.call_counters.items()}
         running = (client.db for client in self.scenario_clients if client.db is not None)
-        return {db: names.get(db._call_counters, "") for db in running}  # noqa: SLF001  hidden from users
+        return {db: names.get(db._db_call_counters, "") for db in running}  # noqa: SLF001  hidden from users
 
     def record_dropped_operation(self, operation: Operation, due_ns: int) -> None:
         """Record an operation as dropped because it is too far behind schedule, along with how long it waited."""
@@ -138,7 +138,7 @@ class PhaseState:
             self.inner_recorder.record_unsent_operation(OpKind.UPDATE, due_ns, now_ns)
 
 
-def _snapshot_call_counts(tally: CallCounters) -> CallCounts:
+def _snapshot_call_counts(tally: DbCallCounters) -> CallCounts:
     locations = getattr(tally.statements, "call_sites", {})
     statements = {
         text: _snapshot_statement_counts(each, locations.get(text, ()))
@@ -158,7 +158,7 @@ def _snapshot_call_counts(tally: CallCounters) -> CallCounts:
     )
 
 
-def _sum_call_counters(tally: CallCounters) -> dict[str, Any]:
+def _sum_call_counters(tally: DbCallCounters) -> dict[str, Any]:
     """Return the total calls, keys and bytes for one operation type, including the keys and bytes of its SQL
     statements."""
     sums = dict(tally.db_call_stats)

@@ -227,7 +227,7 @@ class _BenchmarkPhaseExecutor:
         """Run the rest of the phase in Python, starting after the last operation that the native engine took."""
         self._fetch_engine_counters()
         self._engine, self._counting_engine, self._engine_name = None, None, "mixed"
-        self._dispenser.assigned_operation_count = (
+        self._dispenser.issued_operation_count = (
             self._dispenser.operations_begun + self._dispenser.late_operations_dropped
         )
         await self._connected.connect_python_clients(reason)
@@ -431,7 +431,7 @@ class _BenchmarkPhaseExecutor:
             else retries.count_requests_and_retries(accounting.done, result.request_attempts),
             client_load=result.client_cpu_usage,
             short_batch=self._unused_capacity_of_last_batch(),
-            stores={} if self._counting_engine is None else self._counting_engine.store_addresses(),
+            stores={} if self._counting_engine is None else self._counting_engine.addresses_by_store_id(),
         )
         summary = self._plan.build_summary(counts)
         service_ns = sum(part.service.sum_ns for name, part in summary.series.items() if name != TOTAL)

@@ -57,8 +57,8 @@ the report is written before a container is killed."""
 
 
 class PhaseMonitor:
-    """Monitors one phase for stalls, errors and missing records. Call ``check_for_stalls_and_errors`` once per window, with monotonic
-    times."""
+    """Monitors one phase for stalls, errors and missing records. Call ``check_for_stalls_and_errors`` once per window,
+    with monotonic times."""
 
     def __init__(
         self,

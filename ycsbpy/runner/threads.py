@@ -134,7 +134,7 @@ class _BlockingBenchmarkClient:
             self._run(shared)
         except _CallAbandonedError:
             return
-        except BaseException as raised_here:  # noqa: BLE001  run_threads raises it
+        except BaseException as raised_here:  # noqa: BLE001  the caller raises it
             error = raised_here
         finally:
             if self._key_order_slot is not None:

@@ -92,7 +92,7 @@ class _DbForBeforeDropHooks(Db):
         try:
             return await super().sql(text, *values)
         except StatementError as error:
-            if error.result.error == _DEPENDENCY_ERROR and self._parent_db is None:
+            if error.result.error == _DEPENDENCY_ERROR and self._non_txn_db is None:
                 self.blocked.append(_StatementToRetry(text, values, error.result.detail))
             else:
                 self._ignore_missing_object_error(error)
@@ -115,7 +115,7 @@ class _DbForBeforeDropHooks(Db):
         is_missing = (
             error.result.error in _MISSING_OBJECT_ERRORS or _REDIS_MISSING_LIBRARY_MESSAGE in error.result.detail
         )
-        if not is_missing or self._parent_db is not None:
+        if not is_missing or self._non_txn_db is not None:
             raise error
         self.skipped.append(error.result.detail)
 

@@ -148,7 +148,7 @@ class Db(DbHandleBase):
             raise ValueError(f"limit must be 0 or more, not {limit}")
         if not limit or (end and start >= end):
             return self._wrap_with_error_tracking(asyncio.sleep(0, []), 0)
-        return self._measure_scan(self._session.scan(start, end, limit, reverse=reverse, keys_only=keys_only))
+        return self._wrap_scan_with_metrics(self._session.scan(start, end, limit, reverse=reverse, keys_only=keys_only))
 
     async def iterate(
         self,
@@ -201,7 +201,7 @@ class Db(DbHandleBase):
         table = self._table
         if hasattr(self._session, "end_record"):  # a load's batch is already one transaction
             return self._wrap_with_error_tracking(_run_body_without_transaction(work(self, *arguments)), 0)
-        if self._parent_db is not None:
+        if self._non_txn_db is not None:
             raise UsageError("transactions cannot be nested")
         if isolation and isolation not in ISOLATION_LEVELS:
             raise UsageError(f"isolation must be one of {', '.join(ISOLATION_LEVELS)}, not {isolation!r:.40}")
@@ -219,13 +219,13 @@ class Db(DbHandleBase):
         The report lists the counters by operation type. Each operation type can have up to 100 counters. A retried
         transaction is counted only once.
         """
-        known = self._call_counters.custom_event_counts if self._call_counters else {}
+        known = self._db_call_counters.custom_event_counts if self._db_call_counters else {}
         pending = self._txn_event_counts or {}
         if not isinstance(event, str) or not (event in known or event in pending):
             _validate_user_defined_counter(event, len(known.keys() | pending.keys()))
         if not isinstance(amount, int) or not 0 <= amount <= _MAX_USER_COUNTER_INCREMENT:
             raise UsageError(f"db.count: the amount must be a whole number from 0 to 10^12, not {amount!r:.40}")
-        if self._parent_db is None:
+        if self._non_txn_db is None:
             known[event] = known.get(event, 0) + amount
         else:
             pending[event] = pending.get(event, 0) + amount
@@ -258,7 +258,7 @@ class Db(DbHandleBase):
             self._unhandled_db_error = _get_error_that_fails_operation(self) or error
             return
         _count_expected_error(self, error)
-        if self._parent_db is not None and error.ends_transaction:
+        if self._non_txn_db is not None and error.ends_transaction:
             self._unhandled_db_error = self._unhandled_db_error or error
 
     def _raise_unhandled_errors(self) -> None:
@@ -293,13 +293,13 @@ class Db(DbHandleBase):
 
     async def _retry_statement(self, error: AccessError, text: str, values: tuple[object, ...]) -> object:
         """Retry an autocommit statement after a conflict. This is safe, because the failed attempt changed nothing."""
-        assert self._call_counters is not None
+        assert self._db_call_counters is not None
         began_s, conflicts = time.monotonic(), 0
         while True:
             failed_ns, seconds = time.monotonic_ns(), time.monotonic() - began_s
             if _script_tolerates_error(self, error) or not await _back_off(self._table, error, conflicts, seconds):
                 raise error
-            self._call_counters.count_retried_statement(time.monotonic_ns() - failed_ns)
+            self._db_call_counters.count_retried_statement(time.monotonic_ns() - failed_ns)
             try:
                 return await self._session.sql(text, values)
             except AccessError as next_error:
@@ -327,16 +327,16 @@ def raise_unhandled_errors(db: Db) -> None:
     if db._unhandled_db_error is not None:
         raise _get_error_that_fails_operation(db) or aborted_transaction_error(db._unhandled_db_error)
     if db._pending_calls:
-        dropped = (db._parent_db or db)._unawaited_error
+        dropped = (db._non_txn_db or db)._missing_await_error
         line = dropped.line if isinstance(dropped, MissingAwaitError) else None
         raise MissingAwaitError("a call of db has no await", line, is_db_call=True)
-    if db._unawaited_error is not None:
-        raise db._unawaited_error
+    if db._missing_await_error is not None:
+        raise db._missing_await_error
 
 
 def exception_counts_as_success(db: Db, error: BaseException) -> bool:
     """Whether an exception is an expected outcome, so that the operation still counts as successful."""
-    if _get_error_that_fails_operation(db) or (db._parent_db or db)._unawaited_error is not None:
+    if _get_error_that_fails_operation(db) or (db._non_txn_db or db)._missing_await_error is not None:
         return False
     return all(_script_tolerates_error(db, leaf) for leaf in flatten_exceptions(error))
 
@@ -352,7 +352,7 @@ async def _roll_back_fully_or_raise(db: Db, error: BaseException) -> None:
     then fails even if the scenario's code catches the exception."""
     if reason := await db._session.roll_back_and_explain_failure():
         failure = UsageError(f"the transaction was not rolled back: {reason}").with_traceback(error.__traceback__)
-        (db._parent_db or db)._unawaited_error = failure
+        (db._non_txn_db or db)._missing_await_error = failure
         raise failure
 
 
@@ -375,11 +375,11 @@ def _count_expected_error(db: Db, error: BaseException) -> None:
         if error.is_already_counted_in_stats:
             return
         error.is_already_counted_in_stats = True
-    assert db._call_counters is not None
-    if db._parent_db is None:
-        counts = db._call_counters.expected_error_counts
+    assert db._db_call_counters is not None
+    if db._non_txn_db is None:
+        counts = db._db_call_counters.expected_error_counts
     else:
-        counts = db._txn_expected_error_counts = db._txn_expected_error_counts or {}
+        counts = db._txn_tolerated_error_counts = db._txn_tolerated_error_counts or {}
     name = match_expected_error(error, db._table.expected_errors)
     counts[name] = counts.get(name, 0) + 1
 

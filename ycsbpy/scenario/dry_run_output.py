@@ -232,8 +232,8 @@ def _format_redis_or_mongo_command(arguments: Sequence[object]) -> list[str]:
 
 
 def _truncate_lines(lines: list[str]) -> list[str]:
-    """Truncate a list of output lines to ``_MAX_SHOWN_LINES_PER_DB_CALL`` plus an "and N more" line. Returns at least one
-    line."""
+    """Truncate a list of output lines to ``_MAX_SHOWN_LINES_PER_DB_CALL`` plus an "and N more" line. Returns at least
+    one line."""
     if len(lines) > _MAX_SHOWN_LINES_PER_DB_CALL:
         return [*lines[:_MAX_SHOWN_LINES_PER_DB_CALL], f"and {len(lines) - _MAX_SHOWN_LINES_PER_DB_CALL:,} more"]
     return lines or [""]

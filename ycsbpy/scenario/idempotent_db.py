@@ -54,7 +54,7 @@ class IdempotentWritesOnlyDb(Db):
     def _values_read(self) -> dict[bytes, bytes]:
         """The key-value pairs that the user's load function has read so far in its current call, both inside and
         outside transactions."""
-        return self._parent_db._reads if isinstance(self._parent_db, IdempotentWritesOnlyDb) else self._reads  # noqa: SLF001  this class
+        return self._non_txn_db._reads if isinstance(self._non_txn_db, IdempotentWritesOnlyDb) else self._reads  # noqa: SLF001  this class
 
     async def get(self, key: bytes, *, lock: bool = True) -> bytes | None:
         value = await super().get(key, lock=lock)

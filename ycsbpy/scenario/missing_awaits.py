@@ -16,7 +16,7 @@ from contextvars import ContextVar
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy._native.workload import ClientContext
+from ycsbpy._native.workload import CurrentDbHandleHolder
 from ycsbpy.scenario.db import MissingAwaitError
 
 if TYPE_CHECKING:
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 __all__ = ["CURRENT_CLIENT", "detect_missing_awaits"]
 
 
-CURRENT_CLIENT: ContextVar[ClientContext | None] = ContextVar("client", default=None)
+CURRENT_CLIENT: ContextVar[CurrentDbHandleHolder | None] = ContextVar("client", default=None)
 
 _WARNING_HOOK_NAME = "_warn_unawaited_coroutine"
 
@@ -63,12 +63,12 @@ _unawaited_coroutine_hook = _UnawaitedCoroutineHook()
 
 
 @contextmanager
-def detect_missing_awaits() -> Iterator[ClientContext]:
+def detect_missing_awaits() -> Iterator[CurrentDbHandleHolder]:
     """Within the ``with`` block, make a benchmark operation fail if it forgets to await a coroutine.
 
     The calling task must run one operation at a time, or the wrong operation could fail.
     """
-    client = ClientContext()
+    client = CurrentDbHandleHolder()
     token = CURRENT_CLIENT.set(client)
     _unawaited_coroutine_hook.install()
     try:
@@ -89,4 +89,4 @@ def _on_unawaited_coroutine(warn: Callable[[object], None], coroutine: Coroutine
     if not str(frame.f_globals.get("__name__")).startswith(("ycsbpy.", "asyncio.")):  # else the function has returned
         line = frame.f_code.co_filename, frame.f_lineno
     forgotten = MissingAwaitError(f"the call of {coroutine.__name__} has no await", line)
-    client.db._unawaited_error = client.db._unawaited_error or forgotten  # noqa: SLF001  hidden from users
+    client.db._missing_await_error = client.db._missing_await_error or forgotten  # noqa: SLF001  hidden from users

@@ -402,7 +402,8 @@ class _MetricMeanAcrossRuns(NamedTuple):
     """The weighted mean of a metric over repeated runs. More precise runs have more weight.
 
     - ``variance``: the variance of the mean.
-    - ``log_likelihood_of_runs``: how well the runs agree with the standard deviation that was used to compute the weights.
+    - ``log_likelihood_of_runs``: how well the runs agree with the standard deviation that was used to compute the
+      weights.
     """
 
     mean: float

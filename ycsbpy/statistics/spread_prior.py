@@ -65,7 +65,7 @@ class RunToRunStddevPrior:
         """Learn from several benchmarks how much results typically vary between runs.
 
         ``rows[b][n]`` is the likelihood of benchmark ``b``'s results, if its standard deviation is
-        ``STDDEV_SCALE_CANDIDATES[n]`` times the expected one.
+        ``STDDEV_MULTIPLIERS_TO_TRY[n]`` times the expected one.
         """
         self._evidence = [
             [math.log(_dot_product(row, each)) for each in _run_to_run_noise_distributions()] for row in rows

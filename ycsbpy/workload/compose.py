@@ -25,7 +25,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, ClassVar
 
-from ycsbpy._native.workload import key_name
+from ycsbpy._native.workload import format_record_key
 from ycsbpy.config import make_config
 from ycsbpy.config.settings import YCSB_ZIPFIAN_EXPONENT
 from ycsbpy.drivers.rowcodec import RowCodec
@@ -289,7 +289,7 @@ class KeyNames:
 
     def key(self, number: int) -> bytes:
         """Return the key of record ``number``. Raises ``ValueError`` if ``order`` is invalid."""
-        return key_name(number, prefix=self.prefix, zeropadding=self.digits, order=self.order)
+        return format_record_key(number, prefix=self.prefix, zeropadding=self.digits, order=self.order)
 
     def properties(self) -> Properties:
         """Return the YCSB properties for this key format."""

@@ -9,7 +9,7 @@ from secrets import randbits
 from time import monotonic_ns
 from typing import TYPE_CHECKING
 
-from ycsbpy._native.workload import ABSENT_KEY_FLAG, IntegrityChecker, OperationSource, encode_row
+from ycsbpy._native.workload import NONEXISTENT_RECORD_ID_BIT, IntegrityChecker, OperationSource, encode_row
 from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.ops import OpKind, Outcome, Phase
 from ycsbpy.workload.base import Workload
@@ -178,7 +178,7 @@ class CoreWorkload(Workload):
         return ""
 
     def asks_for_absent(self, operation: Operation) -> bool:
-        return self.absent_share > 0 and operation.key_number >= ABSENT_KEY_FLAG
+        return self.absent_share > 0 and operation.key_number >= NONEXISTENT_RECORD_ID_BIT
 
     def _ycsbpy_describe_row_mismatch(self, operation: Operation, row: Row) -> str:
         wanted = operation.fields if operation.fields is not None else self.settings.fieldnames

@@ -41,7 +41,7 @@ class OperationHasher {
             for (std::size_t i = 0; i < batch; ++i) {
                 _source.generate(phase_kind, first + done + i, _ops[i]);
                 if (_ops[i].kind == OpKind::insert) {
-                    _source.existing_records().acknowledge(_ops[i].record, true);
+                    _source.existing_records().report_insert_result(_ops[i].record, true);
                 }
             }
             for (std::size_t i = 0; i < batch; ++i) {

@@ -36,7 +36,7 @@ class KeyChooser {
     /// If the chosen record's insert failed, choose again, up to `kMaxAttempts` times. Then fall back to a random
     /// preloaded record. If all preloaded records were deleted, return the missing record anyway.
     [[nodiscard]] std::uint64_t choose_record_index(SplitMix64& rng, std::uint64_t number, ExistingRecords& keys) {
-        const ExistingRecords::Range live = keys.range();
+        const ExistingRecords::Range live = keys.live_index_range();
         if (live.size() == 0) {
             return live.front;
         }

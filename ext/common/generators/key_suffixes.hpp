@@ -33,7 +33,7 @@ class KeyPadder {
     /// Some reads deliberately request a nonexistent key. Their padding starts with '-', so that it matches no stored
     /// key.
     [[nodiscard]] std::size_t append(std::uint64_t record, char* key, std::size_t size) const noexcept {
-        SplitMix64 rng(mix64(record & ~kAbsentKeyFlag), kGoldenGamma);
+        SplitMix64 rng(mix64(record & ~kNonexistentRecordIdBit), kGoldenGamma);
         const std::size_t length =
             _min + (_is_zipfian ? _zipf.sample_rank(rng) - 1 : scale_to_range(rng.next(), _zipf.item_count()));
         for (std::size_t at = size; at < length; at += 8) {

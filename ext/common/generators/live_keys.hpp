@@ -39,7 +39,7 @@ class ExistingRecords {
         }
     }
 
-    [[nodiscard]] Range range() const noexcept {
+    [[nodiscard]] Range live_index_range() const noexcept {
         const std::uint64_t front = _front.load(std::memory_order_acquire);  // read first, so it is at most the limit
         return {front, readable_range_end()};
     }
@@ -94,7 +94,7 @@ class ExistingRecords {
     }
 
     /// Report the result of the insert of `record`. Ignores records that this run did not insert.
-    void acknowledge(std::uint64_t record, bool ok) {
+    void report_insert_result(std::uint64_t record, bool ok) {
         if (record >= _firstinsert) {
             _inserts.mark_completed(_insert_numbers.local_insert_number(record - _firstinsert), ok);
         }

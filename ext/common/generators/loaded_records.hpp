@@ -17,7 +17,7 @@ class LoadProgressTracker {
         : _shard(spec.shard), _shards(spec.shards), _batch(spec.batchsize) {}
 
     /// Record whether an insert of the load succeeded. `number` is the record number minus `insertstart`.
-    void acknowledge(std::uint64_t number, bool ok) {
+    void report_insert_result(std::uint64_t number, bool ok) {
         const std::uint64_t local = (number / _batch - _shard) / _shards * _batch + number % _batch;
         if (!ok) {
             std::uint64_t first = _first_failed.load(std::memory_order_relaxed);

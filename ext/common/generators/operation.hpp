@@ -22,9 +22,9 @@ inline constexpr std::int32_t kAllFields = -1;
 
 /// A flag in a record number that makes a read miss on purpose. It selects a key that sorts next to the record's key
 /// and is never written.
-inline constexpr std::uint64_t kAbsentKeyFlag = std::uint64_t{1} << 63;
+inline constexpr std::uint64_t kNonexistentRecordIdBit = std::uint64_t{1} << 63;
 [[nodiscard]] constexpr bool targets_nonexistent_key(std::uint64_t record) noexcept {
-    return record >= kAbsentKeyFlag;
+    return record >= kNonexistentRecordIdBit;
 }
 
 /// The recipe for one field value that an operation writes. The bytes are generated later from the random generator's

@@ -118,7 +118,7 @@ class OperationSource {
     /// Write a record's key and return its length. `out` must have `key_buffer_size()` bytes; all of them may be
     /// overwritten.
     [[nodiscard]] std::size_t format_key_into(std::uint64_t record, char* out) const noexcept {
-        const std::size_t size = _names.write(record & ~kAbsentKeyFlag, out);
+        const std::size_t size = _names.write(record & ~kNonexistentRecordIdBit, out);
         return _suffixes.needs_suffix(record) ? _suffixes.append(record, out, size) : size;
     }
 
@@ -176,9 +176,9 @@ class OperationSource {
     /// key.
     void report_insert_result(PhaseKind phase_kind, const Operation& op, bool ok) {
         if (phase_kind == PhaseKind::load) {
-            _loaded->acknowledge(op.number, ok);
+            _loaded->report_insert_result(op.number, ok);
         } else {
-            _keys->acknowledge(op.record, ok);
+            _keys->report_insert_result(op.record, ok);
         }
     }
 
@@ -217,7 +217,7 @@ class OperationSource {
         if (kind == OpKind::update || kind == OpKind::read_modify_write) {
             choose_fields_and_lengths(rng, _spec->writeallfields || _spec->writes_without_reading(kind), op);
         } else if (_spec->absentreadfraction > 0 && kind == OpKind::read) {
-            op.record |= to_unit_interval(rng.next()) < _spec->absentreadfraction ? kAbsentKeyFlag : 0;
+            op.record |= to_unit_interval(rng.next()) < _spec->absentreadfraction ? kNonexistentRecordIdBit : 0;
         }
     }
 

@@ -29,7 +29,7 @@ enum class RequestDistribution : std::uint8_t {
 enum class LengthDistribution : std::uint8_t { constant, uniform, zipfian, histogram };
 
 /// The numeric and boolean parameters of a workload. Each field is the workload property of the same name.
-struct NumericProperties {
+struct NumericWorkloadSettings {
     std::uint64_t recordcount = 0;
     std::uint64_t insertstart = 0;
     std::uint64_t insertcount = 0;
@@ -51,7 +51,7 @@ struct NumericProperties {
 };
 
 /// All parameters of a workload.
-struct WorkloadSpec : NumericProperties {
+struct WorkloadSpec : NumericWorkloadSettings {
     std::uint64_t seed = 0;
     /// The first record that the run inserts. Greater than recordcount if earlier runs have inserted records.
     std::uint64_t firstinsert = 0;
@@ -231,7 +231,7 @@ template <typename Enum, std::size_t N>
         {{{"constant", constant}, {"uniform", uniform}, {"zipfian", zipfian}, {"histogram", histogram}}});
 }
 
-[[nodiscard]] inline KeyOrder key_order(std::string_view word) {
+[[nodiscard]] inline KeyOrder parse_key_order(std::string_view word) {
     using enum KeyOrder;
     return lookup<KeyOrder, 3>("insertorder", word,
                                {{{"hashed", hashed}, {"ordered", ordered}, {"hashed-big-endian", hashed_big_endian}}});

@@ -58,7 +58,7 @@ class SavedWriteLog {
     /// One more than the highest record number that the run has written.
     [[nodiscard]] std::uint64_t last_logged_record_plus_one() const noexcept { return _header.first + _header.records; }
 
-    [[nodiscard]] LastWrite last(std::uint64_t record) const noexcept {
+    [[nodiscard]] LastWrite last_write_to(std::uint64_t record) const noexcept {
         const std::uint64_t index = record - _header.first;  // too large if the record is before the first one
         return index < _records.size() ? _records[index] : LastWrite();
     }
@@ -103,14 +103,14 @@ class MergedWriteLogs {
         PossibleLastWrites all;
         std::int64_t last_began = 0;  // the last run that has certainly written the record
         for (const SavedWriteLog& log : _logs) {
-            if (log.last(record).write_id() != 0) {
+            if (log.last_write_to(record).write_id() != 0) {
                 last_began = log.header().began_ns;
                 all.is_written = true;
             }
         }
         for (const SavedWriteLog& log : _logs) {
             const LogHeader& run = log.header();
-            const LastWrite last = log.last(record);
+            const LastWrite last = log.last_write_to(record);
             const bool is_replaced = run.ended_ns < last_began;
             if (last.write_id() != 0 && !is_replaced) {
                 all.writes.push_back({run.writer, record, last.write_id()});

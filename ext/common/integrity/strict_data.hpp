@@ -46,7 +46,7 @@ class IntegrityChecker {
         : _writer(writer), _log(first_record, origin_ns) {}
 
     [[nodiscard]] std::uint64_t writer_id() const noexcept { return _writer; }
-    [[nodiscard]] WriteLog& log() noexcept { return _log; }
+    [[nodiscard]] WriteLog& acknowledged_writes() noexcept { return _log; }
 
     /// Load an earlier run's write log, and verify later reads against it.
     void load_write_log(const std::string& path) { _expected.add(SavedWriteLog(path)); }
@@ -64,7 +64,7 @@ class IntegrityChecker {
     }
 
     /// Verify a value that was read against its checksum and the write logs. `value` is null if the record is missing.
-    [[nodiscard]] RowCheckResult check(std::uint64_t record, const std::string_view* value) const {
+    [[nodiscard]] RowCheckResult verify_read_value(std::uint64_t record, const std::string_view* value) const {
         std::optional<IntegrityHeader> read;
         if (value != nullptr) {
             read = read_integrity_header(*value);

@@ -28,7 +28,7 @@ inline constexpr std::int64_t kSecond = 1'000'000'000;
 inline constexpr std::int64_t kNever = std::numeric_limits<std::int64_t>::max() / 2;
 /// The delay after its scheduled start beyond which an operation counts as late. It is large enough to ignore ordinary
 /// OS scheduling jitter.
-inline constexpr std::int64_t kLateThresholdNs = 10'000'000;
+inline constexpr std::int64_t kStartDelayToleranceNs = 10'000'000;
 
 /// The policy for operations that have missed their scheduled start.
 enum class CatchUp : std::uint8_t {

@@ -70,7 +70,7 @@ struct Batch {
 
     /// Return the worst outcome among the batch's rows. A write batch with both successful and failed rows is
     /// `unknown`, because it was partly applied.
-    [[nodiscard]] Outcome outcome(bool is_write) const noexcept {
+    [[nodiscard]] Outcome combined_outcome(bool is_write) const noexcept {
         bool done = false;
         Outcome worst = Outcome::ok;
         for (std::size_t i = 0; i < count; ++i) {

@@ -35,14 +35,14 @@ class LoopThread {
     /// Recorder for the reads and updates inside read-modify-writes.
     [[nodiscard]] LatencyRecorder& rmw_step_latency_recorder() noexcept { return _inner; }
     [[nodiscard]] const ErrorCounts& errors() const noexcept { return _errors; }
-    [[nodiscard]] const FailedAttemptsByError& attempts() const noexcept { return _attempts; }
+    [[nodiscard]] const FailedAttemptsByError& failed_attempts() const noexcept { return _attempts; }
     /// The number of database requests that this thread has issued. One operation may need several requests.
     [[nodiscard]] std::uint64_t sent_request_count() const noexcept { return _requests; }
     [[nodiscard]] std::uint64_t started_operation_count() const noexcept { return _begun; }
     [[nodiscard]] std::uint64_t dropped_operation_count() const noexcept { return _pacer.dropped_operation_count(); }
     [[nodiscard]] const DataIntegrityViolations& integrity_violations() const noexcept { return _violations; }
     [[nodiscard]] std::int64_t ended_ns() const noexcept { return _ended_ns; }
-    [[nodiscard]] std::int64_t worst_lag_ns() const noexcept { return _worst_lag_ns; }
+    [[nodiscard]] std::int64_t max_schedule_lag_ns() const noexcept { return _worst_lag_ns; }
     /// The thread's CPU usage, which is available after the thread has ended.
     [[nodiscard]] const ThreadCpuUsage& cpu_usage() const noexcept { return _load; }
 

@@ -81,7 +81,7 @@ class OperationBlock {
         copy_next_items(_values, _read.values, row.values, op.values);
         copy_next_items(_fields, _read.fields, row.fields, op.external_read_fields);
         op.is_external = true;
-        op.record = std::hash<std::string_view>()(op.python_supplied_key()) & ~kAbsentKeyFlag;
+        op.record = std::hash<std::string_view>()(op.python_supplied_key()) & ~kNonexistentRecordIdBit;
     }
 
   private:

@@ -109,7 +109,7 @@ class OperationQueue {
     }
 
     /// How many operations could have begun, but had to wait for an earlier one on their key.
-    [[nodiscard]] std::uint64_t same_key_wait_count() {
+    [[nodiscard]] std::uint64_t count_ops_delayed_by_busy_key() {
         const std::lock_guard lock(_mutex);
         return _key_waits;
     }

@@ -30,7 +30,7 @@ class Pacer {
     /// operations.
     template <class Gap>
     [[nodiscard]] std::int64_t adjusted_start_time_ns(Gap&& gap, std::int64_t due, std::int64_t now) {
-        if (now - due <= pacing::kLateThresholdNs || _plan.catch_up == pacing::CatchUp::burst) [[likely]] {
+        if (now - due <= pacing::kStartDelayToleranceNs || _plan.catch_up == pacing::CatchUp::burst) [[likely]] {
             return due;
         }
         if (_plan.catch_up == pacing::CatchUp::none) {
@@ -51,7 +51,7 @@ class Pacer {
         std::int64_t last = _shared.last_catch_up_start_ns.load(std::memory_order_relaxed);
         std::int64_t start = 0;
         do {
-            start = std::max(now - pacing::kLateThresholdNs, last + gap / 2);
+            start = std::max(now - pacing::kStartDelayToleranceNs, last + gap / 2);
         } while (!_shared.last_catch_up_start_ns.compare_exchange_weak(last, start, std::memory_order_relaxed));
         return start;
     }

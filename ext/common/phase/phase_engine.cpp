@@ -129,7 +129,7 @@ PhaseTotals LoadGeneratorBase::totals() {
         }
         all.violations += one.integrity_violations().count;
         all.ended_ns = std::max(all.ended_ns, one.ended_ns());
-        all.worst_lag_ns = std::max(all.worst_lag_ns, one.worst_lag_ns());
+        all.worst_lag_ns = std::max(all.worst_lag_ns, one.max_schedule_lag_ns());
     });
     return all;
 }
@@ -149,7 +149,7 @@ std::vector<ErrorReportEntry> LoadGeneratorBase::errors() {
 std::map<std::string, std::uint64_t> LoadGeneratorBase::attempts() {
     std::map<std::string, std::uint64_t> all;
     _threads->for_each_worker_locked([&](const LoopThread& one) {
-        for (const auto& [name, count] : one.attempts().counts()) {
+        for (const auto& [name, count] : one.failed_attempts().counts()) {
             all[name] += count;
         }
     });

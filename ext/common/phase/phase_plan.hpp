@@ -14,7 +14,7 @@
 #include "common/pacing/schedule.hpp"
 
 namespace ycsbpy {
-class SampleQueue;
+class LatencySampleQueue;
 }  // namespace ycsbpy
 
 namespace ycsbpy::engine {
@@ -44,9 +44,9 @@ struct PhasePlan {
     RecorderIndexByKind recorded_as{0, 1, 2, 3, 4, 5};  ///< the recorder's index for each `OpKind`
     std::uint8_t absent_as = 0;                         ///< the recorder's index for unbatched reads of absent keys
 
-    OperationQueue* queue = nullptr;  ///< null unless Python generates the operations
-    SampleQueue* samples = nullptr;   ///< receives a sample of each operation; null: none
-    bool samples_inner = false;       ///< also record samples of the read and the update inside each read-modify-write
+    OperationQueue* queue = nullptr;        ///< null unless Python generates the operations
+    LatencySampleQueue* samples = nullptr;  ///< receives a sample of each operation; null: none
+    bool samples_inner = false;  ///< also record samples of the read and the update inside each read-modify-write
 
     std::vector<std::int64_t> backoff_ns;           ///< pauses before retries; the last one repeats; empty: no retries
     std::vector<std::string> transient;             ///< errors to retry after the thread's first success

@@ -145,7 +145,7 @@ class PackedHistogram {
 }  // namespace coarse
 
 /// A mutable low-resolution histogram. It takes 4 KiB, so serialise finished histograms with `pack` to save memory.
-class CoarseHistogram {
+class LowResolutionHistogram {
   public:
     void record(std::uint64_t value) noexcept {
         ++_counts[coarse::bucket_index_of(value)];
@@ -170,7 +170,7 @@ class CoarseHistogram {
         _max = std::max(_max, other.max());
     }
 
-    void add(const CoarseHistogram& other) noexcept {
+    void add(const LowResolutionHistogram& other) noexcept {
         for (std::size_t index = 0; index < other.used_bucket_count(); ++index) {
             _counts[index] += other._counts[index];
         }

@@ -22,7 +22,7 @@ class LatencyRecorder {
     /// Create a latency recorder with a histogram for each operation type and outcome. It measures from each
     /// operation's actual start (service time). If `response` is true, it also measures from the scheduled start
     /// (response time). `samples` must outlive the recorder.
-    LatencyRecorder(std::size_t kinds, std::size_t outcomes, bool response, SampleQueue* samples = nullptr)
+    LatencyRecorder(std::size_t kinds, std::size_t outcomes, bool response, LatencySampleQueue* samples = nullptr)
         : _kinds(kinds),
           _outcomes(outcomes),
           _response(response),
@@ -92,10 +92,10 @@ class LatencyRecorder {
   private:
     void buffer_sample(const Sample& sample) {
         if (_block.capacity() == 0) [[unlikely]] {
-            _block.reserve(SampleQueue::kSamplesPerBlock);
+            _block.reserve(LatencySampleQueue::kSamplesPerBlock);
         }
         _block.push_back(sample);
-        if (_block.size() == SampleQueue::kSamplesPerBlock) [[unlikely]] {
+        if (_block.size() == LatencySampleQueue::kSamplesPerBlock) [[unlikely]] {
             flush_samples();
         }
     }
@@ -120,8 +120,8 @@ class LatencyRecorder {
     std::size_t _outcomes;
     bool _response;
     std::uint64_t _recorded = 0;
-    SampleQueue* _samples;
-    SampleQueue::Block _block;
+    LatencySampleQueue* _samples;
+    LatencySampleQueue::Block _block;
     std::vector<std::unique_ptr<HdrCounts>> _histograms;
 };
 

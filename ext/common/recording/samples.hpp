@@ -26,7 +26,7 @@ struct Sample {
     std::uint16_t outcome = 0;
 };
 
-class SampleQueue {
+class LatencySampleQueue {
   public:
     using Block = std::vector<Sample>;
 

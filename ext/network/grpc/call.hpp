@@ -27,8 +27,8 @@ struct Request {
     bool secure = false;
 };
 
-[[nodiscard]] inline http2::hpack::Block encode_request_headers(const Request& request) {
-    http2::hpack::Block head;
+[[nodiscard]] inline http2::hpack::EncodedHeaders encode_request_headers(const Request& request) {
+    http2::hpack::EncodedHeaders head;
     head.add(":method", "POST")
         .add(":scheme", request.secure ? "https" : "http")
         .add(":path", request.path)

@@ -20,13 +20,13 @@ namespace ycsbpy::grpc {
 }
 
 /// Build the HTTP/2 headers with which a gRPC response begins.
-[[nodiscard]] inline http2::hpack::Block encode_response_headers() {
-    http2::hpack::Block head;
+[[nodiscard]] inline http2::hpack::EncodedHeaders encode_response_headers() {
+    http2::hpack::EncodedHeaders head;
     head.add(":status", "200").add("content-type", "application/grpc");
     return head;
 }
 
-inline void add_status(http2::hpack::Block& block, StatusCode code, std::string_view message) {
+inline void add_status(http2::hpack::EncodedHeaders& block, StatusCode code, std::string_view message) {
     block.add("grpc-status", std::to_string(static_cast<unsigned>(code)));
     if (!message.empty()) {
         block.add("grpc-message", percent_encode(message));
@@ -34,15 +34,15 @@ inline void add_status(http2::hpack::Block& block, StatusCode code, std::string_
 }
 
 /// Build the HTTP/2 trailers that end a gRPC response with this status.
-[[nodiscard]] inline http2::hpack::Block trailers(StatusCode code, std::string_view message = {}) {
-    http2::hpack::Block block;
+[[nodiscard]] inline http2::hpack::EncodedHeaders trailers(StatusCode code, std::string_view message = {}) {
+    http2::hpack::EncodedHeaders block;
     add_status(block, code, message);
     return block;
 }
 
 /// Header and trailers in one block, for a response without messages.
-[[nodiscard]] inline http2::hpack::Block trailers_only(StatusCode code, std::string_view message = {}) {
-    http2::hpack::Block block = encode_response_headers();
+[[nodiscard]] inline http2::hpack::EncodedHeaders trailers_only(StatusCode code, std::string_view message = {}) {
+    http2::hpack::EncodedHeaders block = encode_response_headers();
     add_status(block, code, message);
     return block;
 }

@@ -303,7 +303,7 @@ class Connection : public Http2ConnectionBase {
             case FrameType::rst_stream:
                 return on_rst_stream_frame(header, static_cast<ErrorCode>(load32(payload.data())));
             case FrameType::settings:
-                return header.has(flag::kAck) ? on_settings_acknowledged() : on_settings_frame(payload);
+                return header.has_flags(flag::kAck) ? on_settings_acknowledged() : on_settings_frame(payload);
             case FrameType::ping:
                 return on_ping_frame(header, load64(payload.data()));
             case FrameType::goaway:
@@ -331,7 +331,7 @@ class Connection : public Http2ConnectionBase {
         }
         if (header.length != 0) {
             _flood.add_token();
-        } else if (!header.has(flag::kEndStream) && !check_frame_rate_limit()) {
+        } else if (!header.has_flags(flag::kEndStream) && !check_frame_rate_limit()) {
             return PayloadAction::stop;
         }
         const std::uint32_t slot = _streams.find(header.stream);
@@ -348,7 +348,7 @@ class Connection : public Http2ConnectionBase {
         }
         _data_slot = slot;
         _data_id = header.stream;
-        _data_ends = header.has(flag::kEndStream);
+        _data_ends = header.has_flags(flag::kEndStream);
         return PayloadAction::data;
     }
 
@@ -365,7 +365,7 @@ class Connection : public Http2ConnectionBase {
         if (!stream.receive_window.take(header.length)) {
             return {ErrorCode::flow_control_error, "more data than the stream's window allows"};
         }
-        if (header.has(flag::kEndStream)) {
+        if (header.has_flags(flag::kEndStream)) {
             return {};
         }
         if (const std::uint32_t due = stream.receive_window.take_window_update(); due != 0) {
@@ -413,11 +413,11 @@ class Connection : public Http2ConnectionBase {
 
     bool on_headers_frame(const FrameHeader& header, Bytes payload) {
         std::size_t padding = 0;
-        if (header.has(flag::kPadded)) {
+        if (header.has_flags(flag::kPadded)) {
             padding = static_cast<std::size_t>(payload[0]);
             payload = payload.subspan(1);
         }
-        if (header.has(flag::kPriority)) {
+        if (header.has_flags(flag::kPriority)) {
             if (payload.size() < 5) {
                 return fail({ErrorCode::frame_size_error, "HEADERS is too short for its priority"});
             }
@@ -428,8 +428,8 @@ class Connection : public Http2ConnectionBase {
         }
         payload = payload.first(payload.size() - padding);
         _block_stream = header.stream;
-        _block_ends = header.has(flag::kEndStream);
-        if (header.has(flag::kEndHeaders)) [[likely]] {
+        _block_ends = header.has_flags(flag::kEndStream);
+        if (header.has_flags(flag::kEndHeaders)) [[likely]] {
             return on_header_block(payload);
         }
         _block.clear();
@@ -440,7 +440,7 @@ class Connection : public Http2ConnectionBase {
 
     bool on_continuation_frame(const FrameHeader& header, Bytes payload) {
         _block.append(payload);
-        if (!header.has(flag::kEndHeaders)) {
+        if (!header.has_flags(flag::kEndHeaders)) {
             return true;
         }
         _phase = Phase::frames;
@@ -613,7 +613,7 @@ class Connection : public Http2ConnectionBase {
     }
 
     bool on_ping_frame(const FrameHeader& header, std::uint64_t payload) {
-        if (header.has(flag::kAck)) {
+        if (header.has_flags(flag::kAck)) {
             if (_pings == 0) {
                 return check_frame_rate_limit();
             }

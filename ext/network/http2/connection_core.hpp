@@ -45,11 +45,11 @@ class Http2ConnectionBase {
     [[nodiscard]] const Failure& failure() const noexcept { return _failure; }
 
     /// The peer's settings. Until `has_peer_settings()`, these are the initial values from the RFC.
-    [[nodiscard]] const PeerSettings& peer() const noexcept { return _peer; }
+    [[nodiscard]] const PeerSettings& peer_settings() const noexcept { return _peer; }
     [[nodiscard]] bool has_peer_settings() const noexcept { return _has_peer_settings; }
 
     /// Number of open streams, opened by either side.
-    [[nodiscard]] std::size_t open_streams() const noexcept { return _streams.size(); }
+    [[nodiscard]] std::size_t open_stream_count() const noexcept { return _streams.size(); }
 
     /// Whether `open` would succeed now. Permanently false after GOAWAY in either direction, an error, or 2^30 streams.
     [[nodiscard]] bool can_open_stream() const noexcept {
@@ -58,7 +58,8 @@ class Http2ConnectionBase {
     }
 
     /// Open a stream and send a request header. Returns the stream id, or 0 if `can_open_stream()` is false.
-    [[nodiscard]] std::uint32_t open(const hpack::Block& head, std::uint64_t context, bool end_stream = false) {
+    [[nodiscard]] std::uint32_t open(const hpack::EncodedHeaders& head, std::uint64_t context,
+                                     bool end_stream = false) {
         if (!can_open_stream()) {
             return 0;
         }
@@ -71,7 +72,7 @@ class Http2ConnectionBase {
     }
 
     /// Send a response header. For servers only, once per stream. Returns false if the stream does not exist.
-    bool send_response_headers(std::uint32_t id, const hpack::Block& head, bool end_stream = false) {
+    bool send_response_headers(std::uint32_t id, const hpack::EncodedHeaders& head, bool end_stream = false) {
         const std::uint32_t slot = _streams.find(id);
         if (slot == kNone || _streams.at(slot).head_sent ||
             !next_state(_streams.at(slot).state, StreamInput::send_headers)) {
@@ -86,14 +87,14 @@ class Http2ConnectionBase {
     /// After a successful call, keep `bytes` unchanged until the handler's `on_send_buffer_released` is called, which
     /// happens exactly once. It receives `tag`, a value that the caller chooses to identify the buffer.
     bool send(std::uint32_t id, std::span<const std::byte> bytes, std::uint64_t tag, bool end_stream = false) {
-        return queue(id, SliceKind::data, bytes, tag, end_stream);
+        return queue_for_sending(id, SliceKind::data, bytes, tag, end_stream);
     }
 
     /// Send trailers and end the stream. The caller must keep `trailers` unchanged until `on_send_buffer_released(tag,
     /// ...)`. Returns false if the stream is closed or was ended, or if the trailers do not fit in one frame.
-    bool send_trailers(std::uint32_t id, const hpack::Block& trailers, std::uint64_t tag) {
+    bool send_trailers(std::uint32_t id, const hpack::EncodedHeaders& trailers, std::uint64_t tag) {
         return trailers.bytes().size() <= kMinMaxFrameSize &&
-               queue(id, SliceKind::trailers, trailers.bytes(), tag, true);
+               queue_for_sending(id, SliceKind::trailers, trailers.bytes(), tag, true);
     }
 
     /// Number of bytes passed to `send` but not written yet.
@@ -177,7 +178,7 @@ class Http2ConnectionBase {
         return ++_replies <= _config.max_replies;
     }
 
-    void write_header_frames(Stream& stream, const hpack::Block& block, bool end_stream) {
+    void write_header_frames(Stream& stream, const hpack::EncodedHeaders& block, bool end_stream) {
         stream.head_sent = true;
         stream.headers_offset = _sender.total_control_frame_bytes();
         std::span<const std::byte> bytes = block.bytes();
@@ -243,7 +244,8 @@ class Http2ConnectionBase {
         return _sender.control_bytes_written() <= stream.headers_offset;
     }
 
-    bool queue(std::uint32_t id, SliceKind kind, std::span<const std::byte> bytes, std::uint64_t tag, bool ends) {
+    bool queue_for_sending(std::uint32_t id, SliceKind kind, std::span<const std::byte> bytes, std::uint64_t tag,
+                           bool ends) {
         const std::uint32_t slot = _streams.find(id);
         if (slot == kNone || _phase == Phase::closed) {
             return false;

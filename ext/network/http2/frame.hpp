@@ -73,7 +73,7 @@ struct FrameHeader {
     std::uint8_t flags = 0;
     std::uint32_t stream = 0;
 
-    [[nodiscard]] constexpr bool has(std::uint8_t bits) const noexcept { return (flags & bits) == bits; }
+    [[nodiscard]] constexpr bool has_flags(std::uint8_t bits) const noexcept { return (flags & bits) == bits; }
 };
 
 /// Parse a 9-byte frame header. The reserved bit before the stream id is ignored, as the RFC requires.
@@ -125,13 +125,13 @@ inline constexpr std::array<FrameHeaderConstraints, kFrameTypeCount> kFrameConst
         return {ErrorCode::frame_size_error, "a frame has a length that its type cannot have"};
     }
     const bool has_padding = header.type == FrameType::data || header.type == FrameType::headers;
-    if (has_padding && header.has(flag::kPadded) && header.length < 1) {
+    if (has_padding && header.has_flags(flag::kPadded) && header.length < 1) {
         return {ErrorCode::frame_size_error, "a padded frame is too short for the length of its padding"};
     }
     if (header.type == FrameType::settings && header.length % 6 != 0) {
         return {ErrorCode::frame_size_error, "SETTINGS is not made of six bytes a setting"};
     }
-    if (header.type == FrameType::settings && header.has(flag::kAck) && header.length != 0) {
+    if (header.type == FrameType::settings && header.has_flags(flag::kAck) && header.length != 0) {
         return {ErrorCode::frame_size_error, "the acknowledgement of SETTINGS carries settings"};
     }
     if (rule.stream == StreamIdRule::always && header.stream == 0) {

@@ -100,7 +100,7 @@ class FrameReader {
         _skip_after = 0;
         switch (sink.on_frame_header(_header)) {
             case PayloadAction::data:
-                if (_header.has(flag::kPadded)) {
+                if (_header.has_flags(flag::kPadded)) {
                     _state = State::pad_length;
                     return true;
                 }

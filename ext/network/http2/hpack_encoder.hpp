@@ -20,14 +20,14 @@ namespace ycsbpy::http2::hpack {
 inline constexpr std::byte kZeroTableSizeUpdate{0x20};
 
 /// An encoded header block. Fields can be appended.
-class Block {
+class EncodedHeaders {
   public:
     enum class Huffman : std::uint8_t { when_shorter, never };
 
-    explicit Block(Huffman huffman = Huffman::when_shorter) noexcept : _huffman(huffman) {}
+    explicit EncodedHeaders(Huffman huffman = Huffman::when_shorter) noexcept : _huffman(huffman) {}
 
     /// Append a field. `name` must be in lower case. A `secret` value is marked as "never indexed".
-    Block& add(std::string_view name, std::string_view value, bool secret = false) {
+    EncodedHeaders& add(std::string_view name, std::string_view value, bool secret = false) {
         const StaticMatch found = find_in_static_table(name, value);
         if (found.value_matches && !secret) {
             write_integer(0x80, 7, found.index);

@@ -43,14 +43,14 @@ class TcpOrTlsSocket {
     }
 
     /// Whether data from an earlier `write` is still in the TLS buffer, waiting for the socket to become writable.
-    [[nodiscard]] bool has_unsent() const noexcept { return !is_plain() && _tls->has_unsent(); }
+    [[nodiscard]] bool has_unsent_bytes() const noexcept { return !is_plain() && _tls->has_unsent_bytes(); }
 
     /// The server's certificate in DER; empty without TLS.
     [[nodiscard]] std::string peer_certificate() const { return is_plain() ? std::string() : _tls->peer_certificate(); }
 
     /// Why the connection failed; `fallback` if the reason is unknown.
-    [[nodiscard]] std::string problem(const char* fallback) const {
-        return is_plain() || _tls->problem().empty() ? std::string(fallback) : _tls->problem();
+    [[nodiscard]] std::string error_message(const char* fallback) const {
+        return is_plain() || _tls->error_message().empty() ? std::string(fallback) : _tls->error_message();
     }
 
   private:

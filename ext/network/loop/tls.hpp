@@ -228,13 +228,13 @@ class TlsSession {
 
     /// Encrypt and send data. Returns the number of bytes accepted, 0 if the socket is full, or `kConnectionLost`.
     ///
-    /// Accepted data may stay buffered; see `has_unsent`. If the connection breaks after a partial write, the next call
-    /// reports the failure.
+    /// Accepted data may stay buffered; see `has_unsent_bytes`. If the connection breaks after a partial write, the
+    /// next call reports the failure.
     [[nodiscard]] std::ptrdiff_t write(int fd, std::span<const iovec> iovecs) {
         std::size_t taken = 0;
         std::size_t at = 0;  // offset in iovecs.front()
         while (flush_ciphertext(fd)) {
-            if (iovecs.empty() || has_unsent()) {
+            if (iovecs.empty() || has_unsent_bytes()) {
                 return static_cast<std::ptrdiff_t>(taken);
             }
             std::size_t size = 0;
@@ -260,7 +260,7 @@ class TlsSession {
     }
 
     /// Whether encrypted data is still buffered because the socket has not accepted it yet.
-    [[nodiscard]] bool has_unsent() const noexcept { return BIO_ctrl_pending(SSL_get_wbio(_ssl.get())) != 0; }
+    [[nodiscard]] bool has_unsent_bytes() const noexcept { return BIO_ctrl_pending(SSL_get_wbio(_ssl.get())) != 0; }
 
     /// The server's certificate in DER, after the handshake; empty if it has sent none.
     [[nodiscard]] std::string peer_certificate() const {
@@ -277,7 +277,7 @@ class TlsSession {
     }
 
     /// The last error; empty if there was none.
-    [[nodiscard]] const std::string& problem() const noexcept { return _problem; }
+    [[nodiscard]] const std::string& error_message() const noexcept { return _problem; }
 
   private:
     static constexpr std::size_t kMaxRecordBytes = 16384;  ///< maximum size of a TLS record
@@ -368,9 +368,9 @@ class TlsSession {
     [[nodiscard]] Handshake handshake(int) { return Handshake::failed; }
     [[nodiscard]] std::ptrdiff_t read(int, std::span<std::byte>) { return kConnectionLost; }
     [[nodiscard]] std::ptrdiff_t write(int, std::span<const iovec>) { return kConnectionLost; }
-    [[nodiscard]] bool has_unsent() const noexcept { return false; }
+    [[nodiscard]] bool has_unsent_bytes() const noexcept { return false; }
     [[nodiscard]] std::string peer_certificate() const { return {}; }
-    [[nodiscard]] const std::string& problem() const noexcept { return _problem; }
+    [[nodiscard]] const std::string& error_message() const noexcept { return _problem; }
 
   private:
     std::string _problem;

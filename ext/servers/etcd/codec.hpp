@@ -49,7 +49,7 @@ class Session final : public servers::Session {
         return _close_reason == nullptr && _http.has_peer_settings() && _http.can_open_stream();
     }
 
-    void begin_call(Call& call) override {
+    void begin_call(DatabaseRequest& call) override {
         if (_unused.empty()) {
             _unused.push_back(_streams.size());
             _streams.emplace_back(_table);
@@ -197,7 +197,7 @@ class Session final : public servers::Session {
     }
 
     void retry_call(std::size_t index) {
-        Call& call = _streams[index].exchange.call();
+        DatabaseRequest& call = _streams[index].exchange.call();
         if (call.redirects++ >= kMaxRestarts) {
             call.fail_rows_without_response("unavailable", "the server takes no calls");
             return finish_call(index);
@@ -216,7 +216,7 @@ class Session final : public servers::Session {
     TableSettingsAndBuffers& _table;
     const std::int64_t _settings_timeout_ns;
     const servers::CodecArgs _expired_token_errors;
-    std::vector<http2::hpack::Block> _heads;  ///< request headers for each method
+    std::vector<http2::hpack::EncodedHeaders> _heads;  ///< request headers for each method
     std::deque<Stream> _streams;
     std::vector<std::size_t> _unused;
     std::vector<std::size_t> _finished;  ///< streams to complete after the HTTP/2 parser returns
@@ -229,7 +229,7 @@ class Codec final : public servers::Codec {
   public:
     explicit Codec(servers::WorkloadAndDriverAccess& context) : _table(context) {}
 
-    [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::CodecArgs& login) override {
+    [[nodiscard]] std::unique_ptr<servers::Session> create_session(const servers::CodecArgs& login) override {
         return std::make_unique<Session>(_table, login);
     }
 

@@ -19,7 +19,7 @@
 
 namespace ycsbpy::etcd {
 
-using servers::Call;
+using servers::DatabaseRequest;
 using servers::expect;
 using servers::Row;
 using servers::Rows;
@@ -55,11 +55,11 @@ class EtcdRequestSequence {
   public:
     explicit EtcdRequestSequence(TableSettingsAndBuffers& table) : _table(table) {}
 
-    [[nodiscard]] Call& call() const noexcept { return *_call; }
+    [[nodiscard]] DatabaseRequest& call() const noexcept { return *_call; }
 
     /// Start or retry a database operation by encoding an etcd request for each of its records. Records that an earlier
     /// attempt completed are skipped.
-    void begin_call(Call& call) {
+    void begin_call(DatabaseRequest& call) {
         _call = &call;
         _first = _end = 0;
         _requests.restart(initial_rpc_method());
@@ -97,7 +97,7 @@ class EtcdRequestSequence {
     /// unknown" until etcd responds.
     void encode_grpc_message(std::string& out) {
         if (_requests.method != Method::range) {
-            for_each_selected_row([](Row& row) { Call::mark_write_sent({&row, 1}); });
+            for_each_selected_row([](Row& row) { DatabaseRequest::mark_write_sent({&row, 1}); });
         }
         if (_requests.size() == 1) {
             out += _requests.body(0);
@@ -134,7 +134,7 @@ class EtcdRequestSequence {
     }
 
     void mark_writes_not_applied() {
-        for_each_selected_row([](Row& row) { Call::mark_not_applied_by_server({&row, 1}); });
+        for_each_selected_row([](Row& row) { DatabaseRequest::mark_not_applied_by_server({&row, 1}); });
     }
 
   private:
@@ -303,7 +303,7 @@ class EtcdRequestSequence {
     }
 
     TableSettingsAndBuffers& _table;
-    Call* _call = nullptr;
+    DatabaseRequest* _call = nullptr;
     Requests _requests;
     Requests _writes;        ///< the puts that an update collects while it reads
     std::size_t _first = 0;  ///< start of the current message's range in `_requests`

@@ -159,26 +159,26 @@ class Writer {
         patch_length_prefix(position);
     }
 
-    void text(std::string_view name, std::string_view value) {
+    void write_text(std::string_view name, std::string_view value) {
         write_element_header(Type::text, name);
         _out.append_little_endian(value.size() + 1, 4);
         _out.append_c_string(value);
     }
-    void boolean(std::string_view name, bool value) {
+    void write_boolean(std::string_view name, bool value) {
         write_element_header(Type::boolean, name);
         _out.append_byte(value ? 1 : 0);
     }
-    void int32(std::string_view name, std::uint64_t value) {
+    void write_int32(std::string_view name, std::uint64_t value) {
         write_element_header(Type::int32, name);
         _out.append_little_endian(value, 4);
     }
-    void int64(std::string_view name, std::uint64_t value) {
+    void write_int64(std::string_view name, std::uint64_t value) {
         write_element_header(Type::int64, name);
         _out.append_little_endian(value, 8);
     }
 
     /// Append a binary element, and return the buffer that the caller must fill.
-    [[nodiscard]] char* binary(std::string_view name, std::size_t size) {
+    [[nodiscard]] char* reserve_binary_field(std::string_view name, std::size_t size) {
         write_element_header(Type::binary, name);
         _out.append_little_endian(size, 5);  // with the subtype 0
         return _out.append_uninitialized(size);

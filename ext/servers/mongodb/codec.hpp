@@ -25,7 +25,7 @@ class Session final : public servers::Session {
 
     [[nodiscard]] bool can_start_operation() const noexcept override { return _call == nullptr; }
 
-    void begin_call(Call& call) override {
+    void begin_call(DatabaseRequest& call) override {
         _call = &call;
         _records.clear();
         for (std::uint32_t position = 0; position < call.rows.size(); ++position) {
@@ -190,7 +190,7 @@ class Session final : public servers::Session {
         _sent.assign(records.begin(), records.end());
         _step = CommandStage::write;
         _kind = kind;
-        for_each_unfinished_row(_sent, [](Row& row) { Call::mark_write_sent({&row, 1}); });
+        for_each_unfinished_row(_sent, [](Row& row) { DatabaseRequest::mark_write_sent({&row, 1}); });
     }
 
     void on_write_reply() {
@@ -262,7 +262,7 @@ class Session final : public servers::Session {
     const std::vector<std::string>& _fields;
     CommandEncoder _commands;
     Reply _reply;
-    Call* _call = nullptr;
+    DatabaseRequest* _call = nullptr;
     CommandStage _step = CommandStage::read;
     std::vector<std::uint32_t> _records;
 
@@ -281,7 +281,7 @@ class Codec final : public servers::Codec {
   public:
     explicit Codec(servers::WorkloadAndDriverAccess& context) noexcept : _context(context) {}
 
-    [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::CodecArgs& login) override {
+    [[nodiscard]] std::unique_ptr<servers::Session> create_session(const servers::CodecArgs& login) override {
         return std::make_unique<Session>(_context, login);
     }
 

@@ -15,10 +15,10 @@
 
 namespace ycsbpy::mongodb {
 
-using servers::Call;
+using servers::DatabaseRequest;
 using servers::Row;
 
-/// A list of records, given as their positions in a batch (`Call::rows`).
+/// A list of records, given as their positions in a batch (`DatabaseRequest::rows`).
 ///
 /// A key that the batch accesses twice is sent to MongoDB only once, so only its first position is listed.
 using RowIndexes = std::span<const std::uint32_t>;
@@ -51,31 +51,31 @@ class CommandEncoder {
     /// The request ID of the last command, which the reply must echo.
     [[nodiscard]] std::uint32_t request_id() const noexcept { return _request_id; }
 
-    void encode_find_one(const Call& call) {
+    void encode_find_one(const DatabaseRequest& call) {
         begin_command("find");
         write_id_filter("filter", call.rows[0].key);
         write_projection(call);
-        _bson.int32("limit", 1);
-        _bson.boolean("singleBatch", true);
+        _bson.write_int32("limit", 1);
+        _bson.write_boolean("singleBatch", true);
         end_command(_target.read_options);
     }
 
-    void encode_find_many(const Call& call, RowIndexes records) {
+    void encode_find_many(const DatabaseRequest& call, RowIndexes records) {
         begin_find_by_ids(call, records);
         write_projection(call);
         end_find_command(records.size());
     }
 
-    void encode_find_existing_keys(const Call& call, RowIndexes records) {
+    void encode_find_existing_keys(const DatabaseRequest& call, RowIndexes records) {
         begin_find_by_ids(call, records);
         write_single_field_document("projection", "_id");
         end_find_command(records.size());
     }
 
-    void scan(const Call& call, std::uint64_t count) {
+    void scan(const DatabaseRequest& call, std::uint64_t count) {
         begin_command("find");
         const std::size_t filter = _bson.begin_document("filter"), id = _bson.begin_document("_id");
-        _bson.text("$gte", call.rows[0].key);
+        _bson.write_text("$gte", call.rows[0].key);
         _bson.end_document(id);
         _bson.end_document(filter);
         write_single_field_document("sort", "_id");
@@ -85,15 +85,15 @@ class CommandEncoder {
 
     void encode_get_more(std::int64_t cursor) {
         begin_message();
-        _bson.int64("getMore", static_cast<std::uint64_t>(cursor));
-        _bson.text("collection", _target.table);
+        _bson.write_int64("getMore", static_cast<std::uint64_t>(cursor));
+        _bson.write_text("collection", _target.table);
         end_command({});
     }
 
     /// Encode a write command for as many records as fit, at least one. Returns their number.
-    [[nodiscard]] std::size_t write(WriteKind kind, Call& call, RowIndexes records) {
+    [[nodiscard]] std::size_t write(WriteKind kind, DatabaseRequest& call, RowIndexes records) {
         begin_command(command_and_array_name(kind).command);
-        _bson.boolean("ordered", false);
+        _bson.write_boolean("ordered", false);
         end_command(_target.write_options);
         _out.append_byte(1);  // a sequence of documents
         const std::size_t sequence = _bson.reserve_length_prefix();
@@ -147,13 +147,13 @@ class CommandEncoder {
 
     void begin_command(std::string_view command) {
         begin_message();
-        _bson.text(command, _target.table);
+        _bson.write_text(command, _target.table);
     }
 
     void end_command(std::string_view options) {
         _out.append_bytes(options);
         _out.append_bytes(_target.session);
-        _bson.text("$db", _target.database);
+        _bson.write_text("$db", _target.database);
         _bson.end_document(_body);
         _bson.patch_length_prefix(_message);
     }
@@ -161,17 +161,17 @@ class CommandEncoder {
     /// Finish a find command that returns at most `count` documents. It asks for a `batchSize` of `count + 1`, because
     /// the server leaves the cursor open after a full batch.
     void end_find_command(std::uint64_t count) {
-        _bson.int64("limit", count);
-        _bson.int64("batchSize", count + 1);
+        _bson.write_int64("limit", count);
+        _bson.write_int64("batchSize", count + 1);
         end_command(_target.read_options);
     }
 
-    void begin_find_by_ids(const Call& call, RowIndexes records) {
+    void begin_find_by_ids(const DatabaseRequest& call, RowIndexes records) {
         begin_command("find");
         const std::size_t filter = _bson.begin_document("filter"), id = _bson.begin_document("_id"),
                           keys = _bson.begin_document("$in", Type::array);
         for (std::size_t i = 0; i < records.size(); ++i) {
-            _bson.text(std::to_string(i), call.rows[records[i]].key);
+            _bson.write_text(std::to_string(i), call.rows[records[i]].key);
         }
         _bson.end_document(keys);
         _bson.end_document(id);
@@ -180,19 +180,19 @@ class CommandEncoder {
 
     void write_id_filter(std::string_view name, std::string_view key) {
         const std::size_t position = _bson.begin_document(name);
-        _bson.text("_id", key);
+        _bson.write_text("_id", key);
         _bson.end_document(position);
     }
 
     void write_single_field_document(std::string_view name, std::string_view field) {
         const std::size_t position = _bson.begin_document(name);
-        _bson.int32(field, 1);
+        _bson.write_int32(field, 1);
         _bson.end_document(position);
     }
 
     /// Write a find command's projection: the union of the fields that the batch reads. It is omitted if all are
     /// needed.
-    void write_projection(const Call& call) {
+    void write_projection(const DatabaseRequest& call) {
         if (std::ranges::any_of(call.rows, [](const Row& row) { return row.op->fields_to_read().empty(); })) {
             return;
         }
@@ -202,7 +202,7 @@ class CommandEncoder {
             for (const std::uint32_t field : row.op->fields_to_read()) {
                 if (std::ranges::find(_projected, field) == _projected.end()) {
                     _projected.push_back(field);
-                    _bson.int32(_fields[field], 1);
+                    _bson.write_int32(_fields[field], 1);
                 }
             }
         }
@@ -211,7 +211,7 @@ class CommandEncoder {
 
     /// Collect the field values that a batch writes to one key. MongoDB may apply a batch in any order, so repeated
     /// writes to the key are combined here: the last insert wins, and updates are merged.
-    void merge_writes_to_same_key(WriteKind kind, Call& call, std::string_view key) {
+    void merge_writes_to_same_key(WriteKind kind, DatabaseRequest& call, std::string_view key) {
         _values.clear();
         for (const std::uint32_t position : call.rows_with_key(key)) {
             if (kind != WriteKind::update) {
@@ -241,29 +241,30 @@ class CommandEncoder {
         return size;
     }
 
-    void write_field_values(const Call& call) {
+    void write_field_values(const DatabaseRequest& call) {
         for (const Value& value : _values) {
-            call.write_value(*value.row, *value.plan, _bson.binary(_fields[value.plan->field], value.plan->length));
+            call.write_value(*value.row, *value.plan,
+                             _bson.reserve_binary_field(_fields[value.plan->field], value.plan->length));
         }
     }
 
-    void write_fields_as_subdocument(std::string_view name, const Call& call) {
+    void write_fields_as_subdocument(std::string_view name, const DatabaseRequest& call) {
         const std::size_t position = _bson.begin_document(name);
         write_field_values(call);
         _bson.end_document(position);
     }
 
-    void write_statement(WriteKind kind, const Call& call, std::string_view key) {
+    void write_statement(WriteKind kind, const DatabaseRequest& call, std::string_view key) {
         const std::size_t position = _bson.reserve_length_prefix();
         switch (kind) {
             case WriteKind::insert:
-                _bson.text("_id", key);
+                _bson.write_text("_id", key);
                 write_field_values(call);
                 break;
             case WriteKind::replace:
                 write_id_filter("q", key);
                 write_fields_as_subdocument("u", call);
-                _bson.boolean("upsert", true);
+                _bson.write_boolean("upsert", true);
                 break;
             case WriteKind::update: {
                 write_id_filter("q", key);
@@ -274,7 +275,7 @@ class CommandEncoder {
             }
             case WriteKind::remove:
                 write_id_filter("q", key);
-                _bson.int32("limit", 1);
+                _bson.write_int32("limit", 1);
                 break;
         }
         _bson.end_document(position);

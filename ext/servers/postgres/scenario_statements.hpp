@@ -71,7 +71,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         execute_and_sync(out);
     }
 
-    void describe(std::string_view text) override {
+    void request_statement_types(std::string_view text) override {
         begin_statement();
         write_parse_message({}, text);
         write_describe_message('S');

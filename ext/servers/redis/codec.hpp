@@ -18,7 +18,7 @@ class Codec final : public servers::Codec {
     ///
     /// `login` lists the connection's settings. Its first item is the index of the pool that the connection joins; each
     /// Redis node has one pool.
-    [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::CodecArgs& login) override {
+    [[nodiscard]] std::unique_ptr<servers::Session> create_session(const servers::CodecArgs& login) override {
         const auto pool = static_cast<std::uint32_t>(servers::parse_uint(login.at(0)));
         if (_common.is_hash) {
             return std::make_unique<HashRecordSession>(_common, pool, _table);
@@ -26,7 +26,7 @@ class Codec final : public servers::Codec {
         return std::make_unique<JsonRecordSession>(_common, pool, _json);
     }
 
-    [[nodiscard]] std::uint32_t pool_index_for(const Call& call) override {
+    [[nodiscard]] std::uint32_t pool_index_for(const DatabaseRequest& call) override {
         return _common.is_cluster ? _common.slots.pool_index_for(_common.prefixed_key(call.rows.front())) : 0;
     }
 

@@ -43,7 +43,7 @@ class HashRecordSession final : public Session {
           _field_count(common.context.fields().size()) {}
 
   private:
-    [[nodiscard]] RecordCommand choose_initial_redis_command(Call& call, const Row&) override {
+    [[nodiscard]] RecordCommand choose_initial_redis_command(DatabaseRequest& call, const Row&) override {
         if (call.verb == Verb::update && _table.checked_updates_left != 0) {
             --_table.checked_updates_left;
             return RecordCommand::check;
@@ -127,7 +127,7 @@ class HashRecordSession final : public Session {
                 return on_update_reply(command, reply.as_bounded_integer(values) == values, now_ns);
             case RecordCommand::undo:
                 static_cast<void>(reply.as_bounded_integer(values));
-                Call::mark_not_applied_by_server({command.row, 1});
+                DatabaseRequest::mark_not_applied_by_server({command.row, 1});
                 return send_next_command_for_record(command, RecordCommand::check);
             case RecordCommand::check:
                 return on_hlen_reply(command, reply.as_bounded_integer(kAnyCount), now_ns);
@@ -210,7 +210,7 @@ class HashRecordSession final : public Session {
     }
 
     /// Whether a later row of the batch inserts the same key, and so overwrites this row.
-    [[nodiscard]] static bool has_later_insert_of_key(Call& call, const Row& row) {
+    [[nodiscard]] static bool has_later_insert_of_key(DatabaseRequest& call, const Row& row) {
         return &row != &call.rows[call.rows_with_key(row.key).back()];
     }
 
@@ -236,7 +236,7 @@ class HashRecordSession final : public Session {
     ///
     /// An update of a missing record must report "not found". But the earlier update's HSET may have just created the
     /// record, so the caller cannot trust a reply which says that the record exists.
-    [[nodiscard]] static bool has_earlier_pending_update(Call& call, const Row& row) {
+    [[nodiscard]] static bool has_earlier_pending_update(DatabaseRequest& call, const Row& row) {
         if (call.rows.data() + call.finished_row_count() >= &row) {
             return false;
         }
@@ -267,7 +267,7 @@ class HashRecordSession final : public Session {
 
     [[nodiscard]] RecordCommand command_to_resend_on_redirect(const PendingCommand& command) override {
         if (!is_partly_written(command)) {
-            Call::mark_not_applied_by_server({command.row, 1});
+            DatabaseRequest::mark_not_applied_by_server({command.row, 1});
         }
         return command.step == RecordCommand::delete_others ? RecordCommand::names : command.step;
     }

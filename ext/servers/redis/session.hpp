@@ -16,7 +16,7 @@
 
 namespace ycsbpy::redis {
 
-using servers::Call;
+using servers::DatabaseRequest;
 using servers::Outcome;
 using servers::Row;
 using servers::Verb;
@@ -66,7 +66,7 @@ enum class RecordCommand : std::uint8_t {
 
 /// A command that waits for its reply.
 struct PendingCommand {
-    Call* call = nullptr;  ///< null if the reply is ignored
+    DatabaseRequest* call = nullptr;  ///< null if the reply is ignored
     Row* row = nullptr;
     RecordCommand step = RecordCommand::none;
     std::uint8_t undos = 0;
@@ -80,7 +80,7 @@ class Session : public servers::Session {
 
     [[nodiscard]] bool can_start_operation() const noexcept final { return _common.is_shared || _sent.empty(); }
 
-    void begin_call(Call& call) final {
+    void begin_call(DatabaseRequest& call) final {
         if (call.step != 0) {
             return send({&call, call.rows.data(), static_cast<RecordCommand>(call.step & ~kAsking)});
         }
@@ -113,7 +113,7 @@ class Session : public servers::Session {
     ///
     /// Returns `none` if nothing needs to be sent yet. For example, two updates of one key in a batch share a single
     /// GET.
-    [[nodiscard]] virtual RecordCommand choose_initial_redis_command(Call& call, const Row& row) = 0;
+    [[nodiscard]] virtual RecordCommand choose_initial_redis_command(DatabaseRequest& call, const Row& row) = 0;
     /// Encode one Redis command, such as HSET, into the output buffer. An operation can need several commands in
     /// sequence.
     virtual void send(PendingCommand command) = 0;
@@ -142,7 +142,7 @@ class Session : public servers::Session {
     /// Write the name and key of a command that modifies a record. The write's outcome is "unknown" until the reply
     /// arrives, in case the connection is lost.
     void begin_mutating_command(const PendingCommand& command, std::string_view name, std::size_t extra_arg_count = 0) {
-        Call::mark_write_sent({command.row, 1});
+        DatabaseRequest::mark_write_sent({command.row, 1});
         begin_command(command, name, extra_arg_count);
     }
 
@@ -170,11 +170,12 @@ class Session : public servers::Session {
     SharedSessionState& _common;
 
   private:
-    static constexpr std::uint32_t kAsking = 0x100;  ///< in `Call::step`: the key's slot is moving to this node
+    static constexpr std::uint32_t kAsking =
+        0x100;  ///< in `DatabaseRequest::step`: the key's slot is moving to this node
     static constexpr std::size_t kErrCodeLength = 32;
 
     void dispatch_reply(const PendingCommand& command, const Reply& reply, std::int64_t now_ns) {
-        Call& call = *command.call;
+        DatabaseRequest& call = *command.call;
         if (reply.kind != Reply::Kind::error) [[likely]] {
             on_reply(command, reply, now_ns);
             return end_call_if_finished(call);
@@ -208,7 +209,7 @@ class Session : public servers::Session {
         }
     }
 
-    void end_call_if_finished(Call& call) {
+    void end_call_if_finished(DatabaseRequest& call) {
         if (call.finished_row_count() == call.rows.size()) {
             end_call(call);
         }

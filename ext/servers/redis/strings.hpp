@@ -20,7 +20,7 @@ class JsonRecordSession final : public Session {
         : Session(common, pool), _json(json) {}
 
   private:
-    [[nodiscard]] RecordCommand choose_initial_redis_command(Call& call, const Row& row) override {
+    [[nodiscard]] RecordCommand choose_initial_redis_command(DatabaseRequest& call, const Row& row) override {
         if (call.verb != Verb::update || writes_all_fields(row)) {
             return command_for_operation(call.verb);
         }
@@ -75,7 +75,7 @@ class JsonRecordSession final : public Session {
 
     /// Apply a batch's updates of `key` to the key's current JSON value, `stored`. Sends one SET per update; each
     /// includes the earlier updates' changes.
-    void apply_updates(Call& call, std::string_view key, std::string_view stored) {
+    void apply_updates(DatabaseRequest& call, std::string_view key, std::string_view stored) {
         std::string last;
         const auto row_indexes = call.rows_with_key(key);
         for (const std::uint32_t row_index : row_indexes) {
@@ -95,7 +95,7 @@ class JsonRecordSession final : public Session {
     }
 
     [[nodiscard]] RecordCommand command_to_resend_on_redirect(const PendingCommand& command) override {
-        Call::mark_not_applied_by_server({command.row, 1});
+        DatabaseRequest::mark_not_applied_by_server({command.row, 1});
         return choose_initial_redis_command(*command.call, *command.row);
     }
 

@@ -218,7 +218,9 @@ class StatementCodec {
     ///
     /// The caller first puts the bind values in the member `parameters`; only their types are sent. The result arrives
     /// in `reply` as a single row: the placeholder types, then the column types.
-    virtual void describe(std::string_view /*text*/) { throw std::logic_error("this server describes no types"); }
+    virtual void request_statement_types(std::string_view /*text*/) {
+        throw std::logic_error("this server describes no types");
+    }
 
     /// Parse the complete messages in `bytes`, and return the bytes consumed. May write further requests. Throws
     /// `BadReply`, `ConnectionLost` and `ReplyTooLarge`.

@@ -46,12 +46,12 @@ class SingleStatementCodec final : public servers::Codec {
     ///
     /// `login` lists the connection's settings. The last setting is a flag: if nonzero, all the workload's statements
     /// are prepared before the first operation.
-    [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::CodecArgs& login) override {
+    [[nodiscard]] std::unique_ptr<servers::Session> create_session(const servers::CodecArgs& login) override {
         const bool prepares_ahead = servers::parse_uint(login.back()) != 0;
         return std::make_unique<Session>(*this, _make_protocol(login, _settings.max_prepared), prepares_ahead);
     }
 
-    void on_call_ended(const servers::Call& call, std::int64_t elapsed_ns) override {
+    void on_call_ended(const servers::DatabaseRequest& call, std::int64_t elapsed_ns) override {
         servers::SqlStatementMetrics& counts = find(call.rows.front().key).counts;
         ++counts.calls;
         if (call.step == kSent) {
@@ -61,7 +61,7 @@ class SingleStatementCodec final : public servers::Codec {
         }
     }
 
-    [[nodiscard]] std::optional<std::int64_t> plan_retry(const servers::Call& call, std::size_t retries,
+    [[nodiscard]] std::optional<std::int64_t> plan_retry(const servers::DatabaseRequest& call, std::size_t retries,
                                                          std::int64_t total_ns) override {
         if (retries == _settings.max_retries || std::cmp_greater(total_ns, _settings.retry_limit_ns) ||
             std::ranges::find(_conflicts, call.error()) == _conflicts.end()) {
@@ -82,7 +82,7 @@ class SingleStatementCodec final : public servers::Codec {
     }
 
   private:
-    static constexpr std::uint32_t kSent = 1;  ///< `Call::step` once the statement is sent
+    static constexpr std::uint32_t kSent = 1;  ///< `DatabaseRequest::step` once the statement is sent
 
     struct SqlExecutionSettings {
         explicit SqlExecutionSettings(const servers::CodecArgs& args)
@@ -127,11 +127,11 @@ class SingleStatementCodec final : public servers::Codec {
         ///
         /// If the response is lost, the operation counts as "outcome unknown" rather than failed. For consistency with
         /// the Python implementation, this applies even to a SELECT.
-        void begin_call(servers::Call& call) override {
+        void begin_call(servers::DatabaseRequest& call) override {
             _call = &call;
             _statement = &_codec.find(call.rows.front().key);
             call.step = kSent;
-            servers::Call::mark_write_sent(call.rows);
+            servers::DatabaseRequest::mark_write_sent(call.rows);
             set_parameters(*call.rows.front().op);
             send();
         }
@@ -241,8 +241,8 @@ class SingleStatementCodec final : public servers::Codec {
 
         SingleStatementCodec& _codec;
         std::unique_ptr<StatementCodec> _protocol;
-        CachedStatement* _statement = nullptr;  ///< the statement in flight
-        servers::Call* _call = nullptr;         ///< null while a statement is only prepared
+        CachedStatement* _statement = nullptr;      ///< the statement in flight
+        servers::DatabaseRequest* _call = nullptr;  ///< null while a statement is only prepared
         std::size_t _prepared = 0;
     };
 

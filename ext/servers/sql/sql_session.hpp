@@ -17,7 +17,7 @@
 
 namespace ycsbpy::sql {
 
-using servers::Call;
+using servers::DatabaseRequest;
 using servers::expect;
 using servers::Row;
 
@@ -26,7 +26,7 @@ using Column = std::optional<std::string_view>;
 
 /// Fail the call and close the connection, because the server left a transaction open instead of autocommitting. A
 /// write would never be committed, and a read may be stale.
-[[noreturn]] inline void fail_on_open_transaction(Call* call) {
+[[noreturn]] inline void fail_on_open_transaction(DatabaseRequest* call) {
     static constexpr char kReason[] = "the server responded inside an open transaction, so nothing is committed";
     if (call != nullptr) {
         call->abort_call("not_committed", kReason);
@@ -38,7 +38,7 @@ class SqlSession : public servers::Session {
   public:
     [[nodiscard]] bool can_start_operation() const noexcept final { return _statement == nullptr; }
 
-    void begin_call(Call& call) final {
+    void begin_call(DatabaseRequest& call) final {
         _call = &call;
         _chunk = {call.rows.data(), 0};
         execute_next_statement();
@@ -135,7 +135,7 @@ class SqlSession : public servers::Session {
             limit(_chunk.front().op->scan_length);
         }
         if (_call->is_write()) {
-            Call::mark_write_sent(_chunk);
+            DatabaseRequest::mark_write_sent(_chunk);
         }
     }
 
@@ -247,7 +247,7 @@ class SqlSession : public servers::Session {
 
     SqlTextCache& _statements;
     std::shared_ptr<const Statement> _statement;  ///< the statement in flight
-    Call* _call = nullptr;
+    DatabaseRequest* _call = nullptr;
     servers::Rows _chunk;
     std::vector<const Row*> _inserts;
     std::vector<std::uint32_t> _fields;
@@ -259,7 +259,7 @@ class SqlCodec final : public servers::Codec {
   public:
     explicit SqlCodec(servers::WorkloadAndDriverAccess& context) : _statements(context) {}
 
-    [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::CodecArgs& login) override {
+    [[nodiscard]] std::unique_ptr<servers::Session> create_session(const servers::CodecArgs& login) override {
         auto session = std::make_unique<Session>(_statements, login);
         session->prepare_next_statement();
         return session;

@@ -19,9 +19,9 @@ class ByteStream {
     /// Write data. Returns the number of bytes accepted, or -1 if the connection is lost.
     [[nodiscard]] virtual std::ptrdiff_t write_from(std::string_view bytes) = 0;
     /// Whether bytes that `write_from` accepted are still waiting to be sent to the socket.
-    [[nodiscard]] virtual bool has_unsent() const noexcept = 0;
+    [[nodiscard]] virtual bool has_unsent_bytes() const noexcept = 0;
     /// The error message after a read or write has reported a lost connection.
-    [[nodiscard]] virtual const char* problem() const noexcept = 0;
+    [[nodiscard]] virtual const char* last_error() const noexcept = 0;
 };
 
 }  // namespace ycsbpy::servers

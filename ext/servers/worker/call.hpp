@@ -33,7 +33,7 @@ struct Row {
 
 using Rows = std::span<Row>;
 
-class Call {
+class DatabaseRequest {
   public:
     Verb verb = Verb::read;
     std::vector<Row> rows;  ///< at least one, in generation order; keys can repeat

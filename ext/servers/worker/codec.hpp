@@ -23,11 +23,11 @@ namespace ycsbpy::servers {
 inline constexpr std::uint32_t kNoPool = 0xFFFFFFFF;
 
 /// The protocol state of one connection: encodes driver calls as requests, and decodes the replies. It is unusable
-/// after throwing `BadReply` or `ConnectionLost`. Its destructor must not access any `Call` object.
+/// after throwing `BadReply` or `ConnectionLost`. Its destructor must not access any `DatabaseRequest` object.
 class Session {
   public:
     struct Ended {
-        Call* call;
+        DatabaseRequest* call;
         std::uint32_t retry_pool;
     };
 
@@ -39,7 +39,7 @@ class Session {
     /// Start a database operation by writing its first request to the output buffer. Further requests may follow.
     ///
     /// `call` stays valid until the session reports completion with `end_call(call)`.
-    virtual void begin_call(Call& call) = 0;
+    virtual void begin_call(DatabaseRequest& call) = 0;
 
     /// Parse the complete messages in `bytes`, and return the bytes consumed. The remainder is passed again with the
     /// next data. The worker closes the connection if the remainder exceeds a limit.
@@ -64,10 +64,10 @@ class Session {
   protected:
     /// Report that a database operation has finished. The caller must already have set an outcome, such as success or
     /// failure, for every key that the operation accessed.
-    void end_call(Call& call) { ended.push_back({&call, kNoPool}); }
+    void end_call(DatabaseRequest& call) { ended.push_back({&call, kNoPool}); }
 
     /// Retry a call that the server has not applied, on a connection of `pool`.
-    void retry_in_pool(Call& call, std::uint32_t pool) { ended.push_back({&call, pool}); }
+    void retry_in_pool(DatabaseRequest& call, std::uint32_t pool) { ended.push_back({&call, pool}); }
 };
 
 /// The base class for implementations of a database's wire protocol. It creates a `Session` for each connection.
@@ -79,10 +79,10 @@ class Codec {
 
     /// Create the session for a connection that Python has opened and authenticated. `login` holds protocol-specific
     /// values from that step, such as an auth token.
-    [[nodiscard]] virtual std::unique_ptr<Session> open(const CodecArgs& login) = 0;
+    [[nodiscard]] virtual std::unique_ptr<Session> create_session(const CodecArgs& login) = 0;
 
     /// Return the index of the connection pool for the server that must handle this call.
-    [[nodiscard]] virtual std::uint32_t pool_index_for(const Call&) { return 0; }
+    [[nodiscard]] virtual std::uint32_t pool_index_for(const DatabaseRequest&) { return 0; }
 
     /// Called when Python sends new routing information, such as a Redis Cluster slot map. Calls that are waiting for a
     /// connection are then routed again with `pool_index_for`.
@@ -91,10 +91,10 @@ class Codec {
     // ---- for a codec that counts a scenario's statements
 
     /// A hook for recording how long one attempt of a database operation took. It is called even if no reply arrived.
-    virtual void on_call_ended(const Call&, std::int64_t /*elapsed_ns*/) {}
+    virtual void on_call_ended(const DatabaseRequest&, std::int64_t /*elapsed_ns*/) {}
     /// Return the delay in nanoseconds before a failed call is retried, or nothing to give up. `total_ns` is the time
     /// spent on all attempts so far.
-    [[nodiscard]] virtual std::optional<std::int64_t> plan_retry(const Call&, std::size_t /*retries*/,
+    [[nodiscard]] virtual std::optional<std::int64_t> plan_retry(const DatabaseRequest&, std::size_t /*retries*/,
                                                                  std::int64_t /*total_ns*/) {
         return std::nullopt;
     }

@@ -19,7 +19,7 @@ namespace ycsbpy::servers {
 
 /// Describe why a connection was lost, given the `result` of the failed read or write.
 [[nodiscard]] inline std::string describe_connection_loss(const loop::TcpOrTlsSocket& socket, std::ptrdiff_t result) {
-    return result == 0 ? "the server closed the connection" : socket.problem("the connection was reset");
+    return result == 0 ? "the server closed the connection" : socket.error_message("the connection was reset");
 }
 
 class Connection {
@@ -69,7 +69,7 @@ class Connection {
     [[nodiscard]] bool send() {
         _session->flush_to_output_buffer();
         SendBuffer& out = _session->out;
-        if (out.empty() && !_socket.has_unsent()) {
+        if (out.empty() && !_socket.has_unsent_bytes()) {
             return false;
         }
         std::array<iovec, 1> place{{{out.data() + _sent, out.size() - _sent}}};
@@ -81,7 +81,7 @@ class Connection {
         if (_sent >= out.size() - _sent) {  // compact, because a shared connection's buffer may never drain
             out.drop_front(std::exchange(_sent, 0));
         }
-        return !out.empty() || _socket.has_unsent();
+        return !out.empty() || _socket.has_unsent_bytes();
     }
 
     // ---- for the worker

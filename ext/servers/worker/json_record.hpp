@@ -21,7 +21,7 @@ class JsonRecord {
     explicit JsonRecord(const std::vector<std::string>& names) : _names(names) {}
 
     /// Return a JSON object with the field values that a write operation generates.
-    [[nodiscard]] std::string_view encode_new_record(const Call& call, const Row& row) {
+    [[nodiscard]] std::string_view encode_new_record(const DatabaseRequest& call, const Row& row) {
         _members.clear();
         return encode_updated_record(call, row);
     }
@@ -73,7 +73,7 @@ class JsonRecord {
     /// Apply an update operation to the JSON object last given to `parse`, and return the new JSON text.
     ///
     /// The result points into an internal buffer. To apply a further update, pass a copy of the result to `parse`.
-    [[nodiscard]] std::string_view encode_updated_record(const Call& call, const Row& row) {
+    [[nodiscard]] std::string_view encode_updated_record(const DatabaseRequest& call, const Row& row) {
         const bool was_empty = _members.empty();
         for (const FieldValueSpec& plan : row.op->values) {
             if (Member* member = was_empty ? nullptr : find(plan.field)) {

@@ -19,7 +19,7 @@ enum class Wait : std::uint8_t { nothing, due, connection, response, backoff };
 class Client : public engine::ClientStateBase {
   public:
     Wait wait = Wait::nothing;
-    Call call;
+    DatabaseRequest call;
     std::uint32_t pool = 0;            ///< the pool in which the call waits for a connection
     Connection* connection = nullptr;  ///< the connection on which the call is in flight
     std::size_t retries = 0;           ///< retries of the current operation
@@ -50,7 +50,7 @@ class Client : public engine::ClientStateBase {
     /// The result is valid once `begin_update_after_read` has returned false, which means that no request is left to
     /// send.
     [[nodiscard]] Outcome outcome() const noexcept {
-        return batch == nullptr ? call.rows.front().outcome : batch->outcome(op.kind != OpKind::read);
+        return batch == nullptr ? call.rows.front().outcome : batch->combined_outcome(op.kind != OpKind::read);
     }
 
     /// Whether more records of the batch have finished since this method was last called. If so, the caller restarts

@@ -25,7 +25,7 @@ void NonBlockingSocket::start_tls(const loop::TlsContext& tls, const std::string
 bool NonBlockingSocket::handshake() {
     const auto state = _socket->is_plain() ? loop::TlsSession::Handshake::failed : _socket->handshake();
     if (state == loop::TlsSession::Handshake::failed) {
-        throw std::runtime_error("TLS failed: " + _socket->problem("it was not started"));
+        throw std::runtime_error("TLS failed: " + _socket->error_message("it was not started"));
     }
     return state == loop::TlsSession::Handshake::done;
 }
@@ -65,23 +65,23 @@ std::ptrdiff_t NonBlockingSocket::write_from(std::string_view bytes) {
     return taken;
 }
 
-bool NonBlockingSocket::has_unsent() const noexcept {
-    return _socket->has_unsent();
+bool NonBlockingSocket::has_unsent_bytes() const noexcept {
+    return _socket->has_unsent_bytes();
 }
 
 std::string NonBlockingSocket::peer_certificate() const {
     return _socket->peer_certificate();
 }
 
-struct DatabaseLoadGenerator::Impl {
+struct NonTikvLoadGenerator::Impl {
     explicit Impl(const DatabaseBenchmarkSettings& plan) : shared(plan) {}
 
     StateSharedByClientThreads shared;
     std::vector<std::unique_ptr<DatabaseClientThread>> workers;
 };
 
-DatabaseLoadGenerator::DatabaseLoadGenerator(const DatabaseBenchmarkSettings& plan, const OperationSource& source,
-                                             QueryCallback call_python_driver)
+NonTikvLoadGenerator::NonTikvLoadGenerator(const DatabaseBenchmarkSettings& plan, const OperationSource& source,
+                                           QueryCallback call_python_driver)
     : LoadGeneratorBase(plan, source), _impl(std::make_unique<Impl>(plan)) {
     if (plan.threads == 0 || plan.threads > plan.clients) {
         throw std::invalid_argument("threads: must be from 1 to the number of clients");
@@ -93,25 +93,25 @@ DatabaseLoadGenerator::DatabaseLoadGenerator(const DatabaseBenchmarkSettings& pl
     }
 }
 
-DatabaseLoadGenerator::~DatabaseLoadGenerator() {
+NonTikvLoadGenerator::~NonTikvLoadGenerator() {
     stop(true);
     join();
 }
 
-void DatabaseLoadGenerator::add(std::uint32_t thread, std::uint32_t pool, std::uint64_t slot_id,
-                                NonBlockingSocket& socket, const CodecArgs& login) {
+void NonTikvLoadGenerator::add(std::uint32_t thread, std::uint32_t pool, std::uint64_t slot_id,
+                               NonBlockingSocket& socket, const CodecArgs& login) {
     _impl->shared.mailboxes.at(thread).put(NewConnection{std::exchange(*socket._socket, {}), pool, slot_id, login});
 }
 
-int DatabaseLoadGenerator::lost_connection_event_fd() const noexcept {
+int NonTikvLoadGenerator::lost_connection_event_fd() const noexcept {
     return _impl->shared.lost.fd();
 }
 
-std::vector<std::uint64_t> DatabaseLoadGenerator::take_lost_connections() {
+std::vector<std::uint64_t> NonTikvLoadGenerator::take_lost_connections() {
     return _impl->shared.lost.take();
 }
 
-std::vector<std::pair<std::uint64_t, int>> DatabaseLoadGenerator::take_interrupted_connections() {
+std::vector<std::pair<std::uint64_t, int>> NonTikvLoadGenerator::take_interrupted_connections() {
     std::vector<std::pair<std::uint64_t, int>> taken;
     for (const AbandonedConnection& connection : _impl->shared.unanswered.take()) {
         taken.emplace_back(connection.slot_id, duplicate_socket(connection.socket.get()));
@@ -119,17 +119,17 @@ std::vector<std::pair<std::uint64_t, int>> DatabaseLoadGenerator::take_interrupt
     return taken;
 }
 
-void DatabaseLoadGenerator::set_connect_error(std::uint32_t pool, const std::string& problem) {
+void NonTikvLoadGenerator::set_connect_error(std::uint32_t pool, const std::string& problem) {
     _impl->shared.set_connect_error(pool, problem);
 }
 
-void DatabaseLoadGenerator::send_update_to_all_threads(const CodecArgs& update) {
+void NonTikvLoadGenerator::broadcast_cluster_change(const CodecArgs& update) {
     for (auto& mailbox : _impl->shared.mailboxes) {
         mailbox.put(update);
     }
 }
 
-std::vector<SqlStatementMetrics> DatabaseLoadGenerator::statement_counts() {
+std::vector<SqlStatementMetrics> NonTikvLoadGenerator::statement_counts() {
     std::vector<SqlStatementMetrics> all;
     for (const auto& worker : _impl->workers) {
         worker->with_stats_locked([&] { worker->codec().add_statement_counts(all); });
@@ -137,21 +137,21 @@ std::vector<SqlStatementMetrics> DatabaseLoadGenerator::statement_counts() {
     return all;
 }
 
-void DatabaseLoadGenerator::disconnect() {
+void NonTikvLoadGenerator::disconnect() {
     for (const auto& worker : _impl->workers) {
         worker->shut_down();
     }
 }
 
-engine::PhasePlan& DatabaseLoadGenerator::plan() noexcept {
+engine::PhasePlan& NonTikvLoadGenerator::plan() noexcept {
     return _impl->shared.plan;
 }
 
-engine::SharedPhaseState& DatabaseLoadGenerator::shared() const noexcept {
+engine::SharedPhaseState& NonTikvLoadGenerator::shared() const noexcept {
     return _impl->shared;
 }
 
-std::vector<engine::LoopThread*> DatabaseLoadGenerator::make_workers() {
+std::vector<engine::LoopThread*> NonTikvLoadGenerator::make_workers() {
     std::vector<engine::LoopThread*> all;
     for (const auto& worker : _impl->workers) {
         all.push_back(worker.get());

@@ -55,24 +55,24 @@ class NonBlockingSocket final : public ByteStream {
 
     [[nodiscard]] std::ptrdiff_t read_into(char* room, std::size_t size) override;
     [[nodiscard]] std::ptrdiff_t write_from(std::string_view bytes) override;
-    [[nodiscard]] bool has_unsent() const noexcept override;
-    [[nodiscard]] const char* problem() const noexcept override { return _problem.c_str(); }
+    [[nodiscard]] bool has_unsent_bytes() const noexcept override;
+    [[nodiscard]] const char* last_error() const noexcept override { return _problem.c_str(); }
 
   private:
-    friend class DatabaseLoadGenerator;
+    friend class NonTikvLoadGenerator;
     [[nodiscard]] std::size_t size_or_throw(std::ptrdiff_t result) const;
 
     std::unique_ptr<loop::TcpOrTlsSocket> _socket;
     std::string _problem;
 };
 
-class DatabaseLoadGenerator final : public engine::LoadGeneratorBase {
+class NonTikvLoadGenerator final : public engine::LoadGeneratorBase {
   public:
     /// Create the engine for one benchmark phase. Throws std::invalid_argument if the plan is inconsistent or does not
     /// fit the workload.
-    DatabaseLoadGenerator(const DatabaseBenchmarkSettings& plan, const OperationSource& source,
-                          QueryCallback call_python_driver);
-    ~DatabaseLoadGenerator() override;
+    NonTikvLoadGenerator(const DatabaseBenchmarkSettings& plan, const OperationSource& source,
+                         QueryCallback call_python_driver);
+    ~NonTikvLoadGenerator() override;
 
     /// Hand an authenticated connection to an engine thread. If the connection is lost later, `take_lost_connections`
     /// reports its `slot_id`, so that Python can reconnect.
@@ -97,7 +97,7 @@ class DatabaseLoadGenerator final : public engine::LoadGeneratorBase {
     void set_connect_error(std::uint32_t pool, const std::string& problem);
 
     /// Send new routing information, such as a Redis Cluster slot map, to the codec of each engine thread.
-    void send_update_to_all_threads(const CodecArgs& update);
+    void broadcast_cluster_change(const CodecArgs& update);
 
     /// Return each thread's counters for each scenario statement, since the start of the phase.
     [[nodiscard]] std::vector<SqlStatementMetrics> statement_counts();

@@ -184,7 +184,7 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
     void process_mailbox() {
         for (auto& letter : _shared.mailboxes[_number].take()) {
             if (NewConnection* const arrival = std::get_if<NewConnection>(&letter)) {
-                add(*arrival);
+                add_connection(*arrival);
             } else {
                 _codec->on_routing_update(std::get<CodecArgs>(letter));
                 reroute_waiting_calls();
@@ -194,15 +194,15 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
 
     // ---- connections
 
-    void add(NewConnection& arrival) {
+    void add_connection(NewConnection& arrival) {
         if (_unused_ids.empty()) {
             _unused_ids.push_back(static_cast<std::uint32_t>(_connections.size()));
             _connections.emplace_back();
         }
         const std::uint32_t id = _unused_ids.back();
         _unused_ids.pop_back();
-        _connections[id] = std::make_unique<Connection>(std::move(arrival.socket), _codec->open(arrival.login),
-                                                        _plan.max_message_bytes);
+        _connections[id] = std::make_unique<Connection>(std::move(arrival.socket),
+                                                        _codec->create_session(arrival.login), _plan.max_message_bytes);
         Connection& connection = *_connections[id];
         connection.id = id;
         connection.opening_ns = loop::now_ns();

@@ -286,8 +286,8 @@ class Session {
     std::unordered_map<std::uint32_t, Stream> _streams;
     std::vector<std::unique_ptr<http2::Buffer>> _buffers;
     std::vector<std::uint64_t> _free;
-    http2::hpack::Block _head = grpc::encode_response_headers();
-    http2::hpack::Block _trailers = grpc::trailers(grpc::StatusCode::ok);
+    http2::hpack::EncodedHeaders _head = grpc::encode_response_headers();
+    http2::hpack::EncodedHeaders _trailers = grpc::trailers(grpc::StatusCode::ok);
     http2::Connection<Session> _http2;
 };
 

@@ -40,7 +40,8 @@ class ReadReplicaChooser {
         _chosen.store_id = replica.store_id;
         _chosen.replicas = 0;
         _chosen.context_size = static_cast<std::uint16_t>(context.size());
-        _chosen.set_bounds_and_rpc_context(_text.assign(region.start()).append(region.end()).append(context).data());
+        _chosen.set_bounds_and_rpc_context(
+            _text.assign(region.start_key()).append(region.end_key()).append(context).data());
         return _chosen;
     }
 

@@ -66,9 +66,9 @@ struct alignas(64) CachedRegion {
             std::memcpy(short_context.data(), text + start_size + end_size, context_size);
         }
     }
-    [[nodiscard]] std::string_view start() const noexcept { return {text, start_size}; }
+    [[nodiscard]] std::string_view start_key() const noexcept { return {text, start_size}; }
     /// Exclusive end key; empty if the Region is unbounded.
-    [[nodiscard]] std::string_view end() const noexcept { return {text + start_size, end_size}; }
+    [[nodiscard]] std::string_view end_key() const noexcept { return {text + start_size, end_size}; }
     /// An encoded kvrpcpb.Context that addresses the leader.
     [[nodiscard]] std::string_view rpc_context() const noexcept {
         const bool is_short = context_size <= short_context.size();
@@ -86,7 +86,7 @@ struct alignas(64) CachedRegion {
         return std::size_t{start_size} + end_size + context_size + replicas * sizeof(Replica);
     }
     [[nodiscard]] bool contains(std::string_view key) const noexcept {
-        return key >= start() && (end_size == 0 || key < end());
+        return key >= start_key() && (end_size == 0 || key < end_key());
     }
 };
 static_assert(offsetof(CachedRegion, text) == 64);
@@ -98,7 +98,7 @@ class RegionTreeLeaf {
     static constexpr std::size_t kMaxRegions = 64;
 
     explicit RegionTreeLeaf(std::span<const CachedRegion> regions)
-        : _common_prefix(regions[regions.size() > 1 ? 1 : 0].start(), regions.back().start()),
+        : _common_prefix(regions[regions.size() > 1 ? 1 : 0].start_key(), regions.back().start_key()),
           _regions(regions.begin(), regions.end()) {
         std::size_t size = 0;
         for (const CachedRegion& region : regions) {
@@ -108,25 +108,25 @@ class RegionTreeLeaf {
         char* out = _texts.get();
         for (std::size_t i = 0; i != _regions.size(); ++i) {
             if (i != 0) {
-                _heads[i - 1] = _common_prefix.eight_bytes_after_prefix(_regions[i].start());
+                _heads[i - 1] = _common_prefix.eight_bytes_after_prefix(_regions[i].start_key());
             }
             std::memcpy(out, _regions[i].text, _regions[i].routing_data_size());
             _regions[i].set_bounds_and_rpc_context(out);
             out += _regions[i].routing_data_size();
-            _regions[i].adjoins_next = i + 1 != _regions.size() && regions[i].end() == regions[i + 1].start();
+            _regions[i].adjoins_next = i + 1 != _regions.size() && regions[i].end_key() == regions[i + 1].start_key();
         }
     }
 
     [[nodiscard]] std::span<const CachedRegion> regions() const noexcept { return _regions; }
     /// The start key of the first Region.
-    [[nodiscard]] std::string_view start() const noexcept { return _regions.front().start(); }
+    [[nodiscard]] std::string_view start_key() const noexcept { return _regions.front().start_key(); }
 
-    /// Index of the last Region that starts at or before the key. The key must not be less than `start()`.
+    /// Index of the last Region that starts at or before the key. The key must not be less than `start_key()`.
     [[nodiscard]] std::size_t region_index_for_key(std::string_view key) const {
         return count_keys_up_to(key, _common_prefix, std::span(_heads).first(_regions.size() - 1), *this);
     }
     /// Separator key `i` for the binary search, as in a B-tree node: the start key of Region `i + 1`.
-    [[nodiscard]] std::string_view separator_key(std::size_t i) const noexcept { return _regions[i + 1].start(); }
+    [[nodiscard]] std::string_view separator_key(std::size_t i) const noexcept { return _regions[i + 1].start_key(); }
 
     /// Prefetch this leaf's search keys into the CPU cache, ahead of a lookup.
     void prefetch() const noexcept {
@@ -187,10 +187,10 @@ class RegionSnapshot {
         const RegionTreeLeaf& leaf = *_leaves[position];
         const std::size_t count = count_regions_up_to(position, key);
         if (count != 0) {
-            gap.start = leaf.regions()[count - 1].end();
+            gap.start = leaf.regions()[count - 1].end_key();
         }
         if (count != leaf.regions().size()) {
-            gap.end = leaf.regions()[count].start();
+            gap.end = leaf.regions()[count].start_key();
         } else if (position + 1 != _leaves.size()) {
             gap.end = separator_key(position);
         }
@@ -217,10 +217,10 @@ class RegionSnapshot {
                 if (region.store_id != store_id) {
                     continue;
                 }
-                if (!ranges.empty() && ranges.back().end == region.start()) {
-                    ranges.back().end = region.end();
+                if (!ranges.empty() && ranges.back().end == region.start_key()) {
+                    ranges.back().end = region.end_key();
                 } else {
-                    ranges.push_back({std::string(region.start()), std::string(region.end())});
+                    ranges.push_back({std::string(region.start_key()), std::string(region.end_key())});
                 }
             }
         }
@@ -231,12 +231,12 @@ class RegionSnapshot {
     [[nodiscard]] std::size_t search_tree_leaf_index_for(std::string_view key) const {
         return count_keys_up_to(key, _common_prefix, _heads, *this);
     }
-    [[nodiscard]] const Leaves& leaves() const noexcept { return _leaves; }
+    [[nodiscard]] const Leaves& search_tree_leaves() const noexcept { return _leaves; }
     /// The addresses of all stores that lead Regions; empty strings for unknown addresses.
-    [[nodiscard]] const std::shared_ptr<const Addresses>& store_addresses() const noexcept { return _addresses; }
+    [[nodiscard]] const std::shared_ptr<const Addresses>& addresses_by_store_id() const noexcept { return _addresses; }
 
     /// Separator key `i` for the binary search, as in a B-tree node: the start key of leaf `i + 1`.
-    [[nodiscard]] std::string_view separator_key(std::size_t i) const noexcept { return _leaves[i + 1]->start(); }
+    [[nodiscard]] std::string_view separator_key(std::size_t i) const noexcept { return _leaves[i + 1]->start_key(); }
 
   private:
     static constexpr std::size_t kLookupBatchSize = 16;
@@ -244,7 +244,7 @@ class RegionSnapshot {
     /// Count the Regions that start at or before `key`, within one leaf node of the cache's search tree. `leaf` must be
     /// `search_tree_leaf_index_for(key)`.
     [[nodiscard]] std::size_t count_regions_up_to(std::size_t leaf, std::string_view key) const {
-        return leaf == 0 && key < _leaves[0]->start() ? 0 : _leaves[leaf]->region_index_for_key(key) + 1;
+        return leaf == 0 && key < _leaves[0]->start_key() ? 0 : _leaves[leaf]->region_index_for_key(key) + 1;
     }
 
     [[gnu::flatten]] void find_regions_interleaved(std::span<const std::string_view> keys,
@@ -262,7 +262,7 @@ class RegionSnapshot {
         }
         for (std::size_t i = 0; i != keys.size(); ++i) {
             const CachedRegion* const region = regions[i];
-            if (region != nullptr && !region->adjoins_next && region->end_size != 0 && keys[i] >= region->end()) {
+            if (region != nullptr && !region->adjoins_next && region->end_size != 0 && keys[i] >= region->end_key()) {
                 regions[i] = nullptr;
             }
         }
@@ -317,7 +317,10 @@ class RegionMap {
         return modify_cached_region(key, revision, [&](std::vector<CachedRegion>& regions, std::size_t position) {
             CachedRegion& region = regions[position];
             const std::string context = context_of(region.id, {region.conf_ver, region.version}, leader);
-            text.append(region.start()).append(region.end()).append(context).append(region.encoded_replica_list());
+            text.append(region.start_key())
+                .append(region.end_key())
+                .append(context)
+                .append(region.encoded_replica_list());
             region.context_size = static_cast<std::uint16_t>(context.size());
             region.set_bounds_and_rpc_context(text.data());
             region.store_id = leader.store_id;
@@ -328,7 +331,8 @@ class RegionMap {
     /// Evict the Region that holds a key, unless its cache entry has changed since the caller saw `revision`.
     bool evict_region(std::string_view key, std::uint64_t revision) {
         return modify_cached_region(key, revision, [this](std::vector<CachedRegion>& regions, std::size_t position) {
-            _invalidated.push_back({std::string(regions[position].start()), std::string(regions[position].end())});
+            _invalidated.push_back(
+                {std::string(regions[position].start_key()), std::string(regions[position].end_key())});
             regions.erase(regions.begin() + static_cast<std::ptrdiff_t>(position));
         });
     }
@@ -346,13 +350,13 @@ class RegionMap {
         if (known == nullptr ? address.empty() : *known == address) {
             return;
         }
-        auto all = std::make_shared<RegionSnapshot::Addresses>(*_latest->store_addresses());
+        auto all = std::make_shared<RegionSnapshot::Addresses>(*_latest->addresses_by_store_id());
         if (address.empty()) {
             all->erase(store_id);
         } else {
             all->insert_or_assign(store_id, address);
         }
-        publish_snapshot(std::make_shared<RegionSnapshot>(_latest->leaves(), std::move(all)));
+        publish_snapshot(std::make_shared<RegionSnapshot>(_latest->search_tree_leaves(), std::move(all)));
     }
 
     // ---- for readers
@@ -389,14 +393,15 @@ class RegionMap {
     }
 
     [[nodiscard]] static bool has_same_route(const CachedRegion& one, const CachedRegion& other) noexcept {
-        return one.start() == other.start() && one.end() == other.end() && one.rpc_context() == other.rpc_context();
+        return one.start_key() == other.start_key() && one.end_key() == other.end_key() &&
+               one.rpc_context() == other.rpc_context();
     }
 
     /// Whether a snapshot already has this Region with this leader.
     [[nodiscard]] bool is_already_cached(const RegionSnapshot& snapshot, const RegionWithLeader& reported) const {
         const auto& [region, leader] = reported;
         const CachedRegion* const known = snapshot.find(region.start);
-        return known != nullptr && known->start() == region.start && known->end() == region.end &&
+        return known != nullptr && known->start_key() == region.start && known->end_key() == region.end &&
                known->rpc_context() == context_of(region.id, region.epoch, leader);
     }
 
@@ -454,17 +459,18 @@ class RegionMap {
         const auto some = reported.first(std::min(reported.size(), kMaxRegionsPerMerge));
         const std::size_t end_leaf =
             _latest->search_tree_leaf_index_for(reported.front().region.start) + kMaxLeavesPerMerge;
-        if (end_leaf >= _latest->leaves().size()) {
+        if (end_leaf >= _latest->search_tree_leaves().size()) {
             return some.size();
         }
-        const auto far = std::ranges::partition_point(
-            some, [&](const RegionWithLeader& one) { return one.region.start < _latest->leaves()[end_leaf]->start(); });
+        const auto far = std::ranges::partition_point(some, [&](const RegionWithLeader& one) {
+            return one.region.start < _latest->search_tree_leaves()[end_leaf]->start_key();
+        });
         return static_cast<std::size_t>(far - some.begin());
     }
 
     /// Merge Regions into the cache, and return whether it has changed. `reported` must be sorted and free of overlaps.
     bool merge(std::span<const RegionWithLeader> reported) {
-        const auto& leaves = _latest->leaves();
+        const auto& leaves = _latest->search_tree_leaves();
         const std::string& end = reported.back().region.end;
         const std::size_t first =
             leaves.empty() ? 0 : _latest->search_tree_leaf_index_for(reported.front().region.start);
@@ -481,7 +487,7 @@ class RegionMap {
         bool has_changed = false;
         auto old = known.begin();
         for (const auto& [region, leader] : reported) {
-            while (old != known.end() && old->end_size != 0 && old->end() <= region.start) {
+            while (old != known.end() && old->end_size != 0 && old->end_key() <= region.start) {
                 merged.push_back(*old++);
             }
             const std::string context = context_of(region.id, region.epoch, leader);
@@ -500,7 +506,7 @@ class RegionMap {
             made.set_bounds_and_rpc_context(text.data());
             bool is_rejected = false;
             auto next = old;
-            for (; next != known.end() && (region.end.empty() || next->start() < region.end); ++next) {
+            for (; next != known.end() && (region.end.empty() || next->start_key() < region.end); ++next) {
                 is_rejected = is_rejected || is_newer(next->id, {next->conf_ver, next->version}, region) ||
                               has_same_route(*next, made);
             }
@@ -531,7 +537,7 @@ class RegionMap {
             return false;
         }
         const std::size_t leaf = _latest->search_tree_leaf_index_for(key);
-        const auto present = _latest->leaves()[leaf]->regions();
+        const auto present = _latest->search_tree_leaves()[leaf]->regions();
         std::vector<CachedRegion> regions(present.begin(), present.end());
         change(regions, static_cast<std::size_t>(known - present.data()));
         replace_search_tree_leaves(leaf, leaf + 1, regions);
@@ -541,7 +547,7 @@ class RegionMap {
     /// Replace part of the Region cache with `regions`, and publish the result as a new snapshot. The cache is a search
     /// tree, and [first, end_leaf) are the indexes of the leaf nodes to replace.
     void replace_search_tree_leaves(std::size_t first, std::size_t end_leaf, std::span<const CachedRegion> regions) {
-        const auto& present = _latest->leaves();
+        const auto& present = _latest->search_tree_leaves();
         const std::size_t pieces = (regions.size() + RegionTreeLeaf::kMaxRegions - 1) / RegionTreeLeaf::kMaxRegions;
         RegionSnapshot::Leaves leaves;
         leaves.reserve(present.size() + first - end_leaf + pieces);
@@ -559,7 +565,7 @@ class RegionMap {
     /// address until PD supplies one.
     [[nodiscard]] std::shared_ptr<const RegionSnapshot::Addresses> addresses_with_new_stores(
         std::span<const CachedRegion> regions) const {
-        std::shared_ptr<const RegionSnapshot::Addresses> all = _latest->store_addresses();
+        std::shared_ptr<const RegionSnapshot::Addresses> all = _latest->addresses_by_store_id();
         const auto add = [&all](std::uint64_t store_id) {
             if (!all->contains(store_id)) {
                 auto more = std::make_shared<RegionSnapshot::Addresses>(*all);

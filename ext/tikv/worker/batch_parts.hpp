@@ -178,7 +178,7 @@ class BatchSplitter {
                 return;
             }
             const bool is_write = owner.op.kind != OpKind::read;
-            worker().finish(owner, sub_batch.owner, batch.outcome(is_write), batch.error, batch.detail, now);
+            worker().finish(owner, sub_batch.owner, batch.combined_outcome(is_write), batch.error, batch.detail, now);
         }
     }
 

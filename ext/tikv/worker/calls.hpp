@@ -70,7 +70,7 @@ struct CallOptions {
 
 /// A key-value call from Python, and its result. The engine owns it while it is in flight.
 struct alignas(64) KeyValueCall : CallOptions {
-    std::size_t number = 0;               ///< index in its `CallQueue`
+    std::size_t number = 0;               ///< index in its `KeyValueCallQueue`
     std::vector<KeyValueRow> row_buffer;  ///< rows with distinct keys; those after `count` keep their memory for reuse
     int outcome = 0;
     std::int64_t ended_ns = 0;
@@ -120,7 +120,7 @@ class CrossThreadCallQueue {
     }
 
     /// Move all queued calls into the vector, replacing its contents.
-    void take(std::vector<KeyValueCall*>& calls) {
+    void dequeue_all_into(std::vector<KeyValueCall*>& calls) {
         calls.clear();
         _waker.clear_notifications();
         {
@@ -154,7 +154,7 @@ class CrossThreadCallQueue {
 
 /// Connects Python to the TiKV engine, with one queue for new key-value calls and one for completed calls. It also
 /// pools the call objects; only Python's thread may use the pool.
-class CallQueue {
+class KeyValueCallQueue {
   public:
     CrossThreadCallQueue sent;
     CrossThreadCallQueue ended;

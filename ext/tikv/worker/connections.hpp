@@ -45,7 +45,9 @@ class ConnectionPools {
         _reactor.add(_dns_waker->fd(), loop::kReadable, _first_id + kDnsEventId);
     }
 
-    [[nodiscard]] Connection& at(std::uint32_t connection_id) noexcept { return *_by_number[connection_id]; }
+    [[nodiscard]] Connection& connection_by_id(std::uint32_t connection_id) noexcept {
+        return *_by_number[connection_id];
+    }
 
     /// The connection to use for the next command to a store. Opens one if necessary.
     [[nodiscard, gnu::flatten]] std::uint32_t connection_to(std::uint64_t store_id, const std::string& address) {

@@ -77,7 +77,7 @@ class DataVerifier {
     [[nodiscard]] std::string verify_strictly(const Operation& op, std::string_view key,
                                               const std::string_view* value) {
         integrity::IntegrityChecker& strict = *worker()._plan.strict;
-        integrity::RowCheckResult difference = strict.check(op.record, value);
+        integrity::RowCheckResult difference = strict.verify_read_value(op.record, value);
         if (difference.owner) {
             std::string owner(worker()._source.key_buffer_size(), '\0');
             owner.resize(worker()._source.format_key_into(*difference.owner, owner.data()));
@@ -101,7 +101,7 @@ class DataVerifier {
     /// outcome, and could still take effect after a successful retry.
     void log_write(const Operation& op, Outcome outcome, bool uncertain, std::int64_t began, std::int64_t ended) const {
         const std::uint64_t number = integrity::make_write_id(op.number, worker()._plan.phase_kind);
-        integrity::WriteLog& log = worker()._plan.strict->log();
+        integrity::WriteLog& log = worker()._plan.strict->acknowledged_writes();
         if (outcome == Outcome::unknown || (outcome == Outcome::ok && uncertain)) {
             log.add(op.record, number, began, ended, false);
         }

@@ -45,7 +45,7 @@ struct TikvLoadGenerator::Impl {
     void make_workers() {
         TikvPhasePlan& p = shared.plan;
         const std::uint64_t stores =
-            std::max<std::uint64_t>(1, shared.regions.latest_snapshot().first->store_addresses()->size());
+            std::max<std::uint64_t>(1, shared.regions.latest_snapshot().first->addresses_by_store_id()->size());
         const std::uint64_t enough = p.clients * p.batch_size / (p.clients_per_store * stores);
         p.threads = static_cast<std::uint32_t>(std::clamp<std::uint64_t>(enough, 1, p.threads));
         // Half of the files that may be open are left for other purposes, and for stores that are added.
@@ -118,7 +118,7 @@ tikv::RegionMap& TikvLoadGenerator::regions() noexcept {
 
 std::vector<std::uint64_t> TikvLoadGenerator::stores_without_address() const {
     std::vector<std::uint64_t> missing;
-    for (const auto& [store_id, address] : store_addresses()) {
+    for (const auto& [store_id, address] : addresses_by_store_id()) {
         if (address.empty()) {
             missing.push_back(store_id);
         }
@@ -126,11 +126,11 @@ std::vector<std::uint64_t> TikvLoadGenerator::stores_without_address() const {
     return missing;
 }
 
-PdQueryBatch TikvLoadGenerator::wait_for_pd_queries(std::int64_t wait_ns) {
+PdQueryBatch TikvLoadGenerator::dequeue_pd_queries_to_send(std::int64_t wait_ns) {
     return _impl->pending_queries = _impl->shared.take_due_pd_queries(wait_ns);
 }
 
-void TikvLoadGenerator::complete_pd_queries(std::string problem) {
+void TikvLoadGenerator::notify_pd_queries_finished(std::string problem) {
     _impl->shared.broadcast_pd_query_result(std::exchange(_impl->pending_queries, {}), std::move(problem));
 }
 
@@ -138,7 +138,7 @@ std::optional<LockResolveRequest> TikvLoadGenerator::take_lock_resolver_request(
     return _impl->shared.lock_queries.take(wait_ns);
 }
 
-void TikvLoadGenerator::deliver_lock_resolution(LockResolution reply) {
+void TikvLoadGenerator::resume_txn_after_lock_resolution(LockResolution reply) {
     _impl->shared.inboxes.at(reply.lock_ticket.thread).put(std::move(reply));
 }
 
@@ -168,18 +168,18 @@ void TikvLoadGenerator::on_all_threads_ended() {
 
 // ---- results
 
-std::vector<LostStore> TikvLoadGenerator::lost_stores() {
+std::vector<LostStore> TikvLoadGenerator::unresponsive_stores() {
     StoreHealthTracker all;
-    _impl->for_each_worker([&](const Worker& one) { all.add(one.store_health()); });
+    _impl->for_each_worker([&](const Worker& one) { all.merge_from(one.store_health()); });
     return all.unresponsive_stores(loop::now_ns());
 }
 
-std::map<std::uint64_t, std::string> TikvLoadGenerator::store_addresses() const {
+std::map<std::uint64_t, std::string> TikvLoadGenerator::addresses_by_store_id() const {
     const auto known = _impl->shared.regions.latest_snapshot().first;
-    return {known->store_addresses()->begin(), known->store_addresses()->end()};
+    return {known->addresses_by_store_id()->begin(), known->addresses_by_store_id()->end()};
 }
 
-std::vector<StoreStatsRow> TikvLoadGenerator::take_store_request_stats() {
+std::vector<StoreStatsRow> TikvLoadGenerator::drain_request_stats_by_store() {
     StoreRequestStats all;
     _impl->for_each_worker([&](Worker& one) { one.store_request_stats().drain_into(all); });
     return all.rows();
@@ -193,8 +193,8 @@ std::vector<TimeBreakdownRow> TikvLoadGenerator::take_latency_breakdown() {
 
 std::vector<SampledRequest> TikvLoadGenerator::take_key_sample() {
     KeySampler all(static_cast<std::uint64_t>(loop::now_ns()));
-    _impl->for_each_worker([&](Worker& one) { one.key_sample().drain_into(all); });
-    return all.take();
+    _impl->for_each_worker([&](Worker& one) { one.key_sampler().drain_into(all); });
+    return all.take_sampled_requests();
 }
 
 }  // namespace ycsbpy::engine

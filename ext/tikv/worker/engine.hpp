@@ -53,27 +53,27 @@ class TikvLoadGenerator final : public LoadGeneratorBase {
 
     /// Take the routing lookups that the engine needs Python to send to PD. If there are none, wait up to `wait_ns`,
     /// unless the phase has ended.
-    [[nodiscard]] PdQueryBatch wait_for_pd_queries(std::int64_t wait_ns);
+    [[nodiscard]] PdQueryBatch dequeue_pd_queries_to_send(std::int64_t wait_ns);
 
     /// Notify the threads that the last PD queries are complete and the Region cache is up to date. `problem` is the
     /// error message if PD did not respond.
-    void complete_pd_queries(std::string problem);
+    void notify_pd_queries_finished(std::string problem);
 
     /// Dequeue the next job for the lock resolver, which runs in Python. A job either resolves a lock that blocks a
     /// transaction, or finds out whether a commit succeeded. Waits up to `wait_ns` for one.
     [[nodiscard]] std::optional<LockResolveRequest> take_lock_resolver_request(std::int64_t wait_ns);
-    void deliver_lock_resolution(LockResolution reply);
+    void resume_txn_after_lock_resolution(LockResolution reply);
 
     // ---- results, also during the phase
 
     /// The stores from which no engine thread has received a response for at least a second.
-    [[nodiscard]] std::vector<LostStore> lost_stores();
+    [[nodiscard]] std::vector<LostStore> unresponsive_stores();
 
     /// Addresses of the stores that lead Regions, by their id.
-    [[nodiscard]] std::map<std::uint64_t, std::string> store_addresses() const;
+    [[nodiscard]] std::map<std::uint64_t, std::string> addresses_by_store_id() const;
 
     /// Return and reset each store's service times and number of failed requests.
-    [[nodiscard]] std::vector<StoreStatsRow> take_store_request_stats();
+    [[nodiscard]] std::vector<StoreStatsRow> drain_request_stats_by_store();
 
     /// Return and reset the time spent on timestamps, locks, retries and each TiKV command. The result has separate
     /// entries for each thread, which the caller must add up.

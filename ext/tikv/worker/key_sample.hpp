@@ -40,7 +40,7 @@ class KeySampler {
         _sampling_interval = _until_next = 1;
     }
 
-    [[nodiscard]] std::vector<SampledRequest> take() noexcept { return std::move(_keys); }
+    [[nodiscard]] std::vector<SampledRequest> take_sampled_requests() noexcept { return std::move(_keys); }
 
   private:
     static constexpr std::size_t kMaxSamples = 256;

@@ -14,7 +14,7 @@ class IntegrityChecker;
 
 namespace ycsbpy::engine {
 
-class CallQueue;
+class KeyValueCallQueue;
 
 /// Which replicas serve reads.
 enum class ReplicaRead : std::uint8_t { leader = 0, follower = 1, mixed = 2 };
@@ -49,7 +49,7 @@ struct TikvPhasePlan : PhasePlan {
     ///
     /// One C++ thread executes these requests until it is stopped. Python supplies complete keys, so do not also
     /// configure a key prefix.
-    std::shared_ptr<CallQueue> calls;
+    std::shared_ptr<KeyValueCallQueue> calls;
 };
 
 }  // namespace ycsbpy::engine

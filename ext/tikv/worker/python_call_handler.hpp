@@ -30,7 +30,7 @@ template <class Worker>
 class PythonCallHandler {
   protected:
     void start_calls_queued_by_python() {
-        worker()._plan.calls->sent.take(_taken);
+        worker()._plan.calls->sent.dequeue_all_into(_taken);
         const std::int64_t now = loop::now_ns();
         for (KeyValueCall* const call : _taken) {
             begin_call(*call, now);
@@ -66,14 +66,14 @@ class PythonCallHandler {
     /// the next Region and return false, so that the caller tries again.
     [[nodiscard]] static bool clamp_scan_to_region(Client& client, const tikv::CachedRegion& region) {
         KeyValueCall& call = *client.call;
-        const bool ends_early = !region.end().empty() && region.end() < call.end;
+        const bool ends_early = !region.end_key().empty() && region.end_key() < call.end;
         if (!call.is_reverse) {
-            call.bound = ends_early ? region.end() : call.end;
+            call.bound = ends_early ? region.end_key() : call.end;
         } else if (ends_early) {
-            client.key = region.end();
+            client.key = region.end_key();
             return false;
         } else {
-            call.bound = std::max<std::string_view>(region.start(), call.start);
+            call.bound = std::max<std::string_view>(region.start_key(), call.start);
         }
         return true;
     }
@@ -82,7 +82,7 @@ class PythonCallHandler {
     void on_call_response(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
         KeyValueCall& call = *client.call;
         if (client.is_write_request()) {
-            worker()._connections.at(client.connection).record_write_success(now);
+            worker()._connections.connection_by_id(client.connection).record_write_success(now);
             if (call.kind == CallKind::swap) {
                 const kvproto::CasResult swapped = kvproto::read_cas_result(response.body);
                 call.has_swapped = swapped.has_swapped;

@@ -35,7 +35,7 @@ class RegionLookup {
     void refresh_region(std::string_view key) {
         if (const tikv::CachedRegion* const region = worker()._regions.find(key); region != nullptr) {
             worker()._shared.pd_queries.request_region_lookup(
-                {std::string(region->start()), std::string(region->end())});
+                {std::string(region->start_key()), std::string(region->end_key())});
         } else {
             query_regions_around(key);
         }
@@ -74,7 +74,7 @@ class RegionLookup {
         }
         if (error.kind == kvproto::RegionErrorKind::store_not_match) {  // another store has this address by now
             worker()._shared.pd_queries.poll_pd_about_store(client.store_id);
-            worker()._connections.at(client.connection).close_when_idle();
+            worker()._connections.connection_by_id(client.connection).close_when_idle();
         }
         auto [name, verdict] = tikv::classify_region_error(error);
         if (verdict.next == tikv::RetryAction::at_once && !update_regions(client, error)) {

@@ -122,7 +122,7 @@ class RequestQueue {
         worker()._key_sample.record_request(key, *region);
         client.wait = Wait::response;
         ++client.turn;
-        auto& connection = worker()._connections.at(client.connection);
+        auto& connection = worker()._connections.connection_by_id(client.connection);
         http2::Buffer& commands =
             client.call != nullptr && client.call->kind == CallKind::swap
                 ? connection.buffer_for_new_cas_request(index, client.slot)

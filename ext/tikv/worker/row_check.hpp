@@ -17,7 +17,7 @@ namespace ycsbpy::engine {
 /// Return why a value cannot be decoded as a row; empty if it can. `layout` caches the field offsets between calls.
 [[nodiscard]] inline std::string row_decode_error(std::string_view value, RowLayout& layout) {
     try {
-        layout.read(value);
+        layout.locate_fields(value);
     } catch (const std::invalid_argument& error) {
         return error.what();
     }

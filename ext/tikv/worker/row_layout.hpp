@@ -33,7 +33,7 @@ class RowLayout {
 
     /// Find the offsets of the fields in an encoded row. If the row has the same columns and lengths as the previous
     /// row, the cached offsets are reused. Throws std::invalid_argument if the row is invalid.
-    void read(std::string_view row) {
+    void locate_fields(std::string_view row) {
         if (!matches_cached_layout(row)) {
             decode_field_offsets(row);
         }

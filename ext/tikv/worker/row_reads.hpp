@@ -74,7 +74,7 @@ class ReadResponseHandler {
             client.key.append(worker()._source.key_of(client.op, worker()._key_buffer.data()));
             return worker().queue_request(index);
         }
-        const std::string_view end = region->end();
+        const std::string_view end = region->end_key();
         if (end.empty() || end >= worker()._plan.key_end) {  // a scan should find at least the record that it starts at
             return worker().finish(client, index, client.scanned == 0 ? Outcome::not_found : Outcome::ok, {}, {}, now);
         }

@@ -72,7 +72,7 @@ class RowUpdate {
     /// Try the fast path for a single-field update, which copies the bytes before and after the field unchanged.
     /// Returns false if the row lacks the field or its columns are not sorted.
     [[nodiscard]] bool try_splice_single_field(std::string_view row, RowLayout& layout, const FieldValueSpec& change) {
-        layout.read(row);
+        layout.locate_fields(row);
         const RowLayout::FieldLocation* const location = layout.try_find_field_location(change.field);
         if (location == nullptr) {
             return false;

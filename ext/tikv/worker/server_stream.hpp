@@ -123,10 +123,10 @@ class GrpcClientStream {
         for (;;) {
             const std::size_t count = _http2.wants_write() ? _http2.gather_output(iovecs) : 0;
             if (count == 0) {
-                if (_socket.has_unsent() && _socket.write({}) == loop::kConnectionLost) {
-                    mark_lost("connection_lost", _socket.problem("the connection was reset"));
+                if (_socket.has_unsent_bytes() && _socket.write({}) == loop::kConnectionLost) {
+                    mark_lost("connection_lost", _socket.error_message("the connection was reset"));
                 }
-                _wants_write = _socket.has_unsent();
+                _wants_write = _socket.has_unsent_bytes();
                 return;
             }
             std::size_t all = 0;
@@ -136,7 +136,7 @@ class GrpcClientStream {
             const auto written = _socket.write(std::span(iovecs).first(count));
             _http2.on_bytes_written(written > 0 ? static_cast<std::size_t>(written) : 0);
             if (written == loop::kConnectionLost) {
-                mark_lost("connection_lost", _socket.problem("the connection was reset"));
+                mark_lost("connection_lost", _socket.error_message("the connection was reset"));
                 return;
             }
             if (static_cast<std::size_t>(written) < all) {
@@ -260,7 +260,7 @@ class GrpcClientStream {
         std::string response;
     };
 
-    [[nodiscard]] http2::hpack::Block request_headers_for(std::string_view path) const {
+    [[nodiscard]] http2::hpack::EncodedHeaders request_headers_for(std::string_view path) const {
         return grpc::encode_request_headers({path, _address, "ycsbpy-native", _tls != nullptr});
     }
 
@@ -304,10 +304,10 @@ class GrpcClientStream {
                 mark_open();
                 break;
             case loop::TlsSession::Handshake::failed:
-                mark_lost("tls_failed", _socket.problem(""));
+                mark_lost("tls_failed", _socket.error_message(""));
                 break;
             case loop::TlsSession::Handshake::waiting:
-                _wants_write = _socket.has_unsent();
+                _wants_write = _socket.has_unsent_bytes();
         }
     }
 
@@ -319,7 +319,7 @@ class GrpcClientStream {
             }
             if (count <= 0) {
                 mark_lost("connection_lost", count == 0 ? "the server closed the connection"
-                                                        : _socket.problem("the connection was reset"));
+                                                        : _socket.error_message("the connection was reset"));
                 return;
             }
             _received_ns = now_ns;

@@ -109,7 +109,7 @@ class StoreHealthTracker {
     }
 
     /// Merge another thread's view of the stores.
-    void add(const StoreHealthTracker& other) {
+    void merge_from(const StoreHealthTracker& other) {
         for (const auto& [store_id, theirs] : other._health) {
             if (theirs.stalled_since_ns != 0) {
                 mark_stalled(store_id, theirs.address, theirs.stalled_since_ns).affected_operations +=

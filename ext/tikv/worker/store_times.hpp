@@ -51,7 +51,7 @@ class StoreRequestStats {
 
   private:
     struct StoreTimes {
-        CoarseHistogram service;
+        LowResolutionHistogram service;
         std::uint64_t failed = 0;
     };
 

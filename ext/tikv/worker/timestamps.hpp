@@ -51,7 +51,7 @@ class TimestampFetcher {
         }
         static_cast<void>(_connections.flush());
     }
-    [[nodiscard]] bool is_opening() const { return _connections.is_any_connection_opening(); }
+    [[nodiscard]] bool is_connecting_to_pd() const { return _connections.is_any_connection_opening(); }
 
     void dispatch_socket_event(std::uint64_t id, std::uint32_t events) {
         _connections.dispatch_socket_event(static_cast<std::uint32_t>(id - kFirstEventId), events);
@@ -90,7 +90,7 @@ class TimestampFetcher {
     }
 
     /// The error of the last failed request to PD; empty after a success.
-    [[nodiscard]] const std::string& problem() const noexcept { return _problem; }
+    [[nodiscard]] const std::string& last_error_message() const noexcept { return _problem; }
 
     void close() { _connections.close(); }
 
@@ -141,7 +141,7 @@ class TimestampFetcher {
         _waiting.erase(first, last);
         _sent_ns = now;
         const std::uint32_t number = _connections.connection_to(kPdPoolId, pd->address);
-        _connections.at(number).request_timestamps(pd->cluster_id, _in_flight.size());
+        _connections.connection_by_id(number).request_timestamps(pd->cluster_id, _in_flight.size());
         _connections.mark_for_flush(number);
     }
 

@@ -197,7 +197,7 @@ class TxnRequestEncoder {
 
     /// The end key of a scan request. Stores reject a transactional scan that goes beyond its Region.
     [[nodiscard]] std::string_view scan_end_key_in_region(const tikv::CachedRegion& region) const noexcept {
-        return region.end().empty() ? _plan.key_end : std::min<std::string_view>(region.end(), _plan.key_end);
+        return region.end_key().empty() ? _plan.key_end : std::min<std::string_view>(region.end_key(), _plan.key_end);
     }
 
     /// Return an encoded kvrpcpb.Context, extended by the locks that the transaction has resolved. TiKV then does not

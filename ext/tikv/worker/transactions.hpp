@@ -276,7 +276,7 @@ class TransactionRunner {
 
     // ---- the control plane
 
-    void take_lock_resolutions() {
+    void process_lock_resolver_results() {
         const std::int64_t now = loop::now_ns();
         for (const LockResolution& response : worker()._shared.inboxes[worker()._number].take_lock_resolutions()) {
             const std::uint32_t index = response.lock_ticket.client;
@@ -296,7 +296,7 @@ class TransactionRunner {
     /// mode.
     void set_timestamp_timeout_error(Client& client) {
         if (client.wait == Wait::timestamp) {
-            const std::string& problem = worker()._timestamps.problem();
+            const std::string& problem = worker()._timestamps.last_error_message();
             client.last_error = "pd_unreachable";
             client.last_detail = problem.empty() ? "PD gave no timestamp in time" : problem;
         }
@@ -417,7 +417,7 @@ class TransactionRunner {
         if (client.batch != nullptr) {
             client.batch->uncertain = false;
             client.batch->set_all_outcomes(Outcome::ok);
-            outcome = client.batch->outcome(true);
+            outcome = client.batch->combined_outcome(true);
         }
         worker().finish(client, index, outcome, {}, {}, now);
     }

@@ -133,7 +133,7 @@ class UnresponsiveStoreHandler {
             if (client.wait != Wait::response) {
                 continue;
             }
-            auto& connection = worker()._connections.at(client.connection);
+            auto& connection = worker()._connections.connection_by_id(client.connection);
             const bool is_stalled = connection.has_stalled(now);
             if (connection.is_lost() || (!is_stalled && now - client.sent_ns < kOverdueNs)) {
                 continue;  // `handle_lost_connections` handles the requests of lost connections

@@ -84,7 +84,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
             flush_all(loop::now_ns());
         }
         const auto known = _regions.snapshot();
-        for (const auto& [store_id, address] : *known->store_addresses()) {
+        for (const auto& [store_id, address] : *known->addresses_by_store_id()) {
             if (!address.empty()) {
                 _connections.preconnect(store_id, address);
             }
@@ -92,7 +92,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
         _timestamps.preconnect();
         for (;;) {
             flush_all(loop::now_ns());
-            const bool is_opening = _connections.is_any_connection_opening() || _timestamps.is_opening();
+            const bool is_opening = _connections.is_any_connection_opening() || _timestamps.is_connecting_to_pd();
             if (!is_opening || _shared.stop.load() != 0 || loop::now_ns() >= until) {
                 return;
             }
@@ -104,7 +104,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
 
     [[nodiscard]] StoreRequestStats& store_request_stats() noexcept { return _store_counts; }
     [[nodiscard]] TimeBreakdown& latency_breakdown() noexcept { return _times; }
-    [[nodiscard]] KeySampler& key_sample() noexcept { return _key_sample; }
+    [[nodiscard]] KeySampler& key_sampler() noexcept { return _key_sample; }
     using UnresponsiveStoreHandler<Worker>::store_health;
 
     // ---- called by connections
@@ -224,7 +224,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
         for (const loop::Event& event : events) {
             if (event.data.u64 == kInboxEventId) {
                 process_pd_results();
-                take_lock_resolutions();
+                process_lock_resolver_results();
             } else if (event.data.u64 == kCallsEventId) {
                 start_calls_queued_by_python();
             } else if (event.data.u64 == kQueueEventId) {
@@ -292,7 +292,8 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
     /// Stop waiting for the response to the client's request. A write that may have reached the store gets an unknown
     /// outcome.
     void abandon_attempt(Client& client) {
-        if (client.wait == Wait::response && _connections.at(client.connection).abandon_command(client.slot)) {
+        if (client.wait == Wait::response &&
+            _connections.connection_by_id(client.connection).abandon_command(client.slot)) {
             client.uncertain = client.uncertain || client.is_write_request();
         }
     }
@@ -419,7 +420,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
             case RequestType::scan:
                 return on_scan_page(client, index, response, now);
             default:  // a raw write
-                _connections.at(client.connection).record_write_success(now);
+                _connections.connection_by_id(client.connection).record_write_success(now);
                 return finish(client, index, Outcome::ok, {}, {}, now);
         }
     }

@@ -10,7 +10,7 @@ namespace {
 
 /// Encoding and decoding the fields again must give the same fields.
 void there_and_back(std::span<const hpack::Field> fields) {
-    hpack::Block block;
+    hpack::EncodedHeaders block;
     for (const hpack::Field& field : fields) {
         block.add(field.name, field.value, field.never_indexed);
     }

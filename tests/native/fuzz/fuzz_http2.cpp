@@ -110,7 +110,7 @@ class Peer {
 /// Sizes of payloads. A few are large, so that small inputs can send much data.
 constexpr std::array<std::size_t, 8> kSizes{0, 1, 9, 100, 5'000, 16'384, 70'000, 200'000};
 
-void act(Peer& peer, unsigned verb, unsigned amount, const hpack::Block& head) {
+void act(Peer& peer, unsigned verb, unsigned amount, const hpack::EncodedHeaders& head) {
     const std::uint32_t stream = 2 * (amount % 8) + 1;
     switch (verb) {
         case 0:
@@ -145,7 +145,7 @@ void receive(Peer& peer, Bytes bytes, std::size_t step, std::uint64_t now_ns) {
         const fuzz::Exactly piece(bytes.first(std::min(step, bytes.size())));
         bytes = bytes.subspan(piece.view().size());
         const bool alive = peer.connection.receive(piece.view(), now_ns);
-        CHECK(alive || peer.connection.failure() || peer.connection.open_streams() == 0);
+        CHECK(alive || peer.connection.failure() || peer.connection.open_stream_count() == 0);
     }
 }
 
@@ -169,7 +169,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     config.flood_burst = (choice & 4) != 0 ? 5 : 1000;
     config.max_concurrent_streams = 4;
     std::array<Peer, 2> peers{Peer(role, config), Peer(role, config)};
-    const hpack::Block head = grpc::encode_request_headers({"/s/m", "here", "agent"});
+    const hpack::EncodedHeaders head = grpc::encode_request_headers({"/s/m", "here", "agent"});
     std::uint64_t now_ns = 0;
     for (Peer& peer : peers) {
         if ((choice & 8) != 0) {
@@ -192,7 +192,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     for (Peer& peer : peers) {
         peer.write(64, 1U << 30);
         peer.connection.disconnect();
-        CHECK(peer.payloads.empty() && peer.connection.open_streams() == 0 && !peer.connection.wants_write());
+        CHECK(peer.payloads.empty() && peer.connection.open_stream_count() == 0 && !peer.connection.wants_write());
     }
     CHECK(peers[0].seen == peers[1].seen && peers[0].written == peers[1].written);
     return 0;

@@ -27,7 +27,7 @@ void check_known(const tikv::RegionMap& map, const kvproto::Region& region, cons
     tikv::RegionCacheReader reader(map);
     const tikv::CachedRegion* const known = reader.find(region.start);
     CHECK(known != nullptr && known->id == region.id && known->store_id == leader.store_id);
-    CHECK(known->start() == region.start && known->end() == region.end);
+    CHECK(known->start_key() == region.start && known->end_key() == region.end);
     kvproto::Reader context(known->rpc_context());
     for (kvproto::Field field; context.next(field);) {
     }

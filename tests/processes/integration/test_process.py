@@ -180,11 +180,11 @@ def test_the_child_finds_this_ycsbpy() -> None:
 OWNER = """
 import json, os, sys, tempfile
 from pathlib import Path
-from ycsbpy.processes.child import ProcessSupervisor, PARENT_PIPE_FD_PLACEHOLDER, READY_FD_PLACEHOLDER
+from ycsbpy.processes.child import ProcessSupervisor, PARENT_PIPE_FD_PLACEHOLDER, READINESS_PIPE_FD_PLACEHOLDER
 tempfile.tempdir = sys.argv[1] if len(sys.argv) > 1 else None
 supervisor = ProcessSupervisor()
 folder = supervisor.create_temp_folder()
-command = [sys.executable, "-c", {source!r}, PARENT_PIPE_FD_PLACEHOLDER, READY_FD_PLACEHOLDER]
+command = [sys.executable, "-c", {source!r}, PARENT_PIPE_FD_PLACEHOLDER, READINESS_PIPE_FD_PLACEHOLDER]
 child = supervisor.start("c", command, folder / "log", environment=dict(os.environ))
 child.wait_ready(20.0)
 print(json.dumps({{"child": child.pid, "folder": str(folder), "reaper": supervisor._reaper.pid}}), flush=True)

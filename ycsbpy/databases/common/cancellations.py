@@ -3,8 +3,8 @@
 Closing the connection is not enough, because a server does not notice that during a statement. The statement would keep
 its locks and connection, and distort this run and the next.
 
-Each database subclasses ``StatementToCancel`` to send a cancel request. ``CallCanceller`` retries that request until the
-statement has ended.
+Each database subclasses ``StatementToCancel`` to send a cancel request. ``CallCanceller`` retries that request until
+the statement has ended.
 """
 
 from __future__ import annotations

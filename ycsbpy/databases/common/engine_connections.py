@@ -19,7 +19,7 @@ from ycsbpy.processes.shared_limits import max_concurrent_logins
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-    from ycsbpy._native.engine import DatabaseLoadGenerator
+    from ycsbpy._native.engine import NonTikvLoadGenerator
     from ycsbpy.databases.common.reconnects import ReconnectTracker
 
     CodecArgs = Sequence[bytes | str | int]
@@ -30,8 +30,8 @@ _MIN_BACKOFF_S, _MAX_BACKOFF_S = 0.01, 0.5
 
 
 class _LoginProvider(Protocol):
-    """The interface for logging in to a database and sizing its connection pools. ``NativeEngineServerAdapter`` implements
-    it."""
+    """The interface for logging in to a database and sizing its connection pools. ``NativeEngineServerAdapter``
+    implements it."""
 
     reconnect_tracker: ReconnectTracker
     connection_setup_timeout_s: float
@@ -70,9 +70,9 @@ class LoadGeneratorConnections(NativeLoadGenerator):
     """Opens database connections for the C++ load generator, and replaces lost ones. Create it on the driver's event
     loop, where its tasks run."""
 
-    engine: DatabaseLoadGenerator
+    engine: NonTikvLoadGenerator
 
-    def __init__(self, engine: DatabaseLoadGenerator, server: _LoginProvider, clients: int, threads: int) -> None:
+    def __init__(self, engine: NonTikvLoadGenerator, server: _LoginProvider, clients: int, threads: int) -> None:
         self.engine = engine
         self.clients, self.threads = clients, threads
         self._log = current_connection_log()
@@ -130,7 +130,7 @@ class LoadGeneratorConnections(NativeLoadGenerator):
 
     def broadcast_to_threads(self, update: CodecArgs) -> None:
         """Send an update, such as a new Redis Cluster slot map, to each thread of the native engine."""
-        self.engine.send_update_to_all_threads(update)
+        self.engine.broadcast_cluster_change(update)
 
     def update_pools(self, sizes: Mapping[int, int]) -> None:
         """Adapt the connection pools to a changed set of servers.

@@ -26,7 +26,7 @@ class LoginSocket:
     """A socket on which Python performs the database login, before the native engine takes the socket over. Its methods
     raise ``OSError``, and have no timeout."""
 
-    native_socket: engine.NativeSocket
+    native_socket: engine.NonBlockingSocket
 
     def __init__(self) -> None:
         self.address = ""
@@ -66,11 +66,11 @@ class LoginSocket:
         with _reraise_as_connection_error():
             self.native_socket.start_tls(context.to_native_context(http2=http2), host)
             while not self.native_socket.handshake():
-                await self._wait_until_ready(to_write=self.native_socket.has_unsent())
+                await self._wait_until_ready(to_write=self.native_socket.has_unsent_bytes())
 
     async def send(self, data: bytes) -> None:
         with _reraise_as_connection_error():
-            while (data := data[self.native_socket.write(data) :]) or self.native_socket.has_unsent():
+            while (data := data[self.native_socket.write(data) :]) or self.native_socket.has_unsent_bytes():
                 await self._wait_until_ready(to_write=True)
 
     async def receive(self, count: int) -> bytes:
@@ -100,7 +100,7 @@ class LoginSocket:
                 sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             await asyncio.get_running_loop().sock_connect(sock, socket_address)
             self._fd = sock.detach()
-        self.native_socket = engine.NativeSocket(self._fd)
+        self.native_socket = engine.NonBlockingSocket(self._fd)
 
     async def _wait_until_ready(self, *, to_write: bool) -> None:
         loop, is_ready = asyncio.get_running_loop(), asyncio.Event()

@@ -72,8 +72,8 @@ class SessionsInSameState(NamedTuple):
 class ActivitySample(NamedTuple):
     """One sample of session activity.
 
-    ``lock_holder_activity`` is the activity of the session whose lock blocks others, if known. If that session belongs to
-    another application, ``lock_holder_in_other_app`` identifies it.
+    ``lock_holder_activity`` is the activity of the session whose lock blocks others, if known. If that session belongs
+    to another application, ``lock_holder_in_other_app`` identifies it.
     """
 
     session_groups: Sequence[SessionsInSameState]

@@ -145,7 +145,7 @@ class NativeEngineServerAdapter(NativeEngineAdapter):
     def create_load_generator(
         self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
     ) -> NativeLoadGenerator:
-        from ycsbpy._native.engine import DatabaseLoadGenerator
+        from ycsbpy._native.engine import NonTikvLoadGenerator
         from ycsbpy.databases.common.engine_connections import LoadGeneratorConnections
 
         self.table, self.is_load_phase, self.batch_size = table, plan["domain"] == Phase.LOAD, plan["batch_size"]
@@ -154,7 +154,7 @@ class NativeEngineServerAdapter(NativeEngineAdapter):
         threads = threads or self.default_thread_count(plan["clients"], is_closed_loop_run=is_closed_loop_run)
         threads = min(threads, plan["clients"])
         raise_file_limit()
-        engine = DatabaseLoadGenerator(
+        engine = NonTikvLoadGenerator(
             source,
             self.codec_name,
             self._handle_callback_from_cpp,

@@ -40,8 +40,6 @@ _ILLEGAL_OPERATION_CODE = 20
 class _NotAllowedError(UsageError):
     """The MongoDB user lacks the privilege to run a command."""
 
-    pass
-
 
 class MongoCatalog(Catalog):
     """Manages the benchmark's collections and their metadata."""

@@ -50,7 +50,7 @@ if TYPE_CHECKING:
 
     from pymongo.asynchronous.database import AsyncDatabase
 
-    from ycsbpy._native.channels import StatementCounter
+    from ycsbpy._native.channels import PerStatementStats
     from ycsbpy.databases.common.connections import Pool
     from ycsbpy.databases.mongodb.connector import Document
     from ycsbpy.databases.mongodb.databases import MongoDatabaseHandles
@@ -233,7 +233,7 @@ class _MongoSession(Session):
             counts.record_call(monotonic_ns() - began_ns, has_failed)
 
     async def _run_command_on_session(
-        self, session: AsyncClientSession, command: Command, counts: StatementCounter
+        self, session: AsyncClientSession, command: Command, counts: PerStatementStats
     ) -> Document | StatementError:
         try:
             database, document = self._database_of(command), self._with_read_write_concerns(command)
@@ -344,7 +344,7 @@ class _MongoTransaction(_MongoSession):
         self.release()
 
     async def _commit(
-        self, session: AsyncClientSession, command: Command, _: StatementCounter
+        self, session: AsyncClientSession, command: Command, _: PerStatementStats
     ) -> StatementError | None:
         """Commit the transaction. If the response is lost, PyMongo retries once; MongoDB never commits twice."""
         try:
@@ -419,7 +419,7 @@ async def _drain_cursor(
     command: Document,
     read_preference: Any,
     session: AsyncClientSession,
-    counts: StatementCounter,
+    counts: PerStatementStats,
 ) -> Document | StatementError:
     """Run a cursor command to its end, and return a response whose first batch holds all documents."""
     undecoded = database.codec_options.with_options(document_class=RawBSONDocument)

@@ -61,7 +61,8 @@ _STATUS_VARIABLES = (*_COUNTER_BY_STATUS_VARIABLE, *mysql_writes.STATUS_VARIABLE
 
 
 async def read_mysql_stats(query: Query, address: str, storage_engine: str) -> ServerStatsSnapshot:
-    """Read the server's settings and counters. ``storage_engine`` is the table's storage engine, or empty if unknown."""
+    """Read the server's settings and counters. ``storage_engine`` is the table's storage engine, or empty if
+    unknown."""
     variables, status = (
         await fetch_variables(query, "VARIABLES", _SYSTEM_VARIABLES_TO_FETCH),
         await fetch_variables(query, "GLOBAL STATUS", _STATUS_VARIABLES),

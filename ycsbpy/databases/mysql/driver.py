@@ -554,7 +554,7 @@ class MysqlDriver(SqlDriver):
         create_engine_adapter=MysqlAdapter,
         skips_noop_updates=True,
         supports_tidb=True,
-        check_server_can_run_job=lambda driver, intent: driver.check_server(intent),
+        check_server_can_run_job=lambda driver, intent: driver.check_server_can_run_job(intent),
     )
     dialect: _MysqlDialect
     name: ClassVar[str] = "mysql"

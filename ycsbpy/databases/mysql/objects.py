@@ -257,7 +257,10 @@ class MysqlSchemaObjects(SchemaObjectManager):
         ):
             return set()
         times: dict[str, list[int]] = {}
-        sql = f"SELECT table_comment, UNIX_TIMESTAMP(create_time) {_INFORMATION_SCHEMA_FROM_CLAUSE} WHERE table_comment LIKE ?"
+        sql = (
+            "SELECT table_comment, UNIX_TIMESTAMP(create_time) "
+            f"{_INFORMATION_SCHEMA_FROM_CLAUSE} WHERE table_comment LIKE ?"
+        )
         for comment, created_s in await self.fetch_text_rows(sql, "%(ycsbpy %)"):
             if marker := _OWNERSHIP_MARKER_PATTERN.search(comment):
                 times.setdefault(marker[0], []).append(int(_strip_fractional_seconds(created_s)))

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from hiredis import ReplyError
 
-from ycsbpy._native.channels import RedisChannel
+from ycsbpy._native.channels import NativeRedisConnection
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.databases.common.connections import Connector, SharedConnection, one_line_message
 from ycsbpy.databases.common.login_socket import LoginSocket
@@ -43,14 +43,14 @@ _HINT_BY_ERROR = {
 }
 
 
-class ConnectionSet(dict["ServerConnections", SharedConnection[RedisChannel]]):
+class ConnectionSet(dict["ServerConnections", SharedConnection[NativeRedisConnection]]):
     """A set of connections, one for each server, created on first use. ``seconds`` is the timeout of a call."""
 
     def __init__(self, router: Router, seconds: float) -> None:
         super().__init__()
         self._router, self._seconds = router, seconds
 
-    def __missing__(self, server: ServerConnections) -> SharedConnection[RedisChannel]:
+    def __missing__(self, server: ServerConnections) -> SharedConnection[NativeRedisConnection]:
         assert isinstance(server.connector, RedisConnector)
         self[server] = SharedConnection(_ChannelConnector(server.connector, self._router, self._seconds))
         return self[server]
@@ -60,7 +60,7 @@ class ConnectionSet(dict["ServerConnections", SharedConnection[RedisChannel]]):
             connection.close()
 
 
-class _ChannelConnector(Connector[RedisChannel]):
+class _ChannelConnector(Connector[NativeRedisConnection]):
     def __init__(self, connector: RedisConnector, router: Router, call_seconds: float) -> None:
         self._connector, self._router, self._call_seconds = connector, router, call_seconds
         self.server_label, self.connect_timeout_s, self.reconnect_tracker = (
@@ -69,11 +69,11 @@ class _ChannelConnector(Connector[RedisChannel]):
             connector.reconnect_tracker,
         )
 
-    async def connect(self) -> RedisChannel:
+    async def connect(self) -> NativeRedisConnection:
         wire = LoginSocket()
         try:
             await log_in(wire, self._connector)
-            return RedisChannel(
+            return NativeRedisConnection(
                 wire.native_socket,
                 wire.fd,
                 self.server_label,
@@ -86,13 +86,13 @@ class _ChannelConnector(Connector[RedisChannel]):
             self._router.refresh_slots_after_failure()
             raise
 
-    def abort(self, connection: RedisChannel) -> None:
+    def abort(self, connection: NativeRedisConnection) -> None:
         connection.close()
 
-    def close_when_idle(self, connection: RedisChannel) -> None:
+    def close_when_idle(self, connection: NativeRedisConnection) -> None:
         connection.close_when_idle()
 
-    def is_open(self, connection: RedisChannel) -> bool:
+    def is_open(self, connection: NativeRedisConnection) -> bool:
         return connection.is_open
 
     # -- called by the connections

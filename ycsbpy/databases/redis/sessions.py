@@ -44,7 +44,7 @@ from ycsbpy.ops import Outcome
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ycsbpy._native.channels import RedisChannel, RedisRequest, StatementCounter
+    from ycsbpy._native.channels import NativeRedisConnection, PerStatementStats, RedisRequest
     from ycsbpy.databases.redis.properties import RedisSettings
     from ycsbpy.databases.redis.router import Router, ServerConnections
     from ycsbpy.databases.redis.scenario_commands import CommandArgs, CommandInfo
@@ -73,7 +73,7 @@ class _CommandWithStats:
     """A type of command, such as ``GET``, with its statistics."""
 
     info: CommandInfo
-    stats: StatementCounter
+    stats: PerStatementStats
     writes_per_call: int
     """1 if the command may write, otherwise 0. A session sums these values to track whether it may have changed
     data."""
@@ -351,7 +351,7 @@ class RedisSession(Session):
             raise first
         return replies
 
-    async def _connect(self, part: _PerServerPipeline) -> RedisChannel:
+    async def _connect(self, part: _PerServerPipeline) -> NativeRedisConnection:
         try:
             return await take_connection(self._connections[part.server], self._sessions.connect_seconds)
         except ClusterError as error:

@@ -202,7 +202,8 @@ class SqlTableAdmin(Catalog):
         return layout
 
     def cached_table_definition(self, table: str) -> TableLayout:
-        """Return a table's definition (columns, key and options), as cached by the last ``refresh_table_definition``."""
+        """Return a table's definition (columns, key and options), as cached by the last
+        ``refresh_table_definition``."""
         return self._statements.layout(table)
 
     def check_columns(self, table: str, *, writes: bool) -> None:

@@ -10,7 +10,7 @@ import re
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ycsbpy._native.channels import SqlChannel
+from ycsbpy._native.channels import NativeSqlConnection
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.databases.common.cancellations import duplicate_socket
 from ycsbpy.databases.common.connections import Connector
@@ -60,10 +60,10 @@ _LIST_PARAMETER_ERROR_PATTERN = re.compile(
 _ADVICE_TO_CAST = "; write the value's type after its first placeholder, as in $1::timestamp"
 
 
-class SqlChannelConnector(Connector[SqlChannel]):
+class SqlChannelConnector(Connector[NativeSqlConnection]):
     """Opens connections for the ``db.sql`` calls of benchmark scripts, and converts their errors to exceptions."""
 
-    on_connect: Callable[[SqlChannel], Awaitable[None]] | None = None
+    on_connect: Callable[[NativeSqlConnection], Awaitable[None]] | None = None
     may_have_dirty_session_state = False
     """Whether some pooled connections may have non-default session settings, because the user's setup code has run SQL
     on them."""
@@ -81,14 +81,14 @@ class SqlChannelConnector(Connector[SqlChannel]):
         """A heap of the numbers of closed connections. A connection's number selects its server, so reusing the numbers
         keeps the servers evenly loaded."""
 
-    async def connect(self) -> SqlChannel:
+    async def connect(self) -> NativeSqlConnection:
         login_socket, number = (
             LoginSocket(),
             heapq.heappop(self._free_numbers) if self._free_numbers else next(self._numbers),
         )
         try:
             login = await self._adapter.log_in_with_timeout(login_socket, 0, number)
-            channel = SqlChannel(
+            channel = NativeSqlConnection(
                 login_socket.native_socket,
                 login_socket.fd,
                 self._adapter.server_label_of(login_socket),
@@ -111,7 +111,7 @@ class SqlChannelConnector(Connector[SqlChannel]):
             raise
         return channel
 
-    def _on_channel_closing(self, login_socket: LoginSocket, number: int, channel: SqlChannel) -> None:
+    def _on_channel_closing(self, login_socket: LoginSocket, number: int, channel: NativeSqlConnection) -> None:
         heapq.heappush(self._free_numbers, number)
         if channel.is_busy:
             login_socket.cancel_call(duplicate_socket(login_socket.fd))
@@ -139,13 +139,13 @@ class SqlChannelConnector(Connector[SqlChannel]):
             f"latency; {advice}, or add -p {prefix}.prepare=never",
         )
 
-    def abort(self, connection: SqlChannel) -> None:
+    def abort(self, connection: NativeSqlConnection) -> None:
         connection.close_gracefully()
 
-    def is_open(self, connection: SqlChannel) -> bool:
+    def is_open(self, connection: NativeSqlConnection) -> bool:
         return connection.is_open
 
-    def server_label_of(self, connection: SqlChannel) -> str:
+    def server_label_of(self, connection: NativeSqlConnection) -> str:
         return connection.server
 
     # -- called by the connections. A statement ``is_reversible`` if it cannot have committed anything. It has an

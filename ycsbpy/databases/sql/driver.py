@@ -38,7 +38,7 @@ from ycsbpy.ops import Outcome, Result
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
 
-    from ycsbpy._native.channels import SqlChannel
+    from ycsbpy._native.channels import NativeSqlConnection
     from ycsbpy.config import Config
     from ycsbpy.databases.common.server_adapter import NativeEngineServerAdapter
     from ycsbpy.databases.sql.dialect import Dialect, SqlConnection
@@ -74,7 +74,9 @@ class SqlDriver(Driver):
         validate_job_before_connect=lambda driver, intent: driver.create_preflight_checker(
             intent
         ).check_record_size_limits(),
-        check_server_can_run_job=lambda driver, intent: driver.create_preflight_checker(intent).check_server(),
+        check_server_can_run_job=lambda driver, intent: driver.create_preflight_checker(
+            intent
+        ).check_server_can_run_job(),
         validate_and_split_statements=lambda driver, arguments: driver.validate_and_split_sql(*arguments),
         supported_query_apis=frozenset({"keys", "sql"}),
         create_table_manager=lambda driver: driver.create_table_manager(driver.catalog()),
@@ -101,7 +103,7 @@ class SqlDriver(Driver):
         )
         self._table = config.text("table")
         self._scenario_table_names: Sequence[str] = ()
-        self._channels: Pool[SqlChannel] | None = None
+        self._channels: Pool[NativeSqlConnection] | None = None
         self._types: dict[str, ParameterTypes] = {}
         self._server = ""
         self._has_clients = False

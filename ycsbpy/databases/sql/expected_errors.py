@@ -39,7 +39,7 @@ class ErrorTolerantTransaction(SqlTransaction):
     def sql(self, text: str, values: Sequence[object] = ()) -> Any:
         if self._last_expected_error is not None and self._last_expected_error.ends_transaction:
             raise aborted_transaction_error(self._last_expected_error)
-        self._ensure_begun()
+        self._ensure_transaction_begun()
         if text not in self.session_factory.known:  # now, while the user's line is on the stack
             self.session_factory.parse_and_cache_statement(text)
         return self._send_statement_under_lock(text, values)

@@ -33,8 +33,8 @@ _SERVER_IS_READ_ONLY_ERRORS = ("option_prevents_statement", "mysql_1792", "mysql
 
 @dataclass(frozen=True, slots=True)
 class SqlPreflightChecker:
-    """Validates one job before it starts. ``check_record_size_limits`` works offline, and ``check_server_can_run_job`` queries the
-    server."""
+    """Validates one job before it starts. ``check_record_size_limits`` works offline, and ``check_server_can_run_job``
+    queries the server."""
 
     dialect: Dialect
     table_admin: SqlTableAdmin

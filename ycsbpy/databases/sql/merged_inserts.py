@@ -15,7 +15,7 @@ from contextlib import suppress
 from datetime import datetime
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy._native.channels import InsertBuffer, Rows, StatementCounter
+from ycsbpy._native.channels import InsertBuffer, PerStatementStats, Rows
 from ycsbpy.databases.sql.multi_row_statements import MergeableInsert, parse_mergeable_insert
 from ycsbpy.databases.sql.sessions import SqlTransaction
 from ycsbpy.databases.sql.statements.builder import StatementBuilder
@@ -45,7 +45,7 @@ class LoadBatchTransaction(SqlTransaction):
     def __init__(self, outer: SqlSession, *arguments: Any) -> None:
         super().__init__(outer, *arguments)
         self._waiting_rows = InsertBuffer(self.session_factory.mergeable_inserts, _MAX_BUFFERED_BYTES)
-        self.end_record = self._waiting_rows.batch_pending_rows
+        self.end_record = self._waiting_rows.group_new_rows_into_batches
         self.try_merge = self._waiting_rows.try_add  # the native fast path, which db.sql tries first
         self._sent: dict[SqlStatement, MergeableInsert] = {}
         self._last_sent: Awaitable[Rows] | None = None
@@ -112,10 +112,10 @@ class LoadBatchTransaction(SqlTransaction):
         return len(data) if isinstance(data, str | bytes) else _BYTES_PER_NUMERIC_VALUE
 
     async def _after_row_buffered(self, result: Rows, insert: MergeableInsert, values: Sequence[object]) -> Rows:
-        if not insert.has_table_info:
+        if not insert.is_table_schema_known:
             await self._load_target_table_info(insert, values)
         if self._waiting_rows.is_full:
-            of_record = self._waiting_rows.unbatched_rows
+            of_record = self._waiting_rows.unbatched_row_list
             last_of_record = of_record[-1:]
             del of_record[-1:]
             await self.flush_inserts()
@@ -128,7 +128,7 @@ class LoadBatchTransaction(SqlTransaction):
         table, targets, shapes = (
             insert.parts.table,
             self.session_factory.insert_targets,
-            insert.single_row_statement.rewriter,
+            insert.single_row_statement.sql_text_rewriter,
         )
         if table not in targets:
             find = inspect_mysql_table if self.session_factory.dialect.syntax.is_mysql else inspect_postgres_table
@@ -142,7 +142,7 @@ class LoadBatchTransaction(SqlTransaction):
     def _run_internal_query(self, text: str, *values: object) -> Awaitable[Rows]:
         """Run an internal query, which the report does not count."""
         return self.submit(
-            StatementBuilder(self.session_factory.dialect.syntax, StatementCounter()).build_from_sql(text), values
+            StatementBuilder(self.session_factory.dialect.syntax, PerStatementStats()).build_from_sql(text), values
         )
 
     def _send_all_buffered_rows(self) -> None:
@@ -152,9 +152,9 @@ class LoadBatchTransaction(SqlTransaction):
         correct.
         """
         self._send_merged_inserts()
-        for insert, values in self._waiting_rows.unbatched_rows:
+        for insert, values in self._waiting_rows.unbatched_row_list:
             self._submit_insert(insert, insert.single_row_statement, values)
-        self._waiting_rows.unbatched_rows.clear()
+        self._waiting_rows.unbatched_row_list.clear()
 
     def _send_merged_inserts(self) -> None:
         for batch in self._waiting_rows.take_batches():

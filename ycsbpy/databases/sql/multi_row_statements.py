@@ -27,7 +27,7 @@ from ycsbpy.databases.sql.statements.values import json_text
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-    from ycsbpy._native.channels import InsertBatch, StatementCounter
+    from ycsbpy._native.channels import InsertBatch, PerStatementStats
     from ycsbpy.databases.sql.dialect import Dialect
     from ycsbpy.databases.sql.statements.insert_targets import InsertTarget, TargetColumn
 
@@ -109,7 +109,7 @@ class MergeableInsert(BufferedInsert):
     transactions of a load share the instance."""
 
     def __init__(
-        self, parts: _InsertParts, dialect: Dialect, counts: StatementCounter, caller: tuple[str, int]
+        self, parts: _InsertParts, dialect: Dialect, counts: PerStatementStats, caller: tuple[str, int]
     ) -> None:
         """Set up merging for a parsed INSERT. ``caller`` is the file and line that first used the statement."""
         self.parts, self.caller = parts, caller
@@ -128,10 +128,10 @@ class MergeableInsert(BufferedInsert):
         The optimisations are reordering rows, and sending them with ``COPY``. Neither is used if ``target`` is
         ``None``, which means that inserts may have side effects such as triggers.
         """
-        self.has_table_info = True
+        self.is_table_schema_known = True
         if target is None:
             return
-        self.table, self.prerequisite_tables = target.table, target.referenced_tables | {target.table}
+        self.table, self.tables_to_insert_first = target.table, target.referenced_tables | {target.table}
         columns = _resolve_column_list(self.parts.columns, target.columns)
         fields = _parse_values_row_for_pg_copy(self.parts.row, columns)
         if fields and (self.parts.columns is None or len(fields) == len(columns)):

@@ -12,7 +12,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Self, cast
 
-from ycsbpy._native.channels import SqlSender, SqlStatement, SqlTransactionBase, StatementCounter
+from ycsbpy._native.channels import PerStatementStats, SqlSender, SqlStatement, SqlTransactionBase
 from ycsbpy.databases.common.calls import take_connection
 from ycsbpy.databases.common.connections import Pool
 from ycsbpy.databases.sql.statements.builder import StatementBuilder
@@ -40,7 +40,7 @@ from ycsbpy.ops import Outcome
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterator, Sequence
 
-    from ycsbpy._native.channels import SqlChannel, SqlRequest
+    from ycsbpy._native.channels import NativeSqlConnection, SqlRequest
     from ycsbpy.databases.sql.channels import SqlChannelConnector
     from ycsbpy.databases.sql.dialect import Dialect
     from ycsbpy.databases.sql.statements.insert_targets import InsertTarget
@@ -65,18 +65,18 @@ class OnConnectHook:
     function: Callable[[Session], Awaitable[None]]
     session_factory: SqlSessionFactory = field(compare=False)
 
-    async def __call__(self, channel: SqlChannel) -> None:
+    async def __call__(self, channel: NativeSqlConnection) -> None:
         session = self.session_factory.session()
         session._channel = channel
         await self.function(session)
         channel.has_committed = False
 
 
-class _SingleUsePool(Pool["SqlChannel"]):
+class _SingleUsePool(Pool["NativeSqlConnection"]):
     """A pool that closes each connection after use. It keeps no idle connections, so the caller need not close the
     pool."""
 
-    def give_back(self, connection: SqlChannel) -> None:
+    def give_back(self, connection: NativeSqlConnection) -> None:
         self.discard(connection, is_lost=False)
 
 
@@ -86,7 +86,7 @@ class SqlSessionFactory(SessionFactory):
     def __init__(
         self,
         dialect: Dialect,
-        pool: Pool[SqlChannel],
+        pool: Pool[NativeSqlConnection],
         batch_transaction_class: type[SqlTransaction],
         recoverable_transaction_class: Callable[[SqlSession, str, Callable[[StatementError], object]], SqlTransaction],
         script_session_class: type[SqlSession],
@@ -181,13 +181,13 @@ class SqlSessionFactory(SessionFactory):
             ]
             if not channels:
                 return
-            preparation = StatementBuilder(self.dialect.syntax, StatementCounter(), self.parameter_types)
+            preparation = StatementBuilder(self.dialect.syntax, PerStatementStats(), self.parameter_types)
             found = await find_examples()
             shapes = {(text, *(len(each) for each in values if isinstance(each, list))) for text, values in found}
             self._channel_connector.warn_if_statement_cache_too_small(len(shapes))
             examples = [(preparation.build_from_sql(text), values) for text, values in found]
 
-            async def prepare_on(channel: SqlChannel) -> None:
+            async def prepare_on(channel: NativeSqlConnection) -> None:
                 with suppress(StatementError):
                     for statement, values in examples:
                         await channel.prepare(statement, values, self.call_timeout_s)
@@ -274,7 +274,7 @@ class SqlSession(SqlSender, Session):
     def abandon_call(self) -> None:
         """Cancel the statement in flight by closing its connection. A later statement gets another connection."""
         if self._channel is not None and self._channel.is_busy:
-            self._detach_channel()
+            self._detach_connection()
 
     # -- called by the native part
 
@@ -327,7 +327,7 @@ class SqlTransaction(SqlTransactionBase, SqlSession):
 
     def build_key_value_table_statement(self, text: str, *, report_label: str) -> SqlStatement:
         if not self.has_ended:
-            self._ensure_begun()  # so that results list BEGIN first
+            self._ensure_transaction_begun()  # so that results list BEGIN first
         return super().build_key_value_table_statement(text, report_label=report_label)
 
     def _key_value_api(self) -> KeyValueApi:

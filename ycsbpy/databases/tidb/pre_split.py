@@ -114,8 +114,8 @@ async def _split_scenario_tables(job: Job, driver: MysqlDriver, key_ranges: Mapp
 def _format_composite_split_key(index: int, max_value_per_column: Sequence[int]) -> str:
     """Return the composite primary key at position ``index`` in key order, as an SQL tuple.
 
-    ``max_value_per_column`` has the maximum value of each key column; the minimum is 1. For example, with the limits ``(5, 10)``,
-    index 0 gives ``(1, 1)`` and index 10 gives ``(2, 1)``.
+    ``max_value_per_column`` has the maximum value of each key column; the minimum is 1. For example, with the limits
+    ``(5, 10)``, index 0 gives ``(1, 1)`` and index 10 gives ``(2, 1)``.
     """
     values: list[str] = []
     for limit in reversed(max_value_per_column):

@@ -126,7 +126,10 @@ def summary_query(seconds: float, columns: Collection[str]) -> str:
 
 
 def sql_to_fetch_execution_plans(seconds: float, digests: str) -> str:
-    return f"SELECT digest, plan_digest, plan {_RECENT_STATEMENTS_FROM_CLAUSE.format(seconds=seconds)} AND digest IN ({digests})"
+    return (
+        "SELECT digest, plan_digest, "
+        f"plan {_RECENT_STATEMENTS_FROM_CLAUSE.format(seconds=seconds)} AND digest IN ({digests})"
+    )
 
 
 def parse_rows(response: Iterable[Sequence[Any]]) -> dict[str, SummaryRow]:

@@ -75,13 +75,13 @@ class LockRequestDispatcher:
     def _send_lock_state_to_engine(self, request_id: LockRequestId, future: Future[LockResolution]) -> None:
         with self._forward_errors_to_engine(request_id):
             resolution = future.result()
-            self._engine.deliver_lock_resolution(
+            self._engine.resume_txn_after_lock_resolution(
                 request_id, resolution.state, pause_ns=resolution.retry_delay_ms * 1_000_000
             )
 
     def _send_commit_ts_to_engine(self, request_id: LockRequestId, future: Future[int]) -> None:
         with self._forward_errors_to_engine(request_id):
-            self._engine.deliver_lock_resolution(request_id, 0, commit_ts=future.result())
+            self._engine.resume_txn_after_lock_resolution(request_id, 0, commit_ts=future.result())
 
     @contextmanager
     def _forward_errors_to_engine(self, request_id: LockRequestId) -> Iterator[None]:
@@ -89,4 +89,4 @@ class LockRequestDispatcher:
         try:
             yield
         except Exception as error:  # noqa: BLE001
-            self._engine.deliver_lock_resolution(request_id, None, problem=str(error) or repr(error))
+            self._engine.resume_txn_after_lock_resolution(request_id, None, problem=str(error) or repr(error))

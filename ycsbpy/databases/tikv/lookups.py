@@ -1,7 +1,7 @@
 """Queries PD on behalf of the native engine for Regions, their leaders, store addresses and PD's own leader.
 
-The engine lists the lookups that it needs (``TikvLoadGenerator.wait_for_pd_queries``), and parses PD's Region responses
-itself.
+The engine lists the lookups that it needs (``TikvLoadGenerator.dequeue_pd_queries_to_send``), and parses PD's Region
+responses itself.
 """
 
 from __future__ import annotations
@@ -53,9 +53,11 @@ class PdLookupThread:
 
     def _serve_lookups(self) -> None:
         while self._engine.is_running:
-            ranges, stores, needs_pd_leader = self._engine.wait_for_pd_queries(_POLL_TIMEOUT_NS)
+            ranges, stores, needs_pd_leader = self._engine.dequeue_pd_queries_to_send(_POLL_TIMEOUT_NS)
             if ranges or stores or needs_pd_leader:
-                self._engine.complete_pd_queries(self._update_routes(ranges, stores, needs_pd_leader=needs_pd_leader))
+                self._engine.notify_pd_queries_finished(
+                    self._update_routes(ranges, stores, needs_pd_leader=needs_pd_leader)
+                )
 
     def _update_routes(
         self, ranges: Sequence[tuple[bytes, bytes]], stores: Iterable[int], *, needs_pd_leader: bool

@@ -175,14 +175,14 @@ class TikvNativeDriver(TikvPythonDriver):
 
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> contract.KeyValueApi:
         """Return the key-value API for a table, starting the native engine if necessary."""
-        from ycsbpy._native.calls import NativeTableAccess
+        from ycsbpy._native.calls import TikvTableClient
 
         start, end = map(self.codec.add_prefix, table_range(table, b""))
         if self._background_engine is None:
             self._background_engine = BackgroundNativeEngine(
                 TikvEngine(self.new_engine(self.caller), self, table), self.caller
             )
-        return NativeTableAccess(
+        return TikvTableClient(
             self.caller,
             start,
             end,
@@ -199,7 +199,7 @@ class TikvNativeDriver(TikvPythonDriver):
 
     async def _disconnect(self) -> None:
         if self._background_engine is not None:
-            await self._background_engine.close(at_once=self.caller.in_flight != 0)
+            await self._background_engine.close(at_once=self.caller.pending_call_count != 0)
         if self._request_sender is not None:
             self._request_sender.close("the driver was closed")
         self._background_engine = self._request_sender = None

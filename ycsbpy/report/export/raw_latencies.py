@@ -1,8 +1,8 @@
 """Writes one line per operation while a phase runs.
 
-Recorders put operations into a queue of limited size (``ycsbpy._native.recording.SampleQueue``). A thread takes them
-from the queue, formats them natively without the GIL, and writes them. If the disk is too slow, the queue fills up and
-the clients wait. No operation is lost, and the report contains the waiting time.
+Recorders put operations into a queue of limited size (``ycsbpy._native.recording.LatencySampleQueue``). A thread takes
+them from the queue, formats them natively without the GIL, and writes them. If the disk is too slow, the queue fills up
+and the clients wait. No operation is lost, and the report contains the waiting time.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy._native.recording import SampleQueue
+from ycsbpy._native.recording import LatencySampleQueue
 from ycsbpy.errors import RunError
 from ycsbpy.measure.summary import series_name
 from ycsbpy.ops import KIND_NAMES, OpKind, Outcome
@@ -41,7 +41,7 @@ class RawLatencyWriter:
 
     def __init__(self, path: str, *, as_go_ycsb: bool, names: Sequence[str] = KIND_NAMES) -> None:
         """Open the output and start the writer thread. Raises ``UsageError`` if the file cannot be written."""
-        self.queue = SampleQueue(
+        self.queue = LatencySampleQueue(
             _operation_labels(names, as_go_ycsb=as_go_ycsb), wide=not as_go_ycsb, totals=as_go_ycsb
         )
         self._path = path

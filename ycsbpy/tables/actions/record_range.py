@@ -176,7 +176,8 @@ class RecordsToVerify:
 
     - ``config_per_record_range``: one configuration for each range of records to read.
     - ``skipped_records_message``: a message about the records that are skipped because they may or may not exist.
-    - ``is_data_loss_suspected``: whether more records are missing than the deletes of earlier runs are likely to explain.
+    - ``is_data_loss_suspected``: whether more records are missing than the deletes of earlier runs are likely to
+      explain.
     - ``unacknowledged_inserts``: the record ranges to skip because their inserts were never acknowledged.
     """
 

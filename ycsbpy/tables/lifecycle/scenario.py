@@ -226,8 +226,8 @@ class ScenarioDataLifecycle(DataLifecycle):
         if table is not None and self._scenario.schema_steps:
             table.was_empty = bool(self.tables_listed_in_script) or await table.is_empty()
         has_own_objects = (
-            self.tables_listed_in_script or self.runs_custom_ddl or self._scenario._before_run_hooks_that_write
-        )  # noqa: SLF001  ours
+            self.tables_listed_in_script or self.runs_custom_ddl or self._scenario._before_run_hooks_that_write  # noqa: SLF001
+        )
         if catalog is None or not has_own_objects:
             if _is_first_shard_of_load(job):
                 await schema()

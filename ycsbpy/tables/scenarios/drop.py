@@ -218,9 +218,7 @@ class ScenarioTableDropper:
         has run. Tables that the function renamed or replaced are left alone."""
         manager, lasting = self._table_manager, self._table_manager.table_id_that_survives_alter
         present = await manager.fetch_unique_table_ids(ownership.owned_tables)
-        tables = [
-            name for name in present if lasting(present[name]) == lasting(ownership.existing_table_ids_by_name[name])
-        ]
+        tables = [name for name in present if lasting(present[name]) == lasting(ownership.existing_table_ids[name])]
         objects = await manager.objects_that_still_exist(ownership.created_objects.objects)
         if self._can_block_unsafe_cleanup_sql(ownership):
             references = {each.reference for each in objects}
@@ -260,11 +258,7 @@ class ScenarioTableDropper:
         """Return the tables that a load created but the scenario no longer declares, each with its current identity
         (such as an OID)."""
         return await self._table_manager.fetch_unique_table_ids(
-            [
-                name
-                for name in ownership.created_objects.table_ids_by_name
-                if name not in ownership.existing_table_ids_by_name
-            ]
+            [name for name in ownership.created_objects.table_ids_by_name if name not in ownership.existing_table_ids]
         )
 
     # -- messages
@@ -296,7 +290,7 @@ class ScenarioTableDropper:
         Redis key prefixes, which serve as tables, are never listed, because a missing prefix looks like an empty one.
         """
         present = {
-            *ownership.existing_table_ids_by_name,
+            *ownership.existing_table_ids,
             *await self._undeclared_tables(ownership),
             *(each.reference for each in existing),
         }

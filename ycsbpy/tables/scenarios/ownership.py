@@ -51,7 +51,7 @@ class TableOwnership:
     has_saved_load_settings: bool
     """Whether a load has saved its settings (the manifest) in the database, which it does only after creating the
     schema."""
-    existing_table_ids_by_name: Mapping[str, str]
+    existing_table_ids: Mapping[str, str]
     """Maps the name of each existing scenario table to its identity in the database, such as PostgreSQL's OID."""
     owned_tables: Sequence[str]
     """The existing tables that the scenario is proven to have created."""
@@ -64,7 +64,7 @@ class TableOwnership:
     @property
     def unowned_tables(self) -> list[str]:
         owned_tables = set(self.owned_tables)
-        return [name for name in self.existing_table_ids_by_name if name not in owned_tables]
+        return [name for name in self.existing_table_ids if name not in owned_tables]
 
     @property
     def has_ownership_metadata(self) -> bool:
@@ -222,7 +222,7 @@ class ScenarioDbObjectInventory:
         """Return the database's internal ids of all tables that the benchmark did not create. A rename does not change
         these ids."""
         identities = [
-            *(state.existing_table_ids_by_name[name] for name in state.owned_tables),
+            *(state.existing_table_ids[name] for name in state.owned_tables),
             *(each.identity for each in state.created_objects.objects),
         ]
         return await self.table_manager.table_ids() - {
@@ -247,7 +247,7 @@ class ScenarioDbObjectInventory:
     async def remember_absent_tables(self) -> None:
         if self.uses_metadata and self.table_names:
             state = await self.classify_tables_by_creator()
-            if absent := set(self.table_names) - state.existing_table_ids_by_name.keys():
+            if absent := set(self.table_names) - state.existing_table_ids.keys():
                 self._table_ids_before_run = await self.unowned_table_ids(state)
                 self.absent_tables = absent
 
@@ -297,7 +297,7 @@ class ScenarioDbObjectInventory:
         else:
             way = (
                 "delete them with: "
-                f"{printable(await self.table_manager.manual_drop_statement(list(state.existing_table_ids_by_name)), 1 << 20)}"
+                f"{printable(await self.table_manager.manual_drop_statement(list(state.existing_table_ids)), 1 << 20)}"
             )
         return UsageError(
             f"{await self.explain_tables_created_by_others(state)}, {consequence}; if nobody needs the data, {way}"
@@ -309,7 +309,7 @@ class ScenarioDbObjectInventory:
 
         Return an empty string if no single load created them all.
         """
-        foreign = {name: state.existing_table_ids_by_name[name] for name in state.unowned_tables}
+        foreign = {name: state.existing_table_ids[name] for name in state.unowned_tables}
         with suppress(ClusterError, UsageError):  # the user may lack permission to read the metadata
             for other, text in (
                 await self.table_manager.metadata_of_all_tables_except(self.table, CREATED_TABLES_METADATA_KEY)

@@ -165,7 +165,7 @@ async def _user_tables_named_in_schema_ddl(
         )
     ).created
     known = {
-        *(state.existing_table_ids_by_name[name] for name in state.owned_tables),
+        *(state.existing_table_ids[name] for name in state.owned_tables),
         *(each.identity for each in (*created_objects.objects, *kept)),
     }
     return {each.reference for each in created if each.kind == "table" and each.identity not in known}
@@ -293,7 +293,7 @@ class _SchemaChangeSupervisor:
             before.created_objects,
             table_ids_by_name={
                 **before.created_objects.table_ids_by_name,
-                **{name: lasting(before.existing_table_ids_by_name[name]) for name in before.owned_tables},
+                **{name: lasting(before.existing_table_ids[name]) for name in before.owned_tables},
             },
             objects=tuple(each._replace(identity=lasting(each.identity)) for each in before.created_objects.objects),
         )
@@ -383,7 +383,7 @@ class _SchemaChangeSupervisor:
             created_objects,
             table_ids_by_name={
                 **created_objects.table_ids_by_name,
-                **{name: before.existing_table_ids_by_name[name] for name in before.owned_tables},
+                **{name: before.existing_table_ids[name] for name in before.owned_tables},
                 **present,
             },
         )

@@ -81,7 +81,7 @@ def test_an_abandoned_attempt_counts_in_the_times_of_its_store():
     cluster = ScriptedCluster()
     cluster.inject("RawGet", silence=True)
     ended, sums = one_operation(cluster, OpKind.READ, timeout_ns=200 * MS)
-    ((_, service, failed),) = ended.engine.take_store_request_stats()
+    ((_, service, failed),) = ended.engine.drain_request_stats_by_store()
     assert failed == 1
     assert CoarseCounts.unpack(service).max_ns == sums.pop("retries_ns") >= 200 * MS
     assert not sums

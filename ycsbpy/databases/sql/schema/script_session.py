@@ -89,7 +89,7 @@ class ScriptSession(SqlSession):
             if session._channel is not None and session._channel.is_in_transaction:
                 raise UsageError("db.sql: the script has left a transaction open; end it with COMMIT")
         finally:
-            if (channel := session._detach_channel()) is not None:
+            if (channel := session._detach_connection()) is not None:
                 self.session_factory.pool.discard(channel, is_lost=False)
             session.release()
             self._has_committed |= session.has_committed

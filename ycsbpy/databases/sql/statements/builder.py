@@ -19,7 +19,7 @@ from ycsbpy.wording import format_count
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy._native.channels import StatementCounter
+    from ycsbpy._native.channels import PerStatementStats
     from ycsbpy.databases.sql.statements.parsing import Syntax
 
 __all__ = ["StatementBuilder", "validate_sql_call"]
@@ -57,7 +57,7 @@ class StatementBuilder:
     def __init__(
         self,
         syntax: Syntax,
-        counts: StatementCounter,
+        counts: PerStatementStats,
         types: dict[str, ParameterTypes] | None = None,
         *,
         is_insert_only: bool = False,
@@ -97,7 +97,7 @@ class StatementBuilder:
             counts=self._counts,
             parameter_types=types,
             origins=source_parameter_indexes or parsed.parameter_order,
-            rewriter=rewriter,
+            sql_text_rewriter=rewriter,
         )
 
     def _parameter_types(self, text: str) -> ParameterTypes | None:
