@@ -49,7 +49,8 @@ from cxx_engine cimport (
 from cxx_pacing cimport CatchUp, Schedule as CxxSchedule
 from cxx_queue cimport CxxOperationQueue, OperationBlock, QueuedOperationInfo, OpKind, QueueSettings, now_ns
 from cxx_servers cimport (
-    QueryCallback, ByteStream, CxxNonTikvLoadGenerator, CxxNonBlockingSocket, DatabaseBenchmarkSettings, TlsCheck, TlsContext, TlsOptions, make_tls,
+    QueryCallback, ByteStream, CxxNonTikvLoadGenerator, CxxNonBlockingSocket, DatabaseBenchmarkSettings, TlsCheck,
+    TlsContext, TlsOptions, make_tls,
 )
 
 

@@ -52,8 +52,8 @@ cdef class OperationQueue:
     cdef readonly str last_rejection_reason
     cdef readonly object last_rejected_operation
 
-    def __cinit__(self, record_constraints, limits, *, size_t max_bytes, cbool blind_updates, cbool keeps_key_order, bint has_ttls,
-                  due_ns):
+    def __cinit__(self, record_constraints, limits, *, size_t max_bytes, cbool blind_updates, cbool keeps_key_order,
+                  bint has_ttls, due_ns):
         cdef QueueSettings settings
         settings.fields = [name.encode() for name in record_constraints.configured_field_names]
         settings.max_bytes = max_bytes
@@ -86,8 +86,8 @@ cdef class OperationQueue:
             if self._are_statements:
                 self.add_sql_statement(drawn)
             elif (
-                (unsupported_reason := self.try_add_batch(drawn) if are_batches else self.try_add_operation(drawn, None)) is not None
-            ):
+                unsupported_reason := self.try_add_batch(drawn) if are_batches else self.try_add_operation(drawn, None)
+            ) is not None:
                 self.last_rejection_reason, self.last_rejected_operation = unsupported_reason, drawn
                 return
             head.number = number

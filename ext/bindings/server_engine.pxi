@@ -122,7 +122,9 @@ cdef class NonTikvLoadGenerator(LoadGeneratorBase):
         return <CxxNonTikvLoadGenerator*> self.require_engine()
 
     def add_connection(self, uint32_t thread, uint32_t pool, uint64_t slot_id, NonBlockingSocket wire not None, login):
-        self.require_native().add(thread, pool, slot_id, dereference(wire.require_native()), encode_items_as_bytes(login))
+        self.require_native().add(
+            thread, pool, slot_id, dereference(wire.require_native()), encode_items_as_bytes(login)
+        )
         wire.close()
 
     def lost_connection_event_fd(self):

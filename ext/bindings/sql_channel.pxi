@@ -157,7 +157,9 @@ cdef class NativeSqlConnection(NativeDbConnection):
         if request.is_done:  # it was cancelled
             return request.fail(request.error)
         if (
-            request.txn_error_state is not None and not codec.reply.is_in_transaction and statement.effect != CONTROLS_TRANSACTION
+            request.txn_error_state is not None
+            and not codec.reply.is_in_transaction
+            and statement.effect != CONTROLS_TRANSACTION
         ):
             return request.fail(self.errors.make_transaction_ended_error())
         self.current = request

@@ -69,7 +69,8 @@ cdef class SqlStatement:
 
     def __cinit__(
         self, *, bytes text not None, uint64_t id, int effect, parameter_order, bint returns_modified_rows, plain_value,
-        PerStatementStats counts not None, parameter_types=None, origins=(), sql_text_rewriter=None, bint is_uncached=False,
+        PerStatementStats counts not None, parameter_types=None, origins=(), sql_text_rewriter=None,
+        bint is_uncached=False,
     ):
         self.loop = _asyncio.get_running_loop()
         self.counts = counts
@@ -210,7 +211,8 @@ cdef class SqlRequest(_Future):
                 continue
             parameter.oid = chosen
             if (
-                parameter.kind >= KIND_LIST and (text := statement.parameter_types.encode_list_parameter(self.values[position], chosen))
+                parameter.kind >= KIND_LIST
+                and (text := statement.parameter_types.encode_list_parameter(self.values[position], chosen))
             ):
                 self.set_text_parameter(parameter, self.keep_parameter_value_alive(text))
         return is_complete

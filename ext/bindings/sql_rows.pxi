@@ -70,8 +70,10 @@ cdef class InsertBuffer:
     def try_add(self, text, tuple values not None):
         cdef BufferedInsert insert_statement = self.inserts.get(text)
         cdef Py_ssize_t size = 0
-        if insert_statement is None or not insert_statement.is_table_schema_known or insert_statement.placeholder_count != len(
-            values
+        if (
+            insert_statement is None
+            or not insert_statement.is_table_schema_known
+            or insert_statement.placeholder_count != len(values)
         ):
             return None
         for value in values:
@@ -142,7 +144,8 @@ cdef class InsertBuffer:
             if later.record != self.record:
                 continue
             if (
-                batch.insert_statement.table is None or later.insert_statement.table in batch.insert_statement.tables_to_insert_first
+                batch.insert_statement.table is None
+                or later.insert_statement.table in batch.insert_statement.tables_to_insert_first
             ):
                 return False
         return True
@@ -188,7 +191,8 @@ def encode_copy_data(InsertBatch batch not None, list fields not None):
         for field in fields:
             placeholder = field[0]
             value = (
-                field[1] if placeholder < 0 else batch.values[row * batch.insert_statement.placeholder_count + placeholder]
+                field[1] if placeholder < 0
+                else batch.values[row * batch.insert_statement.placeholder_count + placeholder]
             )
             if not append_copy_field(data, value, field[2]):
                 return None

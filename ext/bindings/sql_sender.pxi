@@ -32,8 +32,8 @@ cdef class SqlSender:
             transaction = self.session_factory.recoverable_transaction_class(self, isolation, is_expected)
         else:
             transaction = (
-                (self.session_factory.batch_transaction_class if is_bulk_load else self._transaction_class)(self, isolation)
-            )
+                self.session_factory.batch_transaction_class if is_bulk_load else self._transaction_class
+            )(self, isolation)
         transaction.is_pessimistic = pessimistic
         if self.transactions is None:
             self.transactions = [transaction]

@@ -242,7 +242,9 @@ cdef class OperationSource:
     def generate_of_type(self, int kind, int phase_kind, uint64_t operation_number):
         if kind < 0 or kind >= <int> kOpKinds or kind == <int> OpKind.scan:
             raise ValueError(f"no row of a batch is of kind {kind}")
-        self.require_native().generate_operation_with_type(<OpKind> <unsigned char> kind, to_phase_enum(phase_kind), operation_number, self._generated)
+        self.require_native().generate_operation_with_type(
+            <OpKind> <unsigned char> kind, to_phase_enum(phase_kind), operation_number, self._generated
+        )
         return self._build_operation(operation_number)
 
     cdef Operation _build_operation(self, uint64_t number):

@@ -132,7 +132,7 @@ def test_a_driver_is_told_of_its_clients(base, monkeypatch):
 def test_busy_threads_of_a_blocking_driver_are_a_problem(has_server, cpu, is_said, monkeypatch):
     """Each of two threads has used half of the CPU time, in a phase of 100 seconds."""
     times = (time.monotonic_ns() + 100 * 10**9, int(cpu * 50 * 10**9), 0)
-    monkeypatch.setattr("ycsbpy.runner.python_delays._read_thread_times_ns", lambda: times)
+    monkeypatch.setattr("ycsbpy.runner.python_delays._read_wall_cpu_and_queue_ns", lambda: times)
     driver = type("Mine", (BlockingMemoryDriver,), {"has_server": has_server})(MemoryTables())
     assert ("Delayed by Python" in str(ycsbpy.load(driver=driver, recordcount=9, threads=2).problems)) == is_said
 

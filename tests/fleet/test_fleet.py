@@ -181,7 +181,7 @@ def test_a_warm_up_is_shown_and_not_counted():
     live.publish_final_window()
     [progress] = order.observer
     assert (progress.phase, progress.ended, progress.window.glance().rate) == (Phase.WARMUP, 4, 4.0)
-    assert not members[0].metrics.series.series()
+    assert not members[0].metrics.latencies_by_operation.series()
 
 
 def test_the_worker_with_the_latest_window_may_end_first():

@@ -683,7 +683,7 @@ void nothing_is_sent_after_its_time() {
     for (const ErrorReportEntry& row : ran.error_rows) {
         CHECK(row.outcome == static_cast<int>(Outcome::failed));
     }
-    CHECK(world.sent_request_count() == 1000 - ran.errors);
+    CHECK(world.requests() == 1000 - ran.errors);
 }
 
 }  // namespace

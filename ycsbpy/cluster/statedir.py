@@ -51,7 +51,7 @@ __all__ = [
     "mark_stopped",
     "playgrounds_root",
     "read_json",
-    "validate_tag",
+    "validate_playground_name",
     "with_current_process_identity",
     "write_file_atomically",
 ]
@@ -78,7 +78,7 @@ def boot_id() -> str:
         return ""
 
 
-def validate_tag(tag: str) -> str:
+def validate_playground_name(tag: str) -> str:
     """Return ``tag``, or raise ``UsageError`` if it is not a safe folder name."""
     if not CLUSTER_NAME_PATTERN.fullmatch(tag):
         raise UsageError(f"a tag has 1 to 64 letters, digits, dots, dashes or underscores, not {tag[:80]!r}")
@@ -242,7 +242,7 @@ def create_playground_dir(spec: Spec) -> PlaygroundDir:
     Raises ``UsageError`` for an invalid name, and ``ClusterError`` if the cluster is already running or the folder
     cannot be written.
     """
-    tag = validate_tag(spec.tag) if spec.tag else _random_playground_name()
+    tag = validate_playground_name(spec.tag) if spec.tag else _random_playground_name()
     home = PlaygroundDir(playgrounds_root() / tag)
     home.reject_newer_format()
     ensure_writable_folder(home.path)
@@ -258,7 +258,7 @@ def find_running_playground(tag: str = "") -> PlaygroundDir:
     Raises ``ClusterError`` if there is none, and ``UsageError`` if several are running and no tag is given.
     """
     if tag:
-        home = PlaygroundDir(playgrounds_root() / validate_tag(tag))
+        home = PlaygroundDir(playgrounds_root() / validate_playground_name(tag))
         if not home.is_running():
             hint = "; its data exist (see ycsbpy playground ps)" if home.path.is_dir() else ""
             raise ClusterError(f"playground {tag} is not running{hint}")

@@ -37,7 +37,7 @@ Key = TypeVar("Key")
 _MIN_SESSION_SAMPLES = 5
 """The number of session samples that must show a type of wait, such as lock waits, before the diagnosis counts it.
 Fewer samples could be chance."""
-_WRITE_ACTIVITIES = (
+_WAITS_TYPICAL_OF_WRITES = (
     SessionActivity.ROW_LOCK,
     SessionActivity.LOG_FSYNC,
     SessionActivity.LOG_WRITE_WAIT,
@@ -289,7 +289,7 @@ def _statements_matching_wait_event(
     ``activity`` is the type of wait, such as a row lock. ``statement`` is the text of the waiting statement, if known.
     """
     found = [call for call in calls if statement in call.statement_texts]
-    if not found and activity in _WRITE_ACTIVITIES:
+    if not found and activity in _WAITS_TYPICAL_OF_WRITES:
         found = [call for call in calls if call.operation not in READING_KINDS]
     return found or calls
 

@@ -302,8 +302,11 @@ def _hash_table_settings(case: SweepCase) -> str:
     sweep has to reload the table.
     """
     manifest, *other_settings = _dataset_settings(case.config)
-    location = [*map(case.config.value, (*_TIKV_LOCATION_PROPERTIES, "table")), *case.settings_that_identify_table]
-    return short_hash((LegacyTableSettingsHashInput(manifest), *other_settings), location)
+    return short_hash((LegacyTableSettingsHashInput(manifest), *other_settings), _table_location_settings(case))
+
+
+def _table_location_settings(case: SweepCase) -> list[object]:
+    return [*map(case.config.value, (*_TIKV_LOCATION_PROPERTIES, "table")), *case.settings_that_identify_table]
 
 
 def _dataset_settings(config: Config) -> tuple[Manifest, object, object]:

@@ -113,7 +113,7 @@ class Stop:
 
     reason: str
     is_forced: bool
-    is_for_one_tested_rate: bool = False
+    is_for_capacity_search_step: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -189,7 +189,7 @@ class WorkerResult:
     """
 
     report: Document
-    is_for_one_tested_rate: bool = False
+    is_for_capacity_search_step: bool = False
     stop_reason: str = ""
     """Why a capacity search must end instead of testing another rate, for example because the table was dropped. Empty
     if it can continue."""
@@ -200,7 +200,7 @@ class WorkerFailed:
     """Signals that a worker's job failed, or that a step of a capacity search could not start."""
 
     error: YcsbpyError
-    is_for_one_tested_rate: bool = False
+    is_for_capacity_search_step: bool = False
 
 
 MessageToWorker: TypeAlias = (

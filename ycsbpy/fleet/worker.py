@@ -153,11 +153,11 @@ class Worker:
                     self._barrier.first_start_ns = None
                     summary = await run(replace(request, plan=step.plan, workload=workload, stop=stop))
             except YcsbpyError as error:
-                self._send_message(messages.WorkerFailed(_to_picklable_error(error), is_for_one_tested_rate=True))
+                self._send_message(messages.WorkerFailed(_to_picklable_error(error), is_for_capacity_search_step=True))
             else:
                 document = _strip_per_second_metrics(job.build_report((summary,)))
                 self._send_message(
-                    messages.WorkerResult(document, is_for_one_tested_rate=True, stop_reason=self.stop.reason)
+                    messages.WorkerResult(document, is_for_capacity_search_step=True, stop_reason=self.stop.reason)
                 )
         if summary is None:
             raise errors.Interrupted("the search has ended before its first step")

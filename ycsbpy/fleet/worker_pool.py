@@ -172,7 +172,7 @@ class WorkerPool:
             if failure := self._startup_error():
                 if any(worker.error is not None and not worker.has_ended for worker in self._workers):
                     for worker in self._workers:  # the search may go on with fewer clients
-                        _send(worker, messages.Stop(INTERRUPT, is_forced=True, is_for_one_tested_rate=True))
+                        _send(worker, messages.Stop(INTERRUPT, is_forced=True, is_for_capacity_search_step=True))
                     await self._wait_until(have_results)
                 raise failure
         progress.publish_final_window()

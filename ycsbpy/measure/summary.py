@@ -342,7 +342,7 @@ class Summary:
         return 0.0 if self.targets else self.target
 
     @property
-    def _records_short_of_full_batches(self) -> int:
+    def _unused_batch_slots(self) -> int:
         """The number of additional records that would have fitted into partly filled batches.
 
         For example, 250 records in batches of 100 leave space for 50 more. A record takes up space in its batch even if
@@ -359,7 +359,7 @@ class Summary:
         """
         if self.target is None or not self.scheduled_ns:
             return self.target
-        due = (self.accounting.done + self.accounting.dropped) * self.batch - self._records_short_of_full_batches
+        due = (self.accounting.done + self.accounting.dropped) * self.batch - self._unused_batch_slots
         return due * NS_PER_SECOND / self.scheduled_ns
 
     @property
@@ -371,10 +371,8 @@ class Summary:
         """
         if not self.due_rate or not self.elapsed_ns:
             return None
-        due: float = (self.accounting.done + self.accounting.dropped) * self.batch - self._records_short_of_full_batches
-        responses = max(
-            0, (self.accounting.ok + self.accounting.not_found) * self.batch - self._records_short_of_full_batches
-        )
+        due: float = (self.accounting.done + self.accounting.dropped) * self.batch - self._unused_batch_slots
+        responses = max(0, (self.accounting.ok + self.accounting.not_found) * self.batch - self._unused_batch_slots)
         if self.records_by_kind:  # the batches that were not loaded may be smaller than ``batch``
             due = min(due, max(responses, self.due_rate * self.seconds))
         last = [part.service for window in self.windows[-2:] for part in window.series.values()]

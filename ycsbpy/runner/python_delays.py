@@ -76,7 +76,7 @@ class EventLoopDelayDetector:
         self._stopped = threading.Event()
 
     def __enter__(self) -> Self:
-        self._before = _read_thread_times_ns()
+        self._before = _read_wall_cpu_and_queue_ns()
         self._response_wait_ns = -_total_response_queue_time_ns(self._adapter)
         self._thread = threading.Thread(target=self._sample_stacks, args=(threading.get_ident(),), daemon=True)
         self._thread.start()
@@ -84,7 +84,7 @@ class EventLoopDelayDetector:
 
     def __exit__(self, *_: object) -> None:
         self._elapsed_ns, cpu, waited = (
-            now - then for now, then in zip(_read_thread_times_ns(), self._before, strict=True)
+            now - then for now, then in zip(_read_wall_cpu_and_queue_ns(), self._before, strict=True)
         )
         self._asleep_ns = self._elapsed_ns - cpu - waited
         self._response_wait_ns += _total_response_queue_time_ns(self._adapter)
@@ -153,7 +153,7 @@ class GilContentionWatch:
 
     def on_thread_exit(self) -> None:
         """Record the calling thread's CPU time. Each client thread calls this before it exits."""
-        self._exit_times.append(_read_thread_times_ns())
+        self._exit_times.append(_read_wall_cpu_and_queue_ns())
 
     def detect_client_bottleneck(self, service_ns: int, advice: str) -> Problem | None:
         """Return a warning if GIL contention delayed the operations, or else ``None``."""
@@ -169,12 +169,12 @@ class GilContentionWatch:
 
     def _sample_gil_waits(self) -> None:
         while not self._stopped.is_set():
-            waited_before = _read_thread_times_ns()[2]
+            waited_before = _read_wall_cpu_and_queue_ns()[2]
             due_ns = time.monotonic_ns() + _SAMPLE_INTERVAL_S * 1e9
             time.sleep(_SAMPLE_INTERVAL_S)
             late_ns = time.monotonic_ns() - due_ns
             self._samples += 1
-            if late_ns - (_read_thread_times_ns()[2] - waited_before) > _MIN_GIL_WAIT_NS:
+            if late_ns - (_read_wall_cpu_and_queue_ns()[2] - waited_before) > _MIN_GIL_WAIT_NS:
                 self._gil_waits += 1
 
 
@@ -190,10 +190,10 @@ class SlowOpGenerationDetector:
         self._elapsed_ns = self._without_cpu_ns = 0
 
     def __enter__(self) -> None:
-        self._before = _read_thread_times_ns()
+        self._before = _read_wall_cpu_and_queue_ns()
 
     def __exit__(self, *_: object) -> None:
-        times = zip(_read_thread_times_ns(), self._before, strict=True)
+        times = zip(_read_wall_cpu_and_queue_ns(), self._before, strict=True)
         self._elapsed_ns, _cpu_ns, self._without_cpu_ns = (now - then for now, then in times)
 
     def detect_client_bottleneck(self, service_ns: int, advice: str) -> Problem | None:
@@ -269,7 +269,7 @@ def _module_name(frame: FrameType) -> str:
     return str(frame.f_globals.get("__name__"))
 
 
-def _read_thread_times_ns() -> tuple[int, int, int]:
+def _read_wall_cpu_and_queue_ns() -> tuple[int, int, int]:
     """Return the monotonic time, this thread's CPU time, and its run-queue wait (Linux only), in nanoseconds."""
     try:
         waited = int(Path("/proc/thread-self/schedstat").read_bytes().split()[1])

@@ -34,7 +34,7 @@ class Codec final : public servers::Codec {
 
   private:
     SharedSessionState _common;
-    KeyExistenceHeuristics _table;
+    UpdateExistenceCheckState _table;
     servers::JsonRecord _json;
 };
 

@@ -22,7 +22,7 @@ namespace ycsbpy::redis {
 /// - If inserts have been overwriting records, the next insert also lists the record's fields (HKEYS), so that leftover
 ///   fields can be deleted.
 /// - If updates have been hitting missing records, the next update first checks that its record exists (HLEN).
-struct KeyExistenceHeuristics {
+struct UpdateExistenceCheckState {
     bool expects_existing = true;
     bool has_partial_records = false;
     std::uint64_t checked_updates_left = 0;
@@ -36,7 +36,7 @@ class HashRecordSession final : public Session {
     static constexpr std::uint8_t kMaxUndos = 3;
     static constexpr std::size_t kMaxRecheckRecords = 10'000;
 
-    HashRecordSession(SharedSessionState& common, std::uint32_t pool, KeyExistenceHeuristics& table)
+    HashRecordSession(SharedSessionState& common, std::uint32_t pool, UpdateExistenceCheckState& table)
         : Session(common, pool),
           _table(table),
           _names(common.context.source().field_names()),
@@ -291,7 +291,7 @@ class HashRecordSession final : public Session {
 
     static constexpr std::size_t kAnyCount = std::numeric_limits<std::size_t>::max();
 
-    KeyExistenceHeuristics& _table;
+    UpdateExistenceCheckState& _table;
     const std::vector<std::string>& _names;  ///< field names by index
     std::size_t _field_count;                ///< how many fields a whole record has
     bool _record_existed = false;            ///< whether the HSET before the next HKEYS found existing fields

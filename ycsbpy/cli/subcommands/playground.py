@@ -198,7 +198,7 @@ def clean(tags: Sequence[str], everything: bool) -> None:
     chosen = (
         statedir.list_playgrounds()
         if everything
-        else [statedir.PlaygroundDir(statedir.playgrounds_root() / statedir.validate_tag(t)) for t in tags]
+        else [statedir.PlaygroundDir(statedir.playgrounds_root() / statedir.validate_playground_name(t)) for t in tags]
     )
     for home in chosen:
         if not home.path.is_dir():

@@ -68,7 +68,7 @@ async def detect_durability(
         _is_journal_sync_requested(concern), replicas=len(with_data), write_settings=_as_url_options(concern)
     )
     if concern["w"] == "majority":
-        return _with_majority_write_durability(setup, concern, config)
+        return _describe_majority_durability(setup, concern, config)
     listed = len(hello.get("hosts", ())) + len(hello.get("passives", ()))  # these lack the hidden members
     if isinstance(concern["w"], int) and concern["w"] <= max(len(with_data), listed, 1):
         return replace(setup, copies=concern["w"])
@@ -97,7 +97,7 @@ def _is_durable_on_standalone_server(hello: Document, concern: Document) -> bool
     return True if version <= _WIRE_VERSION_OF_7_0 and not concern.get("fsync") else None
 
 
-def _with_majority_write_durability(setup: DatabaseSetup, concern: Document, config: Document) -> DatabaseSetup:
+def _describe_majority_durability(setup: DatabaseSetup, concern: Document, config: Document) -> DatabaseSetup:
     """Return a copy of the server description ``setup`` that states how durable a ``w=majority`` write is.
 
     Two fields are derived from the replica set's ``config``:
