@@ -1,5 +1,5 @@
 """Scenarios whose own statements are the cause of their speed, and servers whose sessions wait. These are further runs
-of ``planted_causes.py``: each function gets a ``BenchmarkTable``, and returns the summary of its run."""
+of ``planted_causes.py``: each function gets a ``Table``, and returns the summary of its run."""
 
 import contextlib
 from pathlib import Path

@@ -28,7 +28,7 @@ except KeyboardInterrupt:
 @pytest.mark.parametrize(
     "wait",
     [
-        pytest.param("WritingThread([bytes(10_000_000)], unread).finish()", id="for a reader"),
+        pytest.param("WritingThread([bytes(10_000_000)], unread).try_join()", id="for a reader"),
         pytest.param("run_blocking(asyncio.sleep(600))", id="for a job"),
     ],
 )
