@@ -10,6 +10,7 @@ import pytest
 
 import ycsbpy
 from ycsbpy import Db, Scenario
+from ycsbpy._native.workload import _MeasuredDbCall, _ScenarioOperationCoroutine
 from ycsbpy.drivers.memory_access import InMemoryKeyValueApi
 
 
@@ -109,8 +110,8 @@ def test_nothing_of_an_operation_is_left(transaction):
 
     run(mixed, transaction=transaction, count=30, threadcount=3)
     gc.collect()
-    left = Counter(type(one).__name__ for one in gc.get_objects())
-    assert [left[name] for name in ("_MeasuredDbCall", "_ScenarioOperationCoroutine")] == [0, 0]
+    left = Counter(type(one) for one in gc.get_objects())
+    assert [left[_MeasuredDbCall], left[_ScenarioOperationCoroutine]] == [0, 0]
     assert not any(isinstance(one, Db) for one in gc.get_objects())
 
 

@@ -10,6 +10,7 @@ from driverkit import made
 from scripted_cluster import ScriptedCluster, run
 from scripted_transactions import ROW, ScriptedTransactions, Settled, locked
 
+from ycsbpy._native.calls import _PendingCall
 from ycsbpy.drivers.access import AccessError
 from ycsbpy.minicluster import NullCluster
 from ycsbpy.ops import Outcome
@@ -241,7 +242,7 @@ def test_null_stores_answer_all_calls_and_no_call_is_kept(kind):
         try:
             db = driver.access("t", atomic=True)
             await asyncio.gather(*(calls(db) for _ in range(2000)))
-            assert sum(type(one).__name__ == "_Pending" for one in gc.get_objects()) < 100
+            assert sum(type(one) is _PendingCall for one in gc.get_objects()) < 100
         finally:
             await driver.close()
 
