@@ -48,9 +48,9 @@ def tell_callgrind(*command: str) -> None:
 
 def count_only_phases() -> None:
     """Let Callgrind work only while the engine runs. It would slow the start of a job beyond its time limits."""
-    from ycsbpy.runner.engine import NativeEngineRunner
-
-    run = NativeEngineRunner.run
+    engine = import_module("ycsbpy.runner.engine")
+    runner = getattr(engine, "ReadyEngine", None) or engine.NativeEngineRunner  # releases up to 0.7 have the first name
+    run = runner.run
 
     async def counted_run(*arguments: Any) -> Any:
         tell_callgrind("instrumentation", "on")
@@ -59,7 +59,7 @@ def count_only_phases() -> None:
         tell_callgrind("instrumentation", "off")
         return ended
 
-    NativeEngineRunner.run = counted_run  # type: ignore[method-assign, assignment]
+    runner.run = counted_run
 
 
 def run_phases(databases: Databases, build: Path) -> None:
