@@ -86,8 +86,8 @@ class ScenarioOwnedObjects(NamedTuple):
     """The objects, such as scratch tables, that the benchmark script may recreate. ycsbpy's automatic cleanup skips
     them."""
     created_by_before_run_hook: Sequence[DatabaseObject] = ()
-    """The database objects that the benchmark's setup code created at the start of this run. ``ycsbpy drop`` skips
-    them, because it deletes only what ``ycsbpy load`` created."""
+    """The database objects that the benchmark's setup code created at the start of this run. ``ycsbpy drop`` keeps
+    them, except for views on the tables that it drops."""
 
 
 class DdlHookKind(StrEnum):
@@ -161,7 +161,11 @@ class DestructiveStatementGuard:
     """Whether the server may still be executing a statement that the client has given up on, for example after a
     timeout."""
     are_statements_retryable = False
-    """Whether the statements sent so far are safe to send again, because they were only reads and DDL."""
+    """Whether every SQL statement sent so far can safely run a second time.
+
+    True for plain reads and for DDL such as ``CREATE TABLE``. False after an ``INSERT``, for example, because a retry
+    would duplicate rows.
+    """
 
     def __init__(self, permissions: ScriptDdlPermissions) -> None:
         self.permissions = permissions

@@ -213,8 +213,8 @@ class SweepDatasetPlanner:
         """Raise ``UsageError`` if one server would get fresh data for each run, while another keeps the changes of
         earlier runs.
 
-        Such a comparison is unfair. It arises when the user has preloaded only some servers, because ycsbpy never
-        reloads the user's tables.
+        Such a comparison is unfair. It arises when the user has preloaded only some servers and the table names are
+        hard-coded, because ycsbpy never reloads the user's tables.
         """
         found = self._existing[self.dataset_key[case]]
         kept = [server for server, data in found.items() if data.has_needed_records and data.has_hardcoded_table_names]

@@ -193,8 +193,8 @@ class _SweepRunner:
         return document
 
     async def _run_load_locally(self, job: Job) -> Document:
-        """Load a table from this machine. The ``--workers`` option applies only to the measured runs, not to
-        loading."""
+        """Load a table from this machine. ``--workers`` is ignored, because the worker count chosen for the measured
+        runs may not suit a load."""
         return await self._run_job(job, make_worker_executor(None if self._options.workers is None else "1"))
 
     async def _run_job(self, job: Job, executor: JobExecutor) -> Document:

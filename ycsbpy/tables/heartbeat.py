@@ -66,7 +66,8 @@ class WriterProcessInfo:
     records: dict[str, str] = field(default_factory=dict)
     """The settings that shape the records which this process writes, such as ``fieldcount``; empty if unknown."""
     numbers: bool = False
-    """Whether this process inserts or deletes records. Two such processes on one table would pick the same keys."""
+    """Whether this process is a run that inserts new records or deletes the oldest ones. Two such runs on one table
+    would pick the same keys."""
     shard: int = 0
     group: str = ""
     """An identifier that all shards of one run share."""

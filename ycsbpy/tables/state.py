@@ -46,8 +46,10 @@ class TableLoadState(NamedTuple):
     """A message that explains what is wrong with the table's data. Empty if the table is fully loaded or was never
     loaded."""
     unwritten_records: range = range(0)
-    """The record numbers that an interrupted load has not written yet. Empty if the table has a different problem, or
-    none."""
+    """The record numbers that an interrupted load has not written yet.
+
+    Left empty if a run cannot use the partial data anyway, as after an unfinished load with several steps.
+    """
     ownership: TableOwnership | None = None
     """The benchmark's tables, classified as created by ycsbpy, created by someone else, or missing. ``None`` unless the
     workload is a script that lists its tables."""

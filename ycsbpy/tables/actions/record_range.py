@@ -41,8 +41,8 @@ __all__ = [
 
 _NUM_PROBES_FOR_NEW_RECORDS = 8
 _MAX_UNACKED_INSERTS_TO_CHECK = 20_000
-"""The maximum number of unacknowledged inserts to verify by reading before a run. Any further ones are assumed to have
-failed."""
+"""The maximum number of records to read before a run, to learn whether earlier unacknowledged inserts were applied. The
+run skips any uncertain records beyond this limit."""
 
 
 async def find_end_of_records(driver: Driver | SyncDriver, workload: Workload, known_count: int) -> int:

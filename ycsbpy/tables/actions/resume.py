@@ -1,7 +1,7 @@
 """Works out how to resume an interrupted load: with which properties, and from which record.
 
 A resumed load first rewrites any records that the database has lost (``tables/records/lost_records.py``). It then
-continues from the last checkpoint, so a few records may be written twice.
+continues from the last checkpoint, so records sent after that checkpoint are written twice.
 """
 
 from __future__ import annotations

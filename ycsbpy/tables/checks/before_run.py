@@ -78,7 +78,8 @@ async def check_expected_records_exist(
 async def are_all_records_missing(job: ReadOnlyJobView, driver: Driver | SyncDriver, records: range) -> bool:
     """Return whether a few sample reads find none of the records that should have been loaded.
 
-    Always false for a workload without inserts, where "not found" results reveal an empty table anyway.
+    Only workloads with inserts are checked, because they could read their own new records and never notice a missing
+    load. For other workloads, return false.
     """
     if job.expects_all_records_to_exist and job.workload.appends_from:
         with suppress(ClusterError, TimeoutError):

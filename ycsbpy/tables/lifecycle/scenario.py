@@ -442,7 +442,7 @@ class ScenarioDataLifecycle(DataLifecycle):
     async def drop(self, table: BenchmarkTable, selection: Selection) -> Sequence[str]:
         """Run the benchmark script's cleanup functions, delete its data, and return messages for the user.
 
-        Tables that the script did not create are never dropped.
+        ycsbpy itself drops only tables that the script has created.
         """
         lines: list[str] = []
 

@@ -453,8 +453,9 @@ def _changed_parameter_warnings(manifest: Manifest, config: Config, table: str) 
 def _reject_or_clamp_recordcount(config: Config, records: int, advice: str) -> Config:
     """Reject a ``recordcount`` above the table's size (``records``) with ``PropertyError``.
 
-    Read-only runs in go-ycsb compatibility mode are adjusted instead, because their users want some reads to miss. With
-    100 records, ``recordcount=200`` becomes ``recordcount=100`` and ``absentreadfraction=0.5``.
+    In go-ycsb compatibility mode, a run with only point reads over the whole table is adjusted instead, because go-ycsb
+    users raise the count to make reads miss. With 100 records, ``recordcount=200`` becomes ``recordcount=100`` and
+    ``absentreadfraction=0.5``.
     """
     wanted = config.integer("recordcount")
     values = {"recordcount": str(records), "absentreadfraction": f"{1 - records / wanted:.6g}"}

@@ -1,8 +1,8 @@
 """Finds acknowledged records that the database has lost, without reading the whole table.
 
 A restart or failover loses the most recent writes. Records are loaded in numerical order, so the lost ones lie close
-together. The search starts at the record that was being written at the time, and reads in both directions until records
-are no longer missing.
+together, in a *hole*. The search starts at the record that was being written at the time, and reads in both directions
+until several thousand records in a row exist.
 """
 
 from __future__ import annotations
@@ -44,8 +44,8 @@ records are only sampled."""
 _RECORDS_CHECKED_PER_FAILURE, _RECORDS_CHECKED_PER_STALL, _MAX_FAILED_RANGES_CHECKED = 64, 192, 64
 """The sample sizes for detecting data loss after a load.
 
-A stall or a failed insert can indicate a server restart. So the check reads the 64 records written just before each
-such event, and 192 records written during each stall. Only the first 64 failures are checked.
+A stall or a series of failed inserts can indicate a server restart. So the check reads the 64 records written just
+before each such event, and 192 records written during each stall. Only the first 64 series of failures are checked.
 """
 _SAMPLE_DISTANCES_BEFORE_FAILOVER = [round(2 ** (step / 4)) for step in range(4, 64)]
 """How far back from a failover to sample for lost records. The distances grow exponentially, in units of at least 4,096

@@ -1,7 +1,8 @@
 """Drops the tables and other database objects that a benchmark script has created, and reports what is deleted and what
 stays.
 
-A table that has rows is dropped only on explicit request, such as ``ycsbpy drop`` or ``dropdata=true``.
+A table that has rows is dropped only by ``ycsbpy drop``, by ``dropdata=true``, or by the parameter sweep that loaded
+it. ``_delete_owned_objects`` enforces this rule.
 """
 
 from __future__ import annotations
@@ -118,8 +119,10 @@ class ScenarioTableDropper:
         """Drop the empty tables of an earlier load, so that the schema can be created again. Raises ``UsageError`` if a
         table has rows.
 
-        Return the database objects that were not dropped, as a pair: those still in use, and those that the load is not
-        known to have created.
+        Return the database objects that were not dropped, as a pair:
+
+        - those that the benchmark created, such as an extension that is still in use;
+        - those that may be the user's.
         """
         ownership, kept = await self._plan_drop(ownership)
         if (

@@ -46,8 +46,8 @@ class TableOwnership:
     """The tables and other database objects that the benchmark script is known to have created."""
     stored_list_of_created_objects: CreatedObjects | None
     objects_unsafe_to_drop: ObjectsKeptOnDrop
-    """The database objects that an old ycsbpy release listed as created by the benchmark, possibly by mistake. They are
-    never dropped."""
+    """The database objects that an old ycsbpy release listed as created by the data load, possibly by mistake. That
+    listing is not enough to drop them."""
     has_saved_load_settings: bool
     """Whether a load has saved its settings (the manifest) in the database, which it does only after creating the
     schema."""

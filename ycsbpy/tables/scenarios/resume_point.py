@@ -49,8 +49,10 @@ class ResumePoint(NamedTuple):
 
 
 def reload_advice(table: BenchmarkTable | None, *, has_only_keys: bool = False) -> str:
-    """Return a hint on how to delete partly loaded data and start over, with a ycsbpy command if possible, or else by
-    hand."""
+    """Return advice for the user on how to delete partly loaded data and start over.
+
+    ycsbpy can delete declared tables and key-value data itself. Other data must be removed by hand.
+    """
     if has_only_keys:
         return "to start over, delete its keys with ycsbpy drop, and load without --resume"
     if table is not None and isinstance(table.catalog, ScenarioTableGroup) and table.catalog.table_names:

@@ -53,8 +53,8 @@ async def _can_reuse_existing_tables(
 ) -> bool:
     """Return whether a load can use the existing benchmark tables instead of creating them.
 
-    All the tables must exist. A single-process load (``is_only_loader``) does not reuse empty tables, because
-    recreating them picks up any change to their definition.
+    Schema creation must have finished, and all the tables must still exist. A single-process load (``is_only_loader``)
+    does not reuse empty tables, because recreating them picks up any change to their definition.
     """
     if not state.created_objects.is_schema_ready or not state.owned_tables or state.missing_tables:
         return False

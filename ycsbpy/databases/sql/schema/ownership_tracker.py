@@ -27,8 +27,8 @@ __all__ = ["ObjectOwnership", "ObjectReference", "SchemaObjectCreatorTracker", "
 class ObjectOwnership(IntEnum):
     """The creator of a database object: the user or the benchmark script.
 
-    If the creator is uncertain, the lowest possible value is assumed, because lower values give more protection against
-    being dropped.
+    The members are ordered from most to least protected against being dropped. If several creators are plausible, the
+    most protected of them is assumed.
     """
 
     USER = auto()

@@ -327,7 +327,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         """Return an error message if a statement drops the current database or switches to another; otherwise an empty
         string.
 
-        ``is_strict`` also forbids changes in databases that hold no benchmark table.
+        ``is_strict`` also forbids changes in other databases, unless the benchmark declares a table there.
         """
         home = self._fold_case(self._session_state.database)
         for action in statement.actions:
