@@ -257,6 +257,7 @@ class ScenarioTableManager(ABC):
         """Return an identifier for a table that ``ALTER`` and ``TRUNCATE`` do not change.
 
         ``identity`` is the table's full, database-specific identifier, which those statements may change.
+        ``tables_with_unchanged_id`` must accept both forms.
         """
         return identity
 
@@ -279,8 +280,8 @@ class ScenarioTableManager(ABC):
     async def mark_tables_as_created_by_ycsbpy(self, names: Sequence[str]) -> dict[str, str]:
         """Mark the named tables as created by the benchmark, so that ycsbpy may drop them later.
 
-        Return each table's unique id, such as its OID, by table name. On a schemaless database, this must also work for
-        tables that have not been written to yet.
+        Return each table's unique id, such as its OID, by table name. If the database creates tables only at the first
+        write, an implementation must create them now or predict their ids.
         """
         return await self.fetch_unique_table_ids(names)
 

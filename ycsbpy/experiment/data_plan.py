@@ -70,9 +70,9 @@ class SweepDatasetPlanner:
         }
         """Maps each variant to a representative: the first variant that needs the same records on the same server."""
         self._existing: defaultdict[str, dict[SweepCase, PreloadedTableInfo]] = defaultdict(dict)
-        """The user's existing tables, by variant group and server."""
+        """The user's existing tables, by required dataset and then by server."""
         self._size_properties: dict[str, dict[str, str]] = {}
-        """The size properties of the user's existing tables, by variant group. Servers without data are loaded to
+        """The size properties of the user's existing tables, by required dataset. Servers without data are loaded to
         match."""
 
     def find_and_check_existing_data(self, config_of: Callable[[SweepCase], Config]) -> None:
@@ -121,11 +121,11 @@ class SweepDatasetPlanner:
 
         Tables with the right records are normally reused only if:
 
-        - all benchmarked servers have them, to keep the comparison fair;
+        - all benchmarked servers have them, because comparing used tables with fresh ones is unfair;
         - the benchmark does not change the row count;
         - ``--reload always`` is not set.
 
-        A benchmark with hard-coded table names always reuses them.
+        A benchmark with hard-coded table names always reuses them, because no second copy can be loaded.
         """
         found = self._preloaded_table_info(case)
         if case.uses_user_managed_tables or (found.has_needed_records and found.has_hardcoded_table_names):

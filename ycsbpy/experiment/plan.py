@@ -78,8 +78,8 @@ _MYSQL_SESSION_PREFIX = "mysql.session."
 _CONNECTION_SETTING_PATTERN = re.compile(
     r"(mysql|pg|redis|etcd|mongodb)\.(session\.|options|prepare|force_index|pool_size|serializable_reads|ssl|\w*timeout)"
 )
-"""Matches connection settings, such as timeouts and TLS. Changing one between benchmark runs normally needs no reload
-of the table."""
+"""Matches connection settings, such as timeouts and TLS. Changing one between benchmark runs needs no reload of the
+table, unless the setting also affects how tables are stored."""
 _TABLE_STORAGE_SETTING_PATTERN = re.compile(
     r"storage_engine|cluster(ed)?_index|row_id_bits|row_format|pre_split|scatter|compression|collation|primary_key"
     r"|search_path|role|tablespace|access_method|datatype|^mysql\.db=.*\?"
@@ -351,7 +351,7 @@ class SweepPlan:
             if (same := by_settings.setdefault(_serialize_settings_with_secrets(case), case)) is not case:
                 raise UsageError(f"{same.name} and {case.name} would have the same settings in their reports")
         if len({_secret_data_generation_params(case.config) for case in cases} - {()}) > 1:
-            # Tables do not store their secrets, so they would all look alike.
+            # A table's metadata omits secret values, so loads that differ only in a secret would look alike.
             options = replace(options, reload="always")
         return cls(tuple(cases), options)
 

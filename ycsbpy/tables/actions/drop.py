@@ -157,8 +157,8 @@ class TableDropper:
     async def _can_drop_atomically(self) -> bool:
         """Return whether the drop cannot be left half done, because the table is empty or is dropped atomically.
 
-        The caller then skips writing a "drop in progress" flag. That is safer on production databases, and on TiKV,
-        where raw writes must not be mixed with transactional data.
+        The caller then skips writing a "drop in progress" flag. That write could modify an application's database, or
+        put a raw key into a transactional TiKV cluster.
         """
         return getattr(self._table.catalog, "_ycsbpy_drop_is_atomic", False) or await self._table.is_empty()
 
@@ -172,7 +172,8 @@ class TableDropper:
     async def _delete_keys(self) -> None:
         """Mark the table as "drop in progress" in its metadata, and then delete the table's keys.
 
-        The metadata is kept, so that an interrupted drop can be detected and repeated.
+        If the drop is interrupted, the mark shows later commands why records are missing. The other metadata is kept
+        too, because a second drop needs it to recognise the remaining keys.
         """
         table, was_interrupted = self._table, DROP_IN_PROGRESS_KEY in self._table.metadata
         await table.write_metadata(DROP_IN_PROGRESS_KEY, json.dumps(DROP_MARKER_FORMAT.version_field))
@@ -304,8 +305,10 @@ class TableDropper:
     def _record_belongs_to_table(self, key: bytes, row: Row | None) -> bool:
         """Return whether a key-value pair belongs to the table being dropped.
 
-        YCSB records are recognised by their key and field names. Data in any other format belong to the table only if
-        it was empty before a benchmark script loaded it.
+        YCSB records are recognised by their field names and their key. The key matters because a prefix scan of table
+        ``a`` also finds the records of table ``a:b``.
+
+        Data in any other format belong to the table only if it was empty before a benchmark script loaded it.
         """
         if not self._recognizer.is_benchmark_record(key, row):
             return self._deletes_any_key

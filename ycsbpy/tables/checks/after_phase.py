@@ -89,9 +89,9 @@ def _count_affected_records(summary: Summary, kind: OpKind) -> int:
 
 
 def _count_ops_on_uninserted_records(workload: CoreWorkload) -> int:
-    """Count the operations that accessed a record whose insert had failed.
+    """Return the number of operations that accessed a record whose insert had failed.
 
-    Their "not found" results are expected, and do not indicate data loss.
+    Their "not found" results do not indicate data loss. Most are deletes, which try every record number in order.
     """
     results = get_insert_tracker(workload)
     results.update_from_finished_inserts()

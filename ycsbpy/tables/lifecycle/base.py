@@ -42,7 +42,10 @@ class DataLifecycle:
     """Whether the workload runs its own DDL, and so may create objects that the ``table`` property does not name."""
     are_record_keys_unknown = False
     """Whether the workload chooses keys that ycsbpy does not know, so that loaded records cannot be verified by reading
-    them."""
+    them.
+
+    Such a load counts as complete only if the database has logged every batch as committed, or if no failover occurred.
+    """
     multi_step_loader: ScenarioDataLoader | None = None
     """The data loader, if the data are loaded in sequential steps such as one per table; otherwise ``None``. All
     workers must finish a step before the next begins."""

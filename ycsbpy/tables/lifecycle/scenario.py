@@ -143,7 +143,8 @@ class ScenarioDataLifecycle(DataLifecycle):
     async def _validate_configured_table_name(self, catalog: ScenarioTableGroup, table: BenchmarkTable) -> None:
         """Raise ``UsageError`` if ``--table`` names an existing table that the benchmark script does not use.
 
-        The user probably expects that table to be benchmarked, but the script hard-codes other table names.
+        The user probably expects that table to be benchmarked. But the script hard-codes its table names, so
+        ``--table`` only sets the name under which ycsbpy stores its metadata.
         """
         is_usual = table.name in (self._scenario.properties["table"], *self.tables_listed_in_script)
         if (

@@ -1,6 +1,7 @@
 """Stores the list of database objects that ``ycsbpy drop`` must not delete, because they may belong to the user.
 
-The database holds one list per benchmark script, which remains after the script's tables are dropped.
+The list is stored under the benchmark script's name, apart from any table's metadata. So it survives a drop, and is
+still found after the ``table`` property has changed.
 """
 
 from __future__ import annotations

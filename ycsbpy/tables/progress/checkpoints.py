@@ -55,8 +55,11 @@ def read_checkpoints(
 ) -> dict[str, ShardLoadRange | None]:
     """Return the saved checkpoints of the table's data loads, by metadata key.
 
-    The value is ``None`` if a checkpoint is corrupt or was written with other settings than ``loaded_with`` (by
-    default, those in ``config``). Raises ``NotSupportedError`` for a newer format version.
+    The value is ``None`` if a checkpoint is corrupt or was written for another record format than ``loaded_with`` (by
+    default, that of ``config``). A checkpoint in format version 1 also needs the same record range, shard and batch
+    size.
+
+    Raises ``NotSupportedError`` for a newer format version.
     """
     entries = {name: text for name, text in table.metadata.items() if name.startswith(CHECKPOINT_PREFIX)}
     return {name: _parse_checkpoint(config, name, text, loaded_with) for name, text in entries.items()}

@@ -98,10 +98,11 @@ async def plan_repair(
 
 
 def _config_to_reinsert_records(config: Config, part: ShardLoadRange, records: range, min_record: int) -> Config:
-    """Return the configuration for a small load that reinserts the lost ``records``.
+    """Return the configuration for a small load that reinserts this process's share of the lost ``records``.
 
-    The start may be rounded down to a batch boundary. It never goes below ``min_record``, because earlier records may
-    have been deleted on purpose.
+    Processes take batches round-robin, so a multi-process load must start at a batch boundary. Records below
+    ``min_record`` may have been deleted on purpose. If the boundary is below it, the load instead reinserts exactly
+    ``records``, including the other processes' shares.
     """
     batches, index = divmod(records.start - part.first, part.batch)
     start, shard = records.start - index, Shard((part.shard - batches) % part.shards, part.shards)

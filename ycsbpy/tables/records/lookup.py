@@ -60,7 +60,8 @@ the table ends there."""
 async def first_unused_record(driver: Driver | SyncDriver, workload: Workload, start: int) -> int:
     """Return the first record number from ``start`` on that is not in the table. Raises ``ClusterError`` if a read
     fails."""
-    if await _record_exists(driver, workload, MAX_RECORDS_OR_OPERATIONS):  # only a stub server has this record
+    # a stub server for tests returns every key, so the search would never end
+    if await _record_exists(driver, workload, MAX_RECORDS_OR_OPERATIONS):
         return start
     free = start
     if isinstance(workload, CoreWorkload):

@@ -241,8 +241,12 @@ class ScenarioTableDropper:
     def _should_call_cleanup_hook(self, ownership: TableOwnership) -> bool:
         """Return whether the benchmark script has a cleanup function that is safe to call.
 
-        Cleanup can be unsafe if the script failed to create its tables: a ``DROP TABLE`` could then hit a user's table
-        of the same name.
+        If the script failed to create its tables, a ``DROP TABLE`` in the cleanup could hit a user's table of the same
+        name. So one of these must hold:
+
+        - the schema was created successfully;
+        - ycsbpy can check the function's statements, and block harmful ones;
+        - the script has neither a data load nor declared tables.
         """
         if not self._has_before_drop:
             return False

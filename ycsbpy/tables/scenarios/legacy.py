@@ -45,10 +45,13 @@ def infer_created_objects(manifest: str, scenario: Scenario) -> CreatedObjects:
 async def correct_legacy_ownership_metadata(
     created_objects: CreatedObjects, manager: ScenarioTableManager, scenario: Scenario
 ) -> tuple[CreatedObjects, ObjectsKeptOnDrop]:
-    """Correct a list of database objects to drop that a ycsbpy release before 0.7.0 saved.
+    """Correct the list of droppable database objects that a ycsbpy release before 0.7.0 saved. Return the corrected
+    list and the removed entries.
 
-    Those releases listed too many objects. Entries that the data load may not have created are removed. Return the
-    corrected list and the removed entries.
+    Those releases also listed objects that the data load did not create. An entry is removed if:
+
+    - the benchmark's per-run setup code (``before_run``) may have created or renamed the object; or
+    - it is a table that the load's SQL does not create. Setup code that has since been deleted may have created it.
     """
     created_objects = replace(created_objects, checksums_of_schema_code={})
     if not (created_objects.objects or scenario._before_run_hooks_that_write):

@@ -233,7 +233,7 @@ class ScenarioDbObjectInventory:
     async def exclude_user_owned_tables(self, names: Sequence[str], unowned_table_ids: Collection[str]) -> list[str]:
         """Return ``names`` without the tables whose internal id, such as the OID, is in ``unowned_table_ids``.
 
-        Comparing ids recognises a table even after a rename.
+        This keeps the benchmark from claiming a user's table that was renamed to one of the benchmark's table names.
         """
         present = await self.table_manager.fetch_unique_table_ids(names) if unowned_table_ids else {}
         return [

@@ -158,7 +158,10 @@ async def _user_tables_named_in_schema_ddl(
     kept: ObjectsKeptOnDrop,
 ) -> set[str]:
     """Return the user's existing tables whose names also appear in ``CREATE`` statements in the benchmark script's
-    source code."""
+    source code.
+
+    A load saves a list of such name collisions, but later edits to the script make that list outdated.
+    """
     created = (
         await inventory.table_manager.find_objects_named_in_ddl(
             collect_literals(inventory.scenario.schema_steps.values())
@@ -270,7 +273,8 @@ class _SchemaChangeSupervisor:
         For example, ``CREATE TABLE IF NOT EXISTS orders`` does nothing if the user already has that table, which would
         then receive the benchmark's rows.
 
-        The check is skipped if there is no saved list of benchmark-created tables to compare with.
+        The check is skipped without a complete list of benchmark-created tables, because tables from earlier loads
+        would look like the user's.
         """
         if (
             self._permissions.user_tables_with_name_clash

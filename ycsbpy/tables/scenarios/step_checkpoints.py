@@ -98,7 +98,8 @@ def check_load_steps_unchanged(table: BenchmarkTable, config: DataLoadingConfig)
     """Raise ``UsageError`` if a load cannot resume because edits to the benchmark script have invalidated its
     checkpoint.
 
-    Examples are reordering the data-loading functions, or changing their record counts.
+    Examples are reordering the data-loading functions, or changing their record counts. If the script had only one such
+    function, appending more is allowed.
     """
     counts = _count_records_per_load_step(config)
     parts = {name: part for name, part in read_checkpoints(table, config).items() if part is not None}

@@ -98,8 +98,8 @@ class SqlLoadProgressLog(NamedTuple):
     async def _read_all_loaded_ranges(self, connection: SqlConnection) -> list[range]:
         """Read all record ranges that have been loaded so far, merging adjacent ranges to limit memory use.
 
-        All queries use one snapshot, so that no range is missed if another process rewrites the stored ranges
-        meanwhile.
+        All pages are read in one snapshot, because a concurrent compaction could move a range to a page that was
+        already read.
         """
         ranges, unfinished, after = list[range](), list[range](), ""
         async with self._transaction(connection):

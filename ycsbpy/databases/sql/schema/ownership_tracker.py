@@ -107,7 +107,16 @@ class SchemaObjectCreatorTracker:
         return found
 
     def creator_of(self, found: DatabaseObject) -> ObjectOwnership | None:
-        """Return an object's owner, or ``None`` if its origin is unknown."""
+        """Return whether the user or the benchmark script created a database object, or ``None`` if unknown.
+
+        The first rule that applies decides:
+
+        1. An object whose internal id was seen before keeps its creator.
+        2. If a user's object had the same name before, the object is the user's.
+        3. The last DDL statement that assigned the name decides: ``CREATE`` means the script, and ``RENAME`` keeps the
+           creator.
+        4. An object listed in the script's saved metadata is the script's.
+        """
         if owner := self._owner_by_table_id.get(self._objects.extract_internal_table_id(found.identity)):
             return owner
         _, owner = self._known_objects.get(object_key(found), (None, None))
@@ -134,10 +143,11 @@ class SchemaObjectCreatorTracker:
     def record_effects_of_ddl(self, references: Sequence[ObjectReference], *, is_certain: bool) -> None:
         """Record which database objects a DDL statement has created, altered, renamed or dropped.
 
-        Pass ``is_certain=False`` if the outcome is unknown, as after a timeout.
+        Pass ``is_certain=False`` if it is unknown which changes took effect, or in which order, as after a timeout or a
+        ``DO`` block.
 
         Call ``fetch_referenced_objects`` before sending the statement, so that existing objects are not mistaken for
-        new ones. A successful plain ``CREATE`` does not need that call.
+        new ones. A plain ``CREATE`` is exempt, because its success proves that the object is new.
         """
         changed = [
             self._creator_of_named_object(each)

@@ -570,7 +570,11 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         """Return whether the benchmark script, rather than the user, created this table.
 
         A table that appeared without a visible ``CREATE`` is assumed to come from one of the script's stored
-        procedures. Any sign to the contrary, such as a failed ``CREATE`` for that name, makes the result false.
+        procedures, unless:
+
+        - a ``CREATE`` for that name failed, so the table may have existed before;
+        - the script altered a user's table, and may have renamed it to this name;
+        - the script failed (``has_failed``) before it ran any statement with unknown effects.
         """
         ownership = self._ownership_tracker
         if self._is_table_possibly_recreated(table):
