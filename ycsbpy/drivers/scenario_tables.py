@@ -289,7 +289,6 @@ class ScenarioTableManager(ABC):
         return DestructiveStatementGuard(permissions)
 
     async def objects_that_still_exist(self, recorded: Sequence[DatabaseObject]) -> list[DatabaseObject]:
-        """Return those of the given database objects that still exist."""
         return []
 
     async def find_objects_with_same_names(self, objects: Sequence[DatabaseObject]) -> list[DatabaseObject]:

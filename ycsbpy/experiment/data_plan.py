@@ -160,7 +160,7 @@ class SweepDatasetPlanner:
             yield "  tables that you have loaded may replace these loads, or set their size"
 
     def _count_table_loads_needed(self, cases: Sequence[SweepCase], reload: str) -> Counter[SweepCase]:
-        """Count the table loads that each benchmark configuration needs, if the configurations run in the order of
+        """Return how many table loads each benchmark configuration needs, if the configurations run in the order of
         ``cases``."""
         loads: Counter[SweepCase] = Counter()
         tables = self._state.tables
@@ -260,7 +260,6 @@ class SweepDatasetPlanner:
 
 
 def _count_load_records(config: Config) -> int:
-    """Return the number of records that a load writes."""
     if isinstance(config, ScenarioConfig):
         return sum(len(step.record_numbers) for step in config.assign_records_to_load_steps())
     return config.optional_integer("insertcount") or config.integer("recordcount") - config.integer("insertstart")

@@ -247,8 +247,11 @@ class SweepTableManager:
 
 
 def _describe_tables(case: SweepCase, table: str) -> str:
-    """Return the phrase by which messages refer to a run's tables: ``table NAME``, or ``scenario's tables`` if a
-    benchmark script chooses the names."""
+    """Return the words for a run's tables in a progress message, such as "table sweep_1" in "dropping the table
+    sweep_1".
+
+    If a benchmark script creates its own tables, ``table`` is not their name, so return "scenario's tables".
+    """
     return (
         "scenario's tables"
         if case.hardcoded_table_names or case.may_create_undeclared_tables

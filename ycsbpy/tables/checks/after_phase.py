@@ -28,7 +28,6 @@ __all__ = ["detect_data_loss"]
 _DATA_LOSS_CHECK_TIMEOUT_S = 10.0
 _DATA_LOSS_CHECK_SAMPLE_SIZE = 1000
 _DROPPED_TABLE_ERRORS = ("no_such_table", "wrong_data")
-"""The errors that a dropped table causes."""
 
 
 async def detect_data_loss(

@@ -61,7 +61,6 @@ class CreatedObjects:
     ``None`` if a release before 0.7.0 wrote this metadata; ``scenarios/legacy.py`` handles that case.
     """
     tables_to_create: Sequence[str] = ()
-    """The names of the tables that the load is about to create."""
     properties_for_resume: Mapping[str, str] = field(default_factory=dict)
     """The properties that the user set for the load, such as ``recordcount``. ``--resume`` needs them if the load was
     interrupted while creating its tables."""
@@ -94,7 +93,6 @@ class CreatedObjects:
             return None
 
     def serialize(self) -> str:
-        """Serialise the list of created objects as JSON."""
         members = {
             "tables": self.table_ids_by_name,
             "objects": [each._asdict() for each in self.objects],

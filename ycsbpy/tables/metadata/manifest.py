@@ -208,7 +208,6 @@ class Manifest:
             return None
 
     def serialize(self) -> str:
-        """Serialise the table's load settings as JSON."""
         info = {"allrecords": self.total_records, "seed": self.seed, "workload": self.workload, "version": __version__}
         signs = {
             "given": self.explicit_properties or (),

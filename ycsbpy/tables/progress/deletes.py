@@ -80,8 +80,12 @@ class DeletedRanges:
         return self.undeleted_subranges(range(start, MAX_RECORDS_OR_OPERATIONS + 1))[0].start
 
     def describe_unconfirmed_deletes(self, records: range = range(MAX_RECORDS_OR_OPERATIONS)) -> str:
-        """Return a message such as "a run that was killed … may have deleted 40 records", or an empty string if no
-        deletes within ``records`` are uncertain."""
+        """Return a warning that states how many of ``records`` may or may not have been deleted; an empty string if
+        there are none.
+
+        A run saves its progress only once a second, so its last deletes are unknown if it was killed or is still
+        running.
+        """
         count = sum(
             len(range(max(one.start, records.start), min(one.stop, records.stop))) for one in self.possibly_deleted
         )

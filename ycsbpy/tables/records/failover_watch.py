@@ -78,7 +78,8 @@ class FailoverWatch:
     def did_failover_cause_metadata_loss(self) -> bool:
         """Return whether the table's metadata probably vanished in a failover, rather than through ``ycsbpy drop``.
 
-        This is true if a connection broke while this process held an unbroken lease on the table, which prevents drops.
+        A server connection must have broken. Also, this process must never have paused long enough for its heartbeat to
+        expire, because only a live heartbeat keeps other processes from dropping the table.
         """
         return self.server_loss_count > 0 and not self._has_process_stalled()
 
@@ -86,7 +87,6 @@ class FailoverWatch:
         return self._stalled_earlier or monotonic() > self._last_window_s + self._heartbeat_timeout_s
 
     def _first_record_not_yet_inserted(self) -> int:
-        """Return the number of the first record whose insert has not finished."""
         workload = self._workload
         ended = (
             workload.source.finished_load_insert_count

@@ -304,10 +304,10 @@ class ScenarioDbObjectInventory:
         )
 
     async def _name_of_dataset_owning_tables(self, state: TableOwnership) -> str:
-        """Return the ``--table`` value of another ``ycsbpy load`` that has already created tables with the names this
-        benchmark needs.
+        """Find another ``ycsbpy load`` that has created tables with the names that this benchmark needs.
 
-        Return an empty string if no single load created them all.
+        Return the name under which that load stored its metadata (its ``--table``), or an empty string if no single
+        load created all the tables.
         """
         foreign = {name: state.existing_table_ids[name] for name in state.unowned_tables}
         with suppress(ClusterError, UsageError):  # the user may lack permission to read the metadata

@@ -154,7 +154,6 @@ def _is_idempotent(statement: AnalyzedStatement) -> bool:
 
 
 async def _validate_and_send_statement(session: SqlSession, text: str, values: Sequence[object]) -> Rows:
-    """Validate a single statement, and send it on the session's connection."""
 
     def send() -> Any:
         return SqlSession.sql(session, text, values)
