@@ -67,7 +67,7 @@ _SLOW_WRITE_THRESHOLD_NS = 4_000_000
 or replica."""
 _WRITE_BOTTLENECK_THRESHOLD = 0.4
 """The fraction of the total latency above which slow writes are suspected to be the bottleneck. Adding clients may not
-help in that case."""
+help in that case, so it is advised only if server metrics show where writes spend their time."""
 _EXPENSIVE_OP_MIN_DB_CALLS = 20
 """An operation counts as large if it makes this many database calls, or reads this many keys. Large operations are
 inherently slow, so they trigger no "too few clients" warning during a run."""
@@ -78,7 +78,6 @@ _LATENCY_RATIO_IMPLYING_QUEUEING, _LATENCY_RATIO_IMPLYING_QUEUEING_IF_IDLE = 2, 
 The threshold is normally 2. It is 6 if the server's metrics show spare capacity.
 """
 _SUGGESTED_CLIENT_COUNT_FACTOR = 4
-"""The factor by which the report suggests raising ``--threads`` if an unthrottled run had too few clients."""
 
 
 def clients_needed(rate: float, service_ns: float) -> int:

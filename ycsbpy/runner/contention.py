@@ -26,7 +26,6 @@ __all__ = [
 _MIN_CONFLICT_FRACTION_TO_REPORT = 0.1
 _MIN_CONFLICTS_TO_REPORT = 5
 _MIN_LOST_TIME_FRACTION_TO_REPORT = 0.01
-"""The fraction of the total operation time that conflicts must waste to be reported as a bottleneck."""
 _CONFLICT_ERRORS = CONFLICT_ERRORS | {"locked"}
 
 

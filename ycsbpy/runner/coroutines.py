@@ -40,9 +40,10 @@ If this Python version lacks them, each database call takes slightly more CPU ti
 
 
 async def run_clients_as_coroutines(phase: PhaseState, driver: Driver) -> FinalClientStats:
-    """Run a phase's clients as asyncio tasks, and return when all have ended.
+    """Run a phase's clients as asyncio tasks, and return after all have ended.
 
-    The first stop request, such as Ctrl-C, lets the operations in flight finish. A second request cancels them.
+    The first stop request, such as Ctrl-C, ends the sleeping clients, and lets the operations in flight finish. A
+    second request cancels those operations.
     """
     plan = phase.plan
     driver_methods = time_read_and_update_separately(make_dispatch_table(driver, phase.workload), phase)

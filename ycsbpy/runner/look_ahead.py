@@ -51,7 +51,11 @@ _UNLIMITED_COUNT = 2**62
 
 
 class _NondeterministicInsertKeyError(Exception):
-    """Raised if generating the same insert twice gives two different keys, as with an auto-increment counter."""
+    """Raised if generating the same insert twice gives two different keys, as with an auto-increment counter.
+
+    Such inserts must not be generated in advance: one that is never sent would use up a key, and later reads of that
+    key would miss.
+    """
 
 
 class OperationPregenerator:
@@ -99,8 +103,8 @@ class OperationPregenerator:
     def _count_operations_to_generate(self) -> int:
         """Return how many operations to generate.
 
-        For example, 10 seconds at 100 operations per second need 1,001. The extra one keeps the run from ending early
-        for lack of work.
+        With a time limit and a target rate, this includes one operation that is due after the limit. Without that extra
+        operation, the C++ engine would run out of work and end the phase early.
         """
         plan = self._plan
         count = _UNLIMITED_COUNT if plan.shard_operation_count is None else plan.shard_operation_count
@@ -291,7 +295,6 @@ class _PartlyPregeneratedWorkload(Workload):
         return self._generated.popleft() if self._generated else self._workload.draw_as(kind, phase, number)
 
     def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
-        """Return the wrapped workload's custom operation handlers, by operation type."""
         return self._workload.own_calls(driver, phase)
 
 

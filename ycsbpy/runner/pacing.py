@@ -39,7 +39,8 @@ _INT64_LIMIT = 2**63
 
 
 def make_send_schedule(plan: PhasePlan) -> native.Schedule | _BatchSendSchedule | None:
-    """Return when the operations of a phase are due, counted from its start; ``None`` without a target rate."""
+    """Build the schedule that gives each operation's send time, relative to the start of the phase. Return ``None`` if
+    there is no target rate."""
     if len(plan.load_step_sizes) > 1 and plan.batch_size > 1:
         record_schedule = _make_schedule_for_target_rate(replace(plan, batch_size=1))
         return None if record_schedule is None else _BatchSendSchedule(record_schedule, plan)

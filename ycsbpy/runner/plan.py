@@ -101,9 +101,10 @@ class PhasePlan:
     starts_with_empty_table: bool = False
     """Whether the run starts without records, and so can only find those that it inserts."""
     max_outage_s: float | None = None
-    """The longest database outage to tolerate before aborting the benchmark, in seconds.
+    """The longest time without a successful operation before the benchmark is aborted, in seconds.
 
-    It applies once an operation has succeeded. Non-retryable errors while loading data do not count as an outage.
+    ``no_progress_timeout_s`` applies instead if this is ``None``, or if the failures do not look like a database
+    outage: nothing has succeeded yet, or a load has had a non-transient error.
     """
 
     def build_summary(self, counts: PhaseCounts) -> Summary:
@@ -121,7 +122,7 @@ class PhasePlan:
     @property
     def target_rate_curve(self) -> tuple[tuple[float, float], ...]:
         """This process's target rate over time, as ``(seconds, records per second)`` points joined by straight lines.
-        Empty if the rate is constant or unlimited."""
+        Empty unless the rate is given as a series of ramps (``stages``)."""
         points: list[tuple[float, float]] = []
         at = 0.0
         for stage in self.stages:

@@ -43,11 +43,14 @@ _SATURATED_CPU_UTILIZATION = 0.75
 """The CPU utilization at which the Python thread counts as saturated. By queueing theory, waiting time is then three
 times the processing time: 0.75 / (1 - 0.75)."""
 _EXCESSIVE_PYTHON_DELAY_FRACTION = 0.2
-"""The fraction of the latency that responses may spend waiting for the Python thread. Beyond it, the client is reported
-as overloaded, even if its CPU use is only moderate."""
+"""The fraction of the latency that responses may spend waiting for the Python thread.
+
+Beyond it, the client is reported as overloaded at half the usual CPU use, because responses that arrive in bursts can
+queue even then.
+"""
 _NEGLIGIBLE_PYTHON_DELAY_FRACTION = 0.05
-"""The fraction of the latency below which delays inside the Python client are negligible. No overload warning is shown
-then, however busy the client's CPU is."""
+"""The fraction of the latency below which delays inside the Python client cause no overload warning. High CPU use alone
+is not enough, because frequent wake-ups can use CPU time without delaying any response."""
 _MAX_CORES_USABLE_UNDER_GIL = 1.5
 """The most CPU cores that Python threads can plausibly use while the GIL is their bottleneck. Higher use means that the
 database library runs outside the GIL."""
@@ -122,8 +125,11 @@ class EventLoopDelayDetector:
         )
 
     def _sample_stacks(self, thread: int) -> None:
-        """Sample the event loop's stack periodically, to find user code that blocks the loop. Blocking calls are easy
-        to catch, because they release the GIL and so let this thread run."""
+        """Sample the event loop's stack periodically, to find user code that blocks the loop.
+
+        Harmless code is rarely sampled, because this thread gets the GIL only when the loop blocks or computes for
+        milliseconds.
+        """
         last_ns, last_begun = time.monotonic_ns(), -1
         while not self._stopped.wait(_SAMPLE_INTERVAL_S):
             location = _user_code_location(sys._current_frames().get(thread))  # noqa: SLF001  documented

@@ -219,7 +219,7 @@ def count_lookups_on_empty_table(plan: PhasePlan, by_kind: Mapping[str, Accounti
     """Return the number of "not found" results if the table seems not to have been loaded, and otherwise 0.
 
     The table seems not loaded if every lookup missed, or if it is known to have been empty when the run began.
-    Operation types that never miss, such as inserts, are ignored.
+    Operation types that never miss, such as inserts and blind updates, are ignored.
     """
     missing = sum((outcomes for outcomes in by_kind.values() if outcomes.not_found), Accounting())
     return missing.not_found if plan.starts_with_empty_table or not missing.ok else 0

@@ -41,7 +41,7 @@ class TraceSchedule:
         return self._count * NS_PER_SECOND / self._length
 
     def due_ns(self, number: int) -> int:
-        """Return when an operation is due, relative to the start of the phase."""
+        """Return an operation's scheduled send time, relative to the start of the phase."""
         cycles, index = divmod(number, self._count)
         return cycles * self._length + self._timestamp_to_offset_ns(self._seconds[index])
 

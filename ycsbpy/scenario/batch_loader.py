@@ -215,9 +215,9 @@ class BatchLoader:
     ) -> CommittedBatchLog:
         """Wait for a failed transaction to end on the server, and then read which batches are committed.
 
-        The wait is needed because a transaction can still commit after the client has timed out. While it runs, the
-        transaction locks row ``first_record`` of the progress table. This method waits for that lock with a dummy
-        insert, which it rolls back.
+        The wait is needed because a transaction can still commit after the client has timed out. The failed transaction
+        inserted a row for ``first_record`` into the progress table. This method inserts the same row, which blocks on
+        the row lock, and then rolls back.
         """
         transaction = session.begin()
         try:

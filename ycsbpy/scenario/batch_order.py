@@ -17,14 +17,15 @@ _GOLDEN_RATIO = 0.618
 
 
 class RoundRobinOverKeyRanges:
-    """Reorders the batches of a data load, so that concurrent writes are spread over the key space.
+    """Reorders the ``count`` batches of a data load, so that concurrent writes are spread over the key space.
 
     The key space is cut into contiguous ranges, and batches are taken from them round-robin.
 
-    - ``count``: the number of batches.
-    - ``shards``: the number of loading processes. By default, each range is written by one process, so it fills in key
-      order.
-    - ``keeps_shards``: never move a batch to another process. Set this if each process tracks its own progress.
+    ``shards`` is the number of processes that share the load. ``keeps_shards`` selects how they divide the batches:
+
+    - True: each process sends the same batches as without reordering. This is needed if each process resumes its own
+      batches after an interruption.
+    - False: each process gets whole key ranges, so that a slow process leaves no holes in the ranges of the others.
     """
 
     def __init__(self, count: int, shards: int, *, keeps_shards: bool) -> None:

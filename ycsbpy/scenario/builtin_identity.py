@@ -41,7 +41,8 @@ class BuiltinScenarioVersion(NamedTuple):
     """The names of the parameters, such as ``warehouses``, that every ycsbpy release saves in a loaded table's
     metadata.
 
-    Do not add new parameters here, because tables loaded by older releases lack them.
+    Do not add new parameters here, because tables loaded by older releases lack them. A missing parameter gets its
+    value from ``legacy_parameter_defaults``, or else its default.
     """
     legacy_script_checksum_v0_4: str = ""
     """The checksum of this benchmark's source file in ycsbpy 0.4.0, so that results from that release are recognised as

@@ -78,8 +78,9 @@ class _EmptyTableError(Exception):
 async def _run_check_on_nonempty_table(db: Db, check: AsyncUserFunction) -> object:
     """Run a user-defined consistency check and return its result.
 
-    Raises ``_EmptyTableError`` if the check uses the key-value API and the table is empty, because there is nothing to
-    verify.
+    Raises ``_EmptyTableError`` if the key-value table is empty, because a pass would prove nothing. If the database
+    also accepts SQL or commands, the check may not need that table. Emptiness is then tested afterwards, and only if
+    the check made key-value calls.
     """
     if not db._table.has_session_per_client:  # noqa: SLF001  hidden from users
         await _raise_if_table_empty(db)

@@ -80,7 +80,8 @@ class ScenarioConfig(DataLoadingConfig):
         return load_scenario(self.source) if isinstance(self.source, ScenarioSourceFile) else self.source
 
     def _post_load_item_callbacks(self) -> list[RegisteredFunction]:
-        """Return the ``for_each=`` callbacks of all ``after_load`` functions that the script declares.
+        """Return the ``for_each=`` callbacks of all the script's ``after_load`` functions, even those that this
+        configuration skips.
 
         Such a callback lists items, such as table names, and the ``after_load`` function runs once per item.
         """
@@ -235,7 +236,7 @@ def upgrade_legacy_settings(settings: Mapping[str, str]) -> dict[str, str]:
     This applies only to built-in benchmarks whose behaviour has not changed since that release:
 
     - The checksum that identifies the benchmark's script is replaced by the current one.
-    - Settings that did not exist yet are filled in.
+    - Settings that did not exist yet get the values that reproduce the old behaviour.
     """
     if (builtin := benchmark_name_for_checksum(settings.get(CHECKSUM_PROPERTY, ""))) is None:
         return dict(settings)

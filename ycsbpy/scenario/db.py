@@ -369,8 +369,8 @@ def _get_error_that_fails_operation(db: Db) -> AccessError | None:
 
 
 def _count_expected_error(db: Db, error: BaseException) -> None:
-    """Count a deliberate rollback, or a database error that the script has declared harmless with ``expect=``. An error
-    counts once, even as it propagates through enclosing calls."""
+    """Increment the counter for a deliberate rollback, or for a database error that the script has declared harmless
+    with ``expect=``. An error counts once, even as it propagates through enclosing calls."""
     if isinstance(error, AccessError):
         if error.is_already_counted_in_stats:
             return
@@ -387,8 +387,8 @@ def _count_expected_error(db: Db, error: BaseException) -> None:
 async def _run_body_without_transaction(work: Awaitable[ResultT]) -> ResultT:
     """Run the body of a user's transaction without sending ``BEGIN`` or ``COMMIT``.
 
-    This is used if transactions are turned off, or if ycsbpy has already begun one to load data. Raises ``UsageError``
-    if the body requests a rollback.
+    This is used if transactions are turned off, or if ycsbpy has already begun one to load data. The body's writes
+    cannot be undone separately, so requesting a rollback raises ``UsageError``.
     """
     try:
         return await work

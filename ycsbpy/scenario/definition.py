@@ -42,7 +42,6 @@ TransactionMode = (
 )
 
 MAX_RECORDS_PER_LOAD_STEP = 2**56
-"""The maximum number of records that one ``@scenario.load`` function can write."""
 DEFAULT_TXN_RETRIES = 100
 """The maximum number of transaction retries, unless ``txn.retries`` is set."""
 
@@ -58,6 +57,7 @@ class RegisteredFunction:
 
     - ``arguments``: the function's arguments that ycsbpy fills in by name, such as ``recordcount``.
     - ``transaction``: whether the function runs in a transaction, or the locking mode or isolation level to use.
+    - ``weight``: an operation's relative frequency with the default settings.
     - ``expected``: the names of the database errors that do not count as failures.
     """
 

@@ -258,12 +258,10 @@ def _abbreviate_values(node: object) -> object:
 
 
 def _format_command(args: Iterable[object]) -> str:
-    """Format a Redis command on one line."""
     return printable(" ".join(map(_format_command_arg, args)), 2 * _OUTPUT_WRAP_WIDTH)
 
 
 def _format_command_arg(arg: object) -> str:
-    """Format one argument of a Redis command."""
     return (
         arg
         if isinstance(arg, str) and len(arg) <= _SHOWN_KEY_BYTES and arg.split() == [arg]

@@ -44,13 +44,16 @@ _NON_SERVER_ERRORS = frozenset(
         *("cancelled", "interrupted", "transaction_ended"),
     }
 )
-"""The names of errors that arise in the client, such as timeouts. A workload script may declare server errors harmless,
-but not these."""
+"""The names of errors that arise in the client, such as timeouts. A workload script may not declare these harmless.
+
+They must be listed by name, because a timed-out read and a read that the server rejected both have the outcome
+``FAILED``.
+"""
 
 
 class Rollback(Exception):  # noqa: N818  it is no error
-    """Raise this to roll back the current transaction on purpose. The operation still counts as successful, and the
-    report shows the number of such rollbacks."""
+    """Raise this to roll back an operation's transaction on purpose. The operation still counts as successful, and the
+    report shows the number of such rollbacks. It cannot be used while loading data."""
 
     _was_rolled_back = False
     """Whether a transaction was actually rolled back in response to this exception."""

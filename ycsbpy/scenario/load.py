@@ -54,7 +54,6 @@ class _LoadStepTask:
     operation_numbers: range
     """The sequence numbers of this task's write operations, counted from the start of the whole load."""
     loaded_records: int = 0
-    """The number of records written successfully so far."""
     batch_order: RoundRobinOverKeyRanges | None = None
     """The order in which batches are sent; ``None`` for key order."""
 
@@ -218,12 +217,16 @@ class ScenarioDataLoader(ScenarioWorkload):
         )
 
     def loaded_operations(self) -> int:
-        """Return how many records this process has loaded, up to its first failed or unfinished write."""
+        """Return how many of this process's records a resumed load could skip. Every batch counts as ``batch.size``
+        records, even if it is smaller."""
         return self._count_leading_successful_operations() * self.config.integer("batch.size")
 
     def first_unloaded_record(self) -> int:
-        """Return the record number from which this process could resume loading: all of its earlier records are
-        written. The number counts from the start of the whole load, across all tables."""
+        """Return the record number from which an interrupted load could resume.
+
+        Every lower-numbered record that is assigned to this process has been written. Records are numbered
+        consecutively across all ``@scenario.load`` functions.
+        """
         return self.records_to_load.start + batch_count_to_record_count(
             self.sizes, self._ops_to_skip_on_resume(self._first_unfinished_operation() - self._shard.index)
         )
@@ -237,10 +240,11 @@ class ScenarioDataLoader(ScenarioWorkload):
         return int(min(*self._in_flight.values(), self._next_operation, self._first_failed))
 
     def _ops_to_skip_on_resume(self, operations: int) -> int:
-        """Return how many writes a resumed load can skip, given that ``operations`` writes have succeeded.
+        """Return how many writes a resumed load can skip, given that the first ``operations`` writes have succeeded.
 
-        Writes that were sent in key order can all be skipped. An unfinished loading function that wrote out of order
-        must start over, and look up in the database which batches are still missing.
+        Writes that were sent in key order can all be skipped. If an unfinished loading function wrote out of order, a
+        count cannot describe which records exist. That function must start over, and look up the missing batches in the
+        database.
         """
         striped = (task.operation_numbers for task in self._tasks if task.batch_order is not None)
         return next((numbers.start for numbers in striped if operations in numbers), operations)

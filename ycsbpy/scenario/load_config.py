@@ -109,8 +109,8 @@ class DataLoadingConfig(ConfigWithWorkload):
     def _declared_batch_sizes(self) -> Mapping[str, int]:
         """Return the batch sizes that the workload script recommends, keyed by data-loading function.
 
-        A partial load (such as ``--shard``) gets an empty mapping, and so uses the standard sizes. Its other parts may
-        be loaded by another ycsbpy version, and all parts must agree on the batch boundaries.
+        A partial load (such as ``--shard``) gets an empty mapping, and so uses the standard sizes. The batch size
+        decides which records each shard loads, and that must stay as in earlier ycsbpy releases.
         """
         return {} if self.setting_that_limits_load_range() else self.scenario._traits.batch_size_by_load_function  # noqa: SLF001  ours
 

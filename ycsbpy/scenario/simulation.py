@@ -192,8 +192,11 @@ class _CallRecordingProxy:
     command_validator: CommandCheck | None
     is_pessimistic: bool = False
     is_in_load_batch: bool = False
-    """Whether the simulated calls are part of a bulk load's transaction. If so, ``Db.transaction`` joins that
-    transaction instead of beginning a new one, as on a real database."""
+    """Whether the simulated calls are part of a bulk load's transaction.
+
+    If so, this proxy has an ``end_record`` attribute, like a real bulk load. ``Db.transaction`` checks for that
+    attribute to avoid beginning a nested transaction.
+    """
 
     def begin(self, *, pessimistic: bool) -> _CallRecordingProxy:
         self.calls.append(RecordedDatabaseCall("begin", (), {"pessimistic": pessimistic}))

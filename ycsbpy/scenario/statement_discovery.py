@@ -76,7 +76,6 @@ class _RecordingDb:
         self._draw = draw
         self.examples: dict[object, ExampleStatement] = {}
         self.calls_since_new_statement = 0
-        """The number of calls since the last new statement was found."""
 
     def count(self, _event_name: str) -> None:
         pass

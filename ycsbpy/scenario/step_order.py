@@ -20,8 +20,11 @@ __all__ = ["LoadStepBarrier"]
 
 
 class LoadStepBarrier(PerKeySequencer):
-    """A barrier that keeps clients from starting the next ``@scenario.load`` function until the previous one has
-    finished."""
+    """A barrier that makes clients wait between ``@scenario.load`` functions, until ``start_step_and_wait_until_done``
+    starts the next one.
+
+    It subclasses ``PerKeySequencer`` because the client loop already uses that interface to delay operations.
+    """
 
     def __init__(self, operations: Mapping[int, int]) -> None:
         """Create a barrier that runs the data-loading functions one at a time, with none started yet. ``operations``
@@ -39,8 +42,8 @@ class LoadStepBarrier(PerKeySequencer):
         return _BarrierWaiter(self)
 
     def record_completion(self, kind: int, *, is_ok: bool) -> None:
-        """Count one operation as finished or abandoned. After the last operation of type ``kind``, signal that this
-        stage of the load is over."""
+        """Record that one operation has finished or was abandoned. After the last operation of type ``kind``, signal
+        that this stage of the load is over."""
         self._has_failure |= not is_ok
         self._remaining[kind] -= 1
         if not self._remaining[kind]:

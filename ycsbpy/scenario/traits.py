@@ -116,8 +116,11 @@ def config_for_loading_subset(config: DataLoadingConfig) -> Config:
 
 
 def auto_overridden_setting_names(config: Config) -> list[str]:
-    """Return the names of the settings that ycsbpy changed automatically because only part of the data is being
-    loaded."""
+    """Return the names of the settings that ycsbpy changed automatically because only part of the data is being loaded.
+
+    When records are added to a fully loaded table, the schema check allows these settings to differ from the original
+    load's, because the user did not choose them.
+    """
     return [name for name in config.settings if config.origin(name) is Origin.MULTIPART_LOAD_DEFAULT]
 
 

@@ -46,7 +46,7 @@ class Workload(ABC):
     """The random seed, if the workload implements ``with_seed``."""
     kind_names: Sequence[str] = KIND_NAMES
     """The display name of each operation type, such as ``"READ"``, indexed by ``Operation.kind``. If the workload adds
-    operation types, append their names."""
+    operation types with ``own_calls``, append their names."""
     finds_all: bool = False
     """Whether the workload reads only records that should exist. If so, too many "not found" results fail the run,
     unless records can expire."""

@@ -33,8 +33,13 @@ OLD_TIKV_REGION_SIZE_MIB = 96
 class WorkloadEstimates:
     """A workload's data sizes, operation mix and key skew, estimated from a sample of operations.
 
-    ``drawn`` is the sample size. Sizes are uncompressed bytes for one replica. The ``*_share`` fields are the fractions
-    of requests, from 0 to 1, that go to the most popular key or keys.
+    - ``key_bytes``, ``row_bytes``: the mean uncompressed size of a key and of a row, for one replica.
+    - ``drawn``: the number of operations sampled.
+    - ``mix``: the fraction of each operation type.
+    - ``keys_drawn``: the number of distinct keys requested, excluding inserts.
+    - ``hottest_key_share``, ``hottest_keys_share``: the fraction of those requests, from 0 to 1, that go to the most
+      popular key and to the ten most popular keys.
+    - ``scan_length``: the mean number of records that a scan requests.
     """
 
     records: int

@@ -37,8 +37,8 @@ class InsertSequenceSettings(NamedTuple):
 class InsertTracker:
     """Tracks the records that may be missing because the database did not acknowledge their inserts.
 
-    The tracker follows one operation generator at a time. After a switch to a new generator, the old one must not
-    insert any more.
+    Copies of a workload, such as those with a new seed, share one tracker. It follows one copy at a time, so only the
+    newest copy may insert.
     """
 
     def __init__(self, source: OperationSource, numbering: InsertSequenceSettings) -> None:

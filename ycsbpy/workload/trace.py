@@ -55,10 +55,9 @@ def generate_trace_lines(
     given, maps an operation number to its scheduled time.
 
     In a run with inserts, keys depend on all earlier inserts. The operations before ``first`` are then generated and
-    discarded. This changes the workload's state, so do not reuse the workload.
+    discarded. The workload treats all generated inserts as done, so do not reuse it.
 
-    Raises ``UsageError`` if there are too many operations to discard. The limit is lower for large records
-    (``record_bytes``).
+    Raises ``UsageError`` if discarding would take minutes. The limit is lower for large records (``record_bytes``).
     """
     names = workload.operation_names(phase)
     inserts = phase != Phase.LOAD and (OpKind.INSERT.name in names or OpKind.BATCH_INSERT.name in names)

@@ -44,7 +44,6 @@ class DiskBackedTrace:
 
     @property
     def operation_count(self) -> int:
-        """The number of operations."""
         return len(self._operations)
 
     def append_requests(self, requests: Iterable[TraceRequest]) -> None:
@@ -233,7 +232,6 @@ class _TemporaryDatabase:
             self._database.executemany(statement, rows)
 
     def close(self) -> None:
-        """Close and delete the temporary database."""
         with self._lock:
             self._database.close()
 

@@ -56,9 +56,10 @@ class OperationQueue {
 
     // ---- for Python
 
-    /// Register an extra column name and return its index, or -1 if there are too many.
+    /// Register an extra column name and return its index, or -1 beyond `kMaxExtraFields`.
     ///
-    /// This is safe without a lock: it fills a preallocated slot, whose index no other thread has seen yet.
+    /// No lock is needed: the list never reallocates, and threads read a name only after dequeuing an operation that
+    /// uses it.
     [[nodiscard]] std::int64_t add_field(std::string name) {
         if (_field_count == _workload_info->field_names.size()) {
             return -1;

@@ -23,7 +23,7 @@ class Pacer {
             [&] { return _schedule.interarrival_ns(number) * static_cast<std::int64_t>(_plan.shards); }, due, now);
     }
 
-    /// Return when to start an operation that is scheduled for `due`.
+    /// Return the start time of an operation that is scheduled for `due`.
     ///
     /// Depending on the settings, a late operation starts at once, is dropped (`pacing::kNever`), or is rescheduled.
     /// Rescheduled operations start `gap() / 2` apart, where `gap()` is this process's normal interval between

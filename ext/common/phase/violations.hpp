@@ -24,7 +24,7 @@ struct DataIntegrityViolations {
     std::uint64_t count = 0;
     std::string first;
 
-    /// Count a read that returned wrong data, and return the error message "key: problem".
+    /// Increment the count of reads that returned wrong data, and return the error message "key: problem".
     [[nodiscard]] std::string record_and_describe(std::string_view key, std::string_view problem) {
         const std::string detail = std::string(key).append(": ").append(problem);
         if (count++ == 0) {

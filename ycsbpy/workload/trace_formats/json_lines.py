@@ -5,8 +5,8 @@ Each line that ycsbpy writes includes the format version, so any subset of the l
 Keys and values are bytes. They are stored as JSON strings in UTF-8, with Python's ``surrogateescape`` for invalid
 bytes.
 
-Old releases (format version 1) used Latin-1 instead. Their lines are recognised by three signs together: the version is
-1 or absent, the line is pure ASCII, and it has a ``number`` field.
+Old releases (format version 1) used Latin-1 instead. Hand-written lines without a version also count as version 1, but
+are UTF-8. So Latin-1 is assumed only if the line is pure ASCII and has the ``number`` field that ycsbpy writes.
 """
 
 from __future__ import annotations
