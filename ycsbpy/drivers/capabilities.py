@@ -186,8 +186,8 @@ class Capabilities:
     supports_tidb: bool = False
 
     def __set_name__(self, driver: type, _name: str) -> None:
-        """Expose the non-default capabilities as attributes of the driver class, so that users can write, for example,
-        ``MysqlDriver.has_server``."""
+        """Copy the public flags and ``data_limits`` to the driver class, so that users can read, for example,
+        ``MysqlDriver.has_server``. Default values are skipped."""
         for name in _CAPABILITY_ATTRIBUTE_TYPES:
             if getattr(self, name) != getattr(_DEFAULT_CAPABILITIES, name):
                 setattr(driver, name, getattr(self, name))

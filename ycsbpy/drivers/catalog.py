@@ -30,8 +30,8 @@ class Selection(Protocol):
     start: bytes
     """The key prefix to which the deletion is limited. It is normally empty, which means the whole table.
 
-    A colon in the property ``keyprefix`` marks a namespace within the table. For example, with ``keyprefix=b:user``,
-    only keys that begin with ``b:`` are deleted.
+    If the property ``keyprefix`` contains a colon, the text up to its last colon is a namespace within the table. For
+    example, with ``keyprefix=b:user``, only keys that begin with ``b:`` are deleted.
     """
 
     async def choose(

@@ -139,8 +139,8 @@ class NativeEngineAdapter(ABC):
         """Create the C++ load generator for one benchmark phase. The driver must be open. If ``threads`` is 0, the
         adapter chooses the number.
 
-        ``plan`` has the keyword arguments for the generator's constructor, such as the number of clients. An
-        implementation must remove any that are meant for another database.
+        ``plan`` has the keyword arguments for the generator's constructor, such as the number of clients. Only TiKV's
+        generator takes the arguments ``strict`` and ``retries_inserts``, so other adapters must remove them.
         """
 
     def create_adapter_for_custom_sql(self, work: SingleStatementOperation) -> NativeEngineAdapter:

@@ -131,7 +131,11 @@ def _select_fields(row: Row, fields: Sequence[str]) -> Row:
 
 
 class MemoryDriver(Driver):
-    """An asyncio driver backed by ``MemoryTables``. Its calls never suspend."""
+    """An asyncio driver backed by ``MemoryTables``.
+
+    Its calls never suspend, and work on any event loop (``any_loop``). Its records are lost when the process ends
+    (``keeps_data`` is false).
+    """
 
     name: ClassVar[str] = "memory"
     any_loop: ClassVar[bool] = True

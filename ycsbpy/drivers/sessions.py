@@ -168,8 +168,11 @@ class SessionFactory(ABC):
     """The timeout of one call, and of a transaction including its retries."""
     statement_counters: StatementCountersByText
     script_declares_own_tables = False
-    """Whether the benchmark script declares its own tables with ``tables=``. On an SQL server, this disables key-value
-    calls such as ``db.get``."""
+    """Whether the benchmark script declares its own tables with ``tables=``.
+
+    On an SQL server, this disables key-value calls such as ``db.get``. Those calls need an extra table, which ycsbpy's
+    metadata cannot track alongside the declared tables.
+    """
     skips_row_decoding = False
     """Whether to return result rows as empty tuples. This saves decoding them if the benchmark script never reads their
     values."""
@@ -199,7 +202,8 @@ class SessionFactory(ABC):
         """Return a copy of this factory with a timeout of days, for schema setup and consistency checks, which may
         process whole tables.
 
-        With ``only_reads``, the copy is read-only: a write raises ``UsageError``. Its reads are also never stale.
+        With ``only_reads``, a call that is recognised as a write raises ``UsageError``, and reads see every
+        acknowledged write.
         """
 
     def set_on_connect(self, function: Callable[[Session], Awaitable[None]] | None) -> None:  # noqa: B027  only for SQL

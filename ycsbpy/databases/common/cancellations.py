@@ -27,8 +27,8 @@ __all__ = ["CallCanceller", "CannotCancelError", "StatementToCancel", "duplicate
 _MAX_CONCURRENT_CANCELS = 8
 """The maximum number of concurrent cancel attempts per server."""
 _MAX_CANCEL_ATTEMPTS = 20
-"""The maximum number of cancel requests for one statement. Several may be needed, because a load balancer can send a
-request to the wrong server."""
+"""The maximum number of cancel requests for one statement. Only requests that reach a server count. Several may be
+needed, because a load balancer can send a request to the wrong server."""
 _ATTEMPT_TIMEOUT_S = 5.0
 _INITIAL_BACKOFF_S, _MAX_BACKOFF_S = 0.05, 0.5
 _MIN_CANCEL_RETRY_DELAY_S = 0.005

@@ -34,7 +34,6 @@ class Connector(ABC, Generic[ConnectionT]):
     server_label: str
     """The server's label in messages, such as ``mysql at 127.0.0.1:3306``."""
     connect_timeout_s: float = 10.0
-    """The timeout of ``connect``."""
     reconnect_tracker = ReconnectTracker()
     """Decides which connections to reopen after a failover. Subclasses replace this default with a tracker configured
     with their database's failover errors, such as "read only"."""

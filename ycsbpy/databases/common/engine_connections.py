@@ -47,7 +47,8 @@ class _LoginProvider(Protocol):
 
 @dataclass(slots=True)
 class _ConnectionState:
-    """The state of one engine connection across reconnects. The engine identifies a slot by its index."""
+    """The state of one native engine connection across reconnects. The engine identifies the connection by
+    ``slot_id``."""
 
     slot_id: int
     pool_id: int

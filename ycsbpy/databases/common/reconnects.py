@@ -75,7 +75,8 @@ class ReconnectTracker:
     def needs_reconnect(self, server: str, failover_count_at_connect: int) -> bool:
         """Return whether a connection must be reopened, because it predates the last suspected failover of its server.
 
-        ``failover_count_at_connect`` is the number of failovers that had been suspected when the connection was opened.
+        ``failover_count_at_connect`` is the number of suspected failovers (``self.rounds``), saved just before the
+        connection was opened.
         """
         last = self._last_rounds.get(server)
         return last is not None and last.sequence_number > failover_count_at_connect

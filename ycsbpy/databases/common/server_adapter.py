@@ -63,7 +63,6 @@ class NativeEngineServerAdapter(NativeEngineAdapter):
     server_label: str
     """The server's name in messages, such as ``mysql at 127.0.0.1:3306``."""
     call_timeout_s: float
-    """The timeout of a call."""
     connect_timeout_s = 10.0
     connection_setup_timeout_s = 0.0
     """The timeout for initialising connections after login, for subclasses that prepare many statements on each

@@ -17,7 +17,7 @@ Counters for the whole server:
 - ``evictions``: records evicted to free memory.
 - ``indexed_rows``, ``changed_rows``: rows read through indexes, and rows updated or deleted.
 - ``temporary_bytes``: bytes that sorts and joins wrote to temporary files.
-- ``running_s``, and likewise for each other ``SessionActivity``: the time spent in that state. A database can supply an
+- ``running_s``, and likewise for each other ``SessionActivity``: the time spent in that state. A database can supply a
   ``SessionActivitySampler`` instead.
 
 Counters for one table, command or statement have its name after a colon:
@@ -123,6 +123,7 @@ class ServerStatsSnapshot:
 
     - ``counters_by_server``: each server's counters, by address.
     - ``missing_data_reason``: which data could not be read, and why.
+    - ``counter_lag_s``: the server's delay in updating its counters.
     - ``max_requests_by_operation``: for example, ``{"INSERT": 2}`` if inserting a record takes up to two requests.
     - ``get_confirmed_durability``: a callback that checks the configured durability against the counters.
     - ``sampler``: polls the server's sessions during the phase.

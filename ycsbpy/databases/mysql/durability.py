@@ -93,7 +93,8 @@ class DurabilitySettings:
         )
 
     def drop_unconfirmed_guarantees(self, setup: DatabaseSetup, counter_deltas: Mapping[str, float]) -> DatabaseSetup:
-        """Return a copy of ``setup`` with only those durability guarantees that the server's counters confirm.
+        """Correct the configured durability (``setup``) with the server's counters. The binary log and semi-synchronous
+        replication count only if the counters show that they were used.
 
         For example, semi-synchronous replication may be enabled although no commit of the phase waited for a replica.
         """

@@ -1,12 +1,13 @@
 """Polls the process list of MySQL or MariaDB to find out what the benchmark's sessions wait for. This needs no
 privilege.
 
-The list has no application names, so each benchmark session marks itself by taking a named lock (``GET_LOCK``). That
-lock is missing with proxies and Galera. As a fallback, any session of the same user and database that executes prepared
-statements is assumed to be the benchmark's. Interactive shells and most scripts do not use them.
+The list has no application names, and a worker process does not have the session ids of other workers. So each
+benchmark session marks itself by taking a named lock (``GET_LOCK``). That lock is missing with proxies and Galera. As a
+fallback, any session of the same user and database that executes prepared statements is assumed to be the benchmark's.
+Interactive shells and most scripts do not use them.
 
-Row lock waits are read from InnoDB, which requires the ``PROCESS`` privilege. Without it, only the total lock wait time
-is known.
+Row lock waits are read from InnoDB, because the process list shows them as running. This requires the ``PROCESS``
+privilege. Without it, only the total lock wait time is known.
 """
 
 from __future__ import annotations

@@ -354,8 +354,11 @@ async def _is_passthrough_proxy(connection: SqlConnection, name: str) -> bool:
 
 
 async def _is_pgpool(connection: SqlConnection) -> bool:
-    """Return whether the connection goes through Pgpool-II, which, unlike PgBouncer, does not share a server session
-    between clients."""
+    """Return whether the connection goes through Pgpool-II.
+
+    Pgpool-II can look like a connection pooler, because the pid that it reports at login may differ from the backend's.
+    But unlike PgBouncer, it gives each client dedicated server sessions.
+    """
     try:
         await connection.execute_unprepared("SHOW pool_version")
     except asyncpg.PostgresError:
@@ -364,11 +367,11 @@ async def _is_pgpool(connection: SqlConnection) -> bool:
 
 
 def _add_pgpool_routing_hint(sql: str) -> str:
-    """Rewrite a query so that Pgpool-II sends it to the primary. Two hints are added:
+    """Rewrite a ``SELECT`` or ``EXPLAIN`` so that Pgpool-II sends it to the primary. Two hints are added:
 
     - The comment ``/*NO LOAD BALANCE*/``. It works unless ``allow_sql_comments`` is on.
     - For a ``SELECT``, an unused ``WITH`` clause on a system catalog. Pgpool-II sends all catalog queries to the
-      primary.
+      primary. The server does not evaluate the clause.
     """
     if sql.startswith("SELECT"):
         return ROUTE_TO_PRIMARY_HINT + _PGPOOL_FORCE_PRIMARY_PREFIX + sql

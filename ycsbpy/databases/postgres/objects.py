@@ -42,7 +42,6 @@ _NAME_COLUMN_BY_CATALOG = {
     "pg_foreign_server": "srvname",
     **dict.fromkeys(("pg_operator", "pg_opclass", "pg_opfamily", "pg_cast", "pg_ts_config", "pg_ts_dict"), "''"),
 }
-"""Maps each system catalog to the column that holds its objects' names."""
 _USER_DEFINED_OBJECTS_SQL = " ".join(
     f"UNION ALL SELECT tableoid, oid, {name}, '' FROM {catalog} WHERE oid >= 16384"  # noqa: S608  constants
     for catalog, name in _NAME_COLUMN_BY_CATALOG.items()

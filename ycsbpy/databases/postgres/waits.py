@@ -35,8 +35,8 @@ UNION ALL (SELECT state, wait_event_type, wait_event, pid::text, 0 FROM queue LE
 WHERE depth > 0 AND pid IS NOT NULL ORDER BY depth DESC LIMIT 1)"""  # noqa: S608  our own name
 """The query that counts the benchmark's sessions by state, wait event and statement.
 
-It also finds the session that is blocking the longest lock wait. That session is returned as an extra row: (state, wait
-type, wait event, pid, 0).
+It also follows the chain of blockers from the longest lock wait. The session at the head of the chain is returned as an
+extra row: (state, wait type, wait event, pid, 0).
 
 For speed, only one wait is traced (``pg_blocking_pids`` stalls the lock manager), and the view ``pg_stat_activity`` is
 avoided (it is slow to plan).

@@ -242,9 +242,10 @@ class SqlDriver(Driver):
         return reading
 
     async def _fetch_workload_table_layout(self) -> TableLayout:
-        """Return the definition of the benchmark's table, whose storage engine determines how durable writes are.
+        """Return the definition of the benchmark's table, whose storage type determines how durable writes are. The
+        storage type is the engine on MySQL, and logged or unlogged on PostgreSQL.
 
-        If the benchmark has several tables, return the first. If their storage engines differ, return an empty
+        If the benchmark has several tables, return the first. If their storage types differ, return an empty
         definition, so that durability is reported as unknown.
         """
         usual = self.statements.layout(self._table)

@@ -34,7 +34,6 @@ class ErrorTolerantTransaction(SqlTransaction):
         self._send_lock = asyncio.Lock()
         self._must_recover = False
         self._last_expected_error: StatementError | None = None
-        """The most recent expected error."""
 
     def sql(self, text: str, values: Sequence[object] = ()) -> Any:
         if self._last_expected_error is not None and self._last_expected_error.ends_transaction:

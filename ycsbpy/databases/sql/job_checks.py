@@ -25,7 +25,6 @@ __all__ = ["SqlPreflightChecker"]
 _READ_OPERATIONS = frozenset({"READ", "SCAN", "READ_MODIFY_WRITE"})
 _UPDATE_OPERATIONS = frozenset({"UPDATE", "READ_MODIFY_WRITE"})
 _ALL_OPERATIONS = _READ_OPERATIONS | _UPDATE_OPERATIONS | {"INSERT", "DELETE"}
-"""All YCSB operation types."""
 _DATABASES_WITHOUT_COLUMN_LIMIT = ("cockroach", "cdb")
 """The databases that use PostgreSQL's protocol, but do not have its table width limits."""
 _SERVER_IS_READ_ONLY_ERRORS = ("option_prevents_statement", "mysql_1792", "mysql_1836")

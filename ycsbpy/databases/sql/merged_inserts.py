@@ -1,10 +1,16 @@
 """Speeds up a load by merging single-row inserts into multi-row statements.
 
-Merging can reorder rows. For example, "order 1, item 1, order 2, item 2" is sent as one INSERT of both orders and one
-of both items.
+Rows with the same SQL text share a buffer (``InsertBatch``), and the oldest buffer is sent first. So a row can overtake
+earlier rows: "order 1, item 1, order 2, item 2" is sent as one INSERT of both orders and one of both items.
 
-Rows are not reordered where that could change the result because of triggers, foreign keys, or column defaults that
-read data.
+The rules for overtaking use two terms. A record is one unit of a scenario's load, such as an order with its items. A
+table is plain if it has no triggers, rules or column defaults that read data (see ``InsertTarget``).
+
+- A row may overtake a row of another record only if the overtaken row's table is plain.
+- A row may overtake a row of the same record only if the two tables are different and both plain. In addition, the
+  overtaking row's table must have no foreign key to the other table.
+
+A row that may not overtake starts a new buffer. ``ext/bindings/sql_rows.pxi`` implements these rules.
 """
 
 from __future__ import annotations

@@ -1,13 +1,14 @@
 """Recognises the single-row INSERTs that a load can merge, and builds multi-row statements from them.
 
-A mergeable ``INSERT`` has no clause such as ``RETURNING``, so its caller need not wait for a result. Its values are
-placeholders, constants, or simple functions such as ``now()``.
+A mergeable ``INSERT`` has no further clause such as ``RETURNING``. It can be delayed, because its result is known in
+advance: it adds one row, or the transaction fails. Its values are placeholders, constants, or functions that do not
+depend on earlier statements, such as ``now()``.
 
 The merged rows are sent in forms that leave no large prepared statement on the server:
 
 - MySQL gets one ``INSERT`` with the values as literals.
-- PostgreSQL gets a ``COPY``, which is three times as fast. Rows that ``COPY`` cannot express, such as those with
-  computed values, go into an ``INSERT`` as an unnamed statement.
+- PostgreSQL gets a ``COPY``, which is three times as fast. If ``COPY`` cannot express the rows or might store different
+  data, they go into an ``INSERT`` as an unnamed statement.
 """
 
 from __future__ import annotations
@@ -142,8 +143,8 @@ class MergeableInsert(BufferedInsert):
             self._copy = statement, [(field.parameter_index, field.literal_value, field.encoders) for field in fields]
 
     def statements_for(self, batch: InsertBatch) -> Iterator[StatementWithValues]:
-        """Yield the statements and parameters that insert the buffered rows. There is only one statement, unless it
-        would exceed the server's limits."""
+        """Yield the statements and parameters that insert the buffered rows. Rows are split over several statements if
+        necessary, for example to stay within the server's limits."""
         if self._copy is not None and batch.rows >= _MIN_ROWS_FOR_COPY:
             statement, fields = self._copy
             if (data := encode_copy_data(batch, fields)) is not None:

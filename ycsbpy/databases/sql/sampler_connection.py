@@ -22,8 +22,9 @@ _SAMPLING_QUERY_TIMEOUT_S = 3600.0
 class MonitoringConnection:
     """Provides the connection for polling what the server's sessions are doing.
 
-    To save server connections, polling borrows the driver's admin connection. Only if that is busy is an extra
-    connection opened. Behind a connection pooler, polling always waits for the admin connection.
+    Polling borrows the driver's admin connection, because the workload may have reached the server's connection limit.
+    If the admin connection is busy, an extra connection is opened. Behind a connection pooler, polling waits instead,
+    because an extra connection would only queue in the pooler.
     """
 
     def __init__(self, calls: DatabaseCallRunner, admin_pool: Pool[SqlConnection], *, has_pooler: bool = False) -> None:

@@ -9,7 +9,7 @@ __all__ = ["ERROR_NAMES", "NOT_APPLIED_CODES", "error_name_if_write_not_applied"
 ERROR_NAMES = {8121: NO_PRIVILEGE_ERROR, 9007: "write_conflict"}
 NOT_APPLIED_CODES = frozenset({8002, 8004, 8005, 8022, 8025, 8028, 8121, 9007})
 """The TiDB error codes that prove a write was not applied: write conflicts, size limits, schema changes and missing
-privileges."""
+privileges. They are trusted from any MySQL server, because a proxy may hide that the server is TiDB."""
 _WRITE_NOT_APPLIED_ERROR_NAMES = {
     8027: "schema_out_of_date",
     8113: "schema_changed",

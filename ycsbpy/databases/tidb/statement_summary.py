@@ -4,8 +4,8 @@ privilege.
 The summary has a row per node, half-hour window, statement and plan. Most columns are means, which are multiplied by
 the execution count to get totals.
 
-The total commit time can come out too high, because not every execution commits a write. So a statement's wait times
-are capped at its total latency.
+The total commit time can come out too high: TiDB's mean covers only the executions that committed a write, and their
+number is not shown. So a statement's wait times are capped at its total latency.
 """
 
 from __future__ import annotations

@@ -142,7 +142,8 @@ _statement_ids = itertools.count(1)
 def max_cached_statements(text: str) -> int:
     """Return the capacity of the statement cache that ``text`` belongs in.
 
-    There are two caches: a large one for short SQL texts, and a small one for long texts, to limit memory use.
+    There are two caches: a large one for short SQL texts, and a small one for long texts, to limit memory use. They
+    must be large enough for the ``oltp`` scenario with all its tables.
     """
     return _SHORT_SQL_CACHE_SIZE if len(text) <= _MAX_SHORT_SQL_LENGTH else _LONG_SQL_CACHE_SIZE
 

@@ -176,8 +176,8 @@ class ParameterTypes:
         """Return the kind of Python value (integer, date, …) of each parameter, if any still needs a PostgreSQL type.
         Otherwise return ``None``.
 
-        ``values`` are (parameter index, kind) pairs. If an index occurs more than once, a kind that has no type yet is
-        preferred.
+        ``values`` are (parameter index, kind) pairs. In an ``IN`` list or a multi-row insert, one parameter can have
+        several kinds, as with ``[1, 2.5]``. A kind that has no type yet is then preferred.
         """
         kinds = [ValueKind.NULL] * self.parameter_count
         is_missing = False

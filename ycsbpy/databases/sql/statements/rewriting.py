@@ -61,7 +61,11 @@ class _RewrittenStatement(NamedTuple):
 class StatementRewriter:
     """Rewrites one SQL statement to fit its parameter values, such as ``IN ($1)`` to ``IN ($1, $2)`` for a list of two.
 
-    The callback ``make`` builds an executable statement from the rewritten SQL. These statements are cached.
+    The callback ``make`` builds an executable statement, which is then cached. Its arguments are:
+
+    1. The rewritten SQL.
+    2. The statement for one-item lists, whose parameter types are reused; or ``None``.
+    3. For each new placeholder, the index of the reused type. In the example above, this is ``[0, 0]``.
     """
 
     def __init__(self, text: str, placeholders: Sequence[Placeholder], syntax: Syntax, make: MakeStatement) -> None:
@@ -206,10 +210,12 @@ class StatementRewriter:
         return f"{', '.join(items)})" if placeholders else self._sql_for_empty_in_clause(items[0], placeholder)
 
     def _sql_for_empty_in_clause(self, nulls: str, placeholder: Placeholder) -> str:
-        """Return the SQL to put after ``x IN (`` when the list is empty, because ``x IN ()`` is invalid.
+        """Build the end of an ``IN`` condition for an empty list, because ``x IN ()`` is invalid SQL.
 
-        On PostgreSQL, the full condition becomes ``x IN (NULL) IS TRUE``. This is always false, so the server need not
-        read the table.
+        The result is the text after ``IN (``. It makes ``IN`` always false and ``NOT IN`` always true, as in ``x IN
+        (NULL) IS TRUE``. The server can evaluate such a constant condition without reading the table.
+
+        ``nulls`` is ``NULL``, or a tuple such as ``(NULL, NULL)`` if several columns are compared.
         """
         if placeholder.syntax_role is PlaceholderSyntaxRole.OPERAND_OF_NOT_IN:
             return f"{nulls}) IS NOT FALSE"
