@@ -73,18 +73,18 @@ class _StatsByFullOrLegacySqlText(dict[str, StatementCounts]):
 
 @dataclass(frozen=True, slots=True)
 class CallCounts:
-    """Statistics of the database calls made by one operation of a workload script, summed over all its executions.
+    """Statistics of the database calls made by one operation of a scenario, summed over all its executions.
 
     - ``calls``: the number of database calls, including retries.
     - ``keys_found``, ``keys_absent``: the keys that reads found or missed. Each returned row counts as found. An empty
       scan counts as one absent key.
     - ``bytes_read``, ``bytes_written``: the size of keys and values. Writes count once acknowledged or committed.
-    - ``repeated_transactions``: the number of retries after a conflict.
+    - ``transactions``, ``repeated_transactions``: the first attempts, and the retries after a conflict.
     - ``swaps``, ``lost_swaps``: all compare-and-swap calls, and those that found an unexpected value.
-    - ``own_ns``: the time spent running the script's code or sleeping.
+    - ``own_ns``: the time spent running the scenario's code or sleeping.
     - ``own_in_transactions_ns``: the part of ``own_ns`` during which a transaction was open.
     - ``paused_ns``: the backoff time between conflicts and their retries.
-    - ``events``: the custom counters that the script increments.
+    - ``events``: the custom counters that the scenario increments with ``db.count``.
     - ``statements``: the count and latency of each SQL statement or command, by its text.
     - ``key_calls``: the count and latency of key-value calls, by names such as ``db.get``.
     - ``expected``: the counts of errors allowed with ``expect=``, and of deliberate rollbacks (key ``rollback``).

@@ -57,7 +57,7 @@ class CapacitySearchResult:
     - ``rate``: that throughput, in operations per second; 0 if no rate meets the SLOs.
     - ``low``, ``high``: its 95 % confidence interval. ``high`` is ``None`` if no tested rate was too high.
     - ``limit``: the reason why the search ended.
-    - ``objective``: the SLO that limits the rate.
+    - ``objectives``, ``objective``: all SLOs, and the SLO that limits the rate.
     - ``points``: the measurements at each tested rate, in ascending order.
     - ``kind``: the operation type whose latencies are in ``points``.
     - ``held``: whether the final, longer confirmation test met the SLOs.

@@ -130,11 +130,11 @@ class LatencyCollector:
     def close_window(
         self, now_ns: int, dropped: Iterable[tuple[int, int]] = (), stores: Mapping[int, StoreWindow] | None = None
     ) -> Window:
-        """End the current measurement interval (usually a second), and return the latencies recorded in it.
+        """End the current time window (usually a second), and return the latencies recorded in it.
 
         ``dropped`` has (wait time, count) pairs for operations that were scheduled but never started. Their waits are
-        recorded as latencies, so that a stalled database does not look fast. They are assumed to have the same mix of
-        operation types as the successful operations.
+        recorded as response times, so that a stalled database does not look fast. They are assumed to have the same mix
+        of operation types as the successful operations.
         """
         fresh: HistogramsByKey = {}
         for recorder in self._recorders:
@@ -180,8 +180,7 @@ class LatencyCollector:
         return fresh
 
     def close_interval(self) -> Interval:
-        """Return the latencies for a periodic status report: those collected since the previous call, and the
-        totals."""
+        """Return the latencies for a status report: the windows closed since the previous call, and the totals."""
         window, self._interval_counts = self._interval_counts, {}
         inner_window, self._inner_window = self._inner_window, {}
         start, self._interval_start_ns = self._interval_start_ns, self._last_window_end_ns
@@ -210,7 +209,7 @@ class LatencyCollector:
     def outcome_counts_by_operation(self) -> dict[str, Accounting]:
         """Count how many operations of each type succeeded, found no record, failed or had an unknown outcome.
 
-        Operations that never ran are not counted.
+        Operations that never ran are not counted, not even in ``Accounting.planned``.
         """
         ended: dict[int, list[int]] = {}
         for (kind, outcome, response), counts in self._totals.items():
@@ -273,10 +272,10 @@ def _merge_histograms(into: HistogramsByKey, fresh: Mapping[HistogramKey, Latenc
 def _latencies_of_unsent_operations(
     wait_ns_and_counts: Iterable[tuple[int, int]], recorded_latencies: Iterable[HistogramsByKey]
 ) -> HistogramsByKey:
-    """Build latency histograms from the queueing times of operations that were scheduled but never sent.
+    """Build response time histograms from the queueing times of operations that were scheduled but never sent.
 
-    The types of these operations are unknown, so they are estimated from the successful operations. For example, if 95
-    % of those were reads, the ``READ`` histogram gets 95 % of the queueing times.
+    The types of these operations are unknown, so the mix of the successful operations is assumed. For example, with 95
+    % reads, the ``READ`` histogram gets 95 % of the queueing times.
     """
     done: dict[int, int] = {}
     for counts in recorded_latencies:

@@ -173,10 +173,10 @@ class Series:
 
 @dataclass(frozen=True, slots=True)
 class ErrorCount:
-    """The number of operations of one kind that failed with one error.
+    """The number of operations of one type (``kind``) that failed with one error.
 
-    ``example`` is the message of the first failure. ``is_mistake`` marks a script error: the scenario raised an
-    exception, or sent an invalid call.
+    ``error`` is the error's name, such as ``timeout``, and ``example`` is the message of the first failure.
+    ``is_mistake`` marks a script error: the scenario raised an exception, or sent an invalid call.
     """
 
     kind: str

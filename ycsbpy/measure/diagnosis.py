@@ -284,7 +284,7 @@ class Diagnosis:
 
 
 def get_server_counters(diagnosis: Diagnosis) -> ServerCounters | None:
-    """Return the server-side statistics stored in a diagnosis, if any."""
+    """Return the server-side statistics of a diagnosis, if any. This accessor keeps them out of the public API."""
     return diagnosis._counters  # noqa: SLF001
 
 

@@ -1,7 +1,7 @@
 """The raw counters of a benchmark phase, from which ``summary_from_counts`` builds a ``Summary``.
 
-The runner publishes the counters once a second in ``Progress``. If a run is killed or a worker is lost, a summary can
-therefore still be built from the last update. Each field declares how to merge the values of two load generators.
+The runner publishes the counters once a second in ``PhaseProgress``. If a run is killed or a worker is lost, a summary
+can therefore still be built from the last update. Each field declares how to merge the values of two load generators.
 """
 
 # ruff: noqa: RUF009  these calls make fields
@@ -53,10 +53,10 @@ def _merge_engine_names(left: str, right: str) -> str:
 
 
 def _remove_warmup_latency_outliers(calls: CallCounts, series: Mapping[str, Series], kind: str) -> CallCounts:
-    """Remove warm-up outliers from the maximum latencies of an operation's statements.
+    """Cap the maximum latency of each statement at the maximum of its operation, ``kind``, in ``series``.
 
-    For example, suppose that a statement's maximum is 900 ms, but after the warm-up the whole operation never took over
-    20 ms. The 900 ms must then come from the warm-up, and the maximum is lowered to 20 ms.
+    A warm-up can be subtracted from counters, but not from a maximum. If a statement's maximum is 900 ms, but after the
+    warm-up the whole operation never took over 20 ms, the 900 ms must come from the warm-up.
     """
     max_ns = max((one.service.max_ns for name, one in series.items() if operation_name_of(name) == kind), default=0)
     statements, key_calls = (
@@ -68,7 +68,11 @@ def _remove_warmup_latency_outliers(calls: CallCounts, series: Mapping[str, Seri
 
 @dataclass(frozen=True, slots=True)
 class PhaseCounts:
-    """The cumulative counters of a benchmark phase. ``Summary`` has fields with the same names, and documents them."""
+    """The cumulative counters of a benchmark phase.
+
+    ``Summary`` has all these fields except ``begun``, and documents them. They are copied by name, so the names must
+    match.
+    """
 
     # From the plan: see ``PhasePlan.build_summary``.
     phase: str = make_first_nonempty_field("")
@@ -97,7 +101,7 @@ class PhaseCounts:
     why_python: str = make_first_nonempty_field("")
     sql_scenario: str = make_first_nonempty_field("")
     tpmc_operation: str = make_first_nonempty_field("")
-    # Too large for ``Progress``. A ``HistogramSink`` receives them once a second.
+    # Too large for ``PhaseProgress``. A ``HistogramSink`` receives them once a second.
     series: Mapping[str, Series] = make_summed_dict_field()
     inner: Mapping[str, Series] = make_summed_dict_field()
     windows: Sequence[Window] = make_mergeable_field(merged_windows, default=())

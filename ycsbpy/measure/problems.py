@@ -24,7 +24,8 @@ class ProblemKind(StrEnum):
     """All kinds of problems and warnings. Code must branch on the kind, never on a title or a message.
 
     Each member is defined as (value, meaning) or (value, meaning, title). Reports store the value, so it must never
-    change. The title defaults to the value, capitalised and with spaces.
+    change. The title defaults to the value, capitalised and with spaces. ``docgen/problems.py`` refers to members by
+    their names in lower case.
     """
 
     heading: str

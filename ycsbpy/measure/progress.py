@@ -121,7 +121,6 @@ class CompositeProgressObserver:
         self._observers = observers
 
     def progress(self, progress: PhaseProgress) -> None:
-        """Forward a progress update to all observers."""
         for observer in self._observers:
             observer.progress(progress)
 

@@ -21,9 +21,9 @@ if TYPE_CHECKING:
 __all__ = ["PD_RECOVERED_TEXT", "REPLICAS_RESTORED_TEXT", "Recovery", "measure_recovery"]
 
 REPLICAS_RESTORED_TEXT = "all replicas are complete"
-"""The message logged when the cluster has restored all missing replicas."""
+"""The text of the cluster event that marks all missing replicas as restored."""
 PD_RECOVERED_TEXT = "PD responds again"
-"""The message logged when PD is reachable again."""
+"""The text of the cluster event that marks PD as reachable again."""
 _LEGACY_PD_RECOVERED_TEXT = "PD answers again"
 """The wording of ``PD_RECOVERED_TEXT`` up to ycsbpy 0.6.0. ``ycsbpy merge`` needs it for reports of those versions."""
 RECOVERED_RATE_FRACTION = 0.95
@@ -47,7 +47,7 @@ class Recovery:
     - ``failed``, ``unknown``: the numbers of operations with these outcomes.
     - ``replicas_ns``: the time from the first error until all replicas were restored; ``None`` if not observed.
     - ``replicas_missing``: whether PD still reported missing replicas at the end.
-    - ``worst_rate``: the lowest rate of the whole phase.
+    - ``worst_rate``: the lowest rate of the whole phase, or only during the fault if the target rate varied.
     - ``worst_ns``: when the lowest rate occurred, relative to the start of the phase; ``None`` if it occurred during
       the fault.
     """
@@ -99,10 +99,10 @@ def measure_recovery(
     *,
     is_steady: bool = True,
 ) -> Recovery | None:
-    """Measure how the throughput recovered from a phase's first fault. Return ``None`` if there was no fault.
+    """Measure how the throughput recovered from a phase's first fault. Return ``None`` if no fault is found.
 
-    An unreachable store always counts as a fault. A failed operation counts only if ``conflicts`` is 0, because
-    conflicts also occur on a healthy cluster.
+    An unreachable store always counts as a fault. A failed operation counts only if ``conflicts`` is 0: conflicts also
+    occur on a healthy cluster, and ``windows`` does not record why an operation failed.
 
     - ``windows``: the per-second metrics.
     - ``events``: the cluster events. Events after the phase are ignored.

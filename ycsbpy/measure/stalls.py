@@ -158,7 +158,6 @@ def has_outage(summary: Summary) -> bool:
 
 
 def total_stall_ns(summary: Summary) -> int:
-    """Return the total duration of the phase's stalls."""
     return sum(stall.duration_ns for stall in _find_stalls(summary))
 
 
@@ -189,8 +188,7 @@ def _find_stalls(summary: Summary) -> list[_Stall]:
 
 
 def _has_slow_scenario_code(summary: Summary, operation: str) -> bool:
-    """Whether an operation could be mistaken for a server stall because the user's own Python code is slow or
-    sleeps."""
+    """Whether an operation spends most of its time in the scenario's code, and is slow enough to look like a stall."""
     parts = [part.service for name, part in summary.series.items() if operation_name_of(name) == operation]
     is_mostly_scenario = summary.calls[operation].own_ns >= sum(each.sum_ns for each in parts) / 2
     return is_mostly_scenario and any(each.max_ns >= _MIN_STALL_NS for each in parts)

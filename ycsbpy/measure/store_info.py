@@ -49,10 +49,12 @@ class Store:
     """A TiKV store's version, configuration and metrics during a phase.
 
     - ``cores``: the number of CPU cores; 0 if unknown.
+    - ``leaders``: the number of Regions that the store leads.
     - ``config``: the settings by dotted name, without secrets.
     - ``begin_s``, ``seconds``: the start and length of the measured period.
     - ``figures``: the increase of each metric in that period, including the work of other clients.
       ``diagnosis/store_metrics.py`` defines the names.
+    - ``points``: a time series of CPU use, Raft log sync time and pending compaction.
     - ``problem``: the reason why the store could not be queried, if any.
     """
 

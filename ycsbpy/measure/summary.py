@@ -345,8 +345,8 @@ class Summary:
     def _unused_batch_slots(self) -> int:
         """The number of additional records that would have fitted into partly filled batches.
 
-        For example, 250 records in batches of 100 leave space for 50 more. A record takes up space in its batch even if
-        it already existed and was not written again.
+        For example, 250 records in batches of 100 leave space for 50 more. An existing record that a resumed load skips
+        still takes up space, because it was scheduled like any other.
         """
         return self.short_batch - count_already_loaded_records(self.calls, self.records_by_kind)
 
@@ -383,8 +383,8 @@ class Summary:
     def last_service_ns(self) -> int:
         """The highest latency, from sending to response, in the phase's last two measurement intervals.
 
-        After sending its last request, a phase still waits for the outstanding responses. That wait lasts about this
-        long.
+        A phase waits for its last responses. It can therefore end up to this much later than scheduled, even if it kept
+        up with the target rate.
         """
         last = (part.service.max_ns for window in self.windows[-2:] for part in window.series.values())
         return max(last, default=0)

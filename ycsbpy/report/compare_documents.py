@@ -68,7 +68,7 @@ _LATENCY_SIGNIFICANCE_LEVEL = 0.02
 """The accepted probability that a comparison reports any latency change that is only noise.
 
 It is divided equally among the compared metrics (Bonferroni's correction). It does not apply to metrics that
-``--fail-on`` checks.
+``--fail-on`` checks, or if there is only one old or one new run.
 """
 _RECOMMENDED_DURATION_S = 120
 _MAX_ADVISED_RUNS = 30
@@ -84,6 +84,7 @@ class Comparison:
     - ``notes``: remarks below the table, such as how many more runs are needed.
     - ``labels``: the user's labels for the old and the new runs, or empty strings.
     - ``conditions``: the regression thresholds given with ``--fail-on``.
+    - ``fail_inconclusive``: whether the comparison also fails if a regression cannot be ruled out.
     - ``is_service``: whether latencies are measured from sending, rather than from the scheduled start.
 
     Two fields list problems that count as regressions even if no metric got worse:

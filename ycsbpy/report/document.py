@@ -87,11 +87,12 @@ class Document:
 
     Secrets and escape sequences are removed from all text when a document is created.
 
-    - ``config``: the properties that differ from their defaults, as text.
-    - ``everything``: all properties.
+    - ``profile``: the compatibility mode, from the property of the same name.
+    - ``config``, ``everything``: the properties that differ from their defaults, and all properties, as text.
     - ``cluster``: details of the measured cluster. Its ``kind`` is ``given`` if the user supplied the address. For a
       test cluster that ycsbpy started, it is ``playground``, ``local`` or ``embedded``.
     - ``driver``: details of the database driver, such as its name and client library.
+    - ``environment``: the client's machine, software versions and command line.
     - ``phases``: the result of each phase, in the order in which they ran.
     - ``events``: the cluster events during the phases.
     - ``warnings``: messages about the settings and about limits of the results.
@@ -142,8 +143,10 @@ class Document:
 
     @property
     def is_embedded(self) -> bool:
-        """Whether the run used ycsbpy's own small implementation of TiKV, which is meant for tests, instead of a real
-        TiKV."""
+        """Whether the run used ycsbpy's small test implementation of TiKV instead of a real TiKV.
+
+        A test cluster that was started separately is recognised by ``+ycsbpy`` in its version.
+        """
         return self.cluster.get("kind") == "embedded" or "+ycsbpy" in self.cluster.get("version", "")
 
     @property

@@ -170,7 +170,7 @@ def write_files(texts: Mapping[str, str]) -> None:
 def write_or_save_elsewhere(path: str, write: Callable[[str], object]) -> None:
     """Call ``write(path)``, and fall back to another folder if it raises ``RunError``, as with a full disk.
 
-    After a fallback, raises a ``OutputPathUnwritableError`` that names the new path.
+    After a fallback, raises an ``OutputPathUnwritableError`` that names the new path.
     """
     try:
         write(path)

@@ -309,7 +309,6 @@ class SweepResult:
             yield make_problem(ProblemKind.NOT_A_BENCHMARK, "the stores were embedded ones")
 
     def _native_vs_python_client_warnings(self) -> Iterator[Problem]:
-        """Yield a warning if some runs of a workload used the C++ client, and others the slower Python client."""
         for rivals in group_by_workload_and_size([row for row in self.rows if row.figures]):
             if paths := native_vs_python_client_warning(
                 (row.name, get_run_environment(point).client_implementation) for row in rivals for point in row.points
@@ -440,7 +439,6 @@ def _sum_database_calls(row: SweepVariant) -> DatabaseCallTotals:
 
 
 def _sum_calls_and_duration(row: SweepVariant) -> tuple[CallCounts, float]:
-    """Sum the database call statistics and the durations of all measured runs of one configuration."""
     runs = [get_run_environment(point) for point in row.points if point.figures]
     return sum((run.database_call_counts for run in runs if run.database_call_counts), CallCounts()), sum(
         run.duration_s for run in runs

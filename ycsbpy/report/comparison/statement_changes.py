@@ -29,8 +29,8 @@ _MAX_STATEMENT_CHARS = 160
 class DatabaseCallTotals(NamedTuple):
     """The database call statistics of a group of compared runs, such as all old runs or all new runs.
 
-    ``name`` labels the group in messages, such as ``before`` or ``now``. ``bottleneck_command`` is the command on which
-    the server spent the most time, if known.
+    ``name`` labels the group in messages, such as ``before`` or ``now``. ``bottleneck_command`` is the command that the
+    server's statistics show as the bottleneck, if any.
     """
 
     name: str

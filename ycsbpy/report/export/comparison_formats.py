@@ -46,7 +46,7 @@ _AUTOLINK_PATTERN = re.compile(r"@|#(?=\d)|:(?=//)|www(?=\.)", re.IGNORECASE)
 
 
 class ComparisonConclusion(NamedTuple):
-    """One conclusion of a comparison, such as ``new.json: slower (READ p99 +20%)``."""
+    """One conclusion of a comparison, such as ``new.json: slower (READ.p99 +20%)``."""
 
     summary: str
     verdict: PerformanceVerdict
@@ -171,7 +171,6 @@ def describe_regression_checks(comparison: Comparison) -> Iterator[tuple[str, st
 
 
 def comparison_column_titles(comparison: Comparison) -> Sequence[str]:
-    """Return the column titles of the comparison table."""
     old_label, new_label = comparison.labels
     return "", old_label or "old", new_label or "new", "change", "interval", ""
 

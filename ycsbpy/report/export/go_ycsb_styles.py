@@ -58,10 +58,11 @@ def build_stats_rows(
 ) -> list[OperationStatsRow]:
     """Return a row of latency statistics for each operation type and outcome, sorted by name.
 
-    A run with a target rate measures each latency twice: from sending, and from the scheduled start. ``show`` selects
-    either measurement or both.
+    A run with a target rate measures each latency twice: from sending (service time), and from the scheduled start
+    (response time). ``show`` selects either measurement or both.
 
-    Only operations that were actually sent are counted. Pass ``batch_sizes`` to count records instead of batches.
+    Operations that were never sent affect the response times, but not the counts. Pass ``batch_sizes`` to count records
+    instead of batches.
     """
     shown: dict[str, LatencyStats] = {}
     for name, entry in series.items():

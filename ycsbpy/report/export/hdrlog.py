@@ -110,7 +110,7 @@ class CombinedHdrLog(_HdrLogWriter):
 
 
 class PerSeriesHdrLogs(_HdrLogWriter):
-    """Writes a separate HdrHistogram log for each operation type, such as ``<prefix>READ.hdr``, as Java YCSB does."""
+    """Writes one HdrHistogram log per operation type and outcome, such as ``<prefix>READ.hdr``, as Java YCSB does."""
 
     def __init__(self, prefix: str, resolve_path: Callable[[str], str] = str, unit: str = "ns") -> None:
         """Check that files with this prefix can be created, or raise ``UsageError``.

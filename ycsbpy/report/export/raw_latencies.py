@@ -35,8 +35,8 @@ class RawLatencyWriter:
     The first three columns are go-ycsb's: ``operation``, ``timestamp_us`` (the Unix time of sending) and ``latency_us``
     (the service time). Two more columns have the response time, if there is a target rate, and the outcome.
 
-    ``as_go_ycsb`` reproduces go-ycsb's output exactly. It omits the two extra columns, and logs successful operations
-    twice: under their own name, and under the name ``TOTAL``.
+    ``as_go_ycsb`` reproduces go-ycsb's output exactly. It omits the two extra columns, and logs each successful
+    operation a second time under the name ``TOTAL``. Whole read-modify-writes get no ``TOTAL`` line.
     """
 
     def __init__(self, path: str, *, as_go_ycsb: bool, names: Sequence[str] = KIND_NAMES) -> None:

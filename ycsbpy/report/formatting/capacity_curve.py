@@ -30,7 +30,7 @@ _BAR_WIDTH = 24
 
 
 def capacity_report_lines(document: Document) -> list[str]:
-    """Format the report of ``ycsbpy capacity`` as text. A warning comes first if it ran on ycsbpy's simulated TiKV."""
+    """Format the report of ``ycsbpy capacity`` as text, with a warning if it measured the embedded test cluster."""
     assert document.capacity is not None
     lines = format_capacity_result(document.capacity, document.phases)
     return ["The stores were embedded ones: this is not a benchmark.", *lines] if document.is_embedded else lines

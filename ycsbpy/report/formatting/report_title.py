@@ -39,7 +39,7 @@ class ReportTitle(NamedTuple):
     database: str
     clients: str
     workload_name: str = ""
-    """The workload's name, such as ``A``. Empty if the report is of a data load, a trace replay or a user's script."""
+    """The workload's name, such as ``A``. Empty for a data load, a trace, a scenario or a custom operation mix."""
 
     @classmethod
     def from_document(cls, document: Document) -> ReportTitle:

@@ -31,9 +31,6 @@ def build_rate_stage_table(summary: Summary, *, service: bool = False) -> list[l
 
 
 def format_rate_stage_table(summary: Summary, *, service: bool = False) -> list[str]:
-    """Format a text table with the metrics for each segment of the target rate schedule, such as a ramp-up.
-
-    An empty line follows the table.
-    """
+    """Format a text table with the metrics of each stage of the target rate schedule, followed by an empty line."""
     rows = build_rate_stage_table(summary, service=service)
     return [*format_text_table(rows, numeric_columns=range(1, len(rows[0]))), ""] if rows else []

@@ -114,7 +114,6 @@ def format_headline(summary: Summary) -> str:
 
 
 def _render_server_and_date(document: Document) -> str:
-    """Render the line that states when and on which server the command ran."""
     cluster = document.cluster
     where = document.driver.get("server") or cluster.get("pd", document.database)
     where = "an embedded cluster" if document.is_embedded else where

@@ -61,7 +61,6 @@ def time_series_chart(name: str, summary: Summary, events: Sequence[ClusterEvent
 
 
 def _merge_consecutive_windows(windows: Sequence[Window], size: int) -> Iterator[Window]:
-    """Merge every ``size`` consecutive windows into one."""
     for begin in range(0, len(windows), size):
         yield reduce(Window.until, windows[begin : begin + size])
 

@@ -44,7 +44,6 @@ class RunEnvironment:
     hit_ratio: HitRatio = field(default_factory=HitRatio)
     bottleneck_command: str = ""
     server_settings: DatabaseSetup | None = None
-    """The settings of the database."""
     has_writes: bool = False
     incomplete_diagnosis_reason: str = ""
     """A description of the data that the diagnosis could not collect."""

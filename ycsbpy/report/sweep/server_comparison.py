@@ -175,7 +175,6 @@ def _format_comparison_cells(row: ServerComparison) -> list[str]:
 
 
 def _group_by_metric(changes: Sequence[ServerComparison]) -> dict[str, list[ServerComparison]]:
-    """Group the rows of the server comparison table under metric headings, such as ``TPS`` and ``p95``."""
     measured = [
         side.figures for row in changes for side in (row.old_server_results, row.new_server_results) if side.figures
     ]

@@ -45,7 +45,7 @@ __all__ = [
 
 WORKLOAD_SETTING_NAME = "workload"
 SERVER_COLUMN_NAME = "server"
-"""The heading of the column that lists server names, such as ``MariaDB 10.11``, in a sweep over several databases."""
+"""The name shown for a sweep's ``database`` setting once its URLs are replaced by names such as ``MariaDB 10.11``."""
 _PERCENTILES = (50.0, 99.0, 99.9)
 SIGNIFICANCE_LEVEL = 0.05
 _BOTTLENECK_LABEL_BY_STOP_REASON = {
@@ -59,7 +59,9 @@ class SweepRunResult:
     """A compact summary of one run's report, so that hundreds of runs fit into memory.
 
     - ``file``: the report's path.
+    - ``failure``: the worst problem that made the run fail, if any.
     - ``figures``: the metrics, such as ``rate`` and ``READ.p99``. Empty after any failure other than a missed SLO.
+    - ``errors``: the number of operations that failed or have an unknown outcome.
     - ``settings``: the properties that can affect the results.
     - ``started_s``, ``target``: the run's Unix start time and its target rate.
     - ``subject``: the workload, database and client count, for titles.
@@ -138,7 +140,7 @@ class SweepRunResult:
 
 
 def get_run_environment(run: SweepRunResult) -> RunEnvironment:
-    """Return a run's client environment and server settings."""
+    """Return a run's client environment and server settings. This accessor keeps them out of the public API."""
     return run._run_info  # noqa: SLF001
 
 
