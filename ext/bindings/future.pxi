@@ -61,7 +61,7 @@ cdef class _Future:
     cpdef _set_native_done_callback(self, callback, context):
         """Register the callback to run when this future completes.
 
-        The presence of this method also distinguishes ycsbpy's futures from other awaitables.
+        `DirectlyResumedCoroutine` recognises native futures by the name of this method.
         """
         if self.callback is not None:
             raise RuntimeError("the call is being awaited already")
@@ -89,8 +89,8 @@ cdef class _Future:
     cdef resume_task(self, done_future):
         """Immediately resume the task that awaits this future.
 
-        ``done_future`` is a dummy argument for the task's wake-up callback. It is a completed ``asyncio.Future``, the
-        type that asyncio handles fastest.
+        ``done_future`` is a dummy argument for the task's wake-up callback. It must be an ``asyncio.Future`` that has
+        succeeded, because asyncio checks that type fastest. The task still receives this future's result or error.
         """
         callback, self.callback = self.callback, None
         if callback is None:

@@ -27,7 +27,6 @@ cdef string_view as_utf8_view(text) except *:
 
 
 cdef bint is_utf8_without_nul(bytes data) except -1:
-    """Whether the bytes are UTF-8 without NUL."""
     if memchr(PyBytes_AS_STRING(data), 0, PyBytes_GET_SIZE(data)) != NULL:
         return False
     try:

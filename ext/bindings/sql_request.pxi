@@ -59,7 +59,7 @@ cdef class SqlStatement:
     cdef bint returns_modified_rows
     cdef object plain_value
     cdef readonly object parameter_types
-    cdef list chosen_types  # cached `types.chosen`
+    cdef list chosen_types  # cached `parameter_types.chosen`
     cdef vector[Py_ssize_t] origins
     cdef readonly object sql_text_rewriter
     cdef bint is_uncached

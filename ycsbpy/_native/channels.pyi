@@ -25,7 +25,7 @@ class PerStatementStats:
     keys_absent: int
     bytes_read: int
     bytes_written: int
-    """The total bytes of data that this Redis command has stored, over all its executions. Updated by the caller."""
+    """The total bytes that all executions of this command sent to write data. Updated by the caller."""
     def record_call(self, ns: int, has_failed: bool) -> None: ...
 
 class NativeDbConnection:

@@ -358,7 +358,8 @@ class NonTikvLoadGenerator(LoadGeneratorBase):
     """The C++ load generator for databases other than TiKV. It runs one load, warm-up or run.
 
     - ``codec``: the name of the wire protocol's implementation in ``ext/servers/worker/codecs.cpp``.
-    - ``reply``: a callback that supplies database-specific details on demand, such as the text of an SQL statement.
+    - ``reply``: a callback that supplies database-specific details on demand, such as the text of an SQL statement. It
+      runs on the engine's threads.
     - ``max_message_bytes``: the size limit of a message. A larger message closes its connection.
     """
 
@@ -383,8 +384,9 @@ class NonTikvLoadGenerator(LoadGeneratorBase):
     def take_interrupted_connections(self) -> list[tuple[int, int]]:
         """Return the connections that the engine abandoned mid-request, so that the caller can cancel those requests.
 
-        This happens, for example, at a forced stop. Each item is (connection id, socket descriptor or -1). The caller
-        must close the socket. The engine afterwards also reports these connections as lost.
+        This happens, for example, at a forced stop. Each item is (the id passed to ``add_connection``, socket
+        descriptor or -1). The caller must close the socket. The engine afterwards also reports these connections as
+        lost.
         """
 
     def set_connect_error(self, pool: int, problem: str) -> None:

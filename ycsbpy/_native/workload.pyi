@@ -25,7 +25,7 @@ class Operation:
     """A read, update, insert, scan, read-modify-write or delete to execute, with its key and data.
 
     Custom workloads may create operations themselves. `values` must list the fields in the order of the table's
-    columns.
+    columns. `scan_length` is the maximum number of records that a scan reads.
     """
 
     def __init__(
@@ -543,12 +543,14 @@ class CurrentDbHandleHolder:
 class ScenarioFunctionCaller:
     """Calls one of the user's benchmark functions, each time with a new database handle and random generator.
 
+    The constructor's arguments include:
+
     - ``db_type``: the class of the database handle.
     - ``mode``: transaction options, such as the isolation level, or ``None`` for no transaction.
-    - ``client``: a context variable through which other code can find the handle during the call.
-    - ``done``: the constant to return whenever the function succeeds.
+    - ``client``: a context variable that exposes the database handle while the function runs.
+    - ``done``: the success result, which ``execute`` returns instead of the function's own return value.
 
-    A subclass must define ``_result_of_error``, which converts the function's exceptions to results.
+    A subclass must define ``_result_of_error``, which converts the function's exceptions to failure results.
     """
 
     call_counters: Final[DbCallCounters]
@@ -570,7 +572,8 @@ class ScenarioFunctionCaller:
 class RecordRangeLoader:
     """Loads a non-empty range of records in one transaction, by calling the user's function once per record.
 
-    Awaiting it returns the number of records loaded. It stops early if the transaction reaches its maximum size.
+    Awaiting it returns the number of records loaded. It stops early after ``size_limits.max_transaction_records``
+    records.
     """
 
     def __init__(
@@ -617,8 +620,8 @@ class DbHandleBase:
     ) -> Coroutine[Any, Any, bool]:
         """Write a key only if it has the ``expected`` value, and return whether it was written.
 
-        ``None`` expects a missing key. On TiKV, this needs the non-transactional API (RawKV) and
-        ``Scenario(atomic=True)``.
+        ``None`` expects a missing key. This needs ``Scenario(atomic=True)`` and, on TiKV, the non-transactional API
+        (RawKV).
         """
 
     def sql(self, text: str, /, *values: object) -> Coroutine[Any, Any, Rows]:

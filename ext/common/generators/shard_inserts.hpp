@@ -52,7 +52,7 @@ class InsertKeyPartitioner {
     /// Return how many records with consecutive numbers this process inserts, starting at its insert with index
     /// `local`. For example, the result is 2 for the records 7, 8, 12.
     ///
-    /// That insert must already have been assigned a record.
+    /// Call `to_global_insert_number(local)` first, because records are assigned to inserts on demand.
     [[nodiscard]] std::uint64_t keys_left_in_assigned_range(std::uint64_t local) {
         if (_shards == 1) {
             return ~std::uint64_t{0};
@@ -64,7 +64,7 @@ class InsertKeyPartitioner {
     }
 
     /// Convert an index among the inserts of all processes to an index among this process's inserts. Returns
-    /// `kOtherShard` if the insert is not assigned to this process.
+    /// `kOtherShard` if the insert belongs to another process, or has not been assigned to a process yet.
     [[nodiscard]] std::uint64_t local_insert_number(std::uint64_t global_number) const noexcept {
         if (_shards == 1) [[likely]] {
             return global_number;

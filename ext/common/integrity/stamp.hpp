@@ -35,8 +35,8 @@ inline constexpr std::size_t kIntegrityHeaderBytes = 32;
     return operation << 2 | static_cast<std::uint64_t>(phase_kind);
 }
 
-/// A 64-bit checksum. It detects every corruption within one aligned word, and other corruption with a probability of 1
-/// - 2^-64. Four words are processed in parallel to hide the latency of multiplication.
+/// A 64-bit checksum. It detects every corruption within one aligned word, and misses other corruption with a
+/// probability of 2^-64. Four words are processed in parallel to hide the latency of multiplication.
 class Checksum {
   public:
     void add(std::string_view text) noexcept {

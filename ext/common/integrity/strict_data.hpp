@@ -38,8 +38,8 @@ struct RowCheckResult {
     bool is_uncertain = false;           ///< the value is correct, but another write could also have been the last
 };
 
-/// Detects lost and corrupted writes (`dataintegrity=strict`). One object serves all phases of a ycsbpy command. All
-/// methods are thread-safe except `load_write_log`.
+/// Detects lost and corrupted writes (`dataintegrity=strict`). One object serves all phases of a ycsbpy command.
+/// Thread-safe, except for the setup methods `load_write_log` and `set_loaded_range_end`.
 class IntegrityChecker {
   public:
     IntegrityChecker(std::uint64_t writer, std::uint64_t first_record, std::int64_t origin_ns)

@@ -331,9 +331,10 @@ class Schedule {
         return due;
     }
 
-    /// Return the time by which a given fraction of the current second's operations should have started.
+    /// Convert a random fraction (0 to 1) to an operation's start time, in nanoseconds since the start of the phase.
     ///
-    /// For example, 0.5 gives the middle of the second at a constant rate, and a later time if the rate is rising.
+    /// Poisson arrivals are generated one second at a time, and the result lies within that second. At a constant rate,
+    /// 0.5 gives its middle. At a rising rate, 0.5 gives a later time, because more operations start near the end.
     [[nodiscard]] std::int64_t interpolate_start_time_ns(double fraction_of_second) const noexcept {
         const std::int64_t earliest = _second * kSecond;  // rounding must not move it to another second
         return std::clamp(ns_to_reach_operation_count(_second_begin + fraction_of_second * _second_size), earliest,

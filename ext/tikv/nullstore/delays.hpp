@@ -29,10 +29,10 @@ class DelaySimulator {
 
     [[nodiscard]] bool is_disabled() const noexcept { return _config.is_zero(); }
 
-    /// Compute when the fake store should respond to a batch of commands.
+    /// Compute the time at which the fake store should respond to a batch of commands.
     ///
     /// If the number of simulated workers is limited, each command waits for the first free one. A worker becomes free
-    /// when its response is due, even if the response is actually sent later.
+    /// when its response is due, even if the response is sent later, so that timer delays do not accumulate.
     [[nodiscard]] std::int64_t response_due_ns(std::int64_t arrived_ns, std::uint64_t commands) noexcept {
         if (_free_ns.empty()) {
             return arrived_ns + sample_delay_ns();

@@ -229,7 +229,6 @@ class ConnectionPools {
         return connection_id;
     }
 
-    /// Connect to the hosts whose DNS lookup has finished.
     void connect_resolved_hosts() {
         _dns_waker->clear_notifications();
         std::erase_if(_lookups, [this](const auto& one) {

@@ -97,7 +97,6 @@ class GrpcClientStream {
         dial_next_address("the host's name is not known");
     }
 
-    /// Handle an event of the socket.
     void on_socket_event(bool writable, bool readable_now, std::span<std::byte> buffer, std::int64_t now_ns) {
         if (_state == State::connecting && writable) {
             on_connect_result();
@@ -284,7 +283,6 @@ class GrpcClientStream {
         return config;
     }
 
-    /// Handle the result of a TCP connection attempt.
     void on_connect_result() {
         const int error = loop::connect_error(_socket.fd());
         if (error != 0) {

@@ -572,8 +572,10 @@ class TransactionRunner {
         worker().queue_request(index);
     }
 
-    /// Ask the Python lock resolver whether a transaction with an unknown outcome was committed. The operation's
-    /// timeout restarts, to allow time for the lookup.
+    /// Ask the Python lock resolver whether a transaction with an unknown outcome was committed.
+    ///
+    /// The operation's timeout restarts, to allow time for the lookup. The operation moves to the end of the list of
+    /// running operations, because that list must stay sorted by deadline.
     void resolve_commit_status(Client& client, std::uint32_t index, std::string_view error, std::string_view detail,
                                std::int64_t now) {
         Transaction& txn = *client.transaction;
