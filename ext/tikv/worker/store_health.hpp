@@ -33,7 +33,8 @@ class StoreHealthTracker {
         }
     }
 
-    /// Mark a store as stalled since `since`, and count the operations that wait for it.
+    /// Record that a store has not responded since the time `since`, while `operations` requests wait for it. Requests
+    /// that were already waiting at the previous check are not counted twice.
     void record_stalled_operations(std::uint64_t store_id, const std::string& address, std::int64_t since,
                                    std::uint64_t operations) {
         StoreHealth& health = mark_stalled(store_id, address, since);
@@ -41,7 +42,7 @@ class StoreHealthTracker {
         health.waiting += operations;
     }
 
-    /// Mark a store as stalled after a lost connection, and count the operations that were in flight on the connection.
+    /// Mark a store as stalled after a lost connection. `operations` is the number of requests that were in flight.
     void record_lost_connection(std::uint64_t store_id, const std::string& address, std::int64_t at,
                                 std::uint64_t operations) {
         StoreHealth& health = mark_stalled(store_id, address, at);
