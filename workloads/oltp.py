@@ -1,7 +1,7 @@
 """The tables and the tests of sysbench, by default oltp_read_write. For PostgreSQL, MySQL and TiDB.
 
-The property recordcount corresponds to sysbench's --table-size. The other sysbench options keep their names, as in ``-p
-point_selects=10``.
+The property recordcount corresponds to sysbench's --table-size.
+The other sysbench options keep their names, as in ``-p point_selects=10``.
 """
 # ruff: noqa: S608  only checked table names and numbers are pasted into statements
 

@@ -106,7 +106,7 @@ async def select_only(db: Db, draw: Draw, prefix: str, recordcount: int) -> None
 
 @tpcb.check
 async def books_agree(db: Db, prefix: str, recordcount: int, prepared_by: str) -> str:
-    """Check that the total balances of accounts, tellers and branches agree.
+    """Check that the total balances of accounts, tellers and branches agree with each other and with the history.
 
     A single SELECT reads all totals from a consistent snapshot, so the check works while a benchmark is running.
     """

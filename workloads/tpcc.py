@@ -249,8 +249,6 @@ ORDER_LINES_FILTER = "(ol_w_id, ol_d_id, ol_o_id) IN ($1)"
 
 
 class OrderLine(NamedTuple):
-    """A line of a new order."""
-
     supplier: int
     item: int
     quantity: int

@@ -44,7 +44,10 @@ __all__ = [
 
 
 class YcsbpyError(Exception):
-    """The base class of all ycsbpy errors. ``str(error)`` is the one-line message for the user."""
+    """The base class of all ycsbpy errors.
+
+    ``str(error)`` is the one-line message for the user, and ``exit_code`` is the exit status on the command line.
+    """
 
     exit_code: int = 1
 

@@ -110,8 +110,8 @@ RENDERERS_BY_OUTPUT_PATH = {
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Generate ``render_default_properties_file`` and ``properties.md``, or with ``--check`` verify that they are up to
-    date. Return the exit code."""
+    """Generate ``workload_template`` and ``properties.md``, or with ``--check`` verify that they are up to date. Return
+    the exit code."""
     parser = argparse.ArgumentParser(
         prog="python -m ycsbpy.docgen.properties", description="Generate files from the table of properties."
     )

@@ -34,7 +34,7 @@ from ycsbpy.fleet.worker_process import main; main(*start)"""
 _PRELOAD_MODULES = ("ycsbpy.runner.engine", "ycsbpy.diagnosis.phases")
 """Lazily imported modules that the first worker imports before it forks, so that all workers share them."""
 _PRELOAD_PACKAGES = ("ycsbpy.drivers.", "ycsbpy.databases.", "ycsbpy.scenario.", "ycsbpy.tables.")
-"""The packages that worker processes import at startup. Only modules that the main process has loaded are imported."""
+"""The packages that worker processes preload. Only modules that the parent has already imported are preloaded."""
 
 
 @asynccontextmanager

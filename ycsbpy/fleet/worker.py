@@ -1,7 +1,7 @@
-"""Runs a worker process's share of a benchmark, and sends the results to the parent process.
+"""Runs a worker process's share of a benchmark, and sends the results to the parent process (see ``messages``).
 
-Dask may restart a crashed worker automatically. This cannot run operations twice: the restarted worker waits for a
-start signal, which the parent does not send again.
+Dask may run a worker's task a second time. The duplicate sends no operations, because it waits for a start time that
+the parent does not send again.
 """
 
 from __future__ import annotations
@@ -137,8 +137,7 @@ class Worker:
     async def _run_capacity_search_steps(self, job: Job, run: PhaseRunner, request: RunPhaseArguments) -> Summary:
         """Run this worker's part of a search for the maximum throughput.
 
-        The coordinating process requests one trial at a time, each at a rate that it chooses. The driver stays open
-        between trials.
+        The parent process requests one trial at a time, and chooses its rate. The driver stays open between trials.
         """
         summary, workload = None, request.workload
         while (received := await self._steps.get()) is not None:
@@ -236,8 +235,7 @@ class _CrossWorkerBarrier(PhaseStartBarrier):
         self._response: asyncio.Future[Any] | None = None
 
     def handle_response(self, message: messages.ResumeWorkerMessage | messages.PhaseStartTime) -> None:
-        """Pass a reply from the coordinating process to the coroutine that awaits it. Ignore the reply if the wait was
-        cancelled."""
+        """Pass the parent process's reply to the waiting coroutine, unless a stop has cancelled the wait."""
         if self._response is not None and not self._response.done():
             self._response.set_result(message)
 

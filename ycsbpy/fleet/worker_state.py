@@ -105,7 +105,6 @@ class WorkerState:
     link: WorkerLink
     last_message_timestamp_s: float
     has_validated_job: bool = False
-    """Whether the worker has built and validated its job."""
     pending_barrier_request: WaitingForOtherWorkers | ClientsReady | None = None
     """The message with which this worker announced that it is waiting for the other workers; ``None`` if it is not
     waiting."""
@@ -195,11 +194,11 @@ def _count_due_operations(plan: PhasePlan, until_ns: int) -> int:
 
 
 def _estimate_ops_sent_before_crash(plan: PhasePlan, reported: PhaseCounts, lost_ns: int) -> int:
-    """Return an upper bound on the number of operations that a worker started before contact was lost, at time
-    ``lost_ns``.
+    """Estimate the most operations that a worker can have started before contact was lost at ``lost_ns``.
 
     - With a target rate, this is the number scheduled up to that time.
     - Otherwise, the worker's last reported count is extrapolated to that time, assuming the lowest latency seen.
+    - With neither a target rate nor an operation limit, no estimate is made, and the result is 0.
     """
     if plan.shard_target_rate is not None:
         due = _count_due_operations(plan, lost_ns)

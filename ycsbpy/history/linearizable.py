@@ -1,17 +1,18 @@
-"""Checks whether a log of reads and writes is linearizable: whether each call appears to take effect at a single
-instant.
+"""Checks whether a log of reads and writes is linearizable.
+
+Each call must appear to take effect at a single instant between its start and its end.
 
 The log shows when a record must have held a value. For example, if the write of A ended at time 1, and a read that
 began at time 5 returned A, then the record held A from 1 to 5. This is A's *required interval*.
 
-There are exactly three kinds of violation:
+Apart from reads of values that were never stored, there are exactly three kinds of violation:
 
 1. A read returned a value before the write of that value began.
 2. Two required intervals overlap, such as 1 to 5 for A and 4 to 8 for B.
 3. A value can only have existed inside another's required interval, as when B's write began at 2 and ended at 3.
 
-Each record is checked alone (Herlihy and Wing, 1990). Written values are unique, which allows a check in O(n log n)
-(Gibbons and Korach, "Testing Shared Memories", 1997).
+Each record is checked alone (Herlihy and Wing, 1990). Written values are unique, so each read can be matched to its
+write. This allows a check in O(n log n) (Gibbons and Korach, "Testing Shared Memories", 1997).
 """
 
 from __future__ import annotations
@@ -53,10 +54,10 @@ def find_violations(history: Iterable[LoggedOperation]) -> tuple[list[Violation]
 
 
 class _OperationsOnSameValue(NamedTuple):
-    """The time span of a write and of all reads that returned its value.
+    """A summary of the logged calls that wrote or read one value of a record.
 
-    The linearizability check needs only the earliest end and the latest start among these calls. So only the write and
-    the two calls with those times are kept.
+    It keeps the write, the call that finished first, and the call that started last. These three are enough for the
+    linearizability check to determine when the record must have held the value.
     """
 
     write: LoggedOperation

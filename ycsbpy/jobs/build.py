@@ -76,7 +76,7 @@ def build_job_for_run_command(
 def build_resume_job(database: str, config: Config, *, driver: DriverBase | None = None) -> Job:
     """Build a job that resumes an interrupted load from its checkpoint in the database.
 
-    Either this call or, more often, the job itself can raise:
+    The checkpoint is usually read only when the job connects. So either this call or running the job can raise:
 
     - ``LoadAlreadyComplete``: nothing is left to load.
     - ``UsageError``: there is no checkpoint, or the configuration contradicts the original load.

@@ -32,11 +32,10 @@ async def connect_driver(
 ) -> AsyncIterator[Driver | SyncDriver]:
     """Connect to the database for one-off requests, and yield the open driver.
 
-    If no cluster is found, a local one is started for the duration of the context. Pass ``may_start=False`` to get
+    If no TiKV cluster is found, a local one is started for the duration of the context. Pass ``may_start=False`` to get
     ``NoClusterError`` instead. Other connection failures raise ``YcsbpyError``.
 
-    - ``existing_driver``: an open driver to reuse. Some drivers cannot be shared between event loops, and are cloned
-      instead.
+    - ``existing_driver``: an open driver to reuse. From a TiKV driver, only the connection settings are copied.
     - ``on_open``: a callback that receives the database after connecting.
 
     This function does not check whether writes could damage existing data. Call the database's

@@ -21,7 +21,6 @@ if TYPE_CHECKING:
 __all__ = ["open_driver", "wait_for_cancellations"]
 
 CLOSE_TIMEOUT_S = 5.0
-"""The timeout for closing a driver."""
 
 
 @asynccontextmanager

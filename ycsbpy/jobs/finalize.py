@@ -92,8 +92,9 @@ def finalize_report(
 
     Return the updated report, and the comparison as lines of text.
 
-    The temporary backup of the results is normally deleted here. If ``is_printed_later`` is set and no report file was
-    written, the backup is kept as the only copy. The caller must delete it after printing the report.
+    The crash recovery journal is normally deleted here. It is kept as the only copy of the results if no JSON or HTML
+    report could be saved, or if none was requested and ``is_printed_later`` is set. A caller that sets
+    ``is_printed_later`` must delete the journal after printing the report.
     """
     document = with_txn_conflicts_as_warning(job, with_resume_advice(job, with_consistency_check_hint(job, document)))
     comparison: list[str] = []

@@ -226,7 +226,6 @@ class Job:
 
     @property
     def may_write(self) -> bool:
-        """Whether the job may write."""
         reads = {OpKind.READ.name, OpKind.BATCH_READ.name, OpKind.SCAN.name}
         if self.command == "load" or self.preload_record_count:
             return True

@@ -57,7 +57,7 @@ async def run_phases(
 ) -> None:
     """Run all phases of a job, such as the warm-up and the measurement.
 
-    - ``is_new``: whether the database is still empty. If so, the ``run`` command first loads the records that it needs.
+    - ``is_new``: whether the database was created for this job. If so, a run first loads the records that it needs.
     - ``files``: writes outputs such as latency logs, for the measured phase only.
     """
     job, stop, began_ns = running.job, running.stop, time.time_ns()

@@ -100,7 +100,8 @@ def check_driver_supports_job(job: Job, driver: DriverBase, intent: JobToValidat
 def to_planned_job(job: Job, warn: Notify, *, is_new: bool) -> JobToValidate:
     """Summarise the job's operations and record sizes, so that a driver can check whether it supports them.
 
-    Set ``is_new`` if the database starts empty. The inserts that populate it are then included.
+    Set ``is_new`` if the database is created for this job. Even a run must then load records first, so the summary
+    includes those inserts.
     """
     loads = job.command == "load" or is_new or bool(job.preload_record_count)
     operations = phase_operation_names(job.workload, Phase.RUN) if job.command == "run" else frozenset()

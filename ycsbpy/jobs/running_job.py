@@ -51,11 +51,10 @@ class RunningJob:
     """Whether this process is a worker. If so, the parent process shows the progress."""
     phase_summaries: list[Summary] = field(default_factory=list)
     has_run_measured_phase: bool = False
-    """Whether the measured phase has run."""
     table_starts_empty: bool = False
     """Whether a sample of reads before the run found none of the expected records."""
     checkpointer: Checkpointer | None = None
-    """Saves a load's progress, so that the load can be resumed. ``None`` for a run, or if the database is temporary."""
+    """Saves a load's progress for ``--resume``. ``None`` for a run, and for a load that cannot store checkpoints."""
     cluster_info: dict[str, str] = field(default_factory=dict)
     driver_info: dict[str, str] = field(default_factory=dict)
     warnings: list[str] = field(default_factory=list)

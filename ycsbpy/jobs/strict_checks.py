@@ -122,7 +122,7 @@ class DataIntegrityResult(NamedTuple):
 
     def raise_if_failed(self, document: Document, record_count: int) -> None:
         """Raise ``DataIntegrityError`` if a record is wrong, ``Interrupted`` if the command was interrupted, and
-        ``ClusterError`` if a record could not be read."""
+        ``ClusterError`` unless all ``record_count`` records could be read."""
         if self.wrong_records:
             wrong = (
                 f"{format_count(len(self.wrong_records), 'record')} {'is' if len(self.wrong_records) == 1 else 'are'}"

@@ -281,6 +281,5 @@ def _replica_change_events(changed: Sequence[tuple[int, int]], action: str, now_
 
 
 def _id_if_exactly_one_else_zero(ids: Iterable[int]) -> int:
-    """Return the id if there is exactly one, and otherwise 0."""
     ids = list(ids)
     return ids[0] if len(ids) == 1 else 0

@@ -47,8 +47,11 @@ LATE_HEARTBEAT_S = 15.0
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """One problem in a cluster's replication or balance: a category such as "no leader", a message, and the ids of the
-    affected Regions and stores."""
+    """One problem in a cluster's replication or balance.
+
+    ``kind`` is a category such as "no leader", and ``text`` is the message. ``regions`` and ``stores`` are the ids of
+    the affected Regions and stores.
+    """
 
     kind: str
     text: str
@@ -184,7 +187,6 @@ def with_reads(verdict: Verdict, reads: LeaderReads, snapshot: Snapshot) -> Verd
 
 
 def _stores_without_replicas(snapshot: Snapshot, store_ids: Collection[int]) -> set[int]:
-    """Return the ids in ``store_ids`` of the stores that hold no replica."""
     remaining = set(store_ids)
     for region in snapshot.regions:
         if not remaining:

@@ -202,7 +202,7 @@ class _StoreHealthProber:
         self._done = threading.Event()
 
     def run(self, channel: grpc.Channel, timeout_s: float, tls: TlsFiles | None) -> None:
-        """Send the store one test read for each of its Regions, and collect the responses within ``timeout_s``."""
+        """Send one test read for each Region that the store leads, and collect the responses within ``timeout_s``."""
         method: Any = channel.stream_stream(
             "/tikvpb.Tikv/BatchCommands",
             request_serializer=lambda message: message.SerializeToString(),

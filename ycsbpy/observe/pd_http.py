@@ -38,7 +38,9 @@ FallbackT = TypeVar("FallbackT")
 class StoreView:
     """The status of a TiKV store, as PD reports it.
 
+    - ``address``, ``status_address``: the store's gRPC address, and its HTTP address for metrics.
     - ``state``: Up, Offline, Tombstone, Disconnected or Down.
+    - ``regions``, ``leaders``: how many Region replicas and leaders the store holds.
     - ``started_at``: when the store's process last started, in whole Unix seconds.
     """
 

@@ -19,7 +19,10 @@ __all__ = ["PlacementRule", "read_rules", "required_voters_per_region", "rules_b
 
 @dataclass(frozen=True, slots=True)
 class PlacementRule:
-    """A PD placement rule: the keys from ``start`` to ``end`` must have ``count`` replicas with the given ``role``."""
+    """A PD placement rule: the keys from ``start`` to ``end`` must have ``count`` replicas with the given ``role``.
+
+    Each rule belongs to a named ``group``. With ``overrides_groups``, the rule replaces those of all earlier groups.
+    """
 
     count: int
     role: str = "voter"

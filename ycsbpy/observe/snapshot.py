@@ -114,8 +114,13 @@ class PeerFacts:
 
 @dataclass(frozen=True, slots=True)
 class RegionFacts:
-    """One Region as its leader last reported it. ``leader`` is the id of the leader's store, 0 if there is no
-    leader."""
+    """One Region as its leader last reported it.
+
+    - ``start``, ``end``: the key range. ``end`` is exclusive, and empty for the last Region.
+    - ``conf_ver``: increases when the Region's replicas (``peers``) change.
+    - ``version``: increases when the Region splits or merges.
+    - ``leader``: the id of the leader's store; 0 if there is no leader.
+    """
 
     id: int
     start: bytes = b""
@@ -135,6 +140,7 @@ class RegionFacts:
 class Snapshot:
     """The state of a TiKV cluster at one moment, as PD reports it.
 
+    - ``stores``: the stores by id.
     - ``operators``: PD's running scheduling operations.
     - ``schedulers``: the names of PD's active schedulers.
     - ``schedule``: PD's scheduling settings.

@@ -37,6 +37,7 @@ load on PD."""
 class VerificationResult:
     """The result of verifying a cluster's replication or balance.
 
+    - ``snapshot``, ``verdict``: the last state of the cluster that was checked, and the result of that check.
     - ``stable``: whether the check kept passing for the required time.
     - ``waited_s``: the seconds spent waiting for the result.
     - ``at_rest_s``: normally 0. If the verification gave up early because PD had stopped moving Regions, the seconds

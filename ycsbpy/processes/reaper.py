@@ -95,8 +95,8 @@ def session_processes(leader: int) -> list[tuple[int, str]]:
 
 
 def find_processes_by_env_marker(marker: str) -> list[tuple[int, str]]:
-    """Return the pid and start time of each process whose environment sets ``SUPERVISOR_ID_ENV_VAR`` to ``marker``;
-    empty without ``/proc``."""
+    """Return the pid and start time of each process whose environment sets ``YCSBPY_SUPERVISOR`` to ``marker``; empty
+    without ``/proc``."""
     processes = []
     wanted = f"{SUPERVISOR_ID_ENV_VAR}={marker}".encode()
     for entry in PROC.glob("[0-9]*/environ"):
@@ -138,7 +138,7 @@ def signal_process(pid: int, expected_start_time: str, signum: int = signal.SIGK
 def kill_processes_by_env_marker(
     marker: str, wait_s: float = EXIT_GRACE_PERIOD_S, *, wait_for_first: bool = False
 ) -> None:
-    """Kill all processes that have ``marker`` in the environment variable ``SUPERVISOR_ID_ENV_VAR``.
+    """Kill all processes that have ``marker`` in the environment variable ``YCSBPY_SUPERVISOR``.
 
     The search repeats for up to ``wait_s`` seconds until none is left, because they may start new processes.
 

@@ -163,7 +163,7 @@ class CapacityEstimator:
         return fit
 
     def _slow_ops_per_latency_spike(self) -> float:
-        """Estimate how many operations miss the SLO in a typical latency spike, at request rates near the maximum.
+        """Estimate how many operations miss the SLO in a typical latency spike, at request rates near the capacity.
 
         The estimate is the variance-to-mean ratio of the misses per period. It is computed for periods of one and of
         five seconds, and the larger result is used, because a spike can last longer than a second.

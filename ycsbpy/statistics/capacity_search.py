@@ -4,9 +4,10 @@
 2. Estimate the highest rate from all results so far, and test it. Repeat until the estimate is precise.
 3. Confirm that rate for half a minute.
 4. If latency was high only in a few spikes, test a lower rate too. Spikes that persist there are not caused by
-   overload, so the result is flagged as unreliable.
+   overload. The result then depends on how many spikes happened to occur, and is flagged as unreliable.
 
-``CapacitySearch`` only chooses the rates. Its caller runs the workload, and counts the operations that are too slow::
+``CapacitySearch`` only chooses the rates. Its caller runs the workload at each rate (a *step*), and counts the
+operations that are too slow::
 
     search = CapacitySearch([0.01], first_rate=1000)  # one SLO: at most 1 % late operations
     while (step := search.next_step()) is not None:

@@ -79,7 +79,6 @@ _DEFAULT_RUN_TO_RUN_STDDEV, _DEFAULT_TAIL_LATENCY_STDDEV, MAX_RUN_TO_RUN_STDDEV 
 - ``MAX_RUN_TO_RUN_STDDEV``: the upper limit for any metric.
 """
 _Z_SCORE_FOR_80_PERCENT_POWER = NormalDist().inv_cdf(0.8)
-"""The z-score for a statistical power of 80 %."""
 
 
 class IntervalLatencyHistogram(Protocol):
@@ -322,7 +321,7 @@ class PooledRunToRunVariance:
     A single configuration has too few runs for a reliable estimate.
 
     The measurements are passed as ``rows[configuration][server][repetition]``. Configurations must be independent, so
-    no run may appear in two of them.
+    no run may appear in two of them, even with different metrics.
     """
 
     def __init__(self, rows: Iterable[Sequence[Sequence[MetricWithUncertainty]]]) -> None:
@@ -422,8 +421,9 @@ class _MetricMeanAcrossRuns(NamedTuple):
     def standard_error_of_difference(self, other: _MetricMeanAcrossRuns) -> float:
         """Return the standard error of ``self.mean - other.mean``, for testing whether ``self.mean`` is higher.
 
-        The result is conservative: the runs of ``other`` are treated as at least as noisy as those of ``self``. This
-        avoids false positives, because a run can underestimate how high its true tail latency is.
+        The runs of ``other`` are treated as at least as noisy as those of ``self``, as they would be if nothing had
+        changed. ``other.variance`` alone could cause false positives, because a percentile's error is estimated only
+        from the latencies below that percentile.
         """
         alike = self.variance * self.run_count / other.run_count
         return math.sqrt(self.variance + max(alike, min(other.variance, MAX_RUN_TO_RUN_STDDEV**2 / other.run_count)))

@@ -79,10 +79,10 @@ class RunToRunStddevPrior:
         self._total = [sum(terms) for terms in zip(assumed, *self._evidence, strict=True)]
 
     def prior_probabilities(self, excluded_benchmarks: Collection[int]) -> list[float]:
-        """Return the probability of each level of run-to-run noise, estimated without the given benchmarks.
+        """Return the probability of each run-to-run noise level in ``STDDEV_MULTIPLIERS_TO_TRY``.
 
-        Benchmarks are identified by their position in the list passed to the constructor. The result serves as a
-        Bayesian prior for the excluded benchmarks, and so must not depend on their own results.
+        ``excluded_benchmarks`` are indexes into the list passed to the constructor. The result serves as a Bayesian
+        prior for those benchmarks, so their own runs are left out to avoid counting them twice.
         """
         terms = zip(self._total, *(self._evidence[index] for index in excluded_benchmarks), strict=True)
         weights = normalize_log_weights(total - sum(excluded) for total, *excluded in terms)
@@ -100,9 +100,10 @@ def normalize_log_weights(log_weights: Iterable[float]) -> list[float]:
 
 @cache
 def _run_to_run_noise_distributions() -> list[list[float]]:
-    """Return the probability distribution of run-to-run noise under each statistical model that is considered.
+    """Return the probability distribution of run-to-run noise under each of the ``_RUN_TO_RUN_NOISE_MODELS``.
 
-    ``result[m][n]`` is the probability of noise level ``n`` under model ``m``. Each row sums to 1.
+    ``result[m][n]`` is the probability, under model ``m``, that a benchmark is ``STDDEV_MULTIPLIERS_TO_TRY[n]`` times
+    as noisy as expected.
     """
     distributions = []
     for typical, shape in _RUN_TO_RUN_NOISE_MODELS:
