@@ -74,7 +74,6 @@ class StatementProfile(NamedTuple):
 
     @property
     def is_mongodb_command(self) -> bool:
-        """Whether the call is a MongoDB command."""
         return _MONGODB_COMMAND_PATTERN.match(self.statement) is not None
 
     def takes_lock(self, kind: SessionActivity) -> bool:

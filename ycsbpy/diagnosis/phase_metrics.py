@@ -122,12 +122,10 @@ class PhaseMetrics:
 
     @cached_property
     def mean_service_ns(self) -> float:
-        """The mean service time."""
         return self.summarize_latency_component(lambda each: each.service_ns).mean_ns
 
     @property
     def total_service_ns(self) -> float:
-        """The service time of all operations together."""
         return self.mean_service_ns * self.operation_count
 
     @property

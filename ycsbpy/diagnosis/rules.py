@@ -139,7 +139,7 @@ def detect_too_few_clients(run: PhaseMetrics, *, has_write_timings: bool = False
     """Detect that throughput is limited by the number of clients: all are busy, but the database has spare capacity.
 
     Slow writes could instead mean a slow disk or replica. A run with slow writes is therefore judged only if the server
-    measured its fsync and replication waits (``has_write_timings``).
+    measured its fsync and replication waits (``has_write_timings``), or TiKV's store metrics are available.
     """
     summary, waited = run.summary, run.time_spent_on("client")
     if (
@@ -663,8 +663,8 @@ def _is_compaction_debt_growing(store: Store) -> bool:
 def _describe_hot_keys(run: PhaseMetrics) -> str:
     """Describe the hot keys, or return an empty string if there are none.
 
-    Keys are hot if one gets at least 30 % of the requests, or up to ten together get 50 %. In YCSB's usual skewed
-    distributions, the top ten keys get at most 40 %.
+    Keys are hot if one gets at least 30 % of the requests, or up to ten get 50 % together and at least 3 % each. This
+    excludes YCSB's usual skewed distributions, whose top ten keys get at most 40 %.
     """
     if run.key_heatmap is None or run.key_heatmap.samples < 50:
         return ""

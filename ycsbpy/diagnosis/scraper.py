@@ -172,7 +172,7 @@ class _StoreStatusClient:
         return store
 
     def get(self, path: str) -> Iterator[bytes]:
-        """Send a GET request and yield the body in chunks. Proxies and redirects are ignored."""
+        """Send a GET request and yield the body in chunks. Does not use an HTTP proxy or follow redirects."""
         if not self._address:
             raise ValueError("no address")
         connection = HTTPConnection(self._address, timeout=self.timeout_s)

@@ -34,8 +34,8 @@ _MIN_LOCK_HOLDER_SAMPLES = 3
 _SATURATED_CPU_FRACTION = 0.95
 _SLOW_FSYNC_THRESHOLD_IF_CPU_BUSY_S = 0.01
 _SETUP_REQUESTS_PER_CONNECTION, _EXTRA_REQUESTS_PER_FAILURE = 8, 4
-"""Upper bounds for ycsbpy's overhead requests: those that set up a connection, and those that follow a failed
-operation.
+"""Upper bounds for ycsbpy's overhead requests: those that set up a connection, and those sent after an operation fails
+or finds no record.
 
 They are subtracted from the server's request count, so that they are not mistaken for another program's traffic.
 """

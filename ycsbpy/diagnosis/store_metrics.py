@@ -37,7 +37,10 @@ WRITE_REQUEST_TYPES = (
 """TiKV's gRPC request types that write, as they are named in the stores' latency metrics."""
 
 SLOW_FSYNC_THRESHOLD_S = 0.004
-"""The duration above which an fsync counts as slow. SSDs sync in less than 1 ms, and cloud disks in 1 to 3 ms."""
+"""The duration above which an fsync counts as slow. SSDs sync in less than 1 ms, and cloud disks in 1 to 3 ms.
+
+The number of faster fsyncs is recorded for each TiKV store as ``quick_syncs``.
+"""
 
 
 class TikvThreadPool(NamedTuple):
@@ -211,8 +214,11 @@ class _RocksdbDeltas:
     def extrapolate_to(self, seconds: float) -> dict[str, float]:
         """Estimate how much each RocksDB counter grows in ``seconds``, at the average rate observed so far.
 
-        The rate is approximate, because TiKV publishes these counters only every ten seconds, and a scrape can miss an
-        update.
+        TiKV publishes these counters only every 10 s, so the period that the observed growth covers is not exactly
+        known. The larger of two lower bounds is used:
+
+        - 10 s for each update that was seen. Updates can be missed, for example if they change nothing.
+        - The time spent observing, minus 10 s.
         """
         covered_s = max(self._updates_seen * _ROCKSDB_METRICS_REFRESH_S, self._seconds - _ROCKSDB_METRICS_REFRESH_S)
         return {name: value * seconds / covered_s for name, value in self._deltas.items()}

@@ -271,8 +271,8 @@ def _reads_no_rows(server: ServerMetrics, call: StatementProfile) -> bool:
 def _estimate_rows_read(call: StatementProfile, reads: _RowReadCounters) -> float:
     """Estimate the total number of rows that a statement read, from the server's counters in ``reads``.
 
-    Normally, all counted rows are attributed to the statement. But if, for example, it ran 100 times and the server
-    counted 1000 scans, other statements must have scanned too. It then gets only a tenth of the rows.
+    Normally, all counted rows are attributed to the statement. But if it ran 100 times and a server-wide counter shows
+    1000 scans, other statements must have scanned too. It then gets only a tenth of the rows.
     """
     if (
         reads.full_scan_count

@@ -1,5 +1,5 @@
-// An HTTP/2 connection without its socket: the caller passes in received bytes, and gets events and bytes to send (RFC
-// 9113).
+// An HTTP/2 connection (RFC 9113) without its socket: the caller passes in received bytes, and gets events and bytes to
+// send.
 //
 // It uses no socket, clock, thread or virtual function, and does not allocate once its buffers are large enough. It
 // implements the part of HTTP/2 that gRPC clients need, and as much of the server side as the null server and tests
@@ -9,24 +9,25 @@
 // --------------------
 //     struct Store {                                       // the handler: any class with these functions
 //         void on_settings(const PeerSettings&);           // the peer has sent SETTINGS, for the first time or again
-//         void on_headers(StreamRef, Fields, bool end);       // header of a response (for a server: of a new request)
+//         void on_headers(StreamRef, Fields, bool end);    // header of a response (for a server: of a new request)
 //         void on_data(StreamRef, Bytes, bool end);        // a piece of data of any size; `end`: nothing follows
 //         void on_trailers(StreamRef, Fields);             // trailers; nothing follows
-//         void on_closed(StreamRef, const Closed&);        // the stream ended abnormally; see Closed::unprocessed
-//         void on_send_buffer_released(std::uint64_t tag, Sent);       // the bytes passed to `send` are no longer
-//         needed void on_pong(std::uint64_t payload); void on_goaway(std::uint32_t last, ErrorCode, std::string_view
-//         text); Connection<Store> connection{Role::client, Config{}, *this};
+//         void on_closed(StreamRef, const StreamCloseReason&);    // the stream ended abnormally
+//         void on_send_buffer_released(std::uint64_t tag, Sent);  // the bytes passed to `send` may be reused
+//         void on_pong(std::uint64_t payload);
+//         void on_goaway(std::uint32_t last, ErrorCode, std::string_view text);
+//         Connection<Store> connection{Role::client, Config{}, *this};
 //     };
 //
-//     call = connection.open(head_of_batch_commands, context);         // once; written together with the preface
+//     call = connection.open(batch_commands_headers, context);         // once; written together with the preface
 //     for (;;) {                                                       // a pass of the loop
 //         wait for readiness; now = clock
 //         while (readable: n = recv(socket, buffer))
 //             if (!connection.receive({buffer, n}, now)) goto over;    // a protocol error; see failure()
-//         prepare requests; connection.send(call, message, tag);       // keep `message` until
-//         on_send_buffer_released(tag) while ((n = connection.gather(iovecs)) != 0) {
+//         prepare requests; connection.send(call, message, tag);       // keep `message` until `tag` is released
+//         while ((n = connection.gather_output(iovecs)) != 0) {
 //             written = sendmsg(socket, iovecs, n);                    // EAGAIN counts as 0
-//             connection.wrote(written);
+//             connection.on_bytes_written(written);
 //             if (written < all of iovecs) { also wait until the socket is writable; break; }
 //         }
 //     }
@@ -38,14 +39,12 @@
 // * The bytes passed to `receive` may be divided at any position, so a message may arrive in several pieces. Spans and
 //   views passed to the handler are valid until it returns.
 // * The handler may call `open`, `send`, `send_response_headers`, `send_trailers`, `reset`, `ping`, `shutdown` and
-// `disconnect`,
-//   but not `receive`, `gather_output` or `on_bytes_written`.
+//   `disconnect`, but not `receive`, `gather_output` or `on_bytes_written`.
 // * A stream no longer exists when both sides have ended it, or after `reset` or `on_closed`. Functions ignore the ids
 //   of such streams, and 0. If the response ends before the request, the stream stays half open: call `reset`, or send
 //   the rest.
 // * For each `send` that returned true, `on_send_buffer_released` is called exactly once, even after `reset` and
-// `disconnect`. Its
-//   `Sent` argument tells whether any of the bytes can have reached the peer.
+//   `disconnect`. Its `Sent` argument shows whether any of the bytes can have reached the peer.
 // * Flow control for received data is automatic. To apply back-pressure, stop reading the socket. For sent data,
 //   `unsent_byte_count` returns how much is waiting. Replies to PING are sent before waiting data.
 // * After GOAWAY, the connection calls `on_goaway`, and `on_closed` with `unprocessed` for each stream above the last
@@ -231,9 +230,9 @@ class Connection : public Http2ConnectionBase {
                fail({ErrorCode::enhance_your_calm, "too many frames that carry nothing"});
     }
 
-    /// Count a frame that arrives after this side has reset its stream. Returns false if the peer is flooding us.
+    /// Tolerate a frame on a stream that this side has already reset. Returns false if the peer sends too many.
     ///
-    /// A few frames per reset are always accepted, because they may already have been in flight.
+    /// A few frames per reset are always accepted, because they may have been in flight. The rest are rate-limited.
     [[nodiscard]] bool accept_frame_after_reset() {
         if (_late_frames == 0) {
             return check_frame_rate_limit();

@@ -170,7 +170,8 @@ class Http2ConnectionBase {
         std::copy(debug.begin(), debug.end(), out);
     }
 
-    /// Count one PING or SETTINGS acknowledgement. Returns false if too many are queued because the peer does not read.
+    /// Reserve space to acknowledge a PING or SETTINGS frame. Returns false if too many acknowledgements are queued,
+    /// because the peer does not read them.
     [[nodiscard]] bool try_reserve_ack_slot() noexcept {
         if (_sender.is_control_buffer_empty()) {
             _replies = 0;

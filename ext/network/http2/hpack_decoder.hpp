@@ -35,7 +35,7 @@ struct Field {
 enum class Decoded : std::uint8_t {
     ok,
     too_large,  ///< the list of fields exceeds the limit and was dropped; the decoder can still be used
-    malformed,  ///< the decoder cannot be used any more; see `reason()`
+    malformed,  ///< the decoder cannot be used any more; see `error_message()`
 };
 
 class Decoder {

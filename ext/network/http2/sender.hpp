@@ -81,7 +81,6 @@ class Sender {
         }
     }
 
-    /// Drop all unsent data of a stream.
     void discard_unsent_data(std::uint32_t slot) {
         Stream& stream = _streams.at(slot);
         unschedule_stream(slot);
@@ -192,7 +191,6 @@ class Sender {
         const std::byte* payload;
     };
 
-    /// A partially written frame.
     struct PartialFrame {
         std::array<std::byte, kFrameHeaderSize> header{};
         bool finishes = false;  ///< whether its slice is released when the frame has been written

@@ -244,7 +244,8 @@ def _apply_update(read_response: Any, values: Mapping[str, bytes]) -> bytes | Re
 def _put_if_exists(key: bytes, value: bytes) -> TxnRequest:
     """Build an etcd transaction that writes a key only if the key exists.
 
-    A missing key causes no error, so it cannot make the rest of a batch update fail.
+    Batch updates need this. Single updates use a put with ``ignore_lease``, but that put fails on a missing key, and
+    would fail the whole batch.
     """
     return TxnRequest(compare=[Compare(key=key)], failure=[RequestOp(put=PutRequest(key=key, value=value))])
 

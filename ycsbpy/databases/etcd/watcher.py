@@ -20,7 +20,8 @@ __all__ = ["MemberWatcher"]
 
 
 class MemberWatcher(ServerStatsMonitor):
-    """Reads etcd's metrics during a benchmark phase, and warns if some cluster members were unreachable."""
+    """Reads etcd's metrics during a benchmark phase. Warns about unreachable members, because the other members then
+    received their load."""
 
     def __init__(self, members: MemberConnections, send: Callable[[object], Awaitable[object]]) -> None:
         super().__init__(lambda: read_etcd_stats(members.connectors, send), lambda: send(MemberListRequest()))

@@ -47,7 +47,10 @@ class MongoAbandonedCall(StatementToCancel):
         self.server_label, self._client, self._session = address, client, session
 
     def __eq__(self, other: object) -> bool:
-        """Compare by session ID, so that a session is killed only once even if its cancellation is requested twice."""
+        """Compare by session ID, so that a session is killed only once.
+
+        A kill can be requested twice: when a command is cancelled, and again when the command's transaction ends.
+        """
         return isinstance(other, MongoAbandonedCall) and self._session == other._session
 
     def __hash__(self) -> int:

@@ -227,8 +227,10 @@ class MongoCatalog(Catalog):
         return await self.run_in_session(send)
 
     async def run_in_session(self, work: Callable[[], Awaitable[T]], timeout_s: float = 0.0) -> T:
-        """Run the callback ``work`` on a pooled session, with a timeout. Raises ``UsageError`` if the user lacks a
-        privilege."""
+        """Run the callback ``work`` on a pooled session, with a timeout.
+
+        A missing privilege raises ``UsageError``, because nothing was changed and a retry cannot help.
+        """
 
         async def attempt(session: AsyncClientSession) -> T:
             can_bind = hasattr(session, "bind")  # since PyMongo 4.17; the work is cancelled by its session

@@ -81,8 +81,8 @@ class TableToDatabaseMap:
     async def cache_admin_db_table_names(self) -> None:
         """Find and cache the tables in the ``admin`` database, where older ycsbpy versions sometimes stored them.
 
-        This includes tables that have ycsbpy metadata but no collection, because loading them was interrupted. Until
-        this method has run, lookups do not find these tables.
+        This includes tables that have ycsbpy metadata but no collection, because loading them was interrupted. If
+        ``must_search_admin_db`` is true, call this method before looking up any table.
         """
         listing = await self._run_admin_command({"listCollections": 1, "nameOnly": True, "authorizedCollections": True})
         names = {collection["name"] for collection in first_cursor_batch(listing)}

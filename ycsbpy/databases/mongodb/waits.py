@@ -120,8 +120,8 @@ def _parse_current_op_response(response: Document, *, waits_for_replicas: bool) 
 def _command_label(name: str, collection: str, fields: Document) -> str:
     """Return a label for the command in a ``$currentOp`` entry, such as ``find account by _id``.
 
-    ycsbpy's client-side statistics label commands in the same way, so the two can be matched. If the entry names no
-    collection, the label is only the command name. This can happen while a write waits for its write concern.
+    The format must follow the client-side labels (``Command.text``), so that the two can be matched. If the entry names
+    no collection, the label is only the command name. This can happen while a write waits for its write concern.
     """
     if collection.startswith("$cmd"):
         return name

@@ -125,7 +125,6 @@ async def _fetch_default_write_concern(run_command: RunAdminCommand) -> Document
 
 
 def _as_url_options(concern: Document) -> dict[str, str]:
-    """Express a write concern as URL options."""
     settings = {"w": concern.get("w")}
     if "j" in concern or concern.get("w") not in (None, "majority"):
         settings["journal"] = str(bool(concern.get("j"))).lower()

@@ -186,8 +186,11 @@ class RedisDriver(Driver):
         ]
 
     async def _check_key_exists(self, key: bytes) -> Result:
-        """Return an empty row if the key exists, otherwise ``NOT_FOUND_RESULT``. Used when a read finds none of its
-        fields."""
+        """Send ``EXISTS``, and return a successful result with no fields if the key exists, or "not found" otherwise.
+
+        Reads need this because ``HMGET`` gives the same reply for a missing key as for a hash that lacks the requested
+        fields.
+        """
         reply = await self._router.send(READ_OUTCOME_IF_NO_RESPONSE, key, encode_command((b"EXISTS", key)))
         if type(reply) is Result:
             return reply

@@ -136,8 +136,8 @@ class HashLayout(RecordLayout):
 
         For each key in ``added``:
 
-        1. Delete the fields that ``HSET`` created.
-        2. If the key is now gone, report the record as not found. (Redis removes empty hashes.)
+        1. Delete the fields that ``HSET`` created. Clients that updated the key concurrently do the same.
+        2. If the key then disappears, report the record as not found. (Redis removes empty hashes.)
         3. Otherwise, the record did exist and the update was valid, so write the fields again.
 
         Return the result of each update that failed or found no record, by key.

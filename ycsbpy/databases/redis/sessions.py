@@ -78,8 +78,8 @@ class _CommandWithStats:
     """1 if the command may write, otherwise 0. A session sums these values to track whether it may have changed
     data."""
     counts_as_hit_or_miss: bool
-    """Whether the command reads a key, so that its reply counts as a hit or a miss. False for Lua scripts
-    (``EVAL_RO``)."""
+    """Whether the command is a read-only lookup of a key, whose reply counts as a hit or a miss. False for Lua
+    scripts."""
 
     def count_success(self, reply: object, ns: int) -> None:
         self.stats.record_call(ns, False)

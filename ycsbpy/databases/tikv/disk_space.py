@@ -36,7 +36,7 @@ DISK_POLL_INTERVAL_S = 1.0
 _NEGLIGIBLE_FRACTION_OF_FREE_SPACE = 0.1
 """A data load counts as small if it needs less than this fraction of a store's usable free space.
 
-Small loads are allowed even on an almost full disk.
+Small loads are allowed even on an almost full disk, where they may use up to half of that space.
 """
 _DISK_FORECAST_HORIZON_S = 12
 """How many seconds ahead a load's disk usage is predicted. This must cover the ten seconds until a store next reports

@@ -4,7 +4,8 @@ With ``tikv.type=txn``, each operation is one transaction, even if it has severa
 transaction is retried up to ``txn.retries`` times.
 
 With ``tikv.type=raw``, UPDATE reads the row, changes fields and writes it back, as go-ycsb does. This is not atomic, so
-concurrent updates can be lost. Unlike in go-ycsb, nothing is written if the read fails or finds no record.
+concurrent updates can be lost. Unlike in go-ycsb, nothing is written if the read fails or finds no record. After a
+failed read, the update's outcome is therefore ``FAILED``, never ``UNKNOWN``.
 
 Each subclass wraps one client library: it connects, reads and writes keys, and translates the library's exceptions.
 """
@@ -96,7 +97,10 @@ def _get_insert_if_ttl_supported(driver: TikvDriver) -> Callable[..., Awaitable[
 
 
 class TikvDriver(Driver):
-    """Stores rows in TiKV. Each subclass uses one client library."""
+    """Stores rows in TiKV. Each subclass uses one client library.
+
+    A subclass sets ``reads_from_followers`` if it supports follower reads (``tikv.replica_read``).
+    """
 
     _ycsbpy_capabilities = Capabilities(
         needs_tikv=True,

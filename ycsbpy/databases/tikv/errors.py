@@ -147,7 +147,8 @@ _INVALID_REQUEST_PATTERNS = _compile_patterns(
     (r"api version in request does not match|ApiVersionNotMatched", "api_version_not_matched"),
     (r"key mode mismatched|InvalidKey(Range)?Mode", "invalid_key_mode"),
 )
-"""Patterns for TiKV's error messages about invalid requests, such as an oversized key. These requests wrote nothing."""
+"""Patterns for TiKV's error messages about invalid requests, such as an oversized key. These requests wrote nothing,
+whereas other errors can occur after a write was applied."""
 
 WRITE_OUTCOME_BY_GRPC_STATUS: Mapping[str, WriteOutcome] = {
     # The gRPC layer returns this before any handler runs. A broken connection can cause any of the other codes.

@@ -42,7 +42,6 @@ lookups of Regions."""
 _PROBE_TIMEOUT_S = 1.0
 _MAX_CONCURRENT_CALLS = 32
 _REGIONS_PER_PAGE = 1024
-"""The maximum number of Regions in one response from PD."""
 _MAX_RANGES_TO_QUERY_ONE_BY_ONE = 16
 """The maximum number of ranges to query one by one if PD lacks ``BatchScanRegions``. With more, a single query spans
 all ranges."""
@@ -56,7 +55,7 @@ _NODE_STATE_REMOVED = 3
 
 
 class Peer(NamedTuple):
-    """One replica of a Region. ``role`` is a value of ``metapb.PeerRole``."""
+    """One replica of a Region. ``store`` is the ID of its store, and ``role`` is a value of ``metapb.PeerRole``."""
 
     id: int
     store: int
@@ -64,7 +63,11 @@ class Peer(NamedTuple):
 
 
 class RegionRoute(NamedTuple):
-    """The routing information for a Region. An empty ``end`` means no upper bound."""
+    """The routing information for a Region.
+
+    - ``start``, ``end``: the key range. An empty ``end`` means no upper bound.
+    - ``conf_ver``, ``version``: the Region epoch. Membership changes raise the first, splits and merges the second.
+    """
 
     id: int
     start: bytes
@@ -85,6 +88,7 @@ class RegionRoute(NamedTuple):
 class Disk(NamedTuple):
     """A TiKV store's disk space, as last reported to PD.
 
+    - ``store``: the store's ID.
     - ``capacity``, ``available``: the total and the free space, in bytes.
     - ``sharers``: the number of stores on the same disk.
     - ``address``, ``status_address``: the store's gRPC and HTTP addresses.
@@ -207,11 +211,12 @@ class PdDirectory:
         return self._call("GetGCSafePoint", pdpb.GetGCSafePointRequest(), pdpb.GetGCSafePointResponse).safe_point
 
     def disks(self) -> list[Disk]:
-        """Return the disk capacity and free space of each TiKV store. Stores without statistics, or being removed, are
-        skipped.
+        """Return the disk capacity and free space of each TiKV store, except stores that lack statistics or are
+        leaving.
 
         Each result also says how many stores share the disk, so that its free space is not counted twice. Stores on
-        localhost are assumed to share a disk if they report the same capacity and appear to have no quota.
+        localhost are assumed to share a disk if they report the same capacity, unless that capacity is a configured
+        quota. A quota is assumed if used and free space add up exactly to the capacity.
         """
         disks, local, stores = [], {}, self.stores()
         with ThreadPoolExecutor(_MAX_CONCURRENT_CALLS) as pool:

@@ -74,6 +74,8 @@ async def check_table(settings: TikvSettings, table: str, client: PdClient | Non
 
 
 class TikvPythonDriver(TikvDriver):
+    """The pure Python TiKV driver. ``batches`` declares that it sends multi-record operations as batch requests."""
+
     name: ClassVar[str] = "python"
     package: ClassVar[str] = "ycsbpy"
     batches: ClassVar[bool] = True

@@ -63,7 +63,6 @@ _STALLED_STORE_FAILURE = Failure(
     "store_silent", WriteOutcome.MAYBE_APPLIED, "the store did not respond, and another one is now the leader"
 )
 _MAX_KEYS_PER_REQUEST = 512
-"""The maximum number of keys in one request."""
 _MAX_REQUEST_BYTES = 2**20
 """The maximum size of a multi-key request.
 

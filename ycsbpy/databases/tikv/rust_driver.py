@@ -262,7 +262,7 @@ async def _scan(source: Any, start: bytes, end: bytes, count: int, *, keys_only:
 
 
 class _RawClientAdapter:
-    """Adapts tikv-client's raw API to the ``RawKvClientProtocol`` protocol."""
+    """Adapts tikv-client's raw API to ``RawKvClientProtocol``."""
 
     def __init__(self, driver: TikvClientDriver) -> None:
         self._driver = driver
@@ -321,7 +321,7 @@ class UnconfirmedCommit(Exception):  # noqa: N818  its name becomes that of the 
 
 
 class _Transaction:
-    """Adapts a tikv-client transaction to the ``TikvTransactionProtocol`` protocol."""
+    """Adapts a tikv-client transaction to ``TikvTransactionProtocol``."""
 
     def __init__(
         self, driver: TikvClientDriver, client: Any, transaction: Any, deadline: float, *, is_pessimistic: bool

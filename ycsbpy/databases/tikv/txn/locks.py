@@ -32,7 +32,6 @@ if TYPE_CHECKING:
 __all__ = ["LockBackoff", "LockManager", "check_key_error", "lock_cleanup_deadline"]
 
 _TXN_STATUS_CACHE_SIZE = 2048
-"""The number of finished transactions whose status is cached."""
 _LARGE_TXN_MIN_KEY_COUNT = 16
 """The key count at which a transaction counts as large. A large transaction's leftover locks are resolved for a whole
 Region in one request, instead of key by key."""
@@ -42,11 +41,12 @@ _LOCK_CLEANUP_TIMEOUT_S = 20.0
 
 
 class _TxnStatus(NamedTuple):
-    """The status of a transaction whose lock has blocked one of our requests: running, committed or rolled back.
+    """The status of a transaction whose lock has blocked a request: running, committed or rolled back.
 
     - ``commit_ts``: nonzero if the transaction is committed.
     - ``ttl_left_ms``: nonzero if the transaction is running. If both fields are 0, it was rolled back.
-    - ``is_min_commit_ts_pushed``: whether it can only commit after our snapshot, so that our read may ignore the lock.
+    - ``is_min_commit_ts_pushed``: whether the transaction can only commit after the blocked read's snapshot, so that
+      the read may ignore the lock.
     - ``async_commit_keys``: all of the transaction's keys, if it uses async commit.
     """
 

@@ -81,7 +81,6 @@ class PessimisticLocks:
             self._locks.roll_back(self._start_ts, keys)
 
     def stop_heartbeat(self) -> None:
-        """Send no more heartbeats."""
         if self._heartbeat_timer is not None:
             self._heartbeat_timer.cancel()
 

@@ -22,7 +22,7 @@ _INITIAL_BACKOFF_S = 0.002
 
 
 class Snapshot:
-    """An MVCC snapshot at one timestamp. Keys include the keyspace prefix. All methods raise ``CallFailed``."""
+    """An MVCC snapshot at one timestamp. Keys include the keyspace prefix. A failed read raises ``CallFailed``."""
 
     def __init__(self, locks: LockManager, timestamp: int, deadline: float) -> None:
         self.timestamp = timestamp
