@@ -1,4 +1,4 @@
-"""Chooses the TiKV cluster that a command uses, and prints one line that explains the choice.
+"""Chooses the TiKV cluster that a command uses, and gives a one-line reason for the choice.
 
 In order of preference:
 

@@ -153,7 +153,8 @@ def pd_config(user_config: Mapping[str, Any]) -> dict[str, Any]:
     """Build the content of pd.toml from ycsbpy's defaults for local clusters and the user's settings."""
     config = merge_configs(DEFAULT_PD_CONFIG, user_config)
     with suppress(TypeError):  # leave it to PD to report a setting of the wrong type
-        high_space_ratio = 0.99999 * config["schedule"]["low-space-ratio"]  # must be below low-space-ratio
+        # Near 1, so that PD balances by data size (with score formula v1). It must be below low-space-ratio.
+        high_space_ratio = 0.99999 * config["schedule"]["low-space-ratio"]
         config = merge_configs({"schedule": {"high-space-ratio": high_space_ratio}}, config)
     return config
 

@@ -289,5 +289,4 @@ def _random_playground_name() -> str:
 
 
 def mark_stopped(topology: Topology) -> Topology:
-    """Return the topology marked as stopped."""
     return replace(topology, phase=Phase.STOPPED, pid=0, start="")

@@ -46,15 +46,18 @@ class Phase(enum.StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Spec:
-    """The settings for a new playground (a local TiKV cluster). Ports that are ``None`` are chosen automatically.
+    """The settings for a new playground (a local TiKV cluster).
 
     - ``backend``: ``auto``, ``tiup``, ``binaries`` or ``minicluster``.
     - ``kv``: the number of TiKV stores.
+    - ``pd_port``, ``kv_port``: the ports of PD and of the first store; chosen automatically if ``None``.
+    - ``pd_config``, ``kv_config``: TOML files that override ycsbpy's defaults for PD and TiKV.
     - ``region_split_size``: in bytes; 0 keeps the store's default.
     - ``tag``: the playground's name.
     - ``data_dir``: a folder of the user's choice for the data.
     - ``monitor``: whether to provide the dashboard and the Prometheus files.
     - ``tiup``, ``version``: the path of TiUP, and the TiKV version that it runs.
+    - ``pd_binpath``, ``kv_binpath``, ``bin_dir``: the paths of pd-server and tikv-server, or a folder with both.
     - ``wait_s``: the startup timeout.
 
     With ``tag`` or ``data_dir``, the data are kept for the next start. Otherwise they are deleted when the playground
@@ -202,6 +205,7 @@ class Topology:
 class Row:
     """The status of one PD or TiKV process, as listed by ``ycsbpy playground display``.
 
+    - ``address``, ``status_address``: host:port for clients and for ``/metrics``.
     - ``state``: a store's state in PD, such as ``Up``.
     - ``ended``: the exit status; empty while the process runs.
     - ``regions``, ``leaders``: how many Region replicas and Region leaders a store holds.
@@ -267,7 +271,6 @@ def _process_info_from_json(cls: type[DataclassT], value: Mapping[str, Any]) -> 
 
 
 def _check_field_types(parsed: Any) -> None:
-    """Raise ``ValueError`` if a field has a value of the wrong type."""
     for name, kind in ((item.name, TYPE_BY_ANNOTATION.get(str(item.type))) for item in dataclasses.fields(parsed)):
         if kind is not None and not isinstance(getattr(parsed, name), kind):
             raise ValueError(f"{name} is {getattr(parsed, name)!r:.80}")

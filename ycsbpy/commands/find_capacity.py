@@ -88,8 +88,8 @@ _WIDE_CONFIDENCE_INTERVAL_RATIO = 1.12
 _MAX_SLO_LATENCY_NS = NS_PER_SECOND
 """The largest latency limit that an SLO may have in a capacity search.
 
-The search tries each rate for only a few seconds. An SLO such as ``p99 < 10s`` would pass so short a test even on an
-overloaded database.
+The search tries each rate for only a few seconds, too short for a long queue to build up. Even an overloaded database
+would therefore meet an SLO such as ``p99 < 10s``.
 """
 _ADVICE_BY_OVERRIDDEN_PROPERTY = {
     **dict.fromkeys(("maxexecutiontime", "operationcount"), "--minutes limits its duration"),
@@ -600,8 +600,8 @@ class RateSearch:
 
         Trials with nearly the same rate and the same verdict (SLOs met or missed) are merged into one point.
 
-        ``nearest`` is the trial whose rate is closest to the estimated capacity. It is never merged, so that its point
-        matches the metrics that the report shows for that trial.
+        ``nearest`` is the trial closest to the estimated capacity, whose metrics the report shows. Similar trials are
+        dropped rather than merged with it, so that the curve agrees with the report.
         """
         joined: list[_RateTrialMeasurements] = []
         for step, _ in sorted(self._completed_steps, key=lambda done: done[0].rate):
@@ -640,8 +640,8 @@ class RateSearch:
         )
         if (known := full_summary.diagnosis) is not None:
             if (counters := get_server_counters(known)) is not None:
-                # The server's counters include the settling period. Drop its wait samples, which would be attributed to
-                # the measured seconds.
+                # The server's counters include the warm-up. Drop its wait samples, which would be attributed to the
+                # measured seconds.
                 lag_s = counters.lag_s + step.warmup_counts.elapsed_ns / NS_PER_SECOND
                 known = replace(known, _counters=replace(counters, lag_s=lag_s, waits=None))
             summary = replace(summary, diagnosis=diagnose_from_recorded_metrics(summary, known))

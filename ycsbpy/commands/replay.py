@@ -226,7 +226,7 @@ def _max_operations_to_replay(limits: RunSettings) -> float:
 
 
 def _schedule_from_timestamps(reader: TraceReader, store: DiskBackedTrace, speed: float | None) -> TraceSchedule | None:
-    """Sort the trace's operations by time, and return when each is due at ``speed`` times the recorded speed.
+    """Sort the trace's operations by time, and build a schedule that sends them at ``speed`` times the recorded speed.
 
     Return None if ``speed`` is None or the trace has no usable timestamps.
     """

@@ -76,6 +76,7 @@ class Plan:
 
     - ``spec``: the initial cluster.
     - ``records``, ``more_records``: the sizes of the small and the large data set. Both start at the first key.
+    - ``threads``, ``conncount``: the number of clients, and of connections per store.
     - ``add``: the number of stores to add.
     - ``tolerance``: the allowed difference between the stores' Region counts, as a fraction of their mean.
     - ``timeout_s``: the time limit for balancing.

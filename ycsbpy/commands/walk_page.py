@@ -89,7 +89,6 @@ def _render_step_row(number: int, step: Step) -> str:
 
 
 def _render_metrics_during_scale_out(metrics: dict[str, Any], timeline: Timeline) -> str:
-    """Render the HTML section on throughput, latency and Region movement during scale-out."""
     counts = (
         f"{metrics['ok']:,} operations of workload A succeeded ({metrics['throughput']:,.0f} per second), "
         f"{metrics['failed']:,} failed, {metrics['unknown']:,} had an unknown outcome, "
@@ -156,8 +155,8 @@ def _render_regions(result: Proof, *, with_chart: bool) -> str:
 def _replica_counts_after_step(step: Step, timeline: Timeline) -> dict[int, int]:
     """Return the number of Region replicas on each store after a tutorial step, keyed by store id.
 
-    A step normally saves the exact counts that it verified. If it failed before saving them, the counts come from the
-    periodic samples of PD in ``timeline``.
+    The counts that the step verified are preferred, because PD may have moved more replicas before the step ended. If
+    the step failed before saving any counts, they come from the periodic samples in ``timeline``.
     """
     if "stores" in step.facts:
         return {store["id"]: store["regions"] for store in step.facts["stores"]}

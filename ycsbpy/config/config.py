@@ -83,7 +83,10 @@ class Placed(str):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Setting:
-    """A value and where it was set: ``file:line``, ``-p``, a flag, or ``default``."""
+    """A property's value and its source.
+
+    ``where`` is ``file:line``, ``-p``, a flag, or ``default``. ``rank`` is the precedence of that source.
+    """
 
     value: Value | None
     where: str
@@ -353,7 +356,6 @@ def written_value(
 
 
 def _go_ycsb_compatibility_defaults(*, as_go_ycsb: bool) -> Iterator[_RawSetting]:
-    """Yield the defaults that apply when the program is invoked as ``go-ycsb``."""
     if not as_go_ycsb:
         return
     for name, text in go_ycsb.GO_YCSB_MODE_DEFAULTS.items():

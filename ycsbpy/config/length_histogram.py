@@ -36,7 +36,7 @@ _COLUMN_VALUE_PATTERN = re.compile(r'[^\s,;"]+')
 class LengthHistogram:
     """A histogram of value lengths.
 
-    ``counts[b]`` is the frequency of values with ``(b + 1) * block_size`` bytes. Trailing empty buckets are omitted.
+    ``counts[b]`` is the frequency of the length ``(b + 1) * bucket_width_bytes``. Trailing empty buckets are omitted.
     """
 
     bucket_width_bytes: int

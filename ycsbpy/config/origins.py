@@ -44,8 +44,10 @@ class Origin(StrEnum):
     RESUME = "--resume"
     """A value that a resumed load restored from its checkpoint."""
     RESUME_WITH_REPEATED_INSERTS = "--resume, which repeats records"
-    """Marks an ``insertcount`` that ``load --resume`` computed, when some of the records to insert may already exist in
-    the table."""
+    """Marks an ``insertcount`` that ``load --resume`` computed, when some of the records to insert may already exist.
+
+    A scenario's load checks for this origin, because it may then write records for the second time.
+    """
 
 
 class ConfigFileLocation(str):
@@ -65,7 +67,7 @@ class ConfigFileLocation(str):
 def is_setting_source_one_of(origin: str, *members: Origin) -> bool:
     """Return whether a setting came from one of the given sources, such as ``Origin.URL``.
 
-    Only real ``Origin`` members match. A plain string never does, even if it has the same text as a member.
+    Use this instead of ``in``, which would also match a plain string that has the same text as an ``Origin`` member.
     """
     return isinstance(origin, Origin) and origin in members
 

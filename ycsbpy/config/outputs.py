@@ -123,7 +123,6 @@ def _histogram_unit_warnings(config: Config) -> tuple[str, ...]:
 
 
 def _latency_log_and_summary_paths(config: Config, *, raw: bool) -> tuple[str, str]:
-    """Return the output files for raw latencies and for result tables."""
     output, raw_file, export = (
         config.text(name) for name in ("measurement.output_file", "measurement.raw.output_file", "exportfile")
     )

@@ -54,9 +54,10 @@ class Refusal:
 
 @dataclass(frozen=True, slots=True)
 class Property:
-    """The definition of a configuration property: its name, type, default and description.
+    """The definition of a configuration property: its name, type (``kind``), default and description (``meaning``).
 
     - ``default``, ``example``: written as in a properties file. A default of None means unset.
+    - ``section``: where the manual lists the property.
     - ``tools``: the other YCSB implementations that have this property.
     - ``refused``: rules that reject values which ycsbpy does not implement.
 

@@ -65,8 +65,11 @@ _HOST_PORT_PATTERN = re.compile(r"(?P<host>\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):(
 class WorkloadSettings:
     """The settings of YCSB's core workload.
 
-    Most fields hold the property of the same name, with ``_`` for a dot. The others are derived from properties.
-    ``proportions`` has the weight of each operation type, in the order of ``OpKind``.
+    Most fields hold the property of the same name, with ``_`` for a dot. Others are derived from properties:
+
+    - ``proportions``: the weight of each operation type, in the order of ``OpKind``.
+    - ``fieldlengths``: the histogram of value lengths, if ``fieldlengthdistribution=histogram``.
+    - ``shard``, ``shards``: this load generator's index in a distributed run, and the number of generators.
     """
 
     table: str
@@ -181,7 +184,8 @@ class RunSettings:
     """The concurrency, rate and limits of a load or run. Times are in seconds; None means unlimited or unset.
 
     - ``max_seconds``: the maximum duration.
-    - ``insert_retry_seconds``: the delay before each retry of a failed insert.
+    - ``insert_retries``, ``insert_retry_seconds``: how often a failed insert is retried, and after what delay.
+    - ``arrivals``: whether operations start at fixed intervals (``uniform``) or at random (``poisson``).
     - ``catch_up``: whether overdue operations are sent at once (``burst``), at twice the rate (``paced``) or dropped
       (``none``).
     - ``warnings``: messages for the user about questionable settings.
@@ -232,7 +236,7 @@ class RunSettings:
         """Read and check the settings for `command`.
 
         ``paced`` means that the caller will supply a target rate later. Raises ``PropertyError`` for invalid settings,
-        including a load of zero records or a run of zero operations.
+        including a load of zero records, or a run with neither an operation count nor a duration.
         """
         stages, warnings = _read_rate_stages(config, command)
         operations = (
@@ -281,11 +285,14 @@ class RunSettings:
 
 @dataclass(frozen=True, slots=True)
 class TikvSettings:
-    """The settings for connecting to TiKV.
+    """The settings for connecting to TiKV. Most fields hold the ``tikv.*`` property of the same name.
 
     - ``pd``: PD's addresses; empty if none is set.
     - ``type``: the TiKV API to use, ``raw`` or ``txn``.
+    - ``conncount``: the number of connections per store.
     - ``ca``, ``cert``, ``key``: the CA certificate, client certificate and private key files; None without TLS.
+    - ``cf``: the column family.
+    - ``one_pc``: whether transactions may use one-phase commit.
     - ``txn_timestamps``: how many timestamps (1 or 2) a transaction fetches from PD for a one-phase or async commit.
     """
 
@@ -747,7 +754,6 @@ def _ineffective_setting_warnings(config: Config, *, paced: bool) -> list[str]:
 
 
 def _choose_latency_to_show(config: Config, *, paced: bool) -> tuple[Latency, list[str]]:
-    """Return the kind of latency to show in result tables, and any warnings."""
     wanted = config.interval().latency or Latency.BOTH
     if paced:
         return wanted, []

@@ -78,7 +78,7 @@ class MeasurementInterval:
 
 @dataclass(frozen=True, slots=True)
 class AllowedErrors:
-    """How many operations may fail, as a count or as a percentage of all started operations.
+    """How many operations may fail: ``percent`` of all started operations, or ``count`` if ``percent`` is None.
 
     A write whose outcome is unknown, for example after a timeout, counts as failed.
     """

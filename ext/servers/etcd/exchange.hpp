@@ -150,8 +150,8 @@ class EtcdRequestSequence {
             bodies.clear();
             items.clear();
         }
-        /// Add an entry to this list for the etcd request that was just encoded. `row_index` identifies the record that
-        /// the request reads or writes.
+        /// Add an entry for the etcd request that the caller has just appended to `bodies`. `row_index` identifies the
+        /// record that the request reads or writes.
         void register_request(std::uint32_t row_index) { items.push_back({row_index, bodies.size()}); }
         [[nodiscard]] std::size_t size() const noexcept { return items.size(); }
         [[nodiscard]] std::string_view body(std::size_t at) const noexcept {

@@ -234,8 +234,8 @@ class HashRecordSession final : public Session {
 
     /// Whether this batch has an earlier, unfinished update of the same key and field.
     ///
-    /// An update of a missing record must report "not found". But the earlier update's HSET may have just created the
-    /// record, so the caller cannot trust a reply which says that the record exists.
+    /// Normally, an HSET that overwrites a field proves that the record existed. Here it does not, because the earlier
+    /// update's HSET may have just created the field in a missing record.
     [[nodiscard]] static bool has_earlier_pending_update(DatabaseRequest& call, const Row& row) {
         if (call.rows.data() + call.finished_row_count() >= &row) {
             return false;

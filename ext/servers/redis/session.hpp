@@ -111,8 +111,8 @@ class Session : public servers::Session {
   protected:
     /// Choose the Redis command that starts an operation on one record, such as GET for a read.
     ///
-    /// Returns `none` if nothing needs to be sent yet. For example, two updates of one key in a batch share a single
-    /// GET.
+    /// Returns `none` if an earlier operation of the batch has already sent that command. This happens when a batch
+    /// updates one JSON record twice: the record is read only once, so that neither update overwrites the other.
     [[nodiscard]] virtual RecordCommand choose_initial_redis_command(DatabaseRequest& call, const Row& row) = 0;
     /// Encode one Redis command, such as HSET, into the output buffer. An operation can need several commands in
     /// sequence.

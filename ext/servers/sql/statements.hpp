@@ -72,8 +72,8 @@ class SqlTextCache {
         return _to_prepare;
     }
 
-    /// Choose the columns for a SELECT or an UPDATE, and store their indexes in `fields`. An empty result means all
-    /// columns.
+    /// Choose the columns for a SELECT or an UPDATE, and store their indexes in `fields`. An empty list stands for all
+    /// configured columns.
     ///
     /// `rows` lists the records to read, or the single record to update.
     void choose_statement_fields(Verb verb, std::span<const servers::Row> rows,
@@ -90,8 +90,9 @@ class SqlTextCache {
 
     /// Choose the columns for an INSERT of `rows`, and store their indexes in `fields`.
     ///
-    /// An insert replaces the whole record, so it always writes the standard columns (field0, field1, ...). If there
-    /// are no others, `fields` is left empty. Otherwise it lists the standard columns, then the extra ones.
+    /// An insert replaces the whole record, so it always writes the configured columns (field0, field1, ...). An empty
+    /// list stands for exactly those. If a custom workload writes extra columns, `fields` lists the configured columns,
+    /// then the extra ones.
     void choose_insert_fields(std::span<const servers::Row* const> rows, std::vector<std::uint32_t>& fields) const {
         fields.clear();
         if (!rows.front()->op->is_external) {

@@ -54,7 +54,6 @@ def complete_property_files(_ctx: click.Context, _parameter: click.Parameter, pr
 
 
 def complete_files(_ctx: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
-    """Complete a file path."""
     return _complete_path(prefix)
 
 

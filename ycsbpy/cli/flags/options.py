@@ -52,8 +52,7 @@ __all__ = [
 MEASUREMENT_FLAGS = ("catchup", "interval", "shard", "start_at", "allow_errors", "slo", "slo_abort", "give_up_after",
              "no_events", "no_diagnosis", "summary",
              "html_file", "metrics_listen", "verbose", "exporter", "hlog", "hgrm", "history")  # fmt: skip
-"""The flags that control measurement and reports. Commands that run no benchmark, such as ``trace``, do not offer
-them."""
+"""The flags for measurement and reports. Commands that send no operations, such as ``trace``, omit them."""
 PROPERTY_FILE_HELP = (
     "A file of properties, a built-in workload such as workloada, or a scenario (FILE.py). Can be repeated."
 )

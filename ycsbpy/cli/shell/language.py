@@ -1,9 +1,9 @@
 r"""Parses the input lines of ``ycsbpy shell``, whose commands are the same as in go-ycsb.
 
 A line is split into words at blanks. Quoting works as in most shells: double quotes keep blanks, and single quotes keep
-everything literally. ``\\n``, ``\\t`` and ``\\r`` are control characters.
+everything literally. ``\n``, ``\t`` and ``\r`` are control characters.
 
-Keys and values can be binary, so each word is returned as ``bytes``. Text is encoded as UTF-8, and ``\\xNN`` gives an
+Keys and values can be binary, so each word is returned as ``bytes``. Text is encoded as UTF-8, and ``\xNN`` gives an
 arbitrary byte. ``quote_bytes`` is the reverse of ``split_words``.
 """
 

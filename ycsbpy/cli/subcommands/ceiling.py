@@ -100,7 +100,6 @@ def _measure_operation_generation(config: Config, seconds: float) -> PeakThrough
 def _measure_against_stub_server(
     cluster: NullCluster, files: tuple[str, ...], properties: tuple[str, ...], threads: int, seconds: float
 ) -> PeakThroughput:
-    """Measure the workload's peak throughput against a stub server that stores nothing."""
     given: dict[str, object] = {name: value for name, _, value in (item.partition("=") for item in properties)}
     overrides = {
         "tikv.pd": cluster.endpoint,

@@ -1,4 +1,4 @@
-"""Handles Ctrl-C and other signals while no benchmark is running. A running benchmark installs its own handlers."""
+"""Handles Ctrl-C and other signals for the command line. A running load or benchmark installs its own handlers."""
 
 from __future__ import annotations
 

@@ -31,8 +31,8 @@ TIKV_VERSION_AND_PATH_FLAGS: dict[str, tuple[str, tuple[str, ...]]] = {
 }
 """The command-line flags that select a TiKV installation.
 
-Each maps to the name of the setting that holds its value, and to the cluster launchers (backends) that support it.
-``--backend auto`` only considers launchers that support all the user's flags.
+Each maps to the ``Spec`` field that holds its value, and to the backends (cluster launchers) that support it.
+``--backend auto`` only considers backends that support all the user's flags.
 """
 
 BACKEND_IMPORT_PATHS = {
@@ -80,7 +80,6 @@ def choose_backend(spec: Spec) -> tuple[str, str]:
 
 
 def create_backend(name: str, context: ClusterLaunchContext) -> Backend:
-    """Create the named backend."""
     backend: Backend = _backend_class(name)(context)
     return backend
 

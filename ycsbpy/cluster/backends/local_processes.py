@@ -352,7 +352,10 @@ class ProcessBackend(ABC):
         return views is not None and running.server_info.address not in {view.address for view in views}
 
     def _stop_and_delete_store(self, running: _ServerProcess) -> None:
-        """Stop a TiKV process that failed to join the cluster or has been removed from it, and delete its data."""
+        """Stop a TiKV process that failed to join the cluster or has been removed from it.
+
+        Its data are deleted only if PD confirms that the store is not registered.
+        """
         running.process_handle.stop()
         self._context.supervisor.untrack(running.process_handle)
         if self._is_absent_from_pd(running):  # it may have joined just before it ended
@@ -365,7 +368,6 @@ def _parse_port(address: str) -> int:
 
 
 def _server_info_before_start(layout: ServerFolderAndPorts, role: Role) -> Instance:
-    """Build the ``Instance`` record for a process that has not started yet."""
     return Instance(
         name=layout.name,
         role=role,
