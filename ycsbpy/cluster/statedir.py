@@ -289,4 +289,5 @@ def _random_playground_name() -> str:
 
 
 def mark_stopped(topology: Topology) -> Topology:
+    """Return a copy of a local cluster's topology, marked as stopped."""
     return replace(topology, phase=Phase.STOPPED, pid=0, start="")

@@ -54,6 +54,7 @@ def complete_property_files(_ctx: click.Context, _parameter: click.Parameter, pr
 
 
 def complete_files(_ctx: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
+    """Return shell completions for a file path."""
     return _complete_path(prefix)
 
 

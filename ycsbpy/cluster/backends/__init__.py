@@ -80,6 +80,7 @@ def choose_backend(spec: Spec) -> tuple[str, str]:
 
 
 def create_backend(name: str, context: ClusterLaunchContext) -> Backend:
+    """Create the named backend, which launches a local TiKV cluster."""
     backend: Backend = _backend_class(name)(context)
     return backend
 
