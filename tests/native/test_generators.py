@@ -29,6 +29,7 @@ from op_sources import (
 )
 
 from ycsbpy._native.workload import (
+    NONEXISTENT_RECORD_ID_BIT,
     PHASE_LOAD,
     PHASE_RUN,
     PHASE_WARMUP,
@@ -355,6 +356,9 @@ def test_key_names(number: int, prefix: str, zeropadding: int, order: str) -> No
     key = format_record_key(number, prefix=prefix, zeropadding=zeropadding, order=order)
     assert key == (prefix + str(shown).zfill(zeropadding)).encode()
     drawn = source(0, keyprefix=prefix, zeropadding=zeropadding, insertorder=order)
+    if number & NONEXISTENT_RECORD_ID_BIT:  # it selects a key next to the record's key
+        record = number ^ NONEXISTENT_RECORD_ID_BIT
+        key = format_record_key(record, prefix=prefix, zeropadding=zeropadding, order=order) + b"-"
     assert drawn.draw(PHASE_LOAD, number).key == key
 
 
