@@ -21,7 +21,7 @@ cdef extern from "common/integrity/strict_data.hpp" namespace "ycsbpy::integrity
     cdef cppclass CxxIntegrityChecker "ycsbpy::integrity::IntegrityChecker":
         CxxIntegrityChecker(uint64_t, uint64_t, int64_t) except +
         uint64_t writer_id()
-        WriteLog& acknowledged_writes()
+        WriteLog& logged_writes()
         void load_write_log(const string&) except +
         uint64_t last_logged_record_plus_one()
         void set_loaded_range_end(uint64_t)

@@ -30,7 +30,7 @@ cdef extern from "common/phase/operation_queue.hpp" namespace "ycsbpy::engine" n
         size_t rows
 
     cdef cppclass OperationBlock:
-        void add_operation_on_key(OpKind, string_view, uint64_t, uint64_t) except +
+        void add_row_with_key(OpKind, string_view, uint64_t, uint64_t) except +
         void add_field_to_read(uint32_t) except +
         void add_value(uint32_t, string_view) except +
         void add_named_value(string_view, string_view) except +

@@ -113,7 +113,7 @@ cdef class DbHandleBase:
     cdef readonly Py_ssize_t _pending_calls  # calls that were made and have not ended
     cdef public Py_ssize_t _writes_possibly_applied  # writes that may have taken effect
     cdef public object _unhandled_db_error
-    cdef public object _missing_await_error  # the exception for a coroutine that nobody has awaited
+    cdef public object _pending_script_error  # for a coroutine that nobody has awaited, or a failed rollback
     cdef public dict _txn_event_counts  # a transaction's event counts; discarded if it is retried
     cdef public dict _txn_tolerated_error_counts  # a transaction's expected outcomes; discarded if it is retried
     cdef size_t _written  # bytes written by a transaction; counted when it commits
@@ -271,7 +271,7 @@ cdef class DbHandleBase:
             operation_db._code_since_ns = monotonic_ns()
 
     cdef int check_unhandled_errors(self) except -1:
-        if self._pending_calls or self._unhandled_db_error is not None or self._missing_await_error is not None:
+        if self._pending_calls or self._unhandled_db_error is not None or self._pending_script_error is not None:
             self._raise_unhandled_errors()
         return 0
 
@@ -406,8 +406,8 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
         cdef CallSums* db_call_stats = &self.outer._db_call_counters.db_call_stats
         if self.state == WORKING:
             self.db.check_unhandled_errors()
-            if self.outer._missing_await_error is not None:
-                raise self.outer._missing_await_error
+            if self.outer._pending_script_error is not None:
+                raise self.outer._pending_script_error
             self.response = response
             self.state = COMMITTING
             self.db.pause_python_code_timer()
@@ -422,7 +422,7 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
         self.conflicts += 1
         db_call_stats.repeated_transactions += 1
         db_call_stats.paused_ns += monotonic_ns() - self.failed_ns
-        self.outer._missing_await_error = None  # the conflict may have come between making a coroutine and awaiting it
+        self.outer._pending_script_error = None  # the conflict may have come between making a coroutine and awaiting it
         return self.delegate_to(self.start_attempt())
 
     cdef object on_error(self, error):
@@ -449,9 +449,9 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
         return 0
 
 
-cdef int merge_counter_dicts(dict db_call_stats, dict counts) except -1:
+cdef int merge_counter_dicts(dict totals, dict counts) except -1:
     for name, amount in counts.items():
-        db_call_stats[name] = db_call_stats.get(name, 0) + amount
+        totals[name] = totals.get(name, 0) + amount
     return 0
 
 

@@ -65,7 +65,7 @@ cdef class OperationQueue:
             record_constraints.is_supported_field_name, record_constraints.unsupported_batch_reason
         )
         self._names_in_values, self._text_values = (
-            record_constraints.stores_field_names, record_constraints.needs_utf8_values
+            record_constraints.stores_extra_field_names, record_constraints.needs_utf8_values
         )
         self._text_keys, self._scans = not limits.any_bytes, limits.scans
         self._record_bytes = limits.record_bytes or 1 << 30
@@ -106,7 +106,7 @@ cdef class OperationQueue:
         """
         cdef int64_t integer
         cdef Py_ssize_t position
-        self._block.add_operation_on_key(OpKind.update, as_utf8_view(call[0]), 0, 0)
+        self._block.add_row_with_key(OpKind.update, as_utf8_view(call[0]), 0, 0)
         for position in range(1, len(call)):
             if type(call[position]) is int:
                 integer = call[position]
@@ -142,7 +142,7 @@ cdef class OperationQueue:
             return f"scans {scan_length:,} records"
         if self._text_keys and not is_utf8_without_nul(<bytes> key):
             return "has a key that is no text"
-        self._block.add_operation_on_key(kind, as_string_view(<bytes> key), scan_length, ttl)
+        self._block.add_row_with_key(kind, as_string_view(<bytes> key), scan_length, ttl)
         if kind == OpKind.read or kind == OpKind.scan or kind == OpKind.read_modify_write:
             if (
                 (fields := op.fields) is not None

@@ -383,10 +383,10 @@ def format_record_key(uint64_t number, *, str prefix not None, uint64_t zeropadd
     cdef unique_ptr[KeyFormatter] names = (
         make_unique[KeyFormatter](<string> prefix.encode(), <size_t> zeropadding, names_order)
     )
-    cdef vector[char] output_buffer_bytes
-    output_buffer_bytes.resize(dereference(names).output_buffer_bytes())
+    cdef vector[char] key_buffer
+    key_buffer.resize(dereference(names).output_buffer_bytes())
     return PyBytes_FromStringAndSize(
-        output_buffer_bytes.data(), dereference(names).write(number, output_buffer_bytes.data())
+        key_buffer.data(), dereference(names).write(number, key_buffer.data())
     )
 
 
@@ -579,7 +579,7 @@ cdef class IntegrityChecker:
         cdef CxxIntegrityChecker* data = self.require_native()
         cdef string name = path
         with nogil:
-            data.acknowledged_writes().save(name, data.writer_id(), began_ns, ended_ns)
+            data.logged_writes().save(name, data.writer_id(), began_ns, ended_ns)
 
     def load_write_log(self, bytes path not None):
         cdef CxxIntegrityChecker* data = self.require_native()

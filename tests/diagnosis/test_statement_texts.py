@@ -149,7 +149,7 @@ def test_on_a_busy_machine_the_only_statement_is_named_if_the_server_works_long(
     time = replace(time, parts_ns={"running": running_ms * 10**6, "core": (9 - running_ms) * 10**6})
     busy = replace(summary.findings[0], rule="other_programs")
     summary = replace(summary, diagnosis=replace(summary.diagnosis, breakdowns=(time,), findings=(busy,)))
-    assert bool(describe_latency_breakdown(summary).slowest_query) == is_named
+    assert bool(describe_latency_breakdown(summary).most_time_consuming_query) == is_named
 
 
 def test_throughput_and_latency_come_before_the_chart_of_sessions():

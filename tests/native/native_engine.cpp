@@ -139,8 +139,8 @@ void given_operations_are_done_once(std::uint64_t rows) {
         OperationBlock block;
         for (std::uint64_t number = 0; number < kCount; ++number) {
             for (std::uint64_t row = 0; row < rows; ++row) {
-                block.add_operation_on_key(kKinds[number % std::size(kKinds)],
-                                           "key" + std::to_string((number + row) % 7), 0, 0);
+                block.add_row_with_key(kKinds[number % std::size(kKinds)], "key" + std::to_string((number + row) % 7),
+                                       0, 0);
                 block.add_value(1, "configured");
                 block.add_named_value("other", std::string(number % 50, 'x'));
             }

@@ -163,8 +163,8 @@ void digits_are_those_of_printf() {
 void keys_are_those_of_java_ycsb() {
     const auto key = [](std::uint64_t record, std::size_t padding, bool hashed, const std::string& prefix) {
         const KeyFormatter names(prefix, padding, hashed ? KeyOrder::hashed : KeyOrder::ordered);
-        std::vector<char> output_buffer_bytes(names.output_buffer_bytes());
-        return std::string(output_buffer_bytes.data(), names.write(record, output_buffer_bytes.data()));
+        std::vector<char> key_buffer(names.output_buffer_bytes());
+        return std::string(key_buffer.data(), names.write(record, key_buffer.data()));
     };
     CHECK(key(0, 1, true, "user") == "user6284781860667377211");
     CHECK(key(1, 1, true, "user") == "user8517097267634966620");

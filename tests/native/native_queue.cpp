@@ -87,7 +87,7 @@ class Trial {
         OperationBlock block;
         for (std::uint64_t number = 0; number < kOperations; ++number) {
             const Planned& planned = _planned[number];
-            block.add_operation_on_key(planned.reads ? OpKind::read : OpKind::insert, key_text(planned.key), 0, 0);
+            block.add_row_with_key(planned.reads ? OpKind::read : OpKind::insert, key_text(planned.key), 0, 0);
             const std::int64_t field = _queue.add_field("field of " + std::to_string(number));
             CHECK(field > 0);
             block.add_value(static_cast<std::uint32_t>(field), planned.value);

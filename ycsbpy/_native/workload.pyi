@@ -591,7 +591,7 @@ class DbHandleBase:
     _pending_calls: int
     _writes_possibly_applied: int
     _unhandled_db_error: Any
-    _missing_await_error: Exception | None
+    _pending_script_error: Exception | None
     _txn_event_counts: dict[str, int] | None
     _txn_tolerated_error_counts: dict[str, int] | None
 

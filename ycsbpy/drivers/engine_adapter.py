@@ -60,7 +60,7 @@ class RecordEncodingLimits:
     is_supported_field_name: Callable[[str], object] = lambda _: True
     """Returns whether the C++ load generator can send a field with this name. It is called only for names other than
     the configured ``field0``, ``field1`` and so on."""
-    stores_field_names: bool = False
+    stores_extra_field_names: bool = False
     """Whether the encoded record includes the names of extra fields, as on TiKV. Extra fields are those other than the
     configured ``field0``, ``field1`` and so on."""
     needs_utf8_values: bool = False

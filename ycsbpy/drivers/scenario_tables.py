@@ -140,7 +140,7 @@ class ScriptDdlPermissions:
 
     ``None`` if the interrupted load used a release that did not record checksums.
     """
-    executed_statement_hashes: set[str] = field(default_factory=set)
+    attempted_statement_hashes: set[str] = field(default_factory=set)
     """Checksums of the DDL statements, such as ``CREATE INDEX``, that were sent after loading the data. A resumed load
     uses them to recognise statements that have already run."""
     save_ddl_progress_for_resume: Callable[[], Awaitable[None]] | None = None

@@ -176,7 +176,7 @@ class SessionFactory(ABC):
     skips_row_decoding = False
     """Whether to return result rows as empty tuples. This saves decoding them if the benchmark script never reads their
     values."""
-    transactions_survive_errors = False
+    txn_survives_expected_errors = False
     """Whether a transaction can continue after one of its statements fails.
 
     If so, ``Session.begin`` takes a predicate, ``is_expected``, that selects the errors to recover from.

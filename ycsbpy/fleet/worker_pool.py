@@ -202,7 +202,7 @@ class WorkerPool:
                 return ClusterError(f"{worker.link.name}: could not begin: {worker.lost_contact_reason}")
         return None
 
-    def _release_barrier(self) -> None:
+    def _release_barrier_if_all_wait(self) -> None:
         """Release the barrier if every busy worker has reached it."""
         busy = [worker for worker in self._workers if worker.is_result_pending]
         if (
@@ -325,7 +325,7 @@ class WorkerPool:
         self._on_state_change()
 
     def _on_state_change(self) -> None:
-        self._release_barrier()
+        self._release_barrier_if_all_wait()
         self._resume_workers_at_barrier()
         self._state_changed.set()
 

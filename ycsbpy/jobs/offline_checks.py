@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.database import DatabaseUnderTest
     from ycsbpy.jobs.job import Job, Notify
 
-__all__ = ["check_driver_supports_job", "to_planned_job", "validate_job_without_connecting"]
+__all__ = ["check_driver_supports_job", "to_job_to_validate", "validate_job_without_connecting"]
 
 _MAX_KEY_HASH_DIGITS = 19
 
@@ -61,7 +61,9 @@ def validate_job_without_connecting(
         _require_start_time_for_inserts(job)
     _check_data_limits(job, capabilities.data_limits)
     if (driver := database.driver_for_config_validation()) is not None:
-        check_driver_supports_job(job, driver, replace(to_planned_job(job, warn, is_new=is_new), is_dry_run=is_dry_run))
+        check_driver_supports_job(
+            job, driver, replace(to_job_to_validate(job, warn, is_new=is_new), is_dry_run=is_dry_run)
+        )
     database.check_job_is_supported(job, warn)
     _check_dropdata_option(job, warn)
     ensure_consistency_checks_can_run(job, is_worker=is_worker)
@@ -97,7 +99,7 @@ def check_driver_supports_job(job: Job, driver: DriverBase, intent: JobToValidat
         capabilities.validate_job_before_connect(driver, intent)
 
 
-def to_planned_job(job: Job, warn: Notify, *, is_new: bool) -> JobToValidate:
+def to_job_to_validate(job: Job, warn: Notify, *, is_new: bool) -> JobToValidate:
     """Summarise the job's operations and record sizes, so that a driver can check whether it supports them.
 
     Set ``is_new`` if the database is created for this job. Even a run must then load records first, so the summary

@@ -14,7 +14,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, NoClusterError, NotSupportedError, RunError
 from ycsbpy.jobs.driver_context import open_driver, wait_for_cancellations
 from ycsbpy.jobs.finalize import check_output_paths
-from ycsbpy.jobs.offline_checks import check_driver_supports_job, to_planned_job
+from ycsbpy.jobs.offline_checks import check_driver_supports_job, to_job_to_validate
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
 from ycsbpy.runner.driver_calls import get_custom_operation_handlers
@@ -152,7 +152,7 @@ async def validate_job_against_server(
     records that currently exist.
     """
     job, driver, table = running.job, resources.driver, resources.table
-    intent = to_planned_job(job, running.warn_once, is_new=resources.database_starts_empty)
+    intent = to_job_to_validate(job, running.warn_once, is_new=resources.database_starts_empty)
     check_driver_supports_job(job, driver, intent)
     get_custom_operation_handlers(driver, job.workload, Phase.LOAD if job.command == "load" else Phase.RUN)
     await stack.enter_async_context(database.protect_server_during_job(running, driver, intent))

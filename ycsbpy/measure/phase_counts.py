@@ -52,7 +52,7 @@ def _merge_engine_names(left: str, right: str) -> str:
     return "mixed" if left and right and left != right else left or right
 
 
-def _remove_warmup_latency_outliers(calls: CallCounts, series: Mapping[str, Series], kind: str) -> CallCounts:
+def _cap_max_latencies_from_warmup(calls: CallCounts, series: Mapping[str, Series], kind: str) -> CallCounts:
     """Cap the maximum latency of each statement at the maximum of its operation, ``kind``, in ``series``.
 
     A warm-up can be subtracted from counters, but not from a maximum. If a statement's maximum is 900 ms, but after the
@@ -137,7 +137,7 @@ class PhaseCounts:
             scheduled_ns=max(0, self.scheduled_ns - start_ns),
             by_kind={kind: ended for kind, ended in part.by_kind.items() if ended.done},
             errors=tuple(error for error in errors if error.count),
-            calls={kind: _remove_warmup_latency_outliers(calls, series, kind) for kind, calls in part.calls.items()},
+            calls={kind: _cap_max_latencies_from_warmup(calls, series, kind) for kind, calls in part.calls.items()},
             series=series,
             inner=read_modify_write_steps,
             windows=[

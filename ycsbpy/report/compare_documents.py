@@ -162,7 +162,7 @@ def compare_run_reports(
         warnings.append(text)
     warnings += _client_side_warnings(runs)
     warnings += _server_differences(runs)
-    warnings += _simulated_tikv_warnings(runs)
+    warnings += _embedded_cluster_warnings(runs)
     warnings += warn_about_legacy_redis_writes({each.name: each.document.driver for each in runs})
     old_label, new_label = _label_shared_by_runs(old), _label_shared_by_runs(new)
     repetitions = min(len(old), len(new))
@@ -379,7 +379,7 @@ def _client_side_warnings(runs: Sequence[NamedReport]) -> Iterator[str]:
         yield threads
 
 
-def _simulated_tikv_warnings(runs: Sequence[NamedReport]) -> Iterator[str]:
+def _embedded_cluster_warnings(runs: Sequence[NamedReport]) -> Iterator[str]:
     names = [each.name for each in runs if each.document.is_embedded]
     if len(names) == len(runs):
         yield "the stores were embedded ones: this is not a benchmark"

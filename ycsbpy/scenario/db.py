@@ -91,7 +91,7 @@ class TableHandle:
             isolation = "" if requested is True else requested
             self.backend.check_isolation_supported(isolation)
             mode: dict[str, object] = {"pessimistic": pessimistic, "isolation": isolation}
-            if self.backend.transactions_survive_errors and self.expected_errors - {ROLLBACK_COUNTER_NAME}:
+            if self.backend.txn_survives_expected_errors and self.expected_errors - {ROLLBACK_COUNTER_NAME}:
                 mode["is_expected"] = partial(match_expected_error, expected=self.expected_errors)
             return mode
         if requested in ISOLATION_LEVELS and not self.is_dry_run:
@@ -327,16 +327,16 @@ def raise_unhandled_errors(db: Db) -> None:
     if db._unhandled_db_error is not None:
         raise _get_error_that_fails_operation(db) or aborted_transaction_error(db._unhandled_db_error)
     if db._pending_calls:
-        dropped = (db._non_txn_db or db)._missing_await_error
+        dropped = (db._non_txn_db or db)._pending_script_error
         line = dropped.line if isinstance(dropped, MissingAwaitError) else None
         raise MissingAwaitError("a call of db has no await", line, is_db_call=True)
-    if db._missing_await_error is not None:
-        raise db._missing_await_error
+    if db._pending_script_error is not None:
+        raise db._pending_script_error
 
 
 def exception_counts_as_success(db: Db, error: BaseException) -> bool:
     """Whether an exception is an expected outcome, so that the operation still counts as successful."""
-    if _get_error_that_fails_operation(db) or (db._non_txn_db or db)._missing_await_error is not None:
+    if _get_error_that_fails_operation(db) or (db._non_txn_db or db)._pending_script_error is not None:
         return False
     return all(_script_tolerates_error(db, leaf) for leaf in flatten_exceptions(error))
 
@@ -352,7 +352,7 @@ async def _roll_back_fully_or_raise(db: Db, error: BaseException) -> None:
     then fails even if the scenario's code catches the exception."""
     if reason := await db._session.roll_back_and_explain_failure():
         failure = UsageError(f"the transaction was not rolled back: {reason}").with_traceback(error.__traceback__)
-        (db._non_txn_db or db)._missing_await_error = failure
+        (db._non_txn_db or db)._pending_script_error = failure
         raise failure
 
 

@@ -89,4 +89,4 @@ def _on_unawaited_coroutine(warn: Callable[[object], None], coroutine: Coroutine
     if not str(frame.f_globals.get("__name__")).startswith(("ycsbpy.", "asyncio.")):  # else the function has returned
         line = frame.f_code.co_filename, frame.f_lineno
     forgotten = MissingAwaitError(f"the call of {coroutine.__name__} has no await", line)
-    client.db._missing_await_error = client.db._missing_await_error or forgotten  # noqa: SLF001  hidden from users
+    client.db._pending_script_error = client.db._pending_script_error or forgotten  # noqa: SLF001  hidden from users

@@ -46,7 +46,7 @@ class IntegrityChecker {
         : _writer(writer), _log(first_record, origin_ns) {}
 
     [[nodiscard]] std::uint64_t writer_id() const noexcept { return _writer; }
-    [[nodiscard]] WriteLog& acknowledged_writes() noexcept { return _log; }
+    [[nodiscard]] WriteLog& logged_writes() noexcept { return _log; }
 
     /// Load an earlier run's write log, and verify later reads against it.
     void load_write_log(const std::string& path) { _expected.add(SavedWriteLog(path)); }

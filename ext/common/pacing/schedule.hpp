@@ -335,9 +335,9 @@ class Schedule {
     ///
     /// Poisson arrivals are generated one second at a time, and the result lies within that second. At a constant rate,
     /// 0.5 gives its middle. At a rising rate, 0.5 gives a later time, because more operations start near the end.
-    [[nodiscard]] std::int64_t interpolate_start_time_ns(double fraction_of_second) const noexcept {
+    [[nodiscard]] std::int64_t interpolate_start_time_ns(double fraction_of_operations) const noexcept {
         const std::int64_t earliest = _second * kSecond;  // rounding must not move it to another second
-        return std::clamp(ns_to_reach_operation_count(_second_begin + fraction_of_second * _second_size), earliest,
+        return std::clamp(ns_to_reach_operation_count(_second_begin + fraction_of_operations * _second_size), earliest,
                           earliest + kSecond - 1);
     }
 

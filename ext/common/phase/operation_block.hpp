@@ -26,7 +26,7 @@ class OperationBlock {
   public:
     // ---- writing: each row and then its fields and values, and at last `finish_adding_operation`
 
-    void add_operation_on_key(OpKind kind, std::string_view key, std::uint64_t scan_length, std::uint64_t ttl) {
+    void add_row_with_key(OpKind kind, std::string_view key, std::uint64_t scan_length, std::uint64_t ttl) {
         _rows.push_back({.scan_length = scan_length, .ttl = ttl, .key_size = key.size(), .kind = kind});
         append(key);
     }

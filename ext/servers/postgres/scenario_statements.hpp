@@ -388,7 +388,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         std::string bytes;
         const bool is_hex = text.starts_with("\\x");
         Reader reader(text.substr(is_hex ? 2 : 0));
-        const auto add_number_from_text = [&](std::size_t count, int base) {
+        const auto append_byte_from_digits = [&](std::size_t count, int base) {
             const std::string_view digits = reader.read_bytes(count);
             std::uint8_t value = 0;
             const auto [end, problem] = std::from_chars(digits.data(), digits.data() + count, value, base);
@@ -397,13 +397,13 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         };
         while (!reader.empty()) {
             if (is_hex) {
-                add_number_from_text(2, 16);
+                append_byte_from_digits(2, 16);
             } else if (const std::uint8_t first = reader.read_byte(); first != '\\') {
                 bytes.push_back(static_cast<char>(first));
             } else if (reader.rest().starts_with('\\')) {
                 bytes.append(reader.read_bytes(1));
             } else {
-                add_number_from_text(3, 8);
+                append_byte_from_digits(3, 8);
             }
         }
         return bytes;

@@ -92,14 +92,14 @@ class CommandWriter {
                   [&](std::size_t i, char* destination) { return write_row(row(i).op, row(i).key, destination); });
             return;
         }
-        std::vector<RowUpdate> updated_value;
-        updated_value.reserve(sub_batch.rows.size());
+        std::vector<RowUpdate> row_updates;
+        row_updates.reserve(sub_batch.rows.size());
         for (std::size_t i = 0; i < sub_batch.rows.size(); ++i) {
-            updated_value.emplace_back(row(i).value, _layout, row(i).op.values, row(i).op.external_bytes);
+            row_updates.emplace_back(row(i).value, _layout, row(i).op.values, row(i).op.external_bytes);
         }
-        write([&](std::size_t i) { return updated_value[i].size(); },
+        write([&](std::size_t i) { return row_updates[i].size(); },
               [&](std::size_t i, char* destination) {
-                  return write_updated_row(updated_value[i], row(i).op, row(i).key, destination);
+                  return write_updated_row(row_updates[i], row(i).op, row(i).key, destination);
               });
     }
 

@@ -96,7 +96,7 @@ _TEXT_TYPE_PATTERN = re.compile(
     r"(?P<name>(?:var)?(?:char|binary)|(?P<size>tiny|medium|long|)(?:text|blob))\b(?:\((?P<length>[0-9]+)\))?"
 )
 _MAX_BYTES_BY_TEXT_TYPE = {"tiny": 2**8 - 1, "": 2**16 - 1, "medium": 2**24 - 1}
-_SERVER_LIMITS_QUERY = (
+_SERVER_VARIABLES_QUERY = (
     "SHOW VARIABLES WHERE Variable_name IN ('lower_case_table_names', 'max_allowed_packet', 'default_storage_engine', "
     "'innodb_page_size', 'innodb_strict_mode', 'character_set_database', 'max_prepared_stmt_count', "
     "'tidb_txn_entry_size_limit', 'tidb_config', 'tidb_enable_clustered_index')"
@@ -304,7 +304,8 @@ class _MysqlDialect(Dialect):
 
     async def fetch_server_limits(self, connection: SqlConnection) -> None:
         self.apply_server_info(
-            self._version, {name: value for name, value, *_ in await query_text_rows(connection, _SERVER_LIMITS_QUERY)}
+            self._version,
+            {name: value for name, value, *_ in await query_text_rows(connection, _SERVER_VARIABLES_QUERY)},
         )
 
     def apply_server_info(self, version: str, variables: Mapping[str, str]) -> None:

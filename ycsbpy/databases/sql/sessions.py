@@ -81,7 +81,7 @@ class _SingleUsePool(Pool["NativeSqlConnection"]):
 
 
 class SqlSessionFactory(SessionFactory):
-    supports_multi_row_inserts = transactions_survive_errors = True
+    supports_multi_row_inserts = txn_survives_expected_errors = True
 
     def __init__(
         self,

@@ -57,7 +57,7 @@ class _TikvEngineAdapter(NativeEngineAdapter):
         return ""
 
     def get_record_encoding_limits(self) -> RecordEncodingLimits:
-        return RecordEncodingLimits(configured_field_names=self._driver.field_names, stores_field_names=True)
+        return RecordEncodingLimits(configured_field_names=self._driver.field_names, stores_extra_field_names=True)
 
     def create_load_generator(
         self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any

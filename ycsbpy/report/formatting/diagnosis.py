@@ -88,7 +88,7 @@ class DiagnosisIntro(NamedTuple):
     """
 
     text_before_query: str
-    slowest_query: str = ""
+    most_time_consuming_query: str = ""
     text_after_query: str = ""
 
 

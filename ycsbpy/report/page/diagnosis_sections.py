@@ -51,7 +51,8 @@ def render_diagnosis_section(summary: Summary) -> str:
     bars = {each.operation: each for each in (*diagnosis.missed, *diagnosis.breakdowns)}
     parts = [
         f"<h2>Why</h2>\n<p>{escape(lead.text_before_query)}</p>",
-        lead.slowest_query and f'<p class="statement"><code>{escape(lead.slowest_query)}</code></p>',
+        lead.most_time_consuming_query
+        and f'<p class="statement"><code>{escape(lead.most_time_consuming_query)}</code></p>',
         lead.text_after_query and f"<p>{escape(lead.text_after_query)}</p>",
         findings and f'<ol class="findings">{findings}</ol>',
         *(f"<p><b>{title}:</b> {escape(text)}</p>" for title, text in describe_plan_cache_misses(summary)),

@@ -46,7 +46,7 @@ class CreatedObjects:
     views, indexes or other objects."""
     load_wrote_no_rows: bool = False
     """Whether the last load wrote no rows, so that empty tables do not indicate data loss."""
-    executed_statement_hashes: frozenset[str] | None = frozenset()
+    attempted_statement_hashes: frozenset[str] | None = frozenset()
     """Checksums of the DDL statements, such as ``CREATE INDEX``, that were sent after loading the data. A resumed load
     uses them to recognise statements that have already run.
 
@@ -85,7 +85,7 @@ class CreatedObjects:
                 load_wrote_no_rows=bool(stored.get("empty")),
                 user_tables_with_name_clash=frozenset(map(str, stored.get("mistaken", ()))),
                 checksums_of_schema_code=None if stored.get("checksums") is None else dict(stored["checksums"]),
-                executed_statement_hashes=None if stored.get("sent") is None else frozenset(map(str, stored["sent"])),
+                attempted_statement_hashes=None if stored.get("sent") is None else frozenset(map(str, stored["sent"])),
                 tables_to_create=tuple(map(str, stored.get("planned_tables", ()))),
                 properties_for_resume={name: str(text) for name, text in stored.get("planned_properties", {}).items()},
             )
@@ -100,7 +100,7 @@ class CreatedObjects:
             "unfinished": self.schema_state is SchemaCreationState.IN_PROGRESS,
             "whole": not self.is_incomplete_legacy_list,
             "empty": self.load_wrote_no_rows,
-            "sent": None if self.executed_statement_hashes is None else sorted(self.executed_statement_hashes),
+            "sent": None if self.attempted_statement_hashes is None else sorted(self.attempted_statement_hashes),
             "mistaken": sorted(self.user_tables_with_name_clash),
             "checksums": self.checksums_of_schema_code,
             "planned_tables": self.tables_to_create if self.schema_state is SchemaCreationState.IN_PROGRESS else (),

@@ -37,7 +37,7 @@ def infer_created_objects(manifest: str, scenario: Scenario) -> CreatedObjects:
     is_old = str(stored.get("version")).startswith(_LEGACY_VERSION_PREFIXES)
     if is_old and stored["workload"] == f"scenario {scenario.name}":
         return CreatedObjects(
-            schema_state=SchemaCreationState.READY, is_incomplete_legacy_list=True, executed_statement_hashes=None
+            schema_state=SchemaCreationState.READY, is_incomplete_legacy_list=True, attempted_statement_hashes=None
         )
     return CreatedObjects(schema_state=SchemaCreationState.READY)
 

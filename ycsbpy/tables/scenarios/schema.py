@@ -248,7 +248,7 @@ class _SchemaChangeSupervisor:
                 self._add_executed_statement_hashes(self._created_objects)
             )
             if is_retry or inventory.workload.config.is_resumed_load():
-                rights.ddl_hashes_of_interrupted_load = created_objects.executed_statement_hashes
+                rights.ddl_hashes_of_interrupted_load = created_objects.attempted_statement_hashes
         self._guard = self._table_manager.create_destructive_sql_guard(rights)
 
     @asynccontextmanager
@@ -411,10 +411,10 @@ class _SchemaChangeSupervisor:
     def _add_executed_statement_hashes(self, created_objects: CreatedObjects) -> CreatedObjects:
         return (
             created_objects
-            if created_objects.executed_statement_hashes is None
+            if created_objects.attempted_statement_hashes is None
             else replace(
                 created_objects,
-                executed_statement_hashes=created_objects.executed_statement_hashes
-                | self._permissions.executed_statement_hashes,
+                attempted_statement_hashes=created_objects.attempted_statement_hashes
+                | self._permissions.attempted_statement_hashes,
             )
         )

@@ -202,7 +202,7 @@ class SchemaObjectCreatorTracker:
     def _creators_of_matching_objects(self, reference: ObjectReference) -> set[ObjectOwnership]:
         return {owner for each, owner in self._known_objects.values() if self.may_refer_to(reference, each)}
 
-    async def fetch_droppable_objects(self) -> dict[DatabaseObject, ObjectOwnership]:
+    async def fetch_objects_with_ownership(self) -> dict[DatabaseObject, ObjectOwnership]:
         """Return the existing database objects that the benchmark script is allowed to alter or drop, each with its
         ownership status."""
         names = [each for each, owner in self._known_objects.values() if owner is not ObjectOwnership.USER]

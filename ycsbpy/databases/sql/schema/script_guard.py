@@ -417,7 +417,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
             self._is_mysql and target.kind == "schema" and action.action_kind in _DROP_REPLACE_TRUNCATE_ACTIONS
         ):
             return ""
-        dependents = await self._objects.dependents(list(await self._ownership_tracker.fetch_droppable_objects()))
+        dependents = await self._objects.dependents(list(await self._ownership_tracker.fetch_objects_with_ownership()))
         return next(
             (
                 each.description
@@ -484,7 +484,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         if not any(
             map(self._ownership_tracker.refers_to_preexisting_object, tables)
         ):  # or a resumed load would claim the table
-            self.permissions.executed_statement_hashes.add(_checksum(statement))
+            self.permissions.attempted_statement_hashes.add(_checksum(statement))
             async with self._lock:
                 await self.permissions.save_ddl_progress_for_resume()
 
@@ -500,7 +500,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         (``is_certain=False``) may have succeeded.
         """
         if is_certain and not statement.runs_procedural_code:
-            self.permissions.executed_statement_hashes.discard(_checksum(statement))
+            self.permissions.attempted_statement_hashes.discard(_checksum(statement))
             self._failed_creates += object_references(statement, CREATING_ACTIONS)
         else:
             looked_up = [
@@ -543,7 +543,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         tables = {
             name: each for name, each in named.items() if self._was_table_created_by_script(each, has_failed=has_failed)
         }
-        present = await self._ownership_tracker.fetch_droppable_objects()
+        present = await self._ownership_tracker.fetch_objects_with_ownership()
         parents = {each.reference for each in (*present, *tables.values())}
         named_keys = set(map(object_key, named.values()))
         by_owner: dict[ObjectOwnership, list[DatabaseObject]] = {owner: [] for owner in ObjectOwnership}
