@@ -187,9 +187,8 @@ def run_and_report(
 
     def on_lost_output(error: OSError) -> None:
         output_errors.append(error)
-        if (
-            error.errno in _CLOSED_OUTPUT_ERRNOS and not stop.reason
-        ):  # a second request would interrupt the operations in flight
+        if error.errno in _CLOSED_OUTPUT_ERRNOS and not stop.reason:
+            # A second request would interrupt the operations in flight.
             stop.request()
 
     with sigterm_as_interrupt(), tolerate_output_errors(on_lost_output):

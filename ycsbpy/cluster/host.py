@@ -182,9 +182,8 @@ class Host:
         data_id = previous_topology.data_id if previous_topology is not None else secrets.token_hex(16)
         is_same = last is not None and last.owns_data and last.data_id == data_id
         owns = previous_topology is None or data_dir == self._home.data_dir or is_same
-        backend = (
-            previous_topology.backend if previous_topology is not None else self._spec.backend
-        )  # kept if the start fails
+        # Kept if the start fails.
+        backend = previous_topology.backend if previous_topology is not None else self._spec.backend
         self._topology = replace(
             self._topology, backend=backend, data_dir=str(data_dir), data_id=data_id, owns_data=owns
         )
@@ -233,9 +232,8 @@ class Host:
         self._backend = backends.create_backend(name, context)
         self._topology = replace(self._topology, backend=name, why=why)
         port = 0
-        if (
-            self._spec.monitor and previous_topology is not None and previous_topology.dashboard
-        ):  # if it is in use, nothing is started
+        if self._spec.monitor and previous_topology is not None and previous_topology.dashboard:
+            # If it is in use, nothing is started.
             previous = int(previous_topology.dashboard.rpartition(":")[2].partition("/")[0])
             port = ports.reserve("the dashboard", self._spec.host, with_port_offset(DASHBOARD_PORT), previous=previous)
         began = time.monotonic()

@@ -16,12 +16,7 @@ from ycsbpy.config.stages import MAX_RATE, mean_rate
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.jobs.database import make_database
 from ycsbpy.jobs.job import Job
-from ycsbpy.measure.problems import (
-    ProblemCause,
-    ProblemKind,
-    make_problem,
-    worst_first,
-)
+from ycsbpy.measure.problems import ProblemCause, ProblemKind, make_problem, worst_first
 from ycsbpy.measure.stalls import total_stall_ns
 from ycsbpy.ops import OpKind
 from ycsbpy.processes.memory_limit import IN_MEMORY_COPIES_PER_WRITE, memory_shortage_message
@@ -201,11 +196,12 @@ def _read_trace_up_to_run_limit(
             and reader.timestamps_are_whole_seconds
             and not is_ending
         ):
+            # Read the whole second, to get its rate.
             limit, last_at, is_ending = (
                 limit + _ASSUMED_MAX_OPS_PER_SECOND,
                 request.timestamp_s,
                 True,
-            )  # read the whole second, to get its rate
+            )
         beyond = beyond + 1 if request.timestamp_s is not None and request.timestamp_s > last_at else 0
         if count >= limit or beyond > _READ_AHEAD_OPERATIONS:
             return

@@ -349,9 +349,8 @@ class _TutorialRunner:
         self._progress(self.proof.timeline, verdict)
 
     def _record_check_result(self, step: Step, result: VerificationResult) -> None:
-        self.proof.timeline.add(
-            ClusterStateSample.from_snapshot(result.snapshot)
-        )  # so that the chart ends with the state that was checked
+        # So that the chart ends with the state that was checked.
+        self.proof.timeline.add(ClusterStateSample.from_snapshot(result.snapshot))
         step.facts |= {
             **_cluster_snapshot_to_json(result.snapshot),
             **result.verdict.to_json(),

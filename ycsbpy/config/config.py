@@ -611,9 +611,8 @@ def _report_unknown_property(
     hint = hint_for_property(name, table, extra) if with_hint or not lenient else ""
     if item.origin is Origin.PYTHON_ARGUMENT:
         hint = hint_for_misspelt_kwarg(name) or hint
-    if (
-        not hint and not lenient and (item.precedence is Rank.FILE or item.origin is Origin.URL)
-    ):  # other tools may use it
+    if not hint and not lenient and (item.precedence is Rank.FILE or item.origin is Origin.URL):
+        # Other tools may use it.
         hint = "; --lenient ignores it"
     error = PropertyError(name, f"unknown property{hint}", item.origin)
     if not lenient:

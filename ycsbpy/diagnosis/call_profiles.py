@@ -165,9 +165,8 @@ def choose_most_time_consuming_call(
     else:
         candidates = (call for call in calls if call.operation in operations or TOTAL in operations)
         call, server_share = next(candidates, None), 0.0  # type: ignore[assignment]
-        if (
-            call is None or call.fraction_of_operation_time < _MIN_TIME_FRACTION_TO_REPORT or NOTES in call.statement
-        ):  # skip metadata queries
+        if call is None or call.fraction_of_operation_time < _MIN_TIME_FRACTION_TO_REPORT or NOTES in call.statement:
+            # Skip metadata queries.
             return None
     if call.statement in ("", OTHER_STATEMENTS):
         return None

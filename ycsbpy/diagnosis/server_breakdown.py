@@ -92,16 +92,18 @@ def _estimate_round_trips(calls: Sequence[StatementProfile], server: ServerMetri
     )
     if (counts := summary.calls.get(first.operation)) and summary.phase != "load":  # a load merges its calls
         commits = sum(call.call_stats.count for call in calls if call.is_commit)
+        # pipelines.
         max_trips = (
             min(sum(call.call_stats.count for call in calls), counts.calls + commits) / first.parent_operation_count
-        )  # pipelines
+        )
         if any(text.startswith(BEGINNINGS) for text in counts.statements):  # BEGIN and ROLLBACK are no calls of ``db``
             max_trips = sum(each.count for each in counts.statements.values()) / first.parent_operation_count
+        # Calls at once.
         min_trips = min(
             max_trips,
             sum(call.time_in_statement_ns / call.mean_ns for call in calls if call.time_in_statement_ns)
             / first.parent_operation_count,
-        )  # calls at once
+        )
     if server.round_trip_ns < SLOW_ROUND_TRIP_NS:
         return min_trips
     return max(min_trips, min(max_trips, math.floor(first.parent_operation_min_ns / server.round_trip_ns + 0.25)))

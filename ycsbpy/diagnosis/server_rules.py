@@ -267,7 +267,8 @@ def _explain_long_held_locks(locks: _LatencyContribution, server: ServerMetrics)
     if largest.component_names in (
         CLIENT_LATENCY_COMPONENTS,
         UNEXPLAINED_LATENCY_COMPONENTS,
-    ):  # on a busy machine, these hide the work of a server
+    ):
+        # On a busy machine, these hide the work of a server.
         cause = _find_cause_of_latency(largest, [work_rules.detect_wasteful_scans], server)
     else:
         cause = _find_cause_of_latency(

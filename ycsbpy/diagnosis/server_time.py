@@ -173,9 +173,8 @@ def _split_server_time_by_statement(
     divided. Each statement is weighted by its latency minus the waits already assigned to it.
     """
     calls = _statements_matching_wait_event(server.phase_metrics.statement_profiles, activity, "")
-    if total_activity_ns > MAX_SERVER_TO_CLIENT_TIME_RATIO * sum(
-        call.time_in_statement_ns for call in calls
-    ):  # it is the time of other clients
+    if total_activity_ns > MAX_SERVER_TO_CLIENT_TIME_RATIO * sum(call.time_in_statement_ns for call in calls):
+        # It is the time of other clients.
         return
     missed_ns = max(0.0, total_activity_ns - sum(times_by_call[call][activity] for call in calls))
     unclear = {

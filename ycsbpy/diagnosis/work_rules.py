@@ -341,14 +341,14 @@ def _detect_collection_scan(server: ServerMetrics, call: StatementProfile) -> Bo
         _MIN_WORK_FRACTION_TO_BLAME * server.time_in_session_states_ns(call, *_QUERY_EXECUTION_ACTIVITIES),
     ):
         return None
-    if (
-        server.counters.counter_delta("full_scans:") >= _MIN_WORK_FRACTION_TO_BLAME * call.call_stats.count
-    ):  # the counters show no waste
+    if server.counters.counter_delta("full_scans:") >= _MIN_WORK_FRACTION_TO_BLAME * call.call_stats.count:
+        # The counters show no waste.
         return None
     if (
         counts is not None
         and _MAX_ROWS_READ_PER_ROW_RETURNED * counts.keys_found >= _MIN_ROWS_FOR_WASTEFUL_SCAN * call.call_stats.count
-    ):  # it may need them all
+    ):
+        # It may need them all.
         return None
     evidence = f"the server scans the whole collection {_sole_table_name(call)}".strip()
     evidence += f" for each call, which takes {format_latency(ns / call.call_stats.count)}"

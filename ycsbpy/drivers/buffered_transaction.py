@@ -5,13 +5,7 @@ from __future__ import annotations
 from abc import abstractmethod
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.access import (
-    WRITE_CONFLICT,
-    AccessError,
-    Transaction,
-    UncommittedWrites,
-    unsupported_call_error,
-)
+from ycsbpy.drivers.access import WRITE_CONFLICT, AccessError, Transaction, UncommittedWrites, unsupported_call_error
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Outcome
 

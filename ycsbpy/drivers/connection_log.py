@@ -8,11 +8,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.problems import (
-    Problem,
-    ProblemKind,
-    make_problem,
-)
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

@@ -47,9 +47,8 @@ class SweepClusterManager:
             database = make_database(case.database, case.config)
             try:
                 await self._stack.enter_async_context(database.find_or_start_cluster(self._notify))
-                if (
-                    case.driver_name_and_settings and case.can_load_and_drop_tables
-                ):  # only checks that the server responds
+                if case.driver_name_and_settings and case.can_load_and_drop_tables:
+                    # Only checks that the server responds.
                     await asyncio.to_thread(is_table_empty, case.database, case.config)
             except ClusterError as error:
                 if not database.has_address:

@@ -80,17 +80,15 @@ class SweepTableManager:
         config = self.data_plan.fill_config_from_existing_tables(case, config)
         if self.data_plan.uses_existing_tables(case):
             self._announce_existing_tables(case, config)
-            if (
-                case.hardcoded_table_names and not case.uses_user_managed_tables
-            ):  # the user may have replaced the sweep's tables
+            if case.hardcoded_table_names and not case.uses_user_managed_tables:
+                # The user may have replaced the sweep's tables.
                 self.untrack_table(case)
             return config
         if self._has_hardcoded_table_name(config):
             await self._load_table_with_hardcoded_name(case, config)
             return config
-        if (
-            case.hardcoded_table_names or case.may_create_undeclared_tables
-        ):  # only their metadata prove that the sweep may drop them
+        if case.hardcoded_table_names or case.may_create_undeclared_tables:
+            # Only their metadata prove that the sweep may drop them.
             config = config.without("ignoremanifest")
         await self._resolve_table_name_collisions(case, config)
         database, key = case.database, self.table_key[case]

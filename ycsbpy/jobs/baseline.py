@@ -53,9 +53,8 @@ class Baseline:
         ``fail_on`` is invalid."""
         reports = list(read_reports(paths, "baseline"))
         old, conditions = select_baseline_runs(reports), parse_fail_on_conditions(fail_on)
-        compare_run_reports(
-            old, old[-1:], conditions, fail_inconclusive=fail_inconclusive
-        )  # validate the conditions before the run
+        # Validate the conditions before the run.
+        compare_run_reports(old, old[-1:], conditions, fail_inconclusive=fail_inconclusive)
         files = attach_description_to_paths("the baseline", *(report.name for report in reports))
         return cls(tuple(old), conditions, fail_inconclusive, tuple(files), select_folder_paths(paths))
 

@@ -43,9 +43,7 @@ from ycsbpy.runner.stop import StopSignal
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ycsbpy.errors import (
-        YcsbpyError,
-    )
+    from ycsbpy.errors import YcsbpyError
     from ycsbpy.jobs.database import DatabaseUnderTest
     from ycsbpy.jobs.job import Job, JobExecutor, Notify
     from ycsbpy.report.document import Document

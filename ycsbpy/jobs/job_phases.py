@@ -11,9 +11,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import SystemClock
 from ycsbpy.config.origins import Origin
 from ycsbpy.drivers.connection_log import current_connection_log
-from ycsbpy.errors import (
-    ClusterError,
-)
+from ycsbpy.errors import ClusterError
 from ycsbpy.jobs.fresh_values import noop_update_warning, set_seed_for_field_values
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.ordered_load import enforce_load_step_order

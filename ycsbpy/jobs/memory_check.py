@@ -34,9 +34,8 @@ def check_records_fit_in_memory(job: Job, choice: SelectedDriver | None) -> None
     kept = loaded if choice is not None and choice.driver_class is MemoryDriver else 0
     if job.command == "load":  # a timed or paced load may never write all records
         kept = 0 if settings.max_seconds or settings.target else settings.shard.operations_in_shard(kept)
-    _check_dataset_fits_in_memory(
-        job, kept, 0
-    )  # fail early: sampling the size of records with very many fields takes seconds
+    # Fail early: sampling the size of records with very many fields takes seconds.
+    _check_dataset_fits_in_memory(job, kept, 0)
     record = job.workload.load_bytes() // loaded
     in_flight = min(
         max(1, settings.shard.operations_in_shard(settings.threadcount)) * settings.batch,

@@ -74,9 +74,8 @@ async def _prepare_table(
 
 async def drop_data(job: Job, table: BenchmarkTable, notify: Notify) -> None:
     """Drop the table and its metadata before a load (``dropdata=true``)."""
-    with_metadata = BenchmarkTable(
-        table.driver, table.catalog, table.name
-    )  # delete the metadata even with --ignore-manifest
+    # Delete the metadata even with --ignore-manifest.
+    with_metadata = BenchmarkTable(table.driver, table.catalog, table.name)
     with_metadata.stale_heartbeats = table.stale_heartbeats
     await with_metadata.refresh_metadata()
     for line in f"dropdata: {await TableDropper(with_metadata, job.config, notify).run()}".splitlines():

@@ -6,10 +6,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.masking import sanitize_for_output
-from ycsbpy.errors import (
-    Interrupted,
-    RunError,
-)
+from ycsbpy.errors import Interrupted, RunError
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.observe.events import with_ddl_job_events, with_recovery_stats
 from ycsbpy.report.document import replace_document_fields
@@ -93,9 +90,8 @@ class RunningJob:
 
     def build_report(self) -> Document:
         """Build the report from the results so far."""
-        measured = {
-            problem.kind for phase in self.phase_summaries for problem in phase.problems
-        }  # these supersede samples
+        # These supersede samples.
+        measured = {problem.kind for phase in self.phase_summaries for problem in phase.problems}
         problems = [problem for problem in dict.fromkeys(self.problems) if problem.kind not in measured]
         if (
             self.stop.reason not in ("", LOW_DISK, TABLE_LOST)

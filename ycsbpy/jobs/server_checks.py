@@ -257,9 +257,8 @@ def make_heartbeat_info(job: Job) -> WriterProcessInfo:
     if job.config_matches_workload:
         manifest = Manifest.from_config(job.config)
         records = {**manifest.record_format, "workload": manifest.workload}
-        if (
-            job.command == "run" and not manifest.is_from_scenario
-        ):  # the built-in workloads can run on each other's records
+        if job.command == "run" and not manifest.is_from_scenario:
+            # The built-in workloads can run on each other's records.
             del records["workload"]
         if job.command == "run" and not job.workload.checks:  # it may write other sizes than the load
             records = {name: text for name, text in records.items() if not name.startswith("fieldlength")}

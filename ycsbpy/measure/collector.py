@@ -11,14 +11,7 @@ from typing import TYPE_CHECKING
 from ycsbpy._native.recording import LatencyCounts, LatencyRecorder
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
-from ycsbpy.measure.summary import (
-    TOTAL,
-    Accounting,
-    ErrorCount,
-    Interval,
-    Series,
-    series_name,
-)
+from ycsbpy.measure.summary import TOTAL, Accounting, ErrorCount, Interval, Series, series_name
 from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.measure.windows import Window, WindowLog, WindowSeries
 from ycsbpy.ops import KIND_NAMES, OpKind, Outcome

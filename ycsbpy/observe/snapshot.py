@@ -219,9 +219,8 @@ def _scan_regions(pd: PdHttp, start: bytes, end: bytes, notify: Callable[[str], 
     ).get("regions"):
         rows = list(map(_region_json_to_tuple, raw_regions))
         first, last = _region_from_tuple(rows[0]), _region_from_tuple(rows[-1])
-        if (
-            pages and first.start < start and rereads < MAX_REGION_SCAN_RETRIES
-        ):  # a merge has outdated the previous page
+        if pages and first.start < start and rereads < MAX_REGION_SCAN_RETRIES:
+            # A merge has outdated the previous page.
             start, _ = pages.popitem()
             rereads += 1
             continue

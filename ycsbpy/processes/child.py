@@ -125,9 +125,8 @@ class ProcessSupervisor:
                 **(environment if environment is not None else python_environment()),
                 reaper.SUPERVISOR_ID_ENV_VAR: self._marker,
             }
-            self._notify_reaper_with_lock_held(
-                {"starting": True}
-            )  # this process may be killed before it can report the child
+            # This process may be killed before it can report the child.
+            self._notify_reaper_with_lock_held({"starting": True})
             try:
                 child = Child(
                     name, command, log, environment=marked, pass_fds=pass_fds, stop_signal=stop_signal, group=group
@@ -347,9 +346,8 @@ class Child:
                     os.write(self._owner_fd, DETACH_FROM_PARENT_MESSAGE)
                 os.close(self._owner_fd)
                 self._owner_fd = -1
-            self._process.returncode = (
-                self._process.poll() or 0
-            )  # otherwise Popen warns that the child is still running
+            # Otherwise Popen warns that the child is still running.
+            self._process.returncode = self._process.poll() or 0
         self._close_ready_pipe()
 
     def stop(self, grace_s: float = 5.0) -> int:

@@ -12,12 +12,7 @@ from ycsbpy.config.properties import PROPERTY_TABLE
 from ycsbpy.config.values import AllowedErrors
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError
 from ycsbpy.measure.dataclass_json import from_json_value
-from ycsbpy.measure.problems import (
-    Problem,
-    ProblemKind,
-    make_problem,
-    worst_first,
-)
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem, worst_first
 from ycsbpy.measure.script_errors import select_user_script_errors
 from ycsbpy.ops import is_error_from_python_exception
 from ycsbpy.wording import format_rate

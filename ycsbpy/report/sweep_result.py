@@ -18,12 +18,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import Interrupted, RunError, UsageError
 from ycsbpy.measure import notebook
 from ycsbpy.measure.call_counts import CallCounts
-from ycsbpy.measure.problems import (
-    Problem,
-    ProblemKind,
-    make_problem,
-    worst_first,
-)
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem, worst_first
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.report.comparison.rows import OVERALL_METRICS, format_percent_change
 from ycsbpy.report.comparison.scenario_changes import changed_statement_warnings, dataset_mismatch_warnings
@@ -139,9 +134,8 @@ class SweepResult:
         if self.is_trend:
             return list(self._compare_last_run_with_earlier())
         counts = list(summarize_server_comparisons(self._changes_vs_baseline_server))
-        is_in_table = (
-            bool(counts) and len(self._winners_per_workload) > 1
-        )  # the table already shows tests without a winner
+        # The table already shows tests without a winner.
+        is_in_table = bool(counts) and len(self._winners_per_workload) > 1
         return [*counts, *(each.text for each in self._winners_per_workload if each.best or not is_in_table)]
 
     @cached_property

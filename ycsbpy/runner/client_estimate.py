@@ -16,13 +16,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.diagnosis import FEW_CLIENTS, Finding
-from ycsbpy.measure.problems import (
-    TOO_FEW_CLIENTS,
-    Problem,
-    ProblemKind,
-    has_problem,
-    make_problem,
-)
+from ycsbpy.measure.problems import TOO_FEW_CLIENTS, Problem, ProblemKind, has_problem, make_problem
 from ycsbpy.measure.skipped_records import count_already_loaded_records
 from ycsbpy.measure.stalls import total_stall_ns
 from ycsbpy.ops import READING_KINDS, TOTAL

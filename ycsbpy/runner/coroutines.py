@@ -122,9 +122,8 @@ class _CoroutineClients(ClientLoop):
         order = self._phase.workload.key_order
         slot = None if order is None else order.new_client_handle()
         try:
-            with (
-                detect_missing_awaits() if self._phase.call_counters else nullcontext() as client
-            ):  # only a scenario has tallies
+            with detect_missing_awaits() if self._phase.call_counters else nullcontext() as client:
+                # Only a scenario has tallies.
                 if client is not None:
                     self._phase.scenario_clients.append(client)
                 task = asyncio.current_task()

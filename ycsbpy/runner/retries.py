@@ -80,9 +80,8 @@ class InsertRetrier:
     ) -> HandlersByOperationType:
         if not self._limit:
             return tuple(map(wrap, methods))
-        inserts = (
-            (*_INSERT_KINDS, *range(len(OpKind), len(methods))) if self._is_load else _INSERT_KINDS
-        )  # includes custom steps
+        # Includes custom steps.
+        inserts = (*_INSERT_KINDS, *range(len(OpKind), len(methods))) if self._is_load else _INSERT_KINDS
         return tuple(wrap(method) if kind in inserts else method for kind, method in enumerate(methods))
 
     def _add_retries_to_async_call(self, insert: Callable[[Operation], Any]) -> Callable[[Operation], Any]:

@@ -121,9 +121,8 @@ class PhaseMonitor:
             plan.time_limit_s
             and now_ns - self._began_ns > (plan.time_limit_s + plan.no_progress_timeout_s) * NS_PER_SECOND
         ):
-            limit_ns = (
-                limit_ns or plan.no_progress_timeout_s * NS_PER_SECOND
-            )  # a driver may never end its last operations
+            # A driver may never end its last operations.
+            limit_ns = limit_ns or plan.no_progress_timeout_s * NS_PER_SECOND
         if (
             plan.insert_retries.backoff_delays_s
             and self._stalled_ns >= STALL_THRESHOLD_NS
@@ -145,9 +144,10 @@ class PhaseMonitor:
     def _do_results_suggest_empty_table(
         self, by_kind: Mapping[str, Accounting], in_flight: int, *, use_low_rate_limits: bool
     ) -> bool:
+        # A hit may take longer than a miss.
         min_misses = max(
             in_flight, MISSING_ROWS_TO_ABORT_SLOW_RUN if use_low_rate_limits else MIN_OPS_TO_DETECT_MISSING_DATA
-        )  # a hit may take longer than a miss
+        )
         return (
             count_lookups_on_empty_table(self._plan, by_kind) >= min_misses
             and missing_records_problem(self._plan, by_kind) is not None

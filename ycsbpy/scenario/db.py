@@ -283,9 +283,8 @@ class Db(DbHandleBase):
             for leaf in flatten_exceptions(error):
                 _count_expected_error(self, leaf)
             raise error
-        failure = (
-            _get_error_that_fails_operation(self) or error
-        )  # the function may have wrapped it, as a TaskGroup does
+        # The function may have wrapped it, as a TaskGroup does.
+        failure = _get_error_that_fails_operation(self) or error
         if not isinstance(failure, AccessError):
             raise error
         if not await _back_off(self._table, failure, conflicts, elapsed_s):

@@ -276,9 +276,8 @@ class ScenarioDataLoader(ScenarioWorkload):
             and self._committed_batch_log is not None
             and self._can_roll_back
         ):
-            keeps_shards = (
-                not self.config.loads_data_in_stages
-            )  # each shard of such a load checks and resumes its own batches
+            # Each shard of such a load checks and resumes its own batches.
+            keeps_shards = not self.config.loads_data_in_stages
             for task in self._tasks:
                 task.batch_order = RoundRobinOverKeyRanges(
                     len(task.operation_numbers), self._shard.count, keeps_shards=keeps_shards

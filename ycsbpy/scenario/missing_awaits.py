@@ -52,9 +52,8 @@ class _UnawaitedCoroutineHook:
             self._users -= 1
             if self._users == 0 and self._replacement is not None:
                 (original,) = self._replacement.args
-                if (
-                    getattr(warnings, _WARNING_HOOK_NAME, None) is self._replacement
-                ):  # otherwise the program has installed its own handler
+                if getattr(warnings, _WARNING_HOOK_NAME, None) is self._replacement:
+                    # Otherwise the program has installed its own handler.
                     setattr(warnings, _WARNING_HOOK_NAME, original)
                 self._replacement = None
 

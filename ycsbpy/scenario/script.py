@@ -108,9 +108,8 @@ def load_scenario(script: ScenarioSourceFile) -> Scenario:
     """
     with _script_cache_lock:
         loaded = _loaded_scripts.get((script.path, script.source))
-        if (
-            loaded is None or loaded.modules.checksum != script.modules_checksum
-        ):  # a worker can live longer than a command
+        if loaded is None or loaded.modules.checksum != script.modules_checksum:
+            # A worker can live longer than a command.
             loaded = _loaded_scripts[script.path, script.source] = _execute_script(script.path, script.source)
         if loaded.modules.checksum != script.modules_checksum:
             name = printable(script.path)

@@ -70,9 +70,8 @@ def tikv_settings_to_omit_from_report(scenario: Scenario, config: Config, capabi
     if capabilities.needs_tikv:
         return []
     unused = _ignored_tikv_properties(scenario, config, capabilities) if capabilities.has_server else ()
-    implied = (
-        ["tikv.type"] if "tikv.type" not in scenario.properties else []
-    )  # it only indicates that there are transactions
+    # It only indicates that there are transactions.
+    implied = ["tikv.type"] if "tikv.type" not in scenario.properties else []
     return [name for name in (*unused, *implied) if config.is_example(name)]
 
 

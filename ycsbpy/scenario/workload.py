@@ -248,9 +248,8 @@ class ScenarioWorkload(OperationChooser, Workload):
 
     @cached_property
     def _simulated_load_operations(self) -> list[SimulatedOperation]:
-        return (
-            self._simulate_loading_random_records(_RECORDS_SAMPLED_FOR_DATA_SIZE) if self.script else []
-        )  # see ``_scenario_copy_for_dry_run``
+        # See ``_scenario_copy_for_dry_run``.
+        return self._simulate_loading_random_records(_RECORDS_SAMPLED_FOR_DATA_SIZE) if self.script else []
 
     @cached_property
     def _scenario_copy_for_dry_run(self) -> Scenario:

@@ -170,9 +170,8 @@ class CapacityEstimator:
         """
         near = [step for step in self.steps if 1 / 20 < self.fraction_of_slo_budget_used(step) < 3]
         sizes = [_burstiness_of_slo_violations(near, seconds) for seconds in (1, 5)]
-        longest = (
-            20 * self.allowed_fraction * self.steps[-1].rate
-        )  # otherwise one long burst would void all other steps
+        # Otherwise one long burst would void all other steps.
+        longest = 20 * self.allowed_fraction * self.steps[-1].rate
         return min(max(sizes), max(longest, _DEFAULT_SLOW_OPS_PER_STALL)) or _DEFAULT_SLOW_OPS_PER_STALL
 
 

@@ -446,9 +446,8 @@ async def call_every_second(work: Callable[[], Awaitable[object]]) -> AsyncItera
         yield
     finally:
         ended.set()
-        await asyncio.wait(
-            [repeating], timeout=HEARTBEAT_INTERVAL_S
-        )  # a write in flight could recreate a deleted entry
+        # A write in flight could recreate a deleted entry.
+        await asyncio.wait([repeating], timeout=HEARTBEAT_INTERVAL_S)
         repeating.cancel()
 
 

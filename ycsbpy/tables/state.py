@@ -81,9 +81,8 @@ async def read_table_state(
 def _load_state_from_checkpoints(table: BenchmarkTable, config: Config, records: range | None) -> TableLoadState:
     stored = table.dataset_manifest
     is_of_scenario = stored is not None and stored.is_from_scenario and stored.matches_workload(config)
-    loaded_with = (
-        stored.data_generation_properties if stored is not None and is_of_scenario else None
-    )  # parameters may have changed
+    # Parameters may have changed.
+    loaded_with = stored.data_generation_properties if stored is not None and is_of_scenario else None
     parts = [part for part in read_checkpoints(table, config, loaded_with).values() if part is not None]
     if not parts:
         if (
@@ -99,9 +98,8 @@ def _load_state_from_checkpoints(table: BenchmarkTable, config: Config, records:
         return TableLoadState(LoadStatus.PARTLY_LOADED, text)
     if records is None:
         records = range(min(part.first for part in parts), max(part.end for part in parts))
-    elif (
-        isinstance(config, DataLoadingConfig) and config.params_selecting_data_subset()
-    ):  # a subset has records all over the load
+    elif isinstance(config, DataLoadingConfig) and config.params_selecting_data_subset():
+        # A subset has records all over the load.
         records = range(max(part.recordcount for part in parts))
     planned = min(records.stop, max(part.recordcount for part in parts))  # runs have inserted the later records
     if rest := range(first_unwritten_record(parts, records.start), planned):
@@ -154,13 +152,11 @@ async def _detect_lost_records(
     run.
     """
     scenario, created, log = config.scenario, ownership.created_objects, await table.read_log_of_loaded_batches()
-    was_filled = not (
-        created.load_wrote_no_rows or created.is_incomplete_legacy_list
-    )  # earlier releases did not record this
+    # Earlier releases did not record this.
+    was_filled = not (created.load_wrote_no_rows or created.is_incomplete_legacy_list)
     if was_filled and not scenario._before_run_hooks_that_write and await table.is_empty():  # noqa: SLF001  ours
-        if (
-            TABLES_EMPTIED_METADATA_KEY in table.metadata or ownership.has_legacy_metadata
-        ):  # earlier releases wrote no such marker
+        if TABLES_EMPTIED_METADATA_KEY in table.metadata or ownership.has_legacy_metadata:
+            # Earlier releases wrote no such marker.
             reason = f"the tables are empty, probably because of an earlier run; {reload_advice(table)}"
             return TableLoadState(LoadStatus.EMPTIED_BY_WORKLOAD, reason)
         return _make_data_loss_status(table, "the tables were emptied since their load")

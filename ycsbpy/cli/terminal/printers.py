@@ -15,9 +15,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.config.values import Latency
 from ycsbpy.errors import UsageError
-from ycsbpy.measure.problems import (
-    ProblemKind,
-)
+from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.report.document import deduplicated_warnings
 from ycsbpy.report.export.go_ycsb_output import format_end_of_run_banner, format_interval_metrics, format_properties
 from ycsbpy.report.export.measurement_writers import format_final_metrics

@@ -47,9 +47,8 @@ class EtcdAdapter(NativeEngineServerAdapter):
         self.product_name = "etcd"
         self.server_label = "etcd at " + ",".join(member.address for member in members.connectors)
         self.call_timeout_s = config.number("etcd.timeout")
-        self.connect_timeout_s = (
-            3 * members.connector.connect_timeout_s
-        )  # health check, new channel, and engine connection
+        # Health check, new channel, and engine connection.
+        self.connect_timeout_s = 3 * members.connector.connect_timeout_s
 
     def why_workload_is_unsupported(self, work: RequiredWorkloadFeatures) -> str:
         return super().why_workload_is_unsupported(work) or json_unsupported_reason(self._config)

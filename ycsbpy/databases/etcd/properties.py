@@ -67,9 +67,8 @@ def make_connectors(config: Config) -> list[EtcdConnector]:
     tls, credentials = None, None
     if "https" in schemes:
         config = _with_default_ca(config)
-        tls = tls_context(
-            config, ca=_CA_PROPERTY, cert=_CERT_PROPERTY, key=_TLS_KEY_PROPERTY
-        )  # first, because gRPC's errors about files are vague
+        # First, because gRPC's errors about files are vague.
+        tls = tls_context(config, ca=_CA_PROPERTY, cert=_CERT_PROPERTY, key=_TLS_KEY_PROPERTY)
         credentials = grpc.ssl_channel_credentials(
             *(_read_tls_file(config, name) for name in (_CA_PROPERTY, _TLS_KEY_PROPERTY, _CERT_PROPERTY))
         )

@@ -234,9 +234,10 @@ class EtcdKeyValueApi(AutoCommitKeyValueApi):
         now = time.monotonic()
         if ttl in self._leases and now < self._leases[ttl].reusable_until:
             return self._leases[ttl].id
+        # It writes no key.
         granted = await self._table.send_request(
             READ_OUTCOME_IF_NO_RESPONSE, LeaseGrantRequest(ttl=ttl + _LEASE_REUSE_S)
-        )  # it writes no key
+        )
         self._leases = {seconds: lease for seconds, lease in self._leases.items() if now < lease.reusable_until}
         self._leases[ttl] = _Lease(granted.id, now + _LEASE_REUSE_S)
         return self._leases[ttl].id

@@ -134,9 +134,8 @@ class MongoCatalog(Catalog):
         notices = []
         if table in self._tables_to_reload:
             layout = await self.fetch_collection_layout(table)
-            if (
-                not layout.is_default or home.name == ADMIN_DB
-            ):  # workers look for the table in admin only while it exists
+            if not layout.is_default or home.name == ADMIN_DB:
+                # Workers look for the table in admin only while it exists.
                 reason = await self._why_deletes_are_rejected(table)
                 if not reason:
                     await self._delete_records(table, selection)

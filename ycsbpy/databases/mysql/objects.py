@@ -344,9 +344,8 @@ class MysqlSchemaObjects(SchemaObjectManager):
         if rest:
             raise errors[-1]
         for each in sorted(objects, key=lambda each: each.kind != "schema"):  # a database can have a policy
-            if each.kind in OBJECT_KINDS_KEPT_IF_IN_USE and not await self.dependents(
-                [each]
-            ):  # they would be dropped too
+            if each.kind in OBJECT_KINDS_KEPT_IF_IN_USE and not await self.dependents([each]):
+                # They would be dropped too.
                 await try_to_drop([each])
 
 

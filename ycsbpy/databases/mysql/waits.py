@@ -124,9 +124,8 @@ def _classify_activity(state: str, text: str, *, waits_for_row: bool) -> Session
     if not text:
         return SessionActivity.IDLE
     known = next((activity for pattern, activity in _ACTIVITY_BY_STATE.items() if re.search(pattern, state)), None)
-    if known and not (
-        known is SessionActivity.LOG_WRITE_WAIT and text.upper().startswith("SELECT")
-    ):  # queries pass these states too
+    if known and not (known is SessionActivity.LOG_WRITE_WAIT and text.upper().startswith("SELECT")):
+        # Queries pass these states too.
         return known
     if text.upper() == "COMMIT":
         return SessionActivity.LOG_WRITE_WAIT

@@ -175,9 +175,8 @@ class PostgresDialect(Dialect):
     def __init__(self, config: Config) -> None:
         self.settings = PostgresSettings.from_config(config)
         super().__init__("pg", self.settings.login)
-        self.reconnect_tracker = ReconnectTracker(
-            ["read_only_sqltransaction"]
-        )  # the name that error_result gives 25006
+        # The name that error_result gives 25006.
+        self.reconnect_tracker = ReconnectTracker(["read_only_sqltransaction"])
         self.hosts = HostSelector(self.settings, self.explain_connect_error)
         self.connect_timeout_s = self.hosts.timeout_s
         self.address = ",".join(map(str, self.settings.servers))

@@ -137,7 +137,8 @@ async def _fetch_info_and_config(router: Router, server: ServerConnections) -> _
         _NO_APPENDFSYNC_SETTING_NAME,
         "io-threads",
         "save",
-    ):  # before Redis 7, one name per call
+    ):
+        # Before Redis 7, one name per call.
         try:
             reply = await router.execute(server, "CONFIG", "GET", name)
         except ClusterError:

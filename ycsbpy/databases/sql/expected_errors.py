@@ -53,9 +53,8 @@ class ErrorTolerantTransaction(SqlTransaction):
             if self.has_ended:
                 raise unsupported_call_error("ended")
             if self._needs_savepoints and can_be_undone:
-                self._send_transaction_control(
-                    "SAVEPOINT ycsbpy"
-                )  # nobody waits for it; if it fails, so does the statement
+                # Nobody waits for it; if it fails, so does the statement.
+                self._send_transaction_control("SAVEPOINT ycsbpy")
             try:
                 return await super().sql(text, values)
             except StatementError as error:

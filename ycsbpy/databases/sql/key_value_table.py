@@ -113,9 +113,8 @@ class KeyValueTable:
         Statements that differ only in their number of placeholders share one entry in the report.
         """
         if not self._quoted_name and not await self._ensure_exists(session):
-            session.session_factory.parse_and_cache_statement(
-                _fill_sql_template(text, "missing", placeholders)
-            )  # raises for a write
+            # Raises for a write.
+            session.session_factory.parse_and_cache_statement(_fill_sql_template(text, "missing", placeholders))
             return Rows()
         whole = _fill_sql_template(text, self._quoted_name, placeholders)
         statement = session.session_factory.known.get(whole)

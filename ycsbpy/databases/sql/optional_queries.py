@@ -55,7 +55,8 @@ class BestEffortQueryRunner:
             if rejection.error not in (
                 NO_TABLE_ERROR,
                 NO_PRIVILEGE_ERROR,
-            ):  # after a panic, TiDB sends an error and then closes
+            ):
+                # After a panic, TiDB sends an error and then closes.
                 with suppress(Exception):
                     await connection.close_gracefully()
                 connection.abort()

@@ -240,9 +240,8 @@ class SqlSessionFactory(SessionFactory):
             self.known[text].restarts_transaction = restarts_transaction(text, syntax)
             return self.known[text]
         if parsed.effect is SqlStatementCategory.READS:
-            parsed = parsed._replace(
-                effect=SqlStatementCategory.CONTROLS_TRANSACTION
-            )  # unlike a user's SELECT, this one cannot write, so a lost response is a plain failure
+            # Unlike a user's SELECT, this one cannot write, so a lost response is a plain failure.
+            parsed = parsed._replace(effect=SqlStatementCategory.CONTROLS_TRANSACTION)
         self.known[text] = SqlStatement(**parsed._asdict(), plain_value=syntax.encode_parameter, counts=counts)
         return self.known[text]
 

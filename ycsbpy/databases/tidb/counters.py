@@ -67,9 +67,8 @@ async def read_tidb_stats(
     for (about,) in await query("SELECT TIDB_VERSION()"):
         if found := re.search(r"^Store: (\w+)", about, re.MULTILINE):
             settings[TIDB_STORAGE_ENGINE_SETTING] = found[1]
-    store = settings.get(
-        TIDB_STORAGE_ENGINE_SETTING
-    )  # TiKV always syncs; the other stores are inside of TiDB's process
+    # TiKV always syncs; the other stores are inside of TiDB's process.
+    store = settings.get(TIDB_STORAGE_ENGINE_SETTING)
     setup = DatabaseSetup(
         syncs=True if store == "tikv" else None, copies=int(store not in ("tikv", None)), settings=settings
     )
@@ -99,9 +98,8 @@ class _StatementSummaryCollector:
     async def read_baseline_stats(self) -> None:
         self._columns = {name for (name,) in await self._query(_SUMMARY_COLUMNS_QUERY)}
         self._began_s = monotonic()
-        self._first = await self._fetch_summary_rows(
-            10 * _EXTRA_HISTORY_LOOKBACK_S
-        )  # covers every window of the final reading
+        # Covers every window of the final reading.
+        self._first = await self._fetch_summary_rows(10 * _EXTRA_HISTORY_LOOKBACK_S)
 
     async def collect_phase_stats(self, phase: Summary, counters: ServerCounters) -> tuple[ServerCounters, str]:
         seconds = monotonic() - self._began_s + _EXTRA_HISTORY_LOOKBACK_S

@@ -151,9 +151,8 @@ def parse_rows(response: Iterable[Sequence[Any]]) -> dict[str, SummaryRow]:
         empty = SummaryRow(
             digest, plan or "", text, tables or "", bool(is_ours), backoffs or "", reason or "", Counter()
         )
-        rows.setdefault(key, empty).metric_totals.update(
-            sums
-        )  # a commit has a row for each statement that came before it
+        # A commit has a row for each statement that came before it.
+        rows.setdefault(key, empty).metric_totals.update(sums)
     return rows
 
 

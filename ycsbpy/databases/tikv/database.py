@@ -172,9 +172,8 @@ class TikvDatabase(DatabaseUnderTest):
 
     async def check_drop_is_safe(self, notify: Notify) -> None:
         self.check_writes_are_safe(notify)
-        await check_free_space(
-            self._new_safety_checker(notify), replace(self.tikv, type="raw")
-        )  # deletions count as raw writes
+        # Deletions count as raw writes.
+        await check_free_space(self._new_safety_checker(notify), replace(self.tikv, type="raw"))
 
     def format_drop_table_prompt(self, *, all_keys: bool) -> str:
         table, cluster = printable(self.config.text("table")), f"the cluster at {self.cluster_info['pd']}"

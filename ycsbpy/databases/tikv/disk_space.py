@@ -130,9 +130,8 @@ class DiskSpaceMonitor(NullObserver):
     def _compute_min_free_bytes(self, disk: Disk) -> float:
         reserve = self._reserved_space_of(disk)
         usual, limit = max(reserve.reserved_bytes, disk.capacity * MIN_RESERVE_FRACTION), reserve.reserved_bytes
-        if (
-            self._is_forced or disk.available <= reserve.reserved_bytes
-        ):  # otherwise the transactions of others must go on
+        if self._is_forced or disk.available <= reserve.reserved_bytes:
+            # Otherwise the transactions of others must go on.
             limit = reserve.min_free_bytes_for_writes(is_txn=self._is_txn)
         if self._is_forced and disk.available <= limit:
             limit = 0

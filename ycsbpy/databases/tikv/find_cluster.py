@@ -7,10 +7,7 @@ from contextlib import asynccontextmanager
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.errors import (
-    NoClusterError,
-    NotSupportedError,
-)
+from ycsbpy.errors import NoClusterError, NotSupportedError
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator

@@ -103,11 +103,12 @@ class ClusterSafetyChecker:
         if tikv.type == "txn" or tikv.apiversion == "V2" or self.cluster.is_newly_started:
             return
         may_mix = self.is_disposable_cluster() and not splits
+        # For elections.
         seconds = (
             _ADVISORY_CHECK_TIMEOUT_S
             if may_mix or self.has_force_flag
             else max(_CLUSTER_SAFETY_CHECK_TIMEOUT_S, tikv.timeout_seconds)
-        )  # for elections
+        )
         # The embedded stores of release 0.1 raised the safe point without any transaction, and playgrounds keep it.
         trusts_safe_point = not (self.cluster.is_tikv_emulator and self.is_disposable_cluster())
         near = f"{table}:".encode(errors="replace")

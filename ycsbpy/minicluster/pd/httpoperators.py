@@ -23,15 +23,7 @@ from ycsbpy.minicluster.pd.httpkit import (
 from ycsbpy.minicluster.pd.httpregions import region_of
 from ycsbpy.minicluster.pd.regionjobs import JobError
 from ycsbpy.minicluster.peerchange import roles_by_store
-from ycsbpy.minicluster.placement.operators import (
-    ImpossibleError,
-    Kind,
-    Operator,
-    Status,
-    move,
-    split,
-    transfer_leader,
-)
+from ycsbpy.minicluster.placement.operators import ImpossibleError, Kind, Operator, Status, move, split, transfer_leader
 from ycsbpy.wording import format_go_duration
 
 if TYPE_CHECKING:

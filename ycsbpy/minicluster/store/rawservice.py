@@ -12,13 +12,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
 from ycsbpy.minicluster.store import encoding
 from ycsbpy.minicluster.store.admission import ReadLaterError
-from ycsbpy.minicluster.store.checks import (
-    RegionError,
-    check_entry_size,
-    check_key,
-    check_range_end,
-    check_scan_start,
-)
+from ycsbpy.minicluster.store.checks import RegionError, check_entry_size, check_key, check_range_end, check_scan_start
 from ycsbpy.minicluster.store.commands import Write
 from ycsbpy.minicluster.store.engine import DELETE, DELETE_RANGE, PUT, Mutation
 from ycsbpy.minicluster.store.rawkv import (

@@ -6,11 +6,7 @@ from html import escape
 from typing import TYPE_CHECKING
 
 from ycsbpy.report.chart import ChartLine, ChartPanel, HighlightedXRange, ReferenceLine, render_chart
-from ycsbpy.report.formatting.capacity_curve import (
-    describe_capacity,
-    explain_rejected_higher_rate,
-    format_rounded_rate,
-)
+from ycsbpy.report.formatting.capacity_curve import describe_capacity, explain_rejected_higher_rate, format_rounded_rate
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

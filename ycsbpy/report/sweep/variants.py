@@ -205,9 +205,10 @@ class SweepVariant:
         Latencies are in nanoseconds.
         """
         names = dict.fromkeys(name for point in self.points for name in point.figures)
+        # Old reports.
         partial = {
             name for name in THROUGHPUT_TITLES if len(self.estimates(name)) < len(self.estimates(THROUGHPUT_METRIC_KEY))
-        }  # old reports
+        }
         return {
             name: combine_estimates(self.estimates(name), SIGNIFICANCE_LEVEL) for name in names if name not in partial
         }

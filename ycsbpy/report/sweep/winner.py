@@ -73,13 +73,11 @@ def pick_winners(variants: Sequence[SweepVariant]) -> Iterator[WinnerDecision]:
         workload_settings = {
             name: value for name, value in candidates[0].values.items() if name in varied and name not in within
         }
-        level = (
-            2 * SIGNIFICANCE_LEVEL / len(candidates) / len(contests)
-        )  # any variant of any test could be ahead by chance
+        # Any variant of any test could be ahead by chance.
+        level = 2 * SIGNIFICANCE_LEVEL / len(candidates) / len(contests)
         metric = throughput_metric_name(candidates) if ranking_metric(candidates) == THROUGHPUT_METRIC_KEY else "p99"
-        level = min(
-            level, bonferroni_significance_level(variants, metric)
-        )  # a winner must not contradict the table of servers
+        # A winner must not contradict the table of servers.
+        level = min(level, bonferroni_significance_level(variants, metric))
         yield _pick_fastest_variant(candidates, workload_settings, metric, level, noise_of(metric))
 
 

@@ -211,11 +211,12 @@ async def _resume_position_after_data_loss(
         holes = await search.find_all(suspects)
         return _round_down_to_batch_boundary(this_part, holes.ranges[0].start) if holes else start
     has_holes = await search.is_any_lost(suspects)
+    # Lost records are repaired separately, but a load with nothing to write would not start.
     return (
         _round_down_to_batch_boundary(this_part, records.index_to_record_number(len(records) - 1))
         if has_holes
         else start
-    )  # Lost records are repaired separately, but a load with nothing to write would not start.
+    )
 
 
 def _round_down_to_batch_boundary(part: ShardLoadRange, record: int) -> int:

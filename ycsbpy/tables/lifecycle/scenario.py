@@ -190,9 +190,8 @@ class ScenarioDataLifecycle(DataLifecycle):
                 )
             if _is_first_shard_of_load(job) and not job.drops_table and found:
                 await check_tables_to_recreate_are_empty(catalog, found, is_only_loader=_is_only_shard_of_load(job))
-        if _is_first_shard_of_load(job) and not (
-            job.drops_table or _is_only_shard_of_load(job)
-        ):  # then the tables and their log stay
+        if _is_first_shard_of_load(job) and not (job.drops_table or _is_only_shard_of_load(job)):
+            # Then the tables and their log stay.
             await check_tables_not_emptied(table, self._config)
         if adds_records and not job.drops_table and table.dataset_manifest is not None:
             earlier = await read_table_state(

@@ -339,12 +339,13 @@ class Manifest:
         Raises ``PropertyError`` if the user has set a conflicting value. ``advice`` is appended to the error message.
         """
         table, wanted = printable(config.text("table")), config.everything()
+        # A cluster must not set other ones.
         known = {
             *_DATASET_PROPERTY_NAMES,
             *_KEY_LENGTH_DEFAULTS,
             *_LOAD_ONLY_PROPERTIES,
             *_parameters_affecting_load(config),
-        }  # a cluster must not set other ones
+        }
         usual = {
             name: value
             for name, value in _defaults_for_omitted_properties(config).items()

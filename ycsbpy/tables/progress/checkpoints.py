@@ -162,9 +162,8 @@ class Checkpointer(NullObserver):
             self.previously_loaded = range(
                 _first_written_record([each for each in parts.values() if each], part.first), part.first
             )
-        if (
-            self.previously_loaded and old is not None and old.parameters_affecting_ddl is None
-        ):  # the values of its schema are not known
+        if self.previously_loaded and old is not None and old.parameters_affecting_ddl is None:
+            # The values of its schema are not known.
             new = replace(new, properties=new.data_generation_properties, parameters_affecting_ddl=None)
         outdated = [
             name
@@ -179,9 +178,8 @@ class Checkpointer(NullObserver):
         else:
             outdated += [name for name, each in parts.items() if each is None or DROP_IN_PROGRESS_KEY in outdated]
             parts = {name: each for name, each in parts.items() if name not in outdated}
-        if (
-            self.is_unverifiable and not self.previously_loaded
-        ):  # this load rewrites the suspect records of earlier loads
+        if self.is_unverifiable and not self.previously_loaded:
+            # This load rewrites the suspect records of earlier loads.
             outdated += [
                 name
                 for name in parts
@@ -198,9 +196,8 @@ class Checkpointer(NullObserver):
             self.failover_watch.possibly_lost_ranges += read_possibly_lost_record_ranges(
                 table, parts.keys() & {self._name}
             ).truncate_at_record(part.first)
-        elif (
-            table.failover_watch is not None and not new.is_from_scenario
-        ):  # which means that the holes will be searched
+        elif table.failover_watch is not None and not new.is_from_scenario:
+            # Which means that the holes will be searched.
             self.failover_watch.possibly_lost_ranges += ranges_to_check_on_resume(table, config, part.first)
         await self._write_checkpoint()
         if new.total_records > (loaded := config.integer("recordcount")):
@@ -305,9 +302,8 @@ class Checkpointer(NullObserver):
         if (end := self._first if self.is_data_loss_suspected else self._rewound_to_record) is not None:
             part = part._replace(next=min(part.next, end))
             await self._delete_checkpoints_beyond(end)
-        suspects = self.failover_watch.possibly_lost_ranges.truncate_at_record(
-            part.next
-        )  # --resume writes the later records anyway
+        # --resume writes the later records anyway.
+        suspects = self.failover_watch.possibly_lost_ranges.truncate_at_record(part.next)
         checkpoint = {
             **CHECKPOINT_FORMAT.version_field,
             **part._asdict(),

@@ -205,9 +205,8 @@ async def restore_insert_tracking_state(
     reset_insert_tracking(workload, MissingRecordRanges(), 0)
     if table is None or not (entries := _read_insert_progress_per_shard(table)):
         return
-    loaded = (
-        0 if table.dataset_manifest is None else table.dataset_manifest.total_records
-    )  # a load has filled the gaps below
+    # A load has filled the gaps below.
+    loaded = 0 if table.dataset_manifest is None else table.dataset_manifest.total_records
     acknowledged_end = await find_end_of_inserted_range(
         driver, table, workload, loaded or initial_record_range(workload).stop
     )

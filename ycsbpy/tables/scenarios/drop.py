@@ -125,9 +125,8 @@ class ScenarioTableDropper:
         - those that may be the user's.
         """
         ownership, kept = await self._plan_drop(ownership)
-        if (
-            ownership.created_objects.is_incomplete_legacy_list
-        ):  # only a drop that the user has asked for lets the schema replace such a table
+        if ownership.created_objects.is_incomplete_legacy_list:
+            # Only a drop that the user has asked for lets the schema replace such a table.
             kept |= {
                 each: ReasonNotToDrop.DOUBTFUL
                 for each in kept
@@ -174,9 +173,8 @@ class ScenarioTableDropper:
             kept = await guess_objects_made_by_legacy_release(self._table_manager, self._inventory.scenario) | kept
         of_before_run = [each for each in kept if kept[each] is ReasonNotToDrop.BEFORE_RUN]
         views = await self._table_manager.dependent_views(of_before_run, ownership.owned_tables, created.objects)
-        created = replace(
-            created, objects=(*created.objects, *views)
-        )  # like an index, such a view has no data of its own
+        # Like an index, such a view has no data of its own.
+        created = replace(created, objects=(*created.objects, *views))
         tables = (
             (await self._table_manager.fetch_unique_table_ids(list(created.table_ids_by_name))).values() if kept else ()
         )

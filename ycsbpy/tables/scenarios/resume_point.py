@@ -86,9 +86,8 @@ async def scenario_resume_point(
     if start == this_part.end:
         return ResumePoint(start)
     if isinstance(table.catalog, ScenarioTableGroup) and await table.catalog.table_manager.is_sharded():
-        return ResumePoint(
-            this_part.first, may_write_records_twice=True
-        )  # one server can lose writes while the metadata's server does not
+        # One server can lose writes while the metadata's server does not.
+        return ResumePoint(this_part.first, may_write_records_twice=True)
     return ResumePoint(
         start, may_write_records_twice=not _did_previous_load_stop_cleanly(table, parts, this_part, start)
     )

@@ -130,9 +130,8 @@ def describe_steps_added_since_load(
     now = _count_records_per_load_step(cast("DataLoadingConfig", as_loaded))
     end = max(part.recordcount for part in parts)
     stored = _checkpointed_load_steps(table)
-    if not stored or (
-        len(stored) == 1 and not config.loads_data_in_stages and now[0][1] == end
-    ):  # a later load has added records
+    if not stored or (len(stored) == 1 and not config.loads_data_in_stages and now[0][1] == end):
+        # A later load has added records.
         stored = [["", end]]
     then = {str(step[0]): step[1] for step in stored}
     renamed = [count for name, count in then.items() if name not in {step[0] for step in now}]

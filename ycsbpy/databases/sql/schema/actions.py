@@ -165,9 +165,8 @@ class _StatementEffectParser:
 
     def _parse_alter(self) -> Iterator[SqlEffectOnObject]:
         object_type = self._parse_object_type()
-        if not object_type or (
-            object_type == "schema" and self._skip_any(_DATABASE_OPTION_KEYWORDS)
-        ):  # the current database
+        if not object_type or (object_type == "schema" and self._skip_any(_DATABASE_OPTION_KEYWORDS)):
+            # The current database.
             return
         self._skip_if_next("if", "exists")
         action = self._parse_target(SqlEffectKind.WRITES, object_type)

@@ -481,9 +481,8 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         if self.permissions.save_ddl_progress_for_resume is None or statement.first_keyword not in ("create", "alter"):
             return
         tables = [each for each in object_references(statement, CREATING_ACTIONS) if each.action.object_type == "table"]
-        if not any(
-            map(self._ownership_tracker.refers_to_preexisting_object, tables)
-        ):  # or a resumed load would claim the table
+        if not any(map(self._ownership_tracker.refers_to_preexisting_object, tables)):
+            # Or a resumed load would claim the table.
             self.permissions.attempted_statement_hashes.add(_checksum(statement))
             async with self._lock:
                 await self.permissions.save_ddl_progress_for_resume()
@@ -522,16 +521,14 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         before. A resumed load can ignore such an error."""
         ownership, creations = self._ownership_tracker, object_references(statement, CREATING_ACTIONS)
         found = await ownership.fetch_referenced_objects(creations)
-        if (
-            self.permissions.ddl_hashes_of_interrupted_load is None
-        ):  # then at least an index must be on the table that the statement names
+        if self.permissions.ddl_hashes_of_interrupted_load is None:
+            # Then at least an index must be on the table that the statement names.
             return all(
                 ownership.matching_objects(each, found) for each in creations if each.action.object_type == "index"
             )
         if len(targets := [target for each in creations for target in ownership.matching_objects(each, found)]) == 1:
-            ownership.set_creator(
-                targets, ObjectOwnership.JUST_CREATED_BY_SCENARIO
-            )  # that call may have been killed before recording it
+            # That call may have been killed before recording it.
+            ownership.set_creator(targets, ObjectOwnership.JUST_CREATED_BY_SCENARIO)
         return True
 
     # -- after the function

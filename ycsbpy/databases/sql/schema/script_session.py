@@ -73,9 +73,8 @@ class ScriptSession(SqlSession):
             raise UsageError("db.sql: a script has a connection of its own; write BEGIN and COMMIT into the script")
         for step in statements:
             reject_unsupported_sql(step.text, syntax)
-        if statements and all(
-            modifies_session_state(step.text, syntax) for step in statements
-        ):  # they are meant for other statements
+        if statements and all(modifies_session_state(step.text, syntax) for step in statements):
+            # They are meant for other statements.
             self.session_factory.first_session_change = self.session_factory.first_session_change or statements[0].text
         return self._run_script(statements, _current_destructive_sql_guard())
 

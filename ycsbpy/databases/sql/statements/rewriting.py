@@ -221,9 +221,8 @@ class StatementRewriter:
             return f"{nulls}) IS NOT FALSE"
         if not self._is_mysql:
             return f"{nulls}) IS TRUE"
-        if (
-            _NOT_OPERATOR_PATTERN.search(self._text, 0, placeholder.start) is None
-        ):  # NOT would bind more strongly than this AND
+        if _NOT_OPERATOR_PATTERN.search(self._text, 0, placeholder.start) is None:
+            # NOT would bind more strongly than this AND.
             return f"{nulls}) AND FALSE"
         return f"SELECT {nulls.strip('()')} FROM (SELECT 1) AS nothing WHERE FALSE)"  # noqa: S608  no data
 

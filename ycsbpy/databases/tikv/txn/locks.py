@@ -189,9 +189,8 @@ class LockManager:
             is_pessimistic=is_pessimistic,
         )
         if not status.ttl_left_ms and not is_pessimistic:
-            self._status_cache[start_ts] = status._replace(
-                async_commit_keys=()
-            )  # the caller removes the locks on all keys
+            # The caller removes the locks on all keys.
+            self._status_cache[start_ts] = status._replace(async_commit_keys=())
             if len(self._status_cache) > _TXN_STATUS_CACHE_SIZE:
                 self._status_cache.popitem(last=False)
         return status
