@@ -141,7 +141,7 @@ class Proof:
 
     @property
     def good(self) -> bool:
-        """Whether all steps succeeded."""
+        """Whether all steps of the scale-out tutorial succeeded."""
         return self.error is None and bool(self.steps) and all(step.good for step in self.steps)
 
     def to_json(self) -> dict[str, Any]:

@@ -46,7 +46,7 @@ class Origin(StrEnum):
     RESUME_WITH_REPEATED_INSERTS = "--resume, which repeats records"
     """Marks an ``insertcount`` that ``load --resume`` computed, when some of the records to insert may already exist.
 
-    A scenario's load checks for this origin, because it may then write records for the second time.
+    A scenario's load checks for this origin to learn that it must expect existing records.
     """
 
 

@@ -262,10 +262,9 @@ def _attribute_redis_command_time(times_by_call: ActivityTimesByCall, server: Se
 
 
 def is_generated_by_redis_driver(server: ServerMetrics, command: str) -> bool:
-    """Return whether ycsbpy's Redis driver may have generated this command, such as ``HSET`` or ``GET``, to access
-    records.
+    """Return whether a Redis command, such as ``HSET``, can be attributed to ycsbpy's driver rather than to the user.
 
-    Always ``False`` if the benchmark script sends its own Redis commands, because this could be one of them.
+    If the scenario sends its own commands, the two cannot be told apart, and the result is ``False``.
     """
     has_own_commands = any(
         counts.statements and not counts.key_calls for counts in server.phase_metrics.summary.calls.values()

@@ -254,10 +254,10 @@ class ScenarioTableManager(ABC):
         return [name for name, identity in present.items() if recorded.get(name) == identity]
 
     def table_id_that_survives_alter(self, identity: str) -> str:
-        """Return an identifier for a table that ``ALTER`` and ``TRUNCATE`` do not change.
+        """Return a table identifier that stays the same after ``ALTER`` and ``TRUNCATE``.
 
         ``identity`` is the table's full, database-specific identifier, which those statements may change.
-        ``tables_with_unchanged_id`` must accept both forms.
+        ``tables_with_unchanged_id`` must accept the full identifier and the returned one.
         """
         return identity
 

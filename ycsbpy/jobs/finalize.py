@@ -92,9 +92,12 @@ def finalize_report(
 
     Return the updated report, and the comparison as lines of text.
 
-    The crash recovery journal is normally deleted here. It is kept as the only copy of the results if no JSON or HTML
-    report could be saved, or if none was requested and ``is_printed_later`` is set. A caller that sets
-    ``is_printed_later`` must delete the journal after printing the report.
+    The crash recovery journal is deleted here, unless it is the only copy of the results. That happens in two cases:
+
+    - No JSON or HTML report could be saved.
+    - No report file was requested, and ``is_printed_later`` is set.
+
+    A caller that sets ``is_printed_later`` must delete the journal after printing the report.
     """
     document = with_txn_conflicts_as_warning(job, with_resume_advice(job, with_consistency_check_hint(job, document)))
     comparison: list[str] = []

@@ -81,13 +81,13 @@ def wait_for(
 ) -> VerificationResult:
     """Poll a cluster until a check has passed for ``stable_s`` seconds with no Region moving.
 
-    Give up after ``timeout_s``, or earlier if the check fails and PD has been idle for ``rest_s``. Raises
+    Give up after ``timeout_s``, or earlier if the check fails and PD has moved no Region for ``rest_s``. Raises
     ``ClusterError`` if PD is unreachable when the time is up.
 
     The callbacks are:
 
     - ``look``: fetches the full state of the cluster.
-    - ``judge``: runs the check on that state, at least once.
+    - ``judge``: checks a fetched state. It is called at least once.
     - ``glance``: an optional, cheaper fetch that skips the list of Regions. It is used for most polls, but never for
       the final result.
     """

@@ -51,8 +51,10 @@ class BuiltinScenarioVersion(NamedTuple):
     """The ``(parameter, value)`` pairs to assume for tables and results from older ycsbpy releases, which did not have
     these parameters yet."""
     legacy_script_checksum_v0_6: str = ""
-    """This benchmark's checksum in ycsbpy 0.6.0; empty if unchanged. Needed to resume, with a warning, a ``ycsbpy
-    sweep`` started under that version."""
+    """This scenario's checksum in ycsbpy 0.6.0, if it differs from the current one.
+
+    It identifies a sweep that 0.6.0 started, so that the sweep can be resumed with a warning.
+    """
 
 
 BUILTIN_SCENARIO_VERSIONS = {

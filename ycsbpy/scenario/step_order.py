@@ -27,7 +27,7 @@ class LoadStepBarrier(PerKeySequencer):
     """
 
     def __init__(self, operations: Mapping[int, int]) -> None:
-        """Create a barrier that runs the data-loading functions one at a time, with none started yet. ``operations``
+        """Create a barrier at which clients wait until the previous data-loading function has finished. ``operations``
         maps each function's id to the number of writes that this process must run for it."""
         super().__init__()
         self._remaining = dict(operations)

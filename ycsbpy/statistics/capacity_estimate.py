@@ -165,7 +165,8 @@ class CapacityEstimator:
     def _slow_ops_per_latency_spike(self) -> float:
         """Estimate how many operations miss the SLO in a typical latency spike, at request rates near the capacity.
 
-        The estimate is the variance-to-mean ratio of the misses per period. It is computed for periods of one and of
+        If SLO violations come in random bursts of n, their count in a time period has a variance of n times its mean.
+        So the estimate is the variance-to-mean ratio. It is computed for periods of one and of
         five seconds, and the larger result is used, because a spike can last longer than a second.
         """
         near = [step for step in self.steps if 1 / 20 < self.fraction_of_slo_budget_used(step) < 3]

@@ -92,7 +92,10 @@ class KeyDeleter(ABC):
     async def _scan_keys_region_by_region(
         self, at: bytes, end: bytes
     ) -> AsyncIterator[tuple[bytes, bytes, list[bytes], RegionRoute]]:
-        """Yield the start, end, keys and Region of each page of a range. The bounds include the keyspace prefix."""
+        """Scan a key range, and yield ``(start, end, keys, region)`` for each page.
+
+        Start and end keys include the keyspace prefix.
+        """
         skip = len(self._codec.prefix)
         while at < end:
             keys, region = await self._scan(at, end)

@@ -217,8 +217,10 @@ class TableDropper:
         self.result.is_whole = self.result._was_table_truncated = True  # noqa: SLF001  of this module
 
     def check_fields(self, names: Iterable[str]) -> None:
-        """Raise ``UsageError`` if a column name is not a benchmark's, such as ``field0``. ``--all-keys`` disables this
-        check."""
+        """Raise ``UsageError`` unless every column has a benchmark's name (``field0``, ``field1``, …).
+
+        ``--all-keys`` disables this check.
+        """
         for name in names:
             if not self.all_keys and not self._recognizer.is_benchmark_field(name):
                 self.refuse(f'it has the field "{printable(name)}", which is not fieldnameprefix and a number')

@@ -131,7 +131,7 @@ class DataLifecycle:
         """Return where a benchmark script's interrupted load can safely resume, given its checkpoint at record
         ``start``.
 
-        Return ``None`` for a YCSB workload, whose resume point the caller finds by checking which records exist.
+        Return ``None`` for a YCSB workload. The caller then checks which records exist.
         """
         return None
 
